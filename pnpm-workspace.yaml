@@ -94,6 +94,9 @@ catalog:
   react: 19.3.1
   react-dom: 19.3.1
   vite: 8.3.8
+  # The tests of the HTTP API check its OpenAPI document, and its answers against that.
+  "@seriousme/openapi-schema-validator": 2.11.0
+  ajv: 8.21.0
   # For examples/.
   "@hono/node-server": 2.2.0
   "@hono/zod-validator": 0.9.1

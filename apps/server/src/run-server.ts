@@ -15,6 +15,7 @@ import { openEngine } from "@kvs/query";
 import { type CheckStatus, ReplicatedNode, Server, addressOf, warmUp } from "@kvs/server";
 import { auditOptionsOf } from "./audit-settings.ts";
 import { isEverywhere } from "./contradictions.ts";
+import { httpGatewayOf } from "./http-settings.ts";
 import { limitOptions } from "./limit-settings.ts";
 import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
 import { loginOptionsOf } from "./login-settings.ts";
@@ -110,6 +111,7 @@ async function serveNode(
     compression: compressionOf(config),
     login: await loginOptionsOf(config, node.accounts.hasAccounts),
     allowedOrigins: listOf(config.allowedOrigins),
+    httpGateway: httpGatewayOf(environment, config),
     nodeId: node.name,
     audit: await auditOptionsOf(config),
     ...limitOptions(config),

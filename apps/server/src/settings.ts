@@ -18,6 +18,7 @@ import {
   withSynonyms,
 } from "./setting-schemas.ts";
 import { LOGIN_SETTINGS, type LoginConfig } from "./login-settings.ts";
+import { HTTP_SETTINGS, type HttpConfig } from "./http-settings.ts";
 import { MONGODB_SETTINGS, type MongodbConfig } from "./mongodb-settings.ts";
 import { TLS_SETTINGS, type TlsConfig } from "./tls-settings.ts";
 
@@ -40,7 +41,14 @@ export interface Setting<Value = unknown> {
 
 /** What the server runs with. */
 export interface ServerConfig
-  extends AuditConfig, BackupConfig, LimitConfig, LoginConfig, MongodbConfig, TlsConfig {
+  extends
+    AuditConfig,
+    BackupConfig,
+    HttpConfig,
+    LimitConfig,
+    LoginConfig,
+    MongodbConfig,
+    TlsConfig {
   readonly host: string;
   readonly port: number;
   readonly insecure: boolean;
@@ -145,6 +153,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     schema: origins(),
     fallback: "",
   },
+  ...HTTP_SETTINGS,
   networkCompression: {
     path: "network.compression",
     variable: "KVS_NETWORK_COMPRESSION",

@@ -21,6 +21,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   tlsAuthorityFile: ["authority.pem", "authority.pem", "{}"],
   tlsRevokedFile: ["revoked.pem", "revoked.pem", "{}"],
   tlsRequireClientCertificate: ["true", true, "always"],
+  httpApi: ["off", "off", "sometimes"],
   mongodbPort: ["27017", 27_017, "on"],
   mongodbAddress: ["db1.example:27017", "db1.example:27017", "[]"],
   mongodbReplicaSet: ["rs0", "rs0", "{}"],

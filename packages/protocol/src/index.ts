@@ -140,7 +140,14 @@ export {
 } from "./requests/aggregate.ts";
 export { type AggregateCursor } from "./api/aggregate-cursor.ts";
 export { type AccessRequest, type Authorize, authorized } from "./security/authorized.ts";
-export { Encoded, EncodedKey, type FoundDocument, keyBytes, objectOf } from "./requests/encoded.ts";
+export {
+  Encoded,
+  EncodedKey,
+  FOUND_LIMITS,
+  type FoundDocument,
+  keyBytes,
+  objectOf,
+} from "./requests/encoded.ts";
 export {
   badArgument,
   batchTooLarge,
@@ -183,6 +190,7 @@ export {
   welcomeDocument,
 } from "./wire/handshake.ts";
 export { afterParts, cutsAfter, modifyInParts } from "./api/in-parts.ts";
+export { type HttpCaller, type HttpExchange, type HttpGateway } from "./executors/http-gateway.ts";
 export { hostedExecutor } from "./executors/hosted-executor.ts";
 export { PassedTransaction } from "./executors/passed-transaction.ts";
 export {

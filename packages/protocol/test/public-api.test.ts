@@ -29,6 +29,7 @@ test("the package exports these names", () => {
       "ExecutorKeyValue",
       "ExecutorUsers",
       "FIND_QUERY",
+      "FOUND_LIMITS",
       "FRAME_BYTES_MAX",
       "FRAME_MESSAGES_MAX",
       "FRAME_TARGET_BYTES",

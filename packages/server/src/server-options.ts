@@ -5,6 +5,7 @@ import {
   CURSORS_MAX,
   CURSOR_IDLE_MS,
   type DatabaseProvider,
+  type HttpGateway,
   DEFAULT_PORT,
   FRAME_BYTES_MAX,
   HANDSHAKE_TIMEOUT_MS,
@@ -42,10 +43,12 @@ export interface ServerOptions {
    */
   readonly allowedOrigins?: readonly string[];
   /**
-   * Decides about each request of a client; what it does not allow is `FORBIDDEN`. It is not asked about HTTP, or about
-   * connections of other nodes. Default: everything is allowed.
+   * Decides about each request of a client; what it does not allow is `FORBIDDEN`. It is not asked about health,
+   * metrics, or connections of other nodes. Default: everything is allowed.
    */
   readonly authorize?: Authorize;
+  /** Makes the gateway that answers HTTP under `/v1`, at the first such request. Default: there is no HTTP API. */
+  readonly httpGateway?: (() => HttpGateway | Promise<HttpGateway>) | undefined;
   /** Where and what to audit. Default: there is no audit log. */
   readonly audit?: AuditOptions | undefined;
   /** Name of this node in health and handshakes. Default: `node-1`. */
@@ -163,6 +166,7 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   login: true,
   allowedOrigins: true,
   authorize: true,
+  httpGateway: true,
   audit: true,
   nodeId: true,
   clusterControl: true,

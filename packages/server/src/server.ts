@@ -37,7 +37,8 @@ import { Admission } from "./connection/admission.ts";
 import { CURSOR_PAUSE_MS, DRAIN_POLL_MS, shuttingDown } from "./connection/exchange.ts";
 import { AnswerFlusher } from "./connection/outbox.ts";
 import { ClientConnection, type ConnectionHost } from "./connection/client-connection.ts";
-import { Gateways } from "./gateway/gateways.ts";
+import { type GatewayDependencies, Gateways } from "./gateway/gateways.ts";
+import { HttpApi, isApiRequest } from "./gateway/http-api.ts";
 import { amongNodes } from "./tls/node-network.ts";
 import { TlsListener } from "./tls/tls-listener.ts";
 import { AddressGate } from "./limits/address-gate.ts";
@@ -92,6 +93,9 @@ export class Server extends ManyFields implements AsyncDisposable {
   readonly #httpLogin: HttpLogin;
   readonly #tlsListener: TlsListener | undefined;
   readonly #gateways: Gateways;
+  /** Absent if the server has no HTTP API. It makes one at the first request. */
+  readonly #makeHttpApi: (() => HttpApi) | undefined;
+  #httpApi: HttpApi | undefined;
   /** Refused web pages that were logged. */
   readonly #refusedPages = new Set<string>();
   #listener: Listener | undefined;
@@ -162,16 +166,32 @@ export class Server extends ManyFields implements AsyncDisposable {
       },
       crash: (error) => this.#crash(error),
     };
-    const { tls } = options;
-    this.#tlsListener =
-      tls && new TlsListener({ environment, tls, registry: this.#metrics.registry, audit });
+    const [{ tls }, { registry }] = [options, this.#metrics];
+    this.#tlsListener = tls && new TlsListener({ environment, tls, registry, audit });
     this.#gate = this.#makeGate(options);
-    this.#gateways = this.#makeGateways(options);
+    const shared = this.#sharedWithGateways(options);
+    this.#gateways = new Gateways(shared);
+    this.#makeHttpApi = this.#httpApiMaker(shared, options);
     this.#addMetrics(options);
   }
 
-  #makeGateways({ databases, clusterControl, peers, tls }: ServerOptions): Gateways {
-    return new Gateways({
+  #httpApiMaker(
+    shared: GatewayDependencies,
+    { httpGateway: load }: ServerOptions,
+  ): (() => HttpApi) | undefined {
+    return (
+      load &&
+      (() => new HttpApi({ ...shared, limiter: this.#limiter, origins: this.#origins, load }))
+    );
+  }
+
+  #sharedWithGateways({
+    databases,
+    clusterControl,
+    peers,
+    tls,
+  }: ServerOptions): GatewayDependencies {
+    return {
       ...this.#host,
       access: this.#access,
       provider: databases,
@@ -180,7 +200,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       gate: this.#gate,
       tlsListener: this.#tlsListener,
       amongNodes: amongNodes(this.#environment, tls),
-    });
+    };
   }
 
   #makeGate(options: ServerOptions): AddressGate {
@@ -334,7 +354,10 @@ export class Server extends ManyFields implements AsyncDisposable {
         this.#clients.set(client.connectionId, client);
         tls?.watch(client.connectionId, { connection, end: (error) => client.end(error) });
       },
-      http: (request) => this.#limiter.answerHttp(request, () => this.#answerHttp(request)),
+      http: (request) =>
+        this.#makeHttpApi && isApiRequest(request) && this.#origins.mayAsk(request)
+          ? (this.#httpApi ??= this.#makeHttpApi()).answer(request)
+          : this.#limiter.answerHttp(request, () => this.#answerHttp(request)),
     });
     tls?.open(this.#listener);
     this.#scheduleSweep();
@@ -390,6 +413,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       const stoodStill = nowMs - beforeMs > STALL_MS;
       if (!stoodStill) for (const client of this.#clients.values()) client.sweep(nowMs);
       if (!stoodStill) this.#gateways.sweep(nowMs);
+      if (!stoodStill) this.#httpApi?.sweep(nowMs);
       this.#tlsListener?.sweep(nowMs);
       if (this.#closing === undefined) this.#logins.sweep();
       this.#limiter.sweep();
@@ -409,6 +433,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     const isInVain =
       memory.waitingCount > 0 &&
       !this.#gateways.hasLongMessage &&
+      this.#httpApi?.hasLongMessage !== true &&
       ![...this.#clients.values()].some((each) => each.hasLongFrame);
     if (!isInVain) this.#inVainSinceMs = nowMs;
     if (nowMs - this.#inVainSinceMs < VAIN_MS) return;
@@ -436,6 +461,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     while (isAwaited() && clock.monotonicMs() < deadlineMs) await sleep(clock, DRAIN_POLL_MS);
     for (const client of this.#clients.values()) client.end(shuttingDown());
     while (isCompressing() && clock.monotonicMs() < deadlineMs) await sleep(clock, DRAIN_POLL_MS);
+    if (this.#httpApi !== undefined) await this.#httpApi.close();
     await this.#listener?.close();
     if (gatewaysClosed !== undefined) await gatewaysClosed;
     this.#sweepTimer?.cancel();

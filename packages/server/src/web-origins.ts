@@ -81,6 +81,42 @@ export class WebOrigins {
     return isFixed(host) || this.#allows(`http://${host}`);
   }
 
+  /**
+   * Why a request that `mayAsk` allows may still not use the HTTP API; `undefined` if it may. The API reads and changes data,
+   * so a browser has to show which page asks:
+   *
+   * - A page can tell from the status or the time of an answer what it cannot read. So links, images and scripts of other
+   *   sites are refused, even with `*`.
+   * - Over plain HTTP to another machine, a browser says nothing of the page that sends a GET. Only a page of the same origin
+   *   can add a header without the server's consent, and only a fixed or allowed name proves what that origin is.
+   * - A browser adds the credentials that it remembers to a form's POST, but not to JSON, for which it first asks the server.
+   */
+  problemOfApiRequest({
+    method,
+    headers,
+  }: Pick<HttpRequest, "method" | "headers">): string | undefined {
+    if (originIn(headers) !== undefined) {
+      const isJson = /^application\/json\s*(?:;|$)/i.test(headers.get("content-type") ?? "");
+      if (method !== "POST" || isJson) return undefined;
+      return "a POST of a web page needs the header Content-Type: application/json";
+    }
+    const site = headers.get("sec-fetch-site");
+    if (site === "cross-site" || site === "same-site") {
+      return "a link, image or script of another site may not use the API; call fetch, from a page in allowed_origins";
+    }
+    const isSilent = headers.has("accept-language") && !headers.has("sec-fetch-mode");
+    return isSilent ? this.#problemOfSilentBrowser(headers) : undefined;
+  }
+
+  #problemOfSilentBrowser(headers: Headers): string | undefined {
+    const host = headers.get("host") ?? "";
+    if (!isFixed(host) && !this.#allows(`http://${host}`)) {
+      return "a web page asks under a name that is not in the setting allowed_origins; a program must not send Accept-Language";
+    }
+    if (headers.has("x-requested-with")) return undefined;
+    return "over plain HTTP, a web page must add the header X-Requested-With, with any value; a program must not send Accept-Language";
+  }
+
   /** The CORS headers that let a page read the answer; none for programs. */
   headersFor(headers: Headers): ReadonlyMap<string, string> {
     const origin = originIn(headers);

@@ -79,6 +79,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     areas: [wiring("env", "codec", "protocol")],
   }),
   mongodb: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
+  http: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
   level: pure(["env", "codec", "txn"], {
     externals: ["abstract-level"],
     areas: [wiring("env", "codec", "txn")],
@@ -92,6 +93,7 @@ export const TEST_EXTERNALS: readonly string[] = ["vitest", "fast-check", "node:
 export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
   codec: ["bson", "msgpackr"],
   node: ["ws"],
+  http: ["@seriousme/openapi-schema-validator", "ajv"],
   level: ["@keyv/test-suite", "abstract-level", "keyv", "keyv-5", "tape"],
   mongodb: ["bson", "mongodb"],
   protocol: ["zod"],

@@ -58,7 +58,7 @@ export class HttpLogin {
   ): Promise<KvsError | undefined> {
     const logins = this.#logins;
     try {
-      const principal = await this.#principalOf(origin, header);
+      const principal = await principalOfHeader(logins, origin, header);
       // A witness has no accounts, so that a monitor needs a node's certificate there, or a JWT.
       const isAtWitness = principal.type === "node" && logins.isWitness;
       const isAllowed = isAtWitness || this.#authorise(principal, operation);
@@ -70,24 +70,28 @@ export class HttpLogin {
       throw error;
     }
   }
+}
 
-  async #principalOf(origin: Origin, header: string | undefined): Promise<Principal> {
-    const logins = this.#logins;
-    if (header === undefined) return logins.withoutCredentials(origin);
-    const [, scheme = "", text = ""] = /^(\w+) +(\S+)$/.exec(header) ?? [];
-    const isBearer = scheme.toLowerCase() === "bearer";
-    if (isBearer && !text.startsWith("kvs_")) return logins.withJwt(origin, text);
-    const refuse = (message: string): KvsError =>
-      logins.log.refused(origin, NOBODY, protocolError("UNAUTHENTICATED", message));
-    if (logins.isWitness) {
-      throw refuse("a witness has no accounts; ask it with a JWT or the certificate of a node");
-    }
-    if (isBearer) return logins.withKey(origin, text);
-    const pair = scheme.toLowerCase() === "basic" ? textOf(text) : "";
-    const colon = pair.indexOf(":");
-    if (colon === -1) throw refuse("the header Authorization is neither Bearer nor Basic in UTF-8");
-    return logins.withPassword(origin, pair.slice(0, colon), pair.slice(colon + 1));
+/** Checks the header `Authorization`, or without one the certificate. @throws {KvsError} as the methods of `Logins`. */
+export async function principalOfHeader(
+  logins: Logins,
+  origin: Origin,
+  header: string | undefined,
+): Promise<Principal> {
+  if (header === undefined) return logins.withoutCredentials(origin);
+  const [, scheme = "", text = ""] = /^(\w+) +(\S+)$/.exec(header) ?? [];
+  const isBearer = scheme.toLowerCase() === "bearer";
+  if (isBearer && !text.startsWith("kvs_")) return logins.withJwt(origin, text);
+  const refuse = (message: string): KvsError =>
+    logins.log.refused(origin, NOBODY, protocolError("UNAUTHENTICATED", message));
+  if (logins.isWitness) {
+    throw refuse("a witness has no accounts; ask it with a JWT or the certificate of a node");
   }
+  if (isBearer) return logins.withKey(origin, text);
+  const pair = scheme.toLowerCase() === "basic" ? textOf(text) : "";
+  const colon = pair.indexOf(":");
+  if (colon === -1) throw refuse("the header Authorization is neither Bearer nor Basic in UTF-8");
+  return logins.withPassword(origin, pair.slice(0, colon), pair.slice(colon + 1));
 }
 
 /** Empty unless it is UTF-8 in base64. */

@@ -1,0 +1,29 @@
+import { type Environment } from "@kvs/env";
+import { type ServerOptions } from "@kvs/server";
+import { choice, withSynonyms } from "./setting-schemas.ts";
+import type { Setting } from "./settings.ts";
+
+export interface HttpConfig {
+  /** Absent: on. */
+  readonly httpApi?: "on" | "off";
+}
+
+export const HTTP_SETTINGS: { readonly httpApi: Setting<"on" | "off"> } = {
+  httpApi: {
+    path: "network.http_api",
+    variable: "KVS_HTTP_API",
+    flag: "--http-api <when>",
+    description: "the HTTP API under /v1, on the same port: on or off",
+    schema: withSynonyms(choice("on", "off"), { true: "on", false: "off" }),
+    fallback: "on",
+  },
+};
+
+/** The code of the API is loaded at its first request, so that no start waits for it. */
+export function httpGatewayOf(
+  environment: Environment,
+  { httpApi }: HttpConfig,
+): ServerOptions["httpGateway"] {
+  if (httpApi === "off") return undefined;
+  return async () => (await import("@kvs/http")).createHttpGateway(environment);
+}

@@ -1,0 +1,137 @@
+import { type DocumentValue, type ExtendedJson } from "@kvs/codec";
+import { type Environment } from "@kvs/env";
+import {
+  type Collection,
+  DEFAULT_DATABASE,
+  type Database,
+  type DatabaseExecutor,
+  type Executor,
+  ExecutorDatabase,
+  type HttpCaller,
+  type HttpExchange,
+  REQUEST_FORMATS,
+  type ReadOptions,
+  type RequestContext,
+  checkCollectionName,
+  checkReadOptions,
+} from "@kvs/protocol";
+import type { Cursors } from "./cursors.ts";
+import type { ChangeStreams } from "./change-streams.ts";
+import { Data } from "./reply.ts";
+import { type Condition, type Members, parseJson } from "./request-input.ts";
+import type { Transactions } from "./transactions.ts";
+import type { Turns } from "./turns.ts";
+
+/** What outlasts a request. */
+export interface Services {
+  readonly environment: Environment;
+  readonly cursors: Cursors;
+  readonly transactions: Transactions;
+  readonly streams: ChangeStreams;
+  readonly turns: Turns;
+}
+
+/** A request that was admitted, with its checked input. */
+export interface Asked {
+  readonly services: Services;
+  readonly exchange: HttpExchange;
+  readonly caller: HttpCaller;
+  readonly routeName: string;
+  readonly parameters: ReadonlyMap<string, string>;
+  readonly query: Members;
+  readonly body: unknown;
+  readonly condition: Condition;
+}
+
+/** What a route works with: its input, and the database or the transaction that its URL names. */
+export class Call implements DatabaseExecutor {
+  readonly asked: Asked;
+  readonly isInTransaction: boolean;
+  readonly #database: DatabaseExecutor;
+  readonly #executor: Executor;
+  readonly #consistency: ReadOptions | undefined;
+
+  /** @throws {KvsError} `BAD_OPTION`. */
+  constructor(asked: Asked, database: DatabaseExecutor, transaction?: Executor) {
+    this.asked = asked;
+    this.isInTransaction = transaction !== undefined;
+    this.#database = database;
+    this.#executor = transaction ?? database;
+    const { consistency, maxStalenessMs } = asked.query as ReadOptions;
+    const isGiven = (consistency ?? maxStalenessMs) !== undefined;
+    this.#consistency = isGiven ? { consistency, maxStalenessMs } : undefined;
+    checkReadOptions(this.#consistency);
+  }
+
+  /** Executes a request with the consistency and the deadline of this call. A cursor outlives the deadline. */
+  readonly execute: Executor["execute"] = (request, context) => {
+    const { exchange } = this.asked;
+    const { isLong, answer } = REQUEST_FORMATS[request.type];
+    const own: RequestContext = {
+      consistency: this.#consistency,
+      deadlineMs: answer.type === "batches" ? undefined : exchange.deadlineMs,
+      signal: isLong === true && answer.type !== "batches" ? exchange.signal : undefined,
+    };
+    return this.#executor.execute(request, Object.assign(own, context, NOT_DECODED));
+  };
+
+  begin(...options: Parameters<DatabaseExecutor["begin"]>): ReturnType<DatabaseExecutor["begin"]> {
+    return this.#database.begin(...options);
+  }
+
+  /** The value of a parameter of the path. */
+  parameter(name: string): string {
+    return this.asked.parameters.get(name)!;
+  }
+
+  /** The members of the body, which have the types of the route's schema. */
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the schema has checked what the route claims
+  body<T = Members>(): T {
+    return this.asked.body as T;
+  }
+
+  get databaseName(): string {
+    return this.asked.parameters.get("database") ?? DEFAULT_DATABASE;
+  }
+
+  /** @throws {KvsError} `QUERY_BAD_NAME`. */
+  get collectionName(): string {
+    const name = this.parameter("collection");
+    checkCollectionName(name);
+    return name;
+  }
+
+  /** The classes of the library check their arguments, so routes use them where they need no cursor. */
+  get db(): Database {
+    return this.databaseOver(this);
+  }
+
+  get collection(): Collection<object, DocumentValue> {
+    return this.db.collection<object, DocumentValue>(this.collectionName);
+  }
+
+  databaseOver(executor: DatabaseExecutor): Database {
+    const { clock, random } = this.asked.services.environment;
+    return new ExecutorDatabase(this.databaseName, { clock, random, executor, close: stayOpen });
+  }
+
+  get form(): ExtendedJson {
+    return (this.asked.query["format"] as ExtendedJson | undefined) ?? "relaxed";
+  }
+
+  data(value: unknown): Data {
+    return new Data(value, this.form);
+  }
+
+  /** A key or an id of the URL: the text itself, or with `type=json` the value that it spells. */
+  typed(text: string, what: string): DocumentValue {
+    return this.asked.query["type"] === "json" ? parseJson(text, what) : text;
+  }
+}
+
+async function stayOpen(): Promise<void> {
+  // The server closes its databases.
+}
+
+/** Documents that the database has decoded on the way are plain, and answers need them exact. */
+const NOT_DECODED: RequestContext = { decodes: false };

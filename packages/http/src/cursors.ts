@@ -1,0 +1,160 @@
+/**
+ * Long answers, in pages. Each page has a cursor of its own, which works once. A caller who repeats a request after a lost
+ * answer is therefore refused, and never skips a page without knowing.
+ */
+import { type ExtendedJson } from "@kvs/codec";
+import { type Environment } from "@kvs/env";
+import {
+  type Batches,
+  CURSORS_MAX,
+  CURSOR_BATCH_BYTES,
+  CURSOR_BATCH_DEFAULT,
+  CURSOR_BATCH_MAX,
+  type GatewayUse,
+  type HttpCaller,
+  OpenBatches,
+  protocolError,
+} from "@kvs/protocol";
+import type { Asked, Call } from "./call.ts";
+import { type Held, Holdings } from "./holdings.ts";
+import { type Reply, jsonOf } from "./reply.ts";
+import { type Fields, type Schema, described, listOf, output } from "./schema.ts";
+
+/** A cursor keeps a snapshot, and no connection tells that its caller has gone. */
+const IDLE_MS = 300_000;
+const NODE_CURSORS_MAX = 10_000;
+/** A page is answered with what it has, so long before the deadline of its request. */
+const LAST_STEP_MS = 10_000;
+
+export const PAGE_SIZE: Fields = {
+  pageSize: {
+    type: "integer",
+    minimum: 1,
+    maximum: CURSOR_BATCH_MAX,
+    description: `The most items of a page. Default: ${CURSOR_BATCH_DEFAULT}.`,
+  },
+};
+
+export function pageOf(item: Schema): Schema {
+  const cursor = described(
+    { type: ["string", "null"] },
+    "For POST /v1/cursors/{cursor}; null after the last page.",
+  );
+  return output({ items: listOf(item), cursor });
+}
+
+/** Turns an item into what `jsonOf` writes. */
+type Show<T> = (item: T, form: ExtendedJson) => unknown;
+
+interface OpenCursor {
+  readonly caller: HttpCaller;
+  readonly use: GatewayUse;
+  readonly batches: Batches<unknown>;
+  readonly show: Show<never>;
+  readonly form: ExtendedJson;
+  readonly pageSize: number;
+}
+
+interface WaitingCursor extends Held {
+  /** Gives the cursor back, for its next page. */
+  resume(): OpenCursor;
+}
+
+export class Cursors {
+  readonly #environment: Environment;
+  readonly held: Holdings<WaitingCursor>;
+
+  constructor(environment: Environment) {
+    this.#environment = environment;
+    this.held = new Holdings(environment.random);
+  }
+
+  /** Answers with the first page of what `open` gives. */
+  async first<T>(
+    call: Call,
+    open: () => Batches<T> | Promise<Batches<T>>,
+    show: Show<T>,
+  ): Promise<Reply> {
+    const { caller, query } = call.asked;
+    const pageSize = (query["pageSize"] ??
+      call.body()["pageSize"] ??
+      CURSOR_BATCH_DEFAULT) as number;
+    const use = await caller.open(call.databaseName);
+    let batches: Batches<T>;
+    try {
+      batches = new OpenBatches(open());
+    } catch (error) {
+      use.release();
+      throw error;
+    }
+    return this.#page(call.asked, { caller, use, batches, show, form: call.form, pageSize }, true);
+  }
+
+  /** @throws {KvsError} `CURSOR_EXPIRED`. */
+  async next(asked: Asked, id: string): Promise<Reply> {
+    if (this.held.find(asked.caller, id) === undefined) throw cursorGone();
+    const cursor = this.held.take(asked.caller, id)!.resume();
+    const { format: form = cursor.form, pageSize = cursor.pageSize } = asked.query;
+    return this.#page(asked, { ...cursor, form, pageSize } as OpenCursor, false);
+  }
+
+  async #page({ exchange }: Asked, cursor: OpenCursor, isNew: boolean): Promise<Reply> {
+    const { batches, show, form, pageSize } = cursor;
+    const { clock } = this.#environment;
+    const items: string[] = [];
+    let id: string | null = null;
+    try {
+      for (let leftBytes = CURSOR_BATCH_BYTES; ;) {
+        const batch = await batches.next(pageSize - items.length, leftBytes);
+        for (const item of batch.items) {
+          items.push(jsonOf(show(item as never, form)));
+          leftBytes -= items.at(-1)!.length;
+        }
+        if (batch.isEnd) break;
+        const isLate = clock.monotonicMs() + LAST_STEP_MS >= exchange.deadlineMs;
+        if (items.length < pageSize && leftBytes > 0 && !isLate) continue;
+        if (isNew) this.#makeRoom(cursor.caller);
+        id = this.held.add(this.#waiting(cursor, batch.heldBytes ?? 0), exchange.nodeName);
+        break;
+      }
+    } finally {
+      if (id === null) await close(cursor);
+    }
+    return { body: `{"items":[${items.join(",")}],"cursor":${JSON.stringify(id)}}` };
+  }
+
+  /** Many callers read a first page and never close its cursor. Refusing them would stop all their queries for minutes. */
+  #makeRoom(caller: HttpCaller): void {
+    const ids = this.held.idsOf(caller);
+    if (ids.length < CURSORS_MAX && this.held.count < NODE_CURSORS_MAX) return;
+    if (ids.length === 0) {
+      const message = `this node has ${NODE_CURSORS_MAX} open cursors of the HTTP API; try again later`;
+      throw protocolError("TOO_MANY_CURSORS", message);
+    }
+    void this.held.take(caller, ids[0]!)!.release();
+  }
+
+  #waiting(cursor: OpenCursor, heldBytes: number): WaitingCursor {
+    const { clock, memory } = this.#environment;
+    const untilMs = clock.monotonicMs() + IDLE_MS;
+    memory?.charge(heldBytes);
+    const resume = (): OpenCursor => {
+      memory?.give(heldBytes);
+      return cursor;
+    };
+    const isOver = (nowMs: number): boolean => nowMs >= untilMs;
+    return { caller: cursor.caller, isOver, resume, release: () => close(resume()) };
+  }
+}
+
+async function close({ batches, use }: OpenCursor): Promise<void> {
+  await batches.close().catch(() => undefined); // what cannot be closed has ended with its store
+  use.release();
+}
+
+export function cursorGone(): Error {
+  const message =
+    "the caller has no such cursor: it was used already, was idle for 5 minutes, gave way to 100 newer ones, " +
+    "or its node has stopped; run the query again";
+  return protocolError("CURSOR_EXPIRED", message);
+}

@@ -1,0 +1,58 @@
+import { KvsError } from "@kvs/env";
+
+/**
+ * Codes of the HTTP API. Nothing has happened.
+ *
+ * - `HTTP_BAD_REQUEST`: the URL, a header or the body is malformed; the message says what to write.
+ * - `HTTP_NOT_FOUND`: there is no such route, key, document, collection, index or schema.
+ * - `HTTP_BAD_METHOD`: the route has no such method; the header `Allow` lists those that it has.
+ * - `HTTP_TOO_LARGE`: the body is longer than 4 MiB; split it, or use a client.
+ * - `HTTP_KEY_REUSED`: the caller has used this `Idempotency-Key` for another request; make a new key for each write.
+ * - `HTTP_TOO_MANY_STREAMS` (retryable): the caller has 100 streams of changes on this node, or the node has 1000; close some.
+ */
+export type HttpErrorCode =
+  | "HTTP_BAD_REQUEST"
+  | "HTTP_NOT_FOUND"
+  | "HTTP_BAD_METHOD"
+  | "HTTP_TOO_LARGE"
+  | "HTTP_KEY_REUSED"
+  | "HTTP_TOO_MANY_STREAMS";
+
+export function httpError(code: HttpErrorCode, message: string): KvsError<HttpErrorCode> {
+  const retryable = code === "HTTP_TOO_MANY_STREAMS";
+  return new KvsError(code, message, { outcome: "none", retryable });
+}
+
+export function badRequest(message: string): KvsError<HttpErrorCode> {
+  return httpError("HTTP_BAD_REQUEST", message);
+}
+
+/** @param what Such as "key". */
+export function notFound(what: string): KvsError<HttpErrorCode> {
+  return httpError("HTTP_NOT_FOUND", `there is no such ${what}`);
+}
+
+/** The first pattern that matches a code gives its status. */
+const STATUSES: readonly (readonly [status: number, codes: RegExp])[] = [
+  [401, /^UNAUTHENTICATED$/],
+  [403, /^(?:FORBIDDEN|CERTIFICATE_REFUSED)$/],
+  [404, /^(?:HTTP_NOT_FOUND|COLLECTION_NOT_FOUND|ACCOUNT_UNKNOWN|TXN_UNKNOWN_PREPARED)$/],
+  [405, /^HTTP_BAD_METHOD$/],
+  [409, /^DUPLICATE_|_EXISTS$|_NEEDED$|_CONFLICT$(?<!PATH_CONFLICT)|^BULK_WRITE_FAILED$/],
+  [409, /^(?:TXN_(?:DEADLOCK|LOCK_TIMEOUT|PREPARED_DECIDED|READ_ONLY)|INDEX_DROPPED)$/],
+  [409, /^(?:CLUSTER_(?:FULL|VERSION)|CHANGES_OFF|TOO_MANY_ACCOUNTS|COLLECTION_IS_VIEW)$/],
+  [410, /^(?:CURSOR_EXPIRED|HISTORY_LOST|TXN_(?:ENDED|TIMEOUT|SNAPSHOT_TOO_OLD))$/],
+  [412, /^VERSION_MISMATCH$/],
+  [413, /^(?!QUERY_|NET_).*_TOO_LARGE$|^MEMORY_LIMIT$|^TXN_TOO_MANY_KEYS$/],
+  [422, /^(?:SCHEMA_VIOLATION|HTTP_KEY_REUSED)$/],
+  [429, /^(?:RATE_LIMITED|HTTP_TOO_MANY_STREAMS|TOO_MANY_(?:CURSORS|TRANSACTIONS))$/],
+  [500, /DAMAGED/],
+  [503, /^(?:NOT_LEADER|SHUTTING_DOWN)$/],
+  [504, /^(?:DEADLINE_EXCEEDED|QUERY_TIME_LIMIT)$/],
+  [507, /DISK_FULL$/],
+  [400, /^(?:HTTP|BAD|CODEC|QUERY|UPDATE|INDEX|PROTOCOL)_/],
+];
+
+export function statusOf({ code, retryable }: KvsError): number {
+  return STATUSES.find(([, codes]) => codes.test(code))?.[0] ?? (retryable ? 503 : 500);
+}

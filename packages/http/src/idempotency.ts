@@ -1,0 +1,152 @@
+/**
+ * Executes a write with an `Idempotency-Key` once. The key and its owner name a session of retryable writes, whose row keeps
+ * the answer for 30 minutes. A row can join a commit, so the write runs as a transaction.
+ *
+ *   recall ──no row──▶ begin, write, commit with the answer ──▶ settle ──▶ the answer of the row
+ *      └─────a row─────────────────────────────────────────────────────▶
+ *
+ * 1. Of all copies one commits, on whichever leader: each locks the row, and finds it absent.
+ * 2. A copy that fails for good, or changes nothing, stores its answer when it settles. Otherwise a late copy could take effect
+ *    after the caller was told that none did.
+ * 3. A failure that may pass stores nothing, and neither does a missing right.
+ * 4. The answer is stored with a hash of its request, and is given to no other request.
+ */
+import { decodeDocument, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
+import { KvsError, hashesOf, isKvsError, sleep, withoutCode } from "@kvs/env";
+import {
+  type DatabaseExecutor,
+  type RetryableWrite,
+  type TransactionExecutor,
+} from "@kvs/protocol";
+import type { Asked } from "./call.ts";
+import { badRequest, httpError, statusOf } from "./errors.ts";
+import { type Reply, committed, failure } from "./reply.ts";
+import { rollBack } from "./transactions.ts";
+
+/** The statuses of failures that are the answer to a key. */
+const FINAL_STATUSES: ReadonlySet<number> = new Set([400, 404, 409, 410, 412, 413, 422]);
+/** The ids of the most documents that a body can hold, with room to spare. */
+const KEPT_LIMITS = { depthMax: 4, maxBytes: 40 << 20 };
+const CONFLICT_PAUSE_MS_MAX = 200;
+/** No attempt begins later than so long before the deadline. */
+const LAST_ATTEMPT_MS = 5000;
+
+/** What the row keeps. The version of a commit is not known before it, and is that of the row. */
+interface Kept {
+  readonly fingerprint: string;
+  readonly reply: Reply;
+}
+
+/** The work of a write, in a transaction that it does not commit. */
+export interface KeyedWrite {
+  /** @param retryOf The attempt that has conflicted. `undefined` as the result means that there is no further attempt. */
+  begin(this: void, retryOf: string | undefined): Promise<TransactionExecutor> | undefined;
+  run(this: void, transaction: TransactionExecutor): Promise<Reply>;
+}
+
+export function writeOnce(
+  asked: Asked,
+  database: DatabaseExecutor,
+  write: KeyedWrite,
+): Promise<Reply> {
+  const key = asked.exchange.request.headers.get("idempotency-key")!;
+  if (!/^[ -~]{1,255}$/.test(key)) {
+    throw badRequest("an Idempotency-Key has 1 to 255 characters of ASCII; use a UUID");
+  }
+  const name = `http ${asked.caller.owner} ${key}`;
+  // The row alone would be enough, but copies that wait here do no work in vain.
+  return asked.services.turns.take(name, () =>
+    new KeyedRequest(asked, database, name).answer(write),
+  );
+}
+
+class KeyedRequest {
+  readonly #asked: Asked;
+  readonly #database: DatabaseExecutor;
+  readonly #row: RetryableWrite;
+  readonly #fingerprint: string;
+
+  constructor(asked: Asked, database: DatabaseExecutor, name: string) {
+    const hashes = hashesOf(asked.services.environment);
+    const { body } = asked.exchange.request;
+    // Parsed, because a node that forwards a request may spell its URL in another way.
+    const head = [asked.routeName, [...asked.parameters], asked.query, asked.condition];
+    this.#asked = asked;
+    this.#database = database;
+    this.#row = { session: hashes.sha256(encodeUtf8(name)), number: 1 };
+    this.#fingerprint = encodeBase64(hashes.sha256(encodeUtf8(JSON.stringify(head)), body));
+  }
+
+  async answer(write: KeyedWrite): Promise<Reply> {
+    const earlier = await this.#settle(undefined);
+    if (earlier !== undefined) return earlier;
+    let reply: Reply;
+    try {
+      reply = await this.#commit(write);
+    } catch (error) {
+      if (!isKvsError(error) || error.retryable) throw error;
+      if (error.outcome !== "none") throw repeatable(error);
+      const isFinal = error.code === "WRITE_SUPERSEDED" || FINAL_STATUSES.has(statusOf(error));
+      if (!isFinal) throw error;
+      return (await this.#settle(failure(error)))!;
+    }
+    try {
+      return (await this.#settle(reply))!;
+    } catch (error) {
+      // The commit may have written, so a failure to read its row must not say that nothing happened.
+      if (!isKvsError(error) || error.code === "HTTP_KEY_REUSED") throw error;
+      throw repeatable(error);
+    }
+  }
+
+  async #commit({ begin, run }: KeyedWrite): Promise<Reply> {
+    const { clock, random } = this.#asked.services.environment;
+    let transaction = await begin(undefined)!;
+    for (let pauseMs = 2; ; pauseMs = Math.min(2 * pauseMs, CONFLICT_PAUSE_MS_MAX)) {
+      try {
+        const reply = await run(transaction);
+        const retryable = { ...this.#row, answer: this.#encode(reply) };
+        await transaction.execute({ type: "commit" }, { retryable });
+        return reply;
+      } catch (error) {
+        await rollBack(transaction);
+        const isLate = clock.monotonicMs() + LAST_ATTEMPT_MS >= this.#asked.exchange.deadlineMs;
+        if (isLate || !isKvsError(error, "TXN_CONFLICT", "TXN_DEADLOCK")) throw error;
+        await sleep(clock, pauseMs * random.nextFloat());
+        const next = begin(transaction.id);
+        if (next === undefined) throw error;
+        transaction = await next;
+      }
+    }
+  }
+
+  /** Stores a reply unless the key has one, and gives the one that counts. Without a reply it only looks. */
+  async #settle(own: Reply | undefined): Promise<Reply | undefined> {
+    const found: { bytes?: Uint8Array | undefined } = {};
+    const retryable: RetryableWrite = {
+      ...this.#row,
+      ...(own === undefined ? { isReadOnly: true } : { answer: this.#encode(own) }),
+      recall: (bytes) => void (found.bytes = bytes),
+    };
+    const version = await this.#database.execute({ type: "commit" }, { retryable });
+    if (found.bytes === undefined) return own;
+    const { fingerprint, reply } = decodeDocument(found.bytes, KEPT_LIMITS) as unknown as Kept;
+    if (fingerprint !== this.#fingerprint) {
+      const message =
+        "this Idempotency-Key was used for another request; make a new key for each write";
+      throw httpError("HTTP_KEY_REUSED", message);
+    }
+    return reply.isCommit === true ? committed(version) : reply;
+  }
+
+  #encode(reply: Reply): Uint8Array {
+    const kept: Kept = { fingerprint: this.#fingerprint, reply };
+    return encodeDocument(kept as never, KEPT_LIMITS);
+  }
+}
+
+/** Under its key, a write whose outcome is unknown may be sent again. */
+function repeatable(error: KvsError): KvsError {
+  const options = { outcome: "unknown", retryable: true, details: error.details } as const;
+  return new KvsError(error.code, withoutCode(error), options);
+}

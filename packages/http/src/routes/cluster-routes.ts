@@ -1,0 +1,102 @@
+import { clusterStatusDocument, compactStore } from "@kvs/protocol";
+import { NO_CONTENT, json } from "../reply.ts";
+import { type Route } from "../route.ts";
+import {
+  COUNT,
+  FLAG,
+  NUMBER,
+  type Schema,
+  TEXT,
+  described,
+  input,
+  listOf,
+  output,
+} from "../schema.ts";
+
+const JOIN_TOKEN_MS = 3_600_000;
+
+const MEMBER: Schema = {
+  title: "Member",
+  ...output(
+    { id: COUNT, name: TEXT, address: TEXT, role: TEXT, isLeader: FLAG },
+    { hasJoined: FLAG, matchIndex: COUNT, isActive: FLAG },
+  ),
+};
+
+export const CLUSTER_ROUTES: readonly Route[] = [
+  {
+    name: "getCluster",
+    at: "GET /cluster",
+    summary: "Describes the cluster, as the node that is asked sees it.",
+    requests: ["clusterStatus"],
+    answers: {
+      200: output(
+        {
+          nodeName: TEXT,
+          role: TEXT,
+          term: COUNT,
+          commitIndex: COUNT,
+          appliedIndex: COUNT,
+          members: listOf(MEMBER),
+        },
+        { leaderName: TEXT },
+      ),
+    },
+    run: async (call) =>
+      json(clusterStatusDocument(await call.execute({ type: "clusterStatus" }, {}))),
+  },
+  {
+    name: "transferLeadership",
+    at: "POST /cluster/transferLeadership",
+    summary: "Lets another member lead.",
+    requests: ["transferLeadership"],
+    body: input({}, { to: described(TEXT, "Default: a member that is up to date.") }),
+    answers: { 200: output({ leaderName: TEXT }) },
+    isOfLeader: true,
+    async run(call) {
+      const { to } = call.body<{ to?: string }>();
+      return json({ leaderName: await call.execute({ type: "transferLeadership", to }, {}) });
+    },
+  },
+  {
+    name: "createJoinToken",
+    at: "POST /cluster/joinTokens",
+    summary: "Makes the token with which one more node may join.",
+    requests: ["addNode"],
+    body: input({}, { name: TEXT, ttlMs: described(COUNT, "Default: an hour.") }),
+    answers: { 201: output({ token: TEXT, expiresAtMs: NUMBER }) },
+    async run(call) {
+      const { name, ttlMs = JOIN_TOKEN_MS } = call.body<{ name?: string; ttlMs?: number }>();
+      return json(await call.execute({ type: "addNode", name, ttlMs }, {}), 201);
+    },
+  },
+  {
+    name: "removeMember",
+    at: "DELETE /cluster/members/{member}",
+    summary: "Removes a node from the cluster.",
+    requests: ["leaveCluster"],
+    answers: { 204: undefined },
+    async run(call) {
+      await call.execute({ type: "leaveCluster", name: call.parameter("member") }, {});
+      return NO_CONTENT;
+    },
+  },
+  {
+    name: "checkpoint",
+    at: "POST /checkpoint",
+    summary: "Takes a checkpoint on the node that is asked.",
+    requests: ["checkpoint"],
+    answers: { 204: undefined },
+    run: (call) => call.db.checkpoint().then(() => NO_CONTENT),
+  },
+  {
+    name: "compact",
+    at: "POST /compact",
+    summary:
+      "Gives unused disk space back. If it times out, what was done stays, and it may be repeated.",
+    requests: ["compact"],
+    answers: { 200: output({ bytesFreed: COUNT, askedNodes: listOf(TEXT) }, { node: TEXT }) },
+    isOfLeader: true,
+    run: async (call) => json(await compactStore(call, { signal: call.asked.exchange.signal })),
+  },
+];

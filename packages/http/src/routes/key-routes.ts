@@ -1,0 +1,165 @@
+import { type Key, decodeExact, decodeKey, toPlain } from "@kvs/codec";
+import { type KeyOperation, type RawEntry, TTL_MS_MAX, keyBounds } from "@kvs/protocol";
+import type { Call } from "../call.ts";
+import { PAGE_SIZE, pageOf } from "../cursors.ts";
+import { badRequest, notFound } from "../errors.ts";
+import { Data, NO_CONTENT, type Reply, committed } from "../reply.ts";
+import { DATABASE, type Route } from "../route.ts";
+import {
+  COUNT,
+  FLAG,
+  type Fields,
+  type Schema,
+  TEXT,
+  VALUE,
+  choice,
+  described,
+  input,
+  listOf,
+  output,
+} from "../schema.ts";
+
+export const TYPE: Fields = {
+  type: described(
+    choice("text", "json"),
+    'With json, keys and ids in the URL are Extended JSON, such as 7 or ["a",1]. Default: text.',
+  ),
+};
+export const KEY: Schema = {
+  title: "Key",
+  description: "A text, a number, a boolean, null or bytes, or a list of those.",
+};
+export const COMMITTED: Schema = {
+  title: "Committed",
+  ...output({ version: described(COUNT, "That of the commit; 0 within a transaction.") }),
+};
+const TTL: Schema = {
+  type: "integer",
+  minimum: 1,
+  maximum: TTL_MS_MAX,
+  description: "Milliseconds until the value expires.",
+};
+const BOUNDS = ["prefix", "gt", "gte", "lt", "lte"] as const;
+
+export const KEY_ROUTES: readonly Route[] = [
+  {
+    name: "getKey",
+    at: `GET ${DATABASE}/keys/{key}`,
+    summary: "Reads the value of a key.",
+    requests: ["get", "getForUpdate"],
+    query: { ...TYPE, forUpdate: described(FLAG, "Within a transaction: locks the key.") },
+    answers: { 200: VALUE },
+    hasVersion: true,
+    async run(call) {
+      const isLocking = call.asked.query["forUpdate"] === true;
+      if (isLocking && !call.isInTransaction)
+        throw badRequest("forUpdate needs the parameter transaction");
+      const found = call.execute(
+        { type: isLocking ? "getForUpdate" : "get", key: keyOf(call) },
+        {},
+      );
+      // An answer that comes at once is a view of its page, which an `await` would outlast.
+      return valueReply(call, found instanceof Promise ? await found : found);
+    },
+  },
+  {
+    name: "putKey",
+    at: `PUT ${DATABASE}/keys/{key}`,
+    summary: "Puts the body under a key.",
+    requests: ["put"],
+    query: { ...TYPE, ttlMs: TTL },
+    body: VALUE,
+    answers: { 200: COMMITTED },
+    hasVersion: true,
+    async run(call) {
+      const { condition: ifVersion, query, body: value } = call.asked;
+      if (ifVersion === "*") throw badRequest("the put of a key takes an ETag in If-Match, not *");
+      const ttlMs = query["ttlMs"] as number | undefined;
+      return committed(
+        await call.execute({ type: "put", key: keyOf(call), value, ifVersion, ttlMs }, {}),
+      );
+    },
+  },
+  {
+    name: "deleteKey",
+    at: `DELETE ${DATABASE}/keys/{key}`,
+    summary: "Removes a key.",
+    requests: ["delete"],
+    query: TYPE,
+    answers: { 204: undefined },
+    hasVersion: true,
+    async run(call) {
+      const request = { type: "delete", key: keyOf(call), ...versionOf(call) } as const;
+      if (await call.execute(request, {})) return NO_CONTENT;
+      throw notFound("key");
+    },
+  },
+  {
+    name: "scanKeys",
+    at: `GET ${DATABASE}/keys`,
+    summary: "Reads a range of keys in order.",
+    requests: ["scan"],
+    query: {
+      ...Object.fromEntries(BOUNDS.map((name) => [name, TEXT])),
+      ...TYPE,
+      reverse: FLAG,
+      keysOnly: FLAG,
+      limit: { type: "integer", minimum: 1 },
+      ...PAGE_SIZE,
+    },
+    answers: {
+      200: pageOf({ title: "Entry", ...output({ key: KEY, version: COUNT }, { value: VALUE }) }),
+    },
+    run(call) {
+      const { query, services } = call.asked;
+      const given = BOUNDS.filter((name) => query[name] !== undefined);
+      const bounds = given.map((name) => [name, toPlain(call.typed(query[name] as string, name))]);
+      const range = {
+        ...keyBounds(Object.fromEntries(bounds)),
+        isReverse: query["reverse"] === true,
+        isKeysOnly: query["keysOnly"] === true,
+        limit: query["limit"] as number | undefined,
+      };
+      return services.cursors.first(
+        call,
+        () => call.execute({ type: "scan", range }, {}),
+        ({ key, value, version }, form) => ({
+          key: decodeKey(key),
+          value: value && new Data(decodeExact(value), form),
+          version,
+        }),
+      );
+    },
+  },
+  {
+    name: "batchKeys",
+    at: `POST ${DATABASE}/keys`,
+    summary: "Puts and removes keys, all or none.",
+    requests: ["batch"],
+    body: listOf(input({ type: choice("put", "delete"), key: KEY }, { value: VALUE, ttlMs: TTL })),
+    answers: { 200: COMMITTED },
+    async run(call) {
+      const operations = call.body<KeyOperation[]>().map((operation, at) => {
+        if (operation.type === "put" && operation.value === undefined) {
+          throw badRequest(`body[${at}] needs the member value`);
+        }
+        return { ...operation, key: toPlain(operation.key) as Key };
+      });
+      return committed((await call.db.kv.batch(operations)).version);
+    },
+  },
+];
+
+function keyOf(call: Call): Key {
+  return toPlain(call.typed(call.parameter("key"), "the key")) as Key;
+}
+
+function valueReply(call: Call, entry: RawEntry | undefined): Reply {
+  if (entry === undefined) throw notFound("key");
+  return { body: call.data(decodeExact(entry.value)).text, version: entry.version };
+}
+
+/** The condition of a write that needs its key or document to exist anyway. */
+export function versionOf({ asked: { condition } }: Call): { readonly ifVersion?: number } {
+  return typeof condition === "number" ? { ifVersion: condition } : {};
+}

@@ -1,0 +1,233 @@
+import {
+  type DocumentValue,
+  decodeExact,
+  decodeExactInto,
+  encodeDocument,
+  memberOf,
+} from "@kvs/codec";
+import {
+  type Aggregation,
+  Encoded,
+  FOUND_LIMITS,
+  type FindQuery,
+  type FoundDocument,
+  QUERY_LIMITS,
+  type QueryFields,
+  aggregateRequest,
+  queryDocument,
+} from "@kvs/protocol";
+import type { Call } from "../call.ts";
+import { PAGE_SIZE, cursorGone, pageOf } from "../cursors.ts";
+import { badRequest } from "../errors.ts";
+import { Data, NO_CONTENT, type Reply, json } from "../reply.ts";
+import type { Members } from "../request-input.ts";
+import { COLLECTION, type Route } from "../route.ts";
+import {
+  COUNT,
+  FLAG,
+  type Fields,
+  NUMBER,
+  OBJECT,
+  type Schema,
+  TEXT,
+  VALUE,
+  described,
+  input,
+  listOf,
+  output,
+} from "../schema.ts";
+
+export const DOCUMENT: Schema = {
+  title: "Document",
+  type: "object",
+  description: "An object in Extended JSON. Its _id identifies it.",
+};
+export const FILTER: Schema = {
+  title: "Filter",
+  type: "object",
+  description: "A filter in MongoDB's syntax.",
+};
+export const SORT: Schema = {
+  title: "Sort",
+  type: "object",
+  description: "Fields with 1 or -1, the most significant first.",
+};
+export const MATCHING: Fields = {
+  collation: OBJECT,
+  hint: described({ type: ["string", "object"] }, "The name or the fields of the index to use."),
+  let: described(OBJECT, "Variables for expressions."),
+  maxTimeMS: COUNT,
+  comment: VALUE,
+};
+const RANGE: Fields = { filter: FILTER, sort: SORT, projection: OBJECT, skip: COUNT, limit: COUNT };
+const QUERY: Fields = { ...RANGE, ...MATCHING };
+const PIPELINE: Fields = { pipeline: described(listOf(OBJECT), "Stages in MongoDB's syntax.") };
+const DOCUMENTS: Schema = { title: "DocumentPage", ...pageOf(DOCUMENT) };
+const EXPLANATION: Schema = {
+  title: "Explanation",
+  ...output({
+    plan: OBJECT,
+    rejectedPlans: listOf(OBJECT),
+    isCached: FLAG,
+    keysExamined: COUNT,
+    documentsExamined: COUNT,
+    documentsReturned: COUNT,
+    timeMs: NUMBER,
+  }),
+};
+
+export const QUERY_ROUTES: readonly Route[] = [
+  {
+    name: "listDocuments",
+    at: `GET ${COLLECTION}/documents`,
+    summary: "Finds documents by a query in the URL.",
+    requests: ["find"],
+    query: { ...RANGE, ...PAGE_SIZE },
+    answers: { 200: DOCUMENTS },
+    run: (call) => find(call, call.asked.query),
+  },
+  {
+    name: "find",
+    at: `POST ${COLLECTION}/find`,
+    summary: "Finds documents by a query in the body.",
+    requests: ["find"],
+    body: input({}, { ...QUERY, ...PAGE_SIZE }),
+    answers: { 200: DOCUMENTS },
+    run: (call) => find(call, call.body()),
+  },
+  {
+    name: "count",
+    at: `POST ${COLLECTION}/count`,
+    summary: "Counts the documents that a query finds.",
+    requests: ["count"],
+    body: input({}, { filter: FILTER, skip: COUNT, limit: COUNT, ...MATCHING }),
+    answers: { 200: output({ count: COUNT }) },
+    run: async (call) =>
+      json({ count: await call.execute({ type: "count", ...queryOf(call, call.body()) }, {}) }),
+  },
+  {
+    name: "explain",
+    at: `POST ${COLLECTION}/explain`,
+    summary: "Runs a query, and tells how its documents were found.",
+    requests: ["explain"],
+    body: input({}, QUERY),
+    answers: { 200: EXPLANATION },
+    run: async (call) =>
+      json(await call.execute({ type: "explain", ...queryOf(call, call.body()) }, {})),
+  },
+  {
+    name: "distinct",
+    at: `POST ${COLLECTION}/distinct`,
+    summary: "Lists the different values of a field, in ascending order.",
+    requests: ["distinct"],
+    body: input({ field: TEXT }, { filter: FILTER, collation: OBJECT, ...PAGE_SIZE }),
+    answers: { 200: pageOf(VALUE) },
+    run(call) {
+      const { field } = call.body<{ field: string }>();
+      const request = { type: "distinct", field, ...queryOf(call, call.body()) } as const;
+      return call.asked.services.cursors.first(
+        call,
+        () => call.execute(request, {}),
+        (found, form) => new Data(memberOf(exactDocument(found) as never, "v"), form),
+      );
+    },
+  },
+  {
+    name: "aggregate",
+    at: `POST ${COLLECTION}/aggregate`,
+    summary:
+      "Runs a pipeline. One that ends in $out or $merge writes, and answers with an empty page.",
+    requests: ["aggregate", "aggregateInto"],
+    body: input(PIPELINE, { ...MATCHING, bypassValidation: FLAG, ...PAGE_SIZE }),
+    answers: { 200: DOCUMENTS },
+    async run(call) {
+      const { pageSize: _pageSize, ...aggregation } = call.body<Aggregation & Members>();
+      const request = aggregateRequest(call.collectionName, aggregation);
+      if (request.type === "aggregate") return documents(call, request);
+      if (call.asked.exchange.request.headers.has("idempotency-key")) {
+        throw badRequest(
+          "$out and $merge cannot be made to happen once; send them without an Idempotency-Key",
+        );
+      }
+      await call.execute(request, {});
+      return json({ items: [], cursor: null });
+    },
+  },
+  {
+    name: "explainPipeline",
+    at: `POST ${COLLECTION}/aggregate/explain`,
+    summary: "Runs a pipeline without its $out or $merge, and tells what each stage did.",
+    requests: ["aggregate"],
+    body: input(PIPELINE, MATCHING),
+    answers: {
+      200: output(
+        {
+          stages: listOf(output({ name: TEXT, documentsReturned: COUNT })),
+          documentsReturned: COUNT,
+          timeMs: NUMBER,
+        },
+        { query: EXPLANATION },
+      ),
+    },
+    async run(call) {
+      const { pipeline, ...options } = call.body<Aggregation>();
+      return json(await call.collection.aggregate(pipeline, options).explain());
+    },
+  },
+  {
+    name: "nextPage",
+    at: "POST /cursors/{cursor}",
+    summary: "Reads the next page. Each cursor works once, and the page has the next one.",
+    requests: [],
+    query: PAGE_SIZE,
+    answers: { 200: pageOf(VALUE) },
+    run: (call) => call.asked.services.cursors.next(call.asked, call.parameter("cursor")),
+  },
+  {
+    name: "closeCursor",
+    at: "DELETE /cursors/{cursor}",
+    summary: "Closes a cursor before its end.",
+    requests: [],
+    answers: { 204: undefined },
+    kind: "release",
+    async run(call) {
+      const cursor = call.asked.services.cursors.held.take(
+        call.asked.caller,
+        call.parameter("cursor"),
+      );
+      if (cursor === undefined) throw cursorGone();
+      await cursor.release();
+      return NO_CONTENT;
+    },
+  },
+];
+
+function find(call: Call, members: Members): Promise<Reply> {
+  return documents(call, { type: "find", ...queryOf(call, members) });
+}
+
+function documents(
+  call: Call,
+  request:
+    | ({ type: "find" } & QueryFields)
+    | Extract<ReturnType<typeof aggregateRequest>, { type: "aggregate" }>,
+): Promise<Reply> {
+  return call.asked.services.cursors.first(
+    call,
+    () => call.execute(request, {}),
+    (found, form) => new Data(exactDocument(found), form),
+  );
+}
+
+/** The members that belong to the query, encoded as on the wire, which checks them. */
+function queryOf(call: Call, members: Members): QueryFields {
+  const query: FindQuery = Object.fromEntries(
+    Object.entries(members).filter(([name]) => name in QUERY),
+  );
+  const encoded = new Encoded(encodeDocument(queryDocument(query), QUERY_LIMITS));
+  return { collection: call.collectionName, query: encoded };
+}
+
+function exactDocument({ id, data }: FoundDocument): DocumentValue {
+  return id === undefined ? decodeExact(data, FOUND_LIMITS) : decodeExactInto(data, { _id: id });
+}

@@ -1,0 +1,36 @@
+/** All routes. A new request gets a route in the file of its subject, or a line in `WITHOUT_ROUTE`. A test demands one of the two. */
+import { type RequestType } from "@kvs/protocol";
+import { type CompleteRoute, type Route, completeRoute } from "../route.ts";
+import { ACCOUNT_ROUTES } from "./account-routes.ts";
+import { CATALOG_ROUTES } from "./catalog-routes.ts";
+import { CHANGE_ROUTES } from "./change-routes.ts";
+import { CLUSTER_ROUTES } from "./cluster-routes.ts";
+import { DOCUMENT_ROUTES } from "./document-routes.ts";
+import { KEY_ROUTES } from "./key-routes.ts";
+import { QUERY_ROUTES } from "./query-routes.ts";
+import { TRANSACTION_ROUTES } from "./transaction-routes.ts";
+
+export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
+  keys: KEY_ROUTES,
+  documents: DOCUMENT_ROUTES,
+  queries: QUERY_ROUTES,
+  transactions: TRANSACTION_ROUTES,
+  changes: CHANGE_ROUTES,
+  catalog: CATALOG_ROUTES,
+  accounts: ACCOUNT_ROUTES,
+  cluster: CLUSTER_ROUTES,
+};
+
+export const ROUTES: readonly CompleteRoute[] = Object.values(ROUTES_BY_TAG)
+  .flat()
+  .map(completeRoute);
+
+/** The requests that HTTP does not offer, and why. */
+export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
+  fetch: "fetchEnvelope gives the same document with its version",
+  watchAll: "it gives MongoDB's events, to MongoDB's drivers",
+  copy: "kvsctl backup checks the copy as it saves it",
+  joinCluster: "only a node asks it",
+  follow: "only a node asks it",
+  followHead: "only a node asks it",
+};

@@ -1,0 +1,292 @@
+/** Three nodes in a simulation, with virtual time. */
+import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
+import { type Environment, isKvsError, sleep } from "@kvs/env";
+import { ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
+import { Simulation } from "@kvs/sim";
+import { expect, test } from "vitest";
+import { createHttpGateway } from "../src/index.ts";
+import { type Answer, type Headers, ROOT, SMALL_STORE, WITH_ROOT, outcomeOf } from "./world.ts";
+
+const NAMES = ["n1", "n2", "n3"];
+const SHOP = "/databases/shop";
+const COUNTER = `${SHOP}/collections/c/findOneAndUpdate`;
+const INCREMENT = {
+  filter: { _id: 1 },
+  update: { $inc: { n: 1 } },
+  upsert: true,
+  returnDocument: "after",
+};
+
+interface Cluster {
+  /** A request that the network loses has the status 0. */
+  ask(
+    this: void,
+    node: string,
+    line: string,
+    body?: unknown,
+    headers?: Headers,
+  ): Promise<Pick<Answer, "status" | "text" | "body">>;
+  /** Waits for a leader. @returns It, and the other nodes that run. */
+  roles(this: void): Promise<[leader: string, ...followers: string[]]>;
+  crash(this: void, node: string): void;
+  wait(this: void, ms: number): Promise<void>;
+  readonly servers: Map<string, Server>;
+}
+
+async function withCluster(
+  { seed = 1, ...options }: Partial<ServerOptions> & { readonly seed?: number },
+  body: (cluster: Cluster) => Promise<void>,
+): Promise<void> {
+  const simulation = new Simulation({ seed });
+  const running = new Map<string, ReplicatedNode>();
+  const servers = new Map<string, Server>();
+  const nodes = NAMES.map((name) => ({ name, host: name, port: 5000 }));
+  const start = async (environment: Environment, host: string): Promise<void> => {
+    const node = await ReplicatedNode.open(environment, {
+      cluster: { nodeName: host, nodes },
+      store: SMALL_STORE,
+    });
+    const own = {
+      databases: node,
+      clusterControl: node,
+      peers: node,
+      host,
+      nodeId: host,
+      insecure: true,
+    };
+    servers.set(
+      host,
+      await Server.start(environment, {
+        ...own,
+        httpGateway: () => createHttpGateway(environment),
+        ...options,
+      }),
+    );
+    running.set(host, node);
+  };
+  const hosts = new Map(
+    NAMES.map((name) => [
+      name,
+      simulation.addHost(name, { main: (environment) => start(environment, name) }),
+    ]),
+  );
+  const clusterOf = ({ network, clock }: Environment): Cluster => ({
+    servers,
+    wait: (ms) => sleep(clock, ms),
+    crash(name) {
+      running.delete(name);
+      hosts.get(name)!.crash();
+    },
+    async roles() {
+      for (;;) {
+        await sleep(clock, 500);
+        const [leader] = [...running].find(([, node]) => node.isLeading) ?? [];
+        const isKnown = [...running.values()].every((node) => node.status().leaderName === leader);
+        if (leader !== undefined && isKnown)
+          return [leader, ...[...running.keys()].filter((name) => name !== leader)];
+      }
+    },
+    async ask(node, line, json, headers = {}) {
+      const [method, path] = line.split(" ") as [string, string];
+      const request = {
+        method,
+        headers: new Map(Object.entries(headers)),
+        body: encodeUtf8(JSON.stringify(json) ?? ""),
+        timeoutMs: 120_000,
+      };
+      try {
+        const { status, body: bytes } = await network.request(
+          `http://${node}:5000/v1${path}`,
+          request,
+        );
+        const text = decodeUtf8(bytes!);
+        return {
+          status,
+          text,
+          body: text.startsWith("retry") || text === "" ? undefined : JSON.parse(text),
+        };
+      } catch (error) {
+        if (!isKvsError(error)) throw error;
+        return { status: 0, text: "", body: undefined };
+      }
+    },
+  });
+  let isDone = false;
+  simulation.addHost("test", {
+    main: (environment) => body(clusterOf(environment)).then(() => void (isDone = true)),
+  });
+  await simulation.run({ until: () => isDone, untilMs: 3_600_000 });
+  expect(isDone).toBe(true);
+}
+
+test("any node takes a caller's writes, the steps of its transaction, and its cursor", () =>
+  withCluster(WITH_ROOT, async ({ ask, roles, wait }) => {
+    const [leader, first, second] = (await roles()) as [string, string, string];
+    await wait(2000);
+
+    expect(outcomeOf(await ask(first, `PUT ${SHOP}/keys/a%5Cb%23`, 1, ROOT))).toBe("200");
+    const { transaction } = (await ask(first, `POST ${SHOP}/transactions`, {}, ROOT)).body;
+    await ask(second, `PUT ${SHOP}/keys/b?transaction=${transaction}`, 2, ROOT);
+    await ask(leader, `PUT ${SHOP}/keys/c?transaction=${transaction}`, 3, ROOT);
+    await ask(first, `POST ${SHOP}/transactions/${transaction}/commit`, {}, ROOT);
+    const page = (await ask(first, `GET ${SHOP}/keys?pageSize=1`, undefined, ROOT)).body;
+    const next = (await ask(second, `POST /cursors/${page.cursor}?pageSize=5`, {}, ROOT)).body;
+
+    expect([...page.items, ...next.items].map(({ key }) => key)).toEqual(["a\\b#", "b", "c"]);
+    const pipeline = [{ $out: "copy" }];
+    expect(
+      outcomeOf(await ask(first, `POST ${SHOP}/collections/c/aggregate`, { pipeline }, ROOT)),
+    ).toBe("200");
+    expect(outcomeOf(await ask(leader, `PUT ${SHOP}/keys/d`, 1, { "kvs-forwarded": "gA==" }))).toBe(
+      "401 UNAUTHENTICATED",
+    );
+    expect(
+      outcomeOf(await ask(first, `PUT ${SHOP}/keys/d`, 1, { ...ROOT, "kvs-forwarded": "x" })),
+    ).toBe("503 NOT_LEADER");
+    expect(
+      (await ask(first, "POST /cluster/transferLeadership", { to: second }, ROOT)).body,
+    ).toEqual({ leaderName: second });
+    await roles();
+    expect(outcomeOf(await ask(first, `DELETE /cluster/members/${leader}`, undefined, ROOT))).toBe(
+      "204",
+    );
+  }));
+
+test.for([1, 2, 3, 4, 5, 6])(
+  "sixteen copies of a write with a key count once across a failover (seed %i)",
+  (seed) =>
+    withCluster({ seed }, async ({ ask, roles, wait, crash }) => {
+      const [leader] = await roles();
+      await ask(leader, `POST ${COUNTER}`, INCREMENT, { "idempotency-key": "before" });
+      const copy = async (at: number): Promise<string> => {
+        for (let tries = at; ; tries++) {
+          const { status, text } = await ask(NAMES[tries % 3]!, `POST ${COUNTER}`, INCREMENT, {
+            "idempotency-key": "k",
+          });
+          if (status !== 0 && status !== 503) return text;
+          await wait(200);
+        }
+      };
+
+      const copies = Promise.all(Array.from({ length: 16 }, (_, at) => copy(at)));
+      await wait(2 * seed); // before, during or after the commit
+      crash(leader);
+
+      expect(new Set(await copies)).toEqual(new Set(['{"document":{"_id":1,"n":2}}\n']));
+      const [next] = await roles();
+      expect(
+        (await ask(next, `POST ${COUNTER}`, INCREMENT, { "idempotency-key": "before" })).body
+          .document.n,
+      ).toBe(1);
+      expect((await ask(next, `GET ${SHOP}/collections/c/documents`)).body.items).toEqual([
+        { _id: 1, n: 2 },
+      ]);
+    }),
+);
+
+test("writes with different keys do not lose each other, and a key keeps its first answer, be it a failure", () =>
+  withCluster({}, async ({ ask, roles }) => {
+    const [leader, follower] = (await roles()) as [string, string];
+    const keyed = (key: string, line: string, body?: unknown) =>
+      ask(follower, line, body, { "idempotency-key": key });
+
+    const answers = await Promise.all(
+      Array.from({ length: 16 }, (_, at) => keyed(`${at}`, `POST ${COUNTER}`, INCREMENT)),
+    );
+    const missed = await keyed("delete", `DELETE ${SHOP}/keys/k`);
+    const put = await keyed("put", `PUT ${SHOP}/keys/k`, 1);
+
+    expect(new Set(answers.map(({ body }) => body.document.n)).size).toBe(16);
+    expect(await keyed("delete", `DELETE ${SHOP}/keys/k`)).toEqual(missed);
+    expect(await keyed("put", `PUT ${SHOP}/keys/k`, 1)).toEqual(put);
+    expect((await ask(leader, `GET ${SHOP}/keys`)).body.items).toEqual([
+      { key: "k", value: 1, ...put.body },
+    ]);
+    expect(outcomeOf(await keyed("put", `PUT ${SHOP}/keys/k`, 2))).toBe("422 HTTP_KEY_REUSED");
+    expect(outcomeOf(await keyed("put", `PUT ${SHOP}/keys/l`, 1))).toBe("422 HTTP_KEY_REUSED");
+    expect(outcomeOf(await keyed("drop", `DELETE ${SHOP}`))).toBe("400 HTTP_BAD_REQUEST");
+  }));
+
+test("a commit with a key tells its outcome after its leader is gone", () =>
+  withCluster({}, async ({ ask, roles, crash }) => {
+    const [leader, follower] = (await roles()) as [string, string];
+    const write = async (key: string) => {
+      const { transaction } = (await ask(follower, `POST ${SHOP}/transactions`)).body;
+      await ask(follower, `PUT ${SHOP}/keys/${key}?transaction=${transaction}`, 1);
+      return () =>
+        ask(
+          follower,
+          `POST ${SHOP}/transactions/${transaction}/commit`,
+          {},
+          { "idempotency-key": key },
+        );
+    };
+    const [commitFirst, commitSecond] = [await write("first"), await write("second")];
+    const answer = await commitFirst();
+
+    crash(leader);
+    await roles();
+
+    expect(await commitFirst()).toEqual(answer);
+    expect((await commitSecond()).body.error).toMatchObject({ code: "TXN_ENDED", outcome: "none" });
+    expect((await ask(follower, `GET ${SHOP}/keys`)).body.items).toEqual([
+      { key: "first", value: 1, ...answer.body },
+    ]);
+  }));
+
+test("a follower's stream turns the log on, beats while nothing changes, and ends when its key expires", () =>
+  withCluster(WITH_ROOT, async ({ ask, roles, wait }) => {
+    const [leader, follower] = (await roles()) as [string, string];
+    await wait(2000);
+    const [{ createdAtMs }] = (await ask(leader, "GET /users", undefined, ROOT)).body;
+    const { key } = (
+      await ask(
+        leader,
+        "PUT /apiKeys/k",
+        { roles: ["read"], expiresAtMs: createdAtMs + 45_000 },
+        ROOT,
+      )
+    ).body;
+
+    const stream = ask(follower, `GET ${SHOP}/changes`, undefined, {
+      authorization: `Bearer ${key}`,
+    });
+    await wait(1000);
+    await ask(leader, `PUT ${SHOP}/keys/k`, 1, ROOT);
+
+    expect((await stream).text).toMatch(
+      /"key":"k".*\n\n(?:: heartbeat\nid: \w+\n\n){5,}event: failure\ndata: .*UNAUTHENTICATED.*\n\n$/,
+    );
+  }));
+
+test("cursors, transactions and streams are bounded, and what is idle expires", () =>
+  withCluster({}, async ({ ask, roles, wait, servers }) => {
+    const [leader] = await roles();
+    const many = async (line: string) => {
+      const answers = [];
+      for (let count = 0; count < 101; count++) answers.push(await ask(leader, line));
+      return answers;
+    };
+    await ask(leader, `POST ${SHOP}/collections/c/documents`, [{}, {}, {}]);
+
+    const pages = await many(`GET ${SHOP}/collections/c/documents?pageSize=1`);
+    const begun = await many(`POST ${SHOP}/transactions`);
+
+    expect(outcomeOf(await ask(leader, `POST /cursors/${pages[0]!.body.cursor}`))).toBe(
+      "410 CURSOR_EXPIRED",
+    );
+    expect(outcomeOf(await ask(leader, `POST /cursors/${pages[1]!.body.cursor}`))).toBe("200");
+    expect(begun.slice(-2).map(outcomeOf)).toEqual(["201", "429 TOO_MANY_TRANSACTIONS"]);
+    await wait(310_000);
+    expect(outcomeOf(await ask(leader, `POST /cursors/${pages[2]!.body.cursor}`))).toBe(
+      "410 CURSOR_EXPIRED",
+    );
+    expect((await ask(leader, `GET ${SHOP}`)).body).toMatchObject({
+      openCursors: 0,
+      transactions: { open: 0 },
+    });
+    await wait(6000);
+    expect(servers.get(leader)!.metrics()).toContain("kvs_http_connections 0");
+    const streams = Array.from({ length: 101 }, () => ask(leader, `GET ${SHOP}/changes`));
+    expect(outcomeOf(await Promise.race(streams))).toBe("429 HTTP_TOO_MANY_STREAMS");
+  }));

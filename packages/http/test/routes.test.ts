@@ -1,0 +1,438 @@
+/** Each answer is also checked against the OpenAPI document, by `ask`. */
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { ROUTES } from "../src/routes/routes.ts";
+import type { Schema } from "../src/schema.ts";
+import {
+  type Answer,
+  type World,
+  expectToFit,
+  openEvents,
+  outcomeOf,
+  startWorld,
+} from "./world.ts";
+
+let world: World;
+const ask: World["ask"] = (...given) => world.ask(...given);
+const outcome: (...given: Parameters<World["ask"]>) => Promise<string> = (...given) =>
+  ask(...given).then(outcomeOf);
+const read = async (line: string, body?: unknown): Promise<Answer["body"]> =>
+  (await ask(line, body)).body;
+
+beforeAll(async () => void (world = await startWorld()));
+afterAll(() => world.close());
+
+describe("keys", () => {
+  const KEYS = "/databases/keys/keys";
+
+  test("a value keeps its types, in relaxed or canonical form, and its version is the ETag", async () => {
+    const text = '{"2":5.0,"1":9007199254740993,"at":{"$date":"2026-01-31T12:00:00.000Z"}}';
+
+    const put = await ask(`PUT ${KEYS}/a/b%20c`, text);
+    const got = await ask(`GET ${KEYS}/a%2Fb%20c`);
+
+    expect([got.text.trim(), got.headers["etag"]]).toEqual([text, `"${put.body.version}"`]);
+    expect((await read(`GET ${KEYS}/a/b%20c?format=canonical`))["2"]).toEqual({
+      $numberDouble: "5.0",
+    });
+    expect(await ask(`HEAD ${KEYS}/a/b%20c`)).toMatchObject({ status: 200, text: "" });
+  });
+
+  test("a write with a condition happens only at that version", async () => {
+    const { headers } = await ask(`PUT ${KEYS}/c`, 1, { "if-none-match": "*" });
+    const etag = { "if-match": headers["etag"] as string };
+
+    expect(await outcome(`PUT ${KEYS}/c`, 2, { "if-none-match": "*" })).toBe(
+      "412 VERSION_MISMATCH",
+    );
+    expect(await outcome(`PUT ${KEYS}/c`, 3, etag)).toBe("200");
+    expect(await outcome(`DELETE ${KEYS}/c`, undefined, etag)).toBe("412 VERSION_MISMATCH");
+    expect(await outcome(`PUT ${KEYS}/c`, 4, { "if-match": "three" })).toBe("400 HTTP_BAD_REQUEST");
+    expect(await outcome(`POST ${KEYS}`, [], etag)).toBe("400 HTTP_BAD_REQUEST");
+    expect([await outcome(`DELETE ${KEYS}/c`), await outcome(`DELETE ${KEYS}/c`)]).toEqual([
+      "204",
+      "404 HTTP_NOT_FOUND",
+    ]);
+  });
+
+  test("a range comes in pages, and each cursor works once", async () => {
+    await ask(
+      `POST ${KEYS}`,
+      [1, 2, 3, 4, 5].map((at) => ({ type: "put", key: ["n", at], value: at })),
+    );
+
+    const first = await read(`GET ${KEYS}?type=json&prefix=%5B%22n%22%5D&reverse&pageSize=2`);
+    const second = await read(`POST /cursors/${first.cursor}`);
+
+    expect([...first.items, ...second.items].map(({ key }) => key[1])).toEqual([5, 4, 3, 2]);
+    expect(await outcome(`POST /cursors/${first.cursor}`)).toBe("410 CURSOR_EXPIRED");
+    expect(await outcome(`DELETE /cursors/${second.cursor}`)).toBe("204");
+    expect(await read(`GET ${KEYS}/%5B%22n%22,3%5D?type=json`)).toBe(3);
+  });
+});
+
+describe("documents", () => {
+  const PEOPLE = "/databases/documents/collections/people";
+
+  test.for(['"a/b c\\r\\nSet-Cookie: <b>"', '".."', "7", '{"$oid":"65a000000000000000000001"}'])(
+    "the Location of the id %s leads to its document",
+    async (id) => {
+      const { headers } = await ask(`POST ${PEOPLE}/documents`, `{"_id":${id}}`);
+
+      expect(headers["location"]).toMatch(/^[\w/%?=.-]+$/);
+      expect((await ask(`GET ${(headers["location"] as string).slice(3)}`)).text.trim()).toBe(
+        `{"_id":${id}}`,
+      );
+      expect(await outcome(`POST ${PEOPLE}/documents`, `{"_id":${id}}`)).toBe("409 DUPLICATE_ID");
+    },
+  );
+
+  test("PUT, PATCH and DELETE go by the ETag, and answer with the next one", async () => {
+    const at = `${PEOPLE}/documents/ada`;
+    const match = ({ headers }: Answer) => ({ "if-match": headers["etag"] as string });
+    expect(await outcome(`PUT ${at}`, {}, { "if-match": "*" })).toBe("412 VERSION_MISMATCH");
+
+    const made = await ask(`PUT ${at}`, { born: 1814 }, { "if-none-match": "*" });
+    const same = await ask(`PUT ${at}`, { born: 1814 }, match(made));
+    const patched = await ask(`PATCH ${at}`, { $inc: { born: 1 } }, match(same));
+
+    expect(await ask(`GET ${at}`)).toMatchObject({
+      body: { _id: "ada", born: 1815 },
+      headers: { etag: patched.headers["etag"] },
+    });
+    expect(await outcome(`PUT ${at}`, { $set: { born: 1 } })).toBe("400 QUERY_UNSUPPORTED");
+    expect(
+      await outcome(`PATCH ${PEOPLE}/documents/%7B%22$gt%22:%22%22%7D?type=json`, {
+        $set: { a: 1 },
+      }),
+    ).toMatch(/^40[04]/);
+    expect(await outcome(`DELETE ${at}`, undefined, match(made))).toBe("412 VERSION_MISMATCH");
+    expect(await outcome(`DELETE ${at}`, undefined, match(patched))).toBe("204");
+    expect(await outcome(`PATCH ${at}`, { $inc: { born: 1 } })).toBe("404 HTTP_NOT_FOUND");
+  });
+
+  test("queries and pipelines find what was inserted", async () => {
+    const at = "/databases/documents/collections/numbers";
+    await ask(
+      `POST ${at}/documents`,
+      [1, 2, 3, 4].map((n) => ({ _id: n, odd: n % 2 })),
+    );
+    const pipeline = [{ $group: { _id: "$odd", sum: { $sum: "$_id" } } }, { $sort: { _id: 1 } }];
+    const filter = { odd: 1 };
+
+    expect(
+      await read(`POST ${at}/find`, { filter, sort: { _id: -1 }, projection: { odd: 0 } }),
+    ).toEqual({ items: [{ _id: 3 }, { _id: 1 }], cursor: null });
+    expect((await read(`GET ${at}/documents?filter=%7B%22odd%22:0%7D&skip=1`)).items).toEqual([
+      { _id: 4, odd: 0 },
+    ]);
+    expect(await read(`POST ${at}/count?format=canonical`, { filter })).toEqual({ count: 2 });
+    expect((await read(`POST ${at}/distinct`, { field: "odd" })).items).toEqual([0, 1]);
+    expect(await read(`POST ${at}/explain`, { filter })).toMatchObject({ documentsReturned: 2 });
+    expect((await read(`POST ${at}/aggregate`, { pipeline })).items).toEqual([
+      { _id: 0, sum: 6 },
+      { _id: 1, sum: 4 },
+    ]);
+    expect(await read(`POST ${at}/aggregate/explain`, { pipeline })).toMatchObject({
+      documentsReturned: 2,
+    });
+    await ask(`POST ${at}/aggregate`, { pipeline: [...pipeline, { $out: "sums" }] });
+    expect(await read("POST /databases/documents/collections/sums/count")).toEqual({ count: 2 });
+  });
+
+  test("writes by a filter answer as the library does", async () => {
+    const at = "/databases/documents/collections/stock";
+    const [filter, update] = [{ _id: 1 }, { $inc: { n: 1 } }];
+
+    expect(await read(`POST ${at}/updateOne`, { filter, update, upsert: true })).toMatchObject({
+      upsertedId: 1,
+    });
+    expect(
+      await read(`POST ${at}/updateMany`, { filter: {}, update, atomic: false }),
+    ).toMatchObject({ modifiedCount: 1 });
+    expect(
+      await read(`POST ${at}/findOneAndUpdate`, { filter, update, returnDocument: "after" }),
+    ).toEqual({ document: { _id: 1, n: 3 } });
+    expect(await read(`POST ${at}/replaceOne`, { filter, replacement: { n: 7 } })).toMatchObject({
+      matchedCount: 1,
+    });
+    expect(await read(`POST ${at}/findOneAndReplace`, { filter, replacement: {} })).toEqual({
+      document: { _id: 1, n: 7 },
+    });
+    const operations = [2, 2, 3].map((_id) => ({ insertOne: { document: { _id } } }));
+    expect(await ask(`POST ${at}/bulkWrite`, { operations, ordered: false })).toMatchObject({
+      status: 409,
+      body: {
+        result: { insertedIds: { 0: 2, 2: 3 } },
+        writeErrors: [{ index: 1, code: "DUPLICATE_ID" }],
+      },
+    });
+    expect(
+      await read(`POST ${at}/bulkWrite`, { operations: [{ updateOne: { filter, update } }] }),
+    ).toMatchObject({ modifiedCount: 1 });
+    expect(await read(`POST ${at}/findOneAndDelete`, { filter: { _id: 9 } })).toEqual({
+      document: null,
+    });
+    expect(await read(`POST ${at}/deleteOne`, { filter })).toEqual({ deletedCount: 1 });
+    expect(await outcome(`POST ${at}/deleteMany`, {})).toBe("400 HTTP_BAD_REQUEST");
+    expect(await read(`POST ${at}/deleteMany`, { filter: {} })).toEqual({ deletedCount: 2 });
+  });
+});
+
+describe("transactions", () => {
+  const BANK = "/databases/bank";
+  const begin = async (options?: object): Promise<string> =>
+    (await read(`POST ${BANK}/transactions`, options)).transaction;
+
+  test("steps are seen by others after the commit, except those after a savepoint", async () => {
+    const id = await begin();
+    await ask(`PUT ${BANK}/keys/a?transaction=${id}`, 1);
+    const savepoint = await read(`POST ${BANK}/transactions/${id}/savepoint`);
+    await ask(`POST ${BANK}/collections/log/documents?transaction=${id}`, {});
+    expect(
+      (await read(`GET ${BANK}/collections/log/documents?transaction=${id}`)).items,
+    ).toHaveLength(1);
+    await ask(`POST ${BANK}/transactions/${id}/rollbackTo`, savepoint);
+    expect(await read(`GET ${BANK}/keys/a?transaction=${id}&forUpdate`)).toBe(1);
+    expect(await outcome(`GET ${BANK}/keys/a`)).toBe("404 HTTP_NOT_FOUND");
+    expect(await outcome(`PUT /databases/other/keys/a?transaction=${id}`, 1)).toBe("410 TXN_ENDED");
+
+    const { version } = await read(`POST ${BANK}/transactions/${id}/commit`);
+
+    expect((await ask(`GET ${BANK}/keys/a`)).headers["etag"]).toBe(`"${version}"`);
+    expect(await read(`POST ${BANK}/collections/log/count`)).toEqual({ count: 0 });
+  });
+
+  test("a conflict is 409 and retryable, and a rollback leaves nothing", async () => {
+    const [lost, dropped] = [await begin({ isolation: "snapshot" }), await begin()];
+    await ask(`GET ${BANK}/keys/b?transaction=${lost}`);
+    await ask(`PUT ${BANK}/keys/b`, 1);
+    await ask(`PUT ${BANK}/keys/c?transaction=${dropped}`, 1);
+
+    const refused = await ask(`PUT ${BANK}/keys/b?transaction=${lost}`, 2);
+    await ask(`POST ${BANK}/transactions/${dropped}/rollback`);
+
+    expect(refused).toMatchObject({
+      status: 409,
+      body: { error: { code: "TXN_CONFLICT", retryable: true, outcome: "none" } },
+    });
+    expect(await outcome(`GET ${BANK}/keys/c`)).toBe("404 HTTP_NOT_FOUND");
+  });
+
+  test("a prepared transaction is listed and decided", async () => {
+    const id = await begin();
+    await ask(`PUT ${BANK}/keys/p?transaction=${id}`, 1);
+    await ask(`POST ${BANK}/transactions/${id}/prepare`, { globalId: "g" });
+
+    expect(await read("GET /prepared")).toMatchObject([{ globalId: "g" }]);
+    await ask("POST /prepared/g", { decision: "commit" });
+    expect(await read(`GET ${BANK}/keys/p`)).toBe(1);
+  });
+});
+
+describe("changes", () => {
+  const NEWS = "/databases/news";
+
+  test("each commit is an event, and Last-Event-ID goes on after it", async () => {
+    const { token } = await read(`POST ${NEWS}/changes`);
+    await ask(`PUT ${NEWS}/keys/k`, '"a\\n\\nevent: forged"');
+    const events = await openEvents(`${world.url}${NEWS}/changes?from=${token}`);
+    await ask(`POST ${NEWS}/collections/c/documents`, [{ _id: 1 }, { _id: 2 }]);
+
+    const [first, second] = [(await events.next()).value!, (await events.next()).value!];
+    const again = await openEvents(`${world.url}${NEWS}/changes?from=${token}`, {
+      "last-event-id": first.id!,
+    });
+
+    expect(first.data.changes).toEqual([{ type: "put", key: "k", value: "a\n\nevent: forged" }]);
+    expect(second.data.changes).toMatchObject([
+      { type: "insert", collection: "c", id: 1 },
+      { id: 2 },
+    ]);
+    expect((await again.next()).value).toEqual(second);
+    expectToFit("/components/schemas/Commit", second.data);
+    await Promise.all([events.return(undefined), again.return(undefined)]);
+  });
+
+  test("a large commit comes in parts, and a reader who reconnects between them gets each change once", async () => {
+    let { token } = await read(`POST ${NEWS}/collections/large/changes`);
+    const url = `${world.url}${NEWS}/collections/large/changes?filter={"_id":{"$gte":100}}`;
+    await ask(
+      `POST ${NEWS}/collections/large/documents`,
+      Array.from({ length: 1300 }, (_, _id) => ({ _id })),
+    );
+
+    const parts: { id: number }[][] = [];
+    for (let isPartial = true; isPartial;) {
+      const events = await openEvents(url, { "last-event-id": token });
+      const { id, data } = (await events.next()).value!;
+      await events.return(undefined);
+      parts.push(data.changes);
+      [token, isPartial] = [id, data.isPartial === true];
+    }
+
+    expect(parts.length).toBeGreaterThan(1);
+    expect(parts.flat().map(({ id }) => id)).toEqual(
+      Array.from({ length: 1200 }, (_, at) => at + 100),
+    );
+  });
+
+  test("a malformed token is refused before the stream begins, and retention can be set", async () => {
+    await ask("PUT /changeRetention", { mode: "on" });
+
+    expect(await outcome(`GET ${NEWS}/changes?from=x%0Adata:1`)).toBe("400 BAD_OPTION");
+    expect(await read("GET /changeRetention")).toMatchObject({ mode: "on", isOn: true });
+  });
+});
+
+test("collections, indexes and schemas are made, listed and removed", async () => {
+  const [db, at] = ["/databases/catalog", "/databases/catalog/collections/a"];
+  const schema = { type: "object", required: ["email"] };
+
+  expect([await outcome(`PUT ${at}`), await outcome(`PUT ${at}`)]).toEqual(["201", "204"]);
+  await ask(`POST ${at}/documents`, { _id: 1 });
+  await ask(`PATCH ${at}`, { validator: { n: { $ne: 0 } } });
+  expect(await read(`GET ${at}`)).toMatchObject({ options: { validator: { n: { $ne: 0 } } } });
+  expect(await read(`POST ${at}/indexes`, '{"key":{"2":1,"1":-1},"unique":true}')).toEqual({
+    name: "2_1_1_-1",
+    state: "ready",
+  });
+  expect(await outcome(`POST ${at}/documents`, {})).toBe("409 DUPLICATE_KEY");
+  expect(await read(`GET ${at}/indexes`)).toHaveLength(2);
+  await ask(`DELETE ${at}/indexes/2_1_1_-1`);
+  expect(await read(`PUT ${at}/schema`, { schema })).toMatchObject({ violations: [{ id: 1 }] });
+  expect(await read(`GET ${at}/schema`)).toMatchObject({ schema });
+  expect(await read(`POST ${at}/schema/check`)).toMatchObject({ invalidCount: 1 });
+  expect(await outcome(`POST ${at}/documents`, {})).toBe("422 SCHEMA_VIOLATION");
+  await ask(`DELETE ${at}/schema`);
+  await ask(`POST ${at}/rename`, { to: "b" });
+  expect(await read(`GET ${db}/collections`)).toMatchObject([{ name: "b" }]);
+  expect(await read(`GET ${db}`)).toMatchObject({ collections: ["b"] });
+  expect(await read("GET /databases")).toContain("catalog");
+  expect(await outcome(`DELETE ${db}/`)).toBe("404 HTTP_NOT_FOUND");
+  expect(await outcome(`DELETE ${db}/collections/b/documents/`)).toBe("404 HTTP_NOT_FOUND");
+  await ask(`DELETE ${db}/collections/b`);
+  await ask(`PUT ${db}/keys/k`, 1);
+  await ask(`DELETE ${db}`);
+  expect(await read("GET /databases")).not.toContain("catalog");
+});
+
+test("the node answers about its cluster and its files", async () => {
+  expect(await read("GET /cluster")).toMatchObject({ leaderName: "n1", members: [{ name: "n1" }] });
+  expect(await outcome("POST /cluster/joinTokens", { name: "n2" })).toBe("201");
+  expect([await outcome("POST /checkpoint"), await outcome("POST /compact")]).toEqual([
+    "204",
+    "200",
+  ]);
+  expect(world.server.metrics()).toContain(
+    'kvs_http_command_duration_seconds_count{command="getCluster"} 1',
+  );
+});
+
+test.for([
+  ["GET /nothing", undefined, 404, "openapi.json lists the routes"],
+  ["PUT /databases", undefined, 405, "takes GET"],
+  ["GET /databases/a.b/keys/k", undefined, 400, "name of a database"],
+  ["GET /databases/a/keys/%E9", undefined, 400, "UTF-8"],
+  ["GET /databases/a/keys/x/%2e%2e/y", undefined, 400, "cannot be . or .."],
+  ["GET /databases/a/keys?limt=1", undefined, 400, "did you mean limit?"],
+  ["GET /databases/a/keys?limit=1&limit=2", undefined, 400, "given twice"],
+  ["GET /databases/a/keys?__proto__=1", undefined, 400, "no parameter"],
+  ["PUT /databases/a/keys/k", undefined, 400, "needs a body"],
+  ["PUT /databases/a/keys/k", "a=1", 400, "not JSON"],
+  ["PUT /databases/a/keys/k", '{"a":1,"a":2}', 400, "twice"],
+  ["PUT /databases/a/keys/k", '{"$oid":"z"}', 400, "in the body"],
+  ["PUT /databases/a/keys/k", "[".repeat(100_000), 400, "not JSON"],
+  ["PUT /databases/a/keys/k", `"${"x".repeat(4 << 20)}"`, 413, "split it"],
+  ["POST /databases/a/collections/c/find", '{"name":"Ada"}', 400, 'no member "name"'],
+] as const)("%s is refused with its cause (case %#)", async ([line, body, status, words]) => {
+  expect(await ask(line, body)).toMatchObject({
+    status,
+    body: { error: { message: expect.stringContaining(words), outcome: "none" } },
+  });
+});
+
+test("a number or a date with more digits than are kept is rounded", async () => {
+  await ask(
+    "PUT /databases/a/keys/k",
+    '[0.1234567890123456789,{"$date":"2026-01-31T12:00:00.123456+00:00"}]',
+  );
+
+  expect(await read("GET /databases/a/keys/k")).toEqual([
+    0.12345678901234568,
+    { $date: "2026-01-31T12:00:00.123Z" },
+  ]);
+});
+
+test("no value of any member of any body makes the server fail", { timeout: 300_000 }, async () => {
+  await using own = await startWorld();
+  const odd = [
+    '"\\ud800"',
+    '""',
+    "-1",
+    "9007199254740991",
+    "[null]",
+    '{"1":{"$numberLong":"1"},"0":{"$minKey":1}}',
+    '{"$date":0}',
+  ];
+  const plain = ({ type, enum: names, required = [], properties, minimum = 0 }: Schema): string => {
+    if (properties !== undefined)
+      return `{${required.map((name) => `"${name}":${plain(properties[name]!)}`).join()}}`;
+    return (
+      { string: `"${names?.[0] ?? "a"}"`, integer: `${minimum}`, array: "[]", boolean: "true" }[
+        type as string
+      ] ?? "{}"
+    );
+  };
+  const fits = (text: string, { type }: Schema): boolean =>
+    type === undefined ||
+    [type]
+      .flat()
+      .includes(({ '"': "string", "[": "array", "{": "object" } as const)[text[0]!] ?? "integer");
+  const variants = (schema: Schema): string[] => [
+    ...odd.filter((text) => fits(text, schema)),
+    ...(schema.items === undefined ? [] : variants(schema.items).map((text) => `[${text}]`)),
+    ...Object.entries(schema.properties ?? {}).flatMap(([name, member]) => {
+      const others = plain({
+        ...schema,
+        required: schema.required!.filter((each) => each !== name),
+      });
+      return variants(member).map(
+        (text) => `{"${name}":${text}${others === "{}" ? "" : ","}${others.slice(1)}`,
+      );
+    }),
+  ];
+  const failed: string[] = [];
+
+  for (const { method, path, body } of ROUTES) {
+    await own.ask("PUT /databases/a/collections/a/documents/a", { a: 1 });
+    const line = `${method} ${path.replaceAll(/\{\w+\}/g, "a")}`;
+    const texts = body === undefined ? [] : variants(body);
+    const answers = await Promise.all(texts.map((text) => own.ask(line, text)));
+    failed.push(
+      ...texts.filter((_, at) => answers[at]!.status === 500).map((text) => `${line} ${text}`),
+    );
+  }
+
+  expect(failed).toEqual([]);
+});
+
+test("the tests above have used every route that needs no accounts and no other node", () => {
+  const elsewhere = /changes$|^\/(?:me|users|roles|apiKeys|cluster\/)/;
+
+  expect(
+    ROUTES.filter(({ name, path }) => !world.served.has(name) && !elsewhere.test(path)).map(
+      ({ name }) => name,
+    ),
+  ).toEqual([]);
+});
+
+test("a server that closes ends its streams, and has released all that they held", async () => {
+  const own = await startWorld();
+  const events = await openEvents(`${own.url}/databases/a/changes`);
+  await own.ask("POST /databases/a/transactions");
+  await vi.waitFor(() => expect(own.server.metrics()).toContain("kvs_http_connections 1"), 20_000);
+
+  await own.close();
+
+  expect((await events.next()).done).toBe(true);
+});

@@ -1,0 +1,65 @@
+/**
+ * What a server offers to the gateway that answers HTTP under `/v1` on its own port. The server keeps logins, limits, memory,
+ * guards and the rule for web pages. The gateway knows the routes, and calls for each request, in this order:
+ *
+ *   begin ─▶ open …, or forward ─▶ the server finishes the exchange with the answer
+ *
+ * Data are reached only through `open`, whose executors stand behind all guards.
+ */
+import type { CancelSignal, HttpRequest, HttpResponse, KvsError } from "@kvs/env";
+import type { Principal } from "../security/principal.ts";
+import type { GatewayCommandKind, GatewayUse } from "./gateway-host.ts";
+
+export interface HttpGateway {
+  /** Gives every `KvsError` as an answer. A rejection is a bug. */
+  answer(exchange: HttpExchange): Promise<HttpResponse>;
+  /** The answer to a request that the server refuses. */
+  refuse(request: HttpRequest, error: KvsError): HttpResponse;
+  /** Ends what has expired. Called a few times a second. */
+  sweep(nowMs: number): void;
+  /** Ends all cursors, transactions and streams. */
+  close(): Promise<void>;
+}
+
+/** One request and its answer. */
+export interface HttpExchange {
+  readonly request: HttpRequest;
+  /** Of the node that serves it. */
+  readonly nodeName: string;
+  /** The name of the leader, if that is another node and this request may be forwarded to it. */
+  readonly otherLeader: string | undefined;
+  /** By `Clock.monotonicMs`. Soon after it, the network hangs up. */
+  readonly deadlineMs: number;
+  /** Set at the deadline, unless the exchange has finished. */
+  readonly signal: CancelSignal;
+  /**
+   * Checks the credentials, and waits for the request's turn. Called once.
+   *
+   * @param name For metrics: one of a fixed list.
+   * @throws {KvsError} as `GatewayClient.begin`; `NOT_LEADER` on a witness.
+   */
+  begin(kind: Exclude<GatewayCommandKind, "greeting">, name: string): Promise<HttpCaller>;
+  /**
+   * Has another member answer a request for the caller. A request that was forwarded is not forwarded again.
+   *
+   * @param request Default: this one.
+   * @returns `undefined` if that member was not reached, or has not taken the request: nothing happened.
+   * @throws {KvsError} `NOT_LEADER` with the outcome `unknown`: the member was lost before it answered.
+   */
+  forward(
+    member: string,
+    request?: Pick<HttpRequest, "method" | "path" | "query" | "body">,
+  ): Promise<HttpResponse | undefined>;
+}
+
+/** A principal at one address. Its requests share it, as those of a connection do. */
+export interface HttpCaller {
+  readonly principal: Principal;
+  readonly roles: readonly string[];
+  /** As `GatewayClient.owner`. */
+  readonly owner: string;
+  /** Why its login has ended, if it has. What was opened for it must then be released. */
+  readonly refusal: KvsError | undefined;
+  /** As `GatewayClient.open`. */
+  open(database: string): GatewayUse | Promise<GatewayUse>;
+}

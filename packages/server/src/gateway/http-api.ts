@@ -1,0 +1,322 @@
+/**
+ * The server's side of the HTTP API. Each request takes these steps:
+ *
+ *   web page? ─▶ login ─▶ rates ─▶ memory ─▶ admission ─▶ the gateway ─▶ rates and memory of the answer
+ *
+ * 1. The credentials of every request are checked anew. Remembering a header would answer a guesser who is being throttled.
+ * 2. A long answer is sent as a stream, so that its memory stays charged until its reader has taken it.
+ * 3. The gateway's code is loaded at the first request.
+ */
+import {
+  AssertionFailure,
+  type CancelSignal,
+  CancelSource,
+  type HttpBodyStream,
+  type HttpRequest,
+  type HttpResponse,
+  type KvsError,
+  LONG_FRAME_BYTES,
+  type MemoryBudget,
+  isKvsError,
+} from "@kvs/env";
+import {
+  type HttpCaller,
+  type HttpExchange,
+  type HttpGateway,
+  REQUEST_TIMEOUT_MS,
+  protocolError,
+} from "@kvs/protocol";
+import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
+import { longestRequest, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
+import { type Limiter } from "../limits/limiter.ts";
+import { type Throttle } from "../limits/throttle.ts";
+import { type WebOrigins } from "../web-origins.ts";
+import { GatewayMetrics } from "./gateway-metrics.ts";
+import { type GatewayDependencies } from "./gateways.ts";
+import { HttpCallers, type SharedCaller } from "./http-callers.ts";
+import { forwardRequest, isForwarded } from "./http-forwarding.ts";
+
+/** The network serves 1024 requests at once. The rest are for probes, and for the other nodes. */
+const EXCHANGES_MAX = 768;
+/** The network hangs up after three times the time of a handshake. The error of a deadline has to leave before that. */
+const DEADLINE_HANDSHAKES = 2.5;
+/** The text of a body and the values that are parsed from it take about so many times the memory of a frame. */
+const JSON_FACTOR = 2;
+/** Answers beyond this length are streamed, in parts of this length. */
+const PART_BYTES: number = 256 << 10;
+
+export interface HttpApiDependencies extends GatewayDependencies {
+  readonly limiter: Limiter;
+  readonly origins: WebOrigins;
+  readonly load: () => HttpGateway | Promise<HttpGateway>;
+}
+
+/** Whether a request is one for the HTTP API. */
+export function isApiRequest({ path }: HttpRequest): boolean {
+  return path.startsWith("/v1/") || path === "/v1";
+}
+
+export class HttpApi {
+  readonly #host: HttpApiDependencies;
+  readonly #callers: HttpCallers;
+  readonly #metrics: GatewayMetrics;
+  readonly #running = new Set<Exchange>();
+  #loading: Promise<HttpGateway> | undefined;
+  #gateway: HttpGateway | undefined;
+
+  constructor(host: HttpApiDependencies) {
+    this.#host = host;
+    this.#metrics = new GatewayMetrics(host.metrics.registry, "http");
+    this.#callers = new HttpCallers(host, this.#metrics);
+  }
+
+  /** Answers a request that `WebOrigins.mayAsk` has allowed. */
+  async answer(request: HttpRequest): Promise<HttpResponse> {
+    const { origins, limiter } = this.#host;
+    const gateway = this.#gateway ?? (await (this.#loading ??= this.#load()));
+    const problem = origins.problemOfApiRequest(request);
+    const ask = (): Promise<HttpResponse> => this.#exchange(gateway, request);
+    // These need no login, so only their address can pay for them.
+    const isPublic = request.method === "OPTIONS" || request.path === "/v1/openapi.json";
+    const response =
+      problem === undefined
+        ? await (isPublic ? limiter.answerHttp(request, ask) : ask())
+        : gateway.refuse(request, protocolError("FORBIDDEN", problem));
+    const forPage = origins.headersFor(request.headers);
+    if (forPage.size === 0) return response;
+    return { ...response, headers: new Map([...(response.headers ?? []), ...forPage]) };
+  }
+
+  get hasLongMessage(): boolean {
+    return [...this.#running].some(({ hasLongMessage }) => hasLongMessage);
+  }
+
+  /** Called a few times a second. */
+  sweep(nowMs: number): void {
+    for (const exchange of this.#running) if (nowMs >= exchange.deadlineMs) exchange.expire();
+    this.#gateway?.sweep(nowMs);
+    this.#callers.sweep(nowMs);
+  }
+
+  async close(): Promise<void> {
+    await this.#gateway?.close();
+    this.#callers.sweep(Infinity);
+  }
+
+  async #load(): Promise<HttpGateway> {
+    return (this.#gateway = await this.#host.load());
+  }
+
+  async #exchange(gateway: HttpGateway, request: HttpRequest): Promise<HttpResponse> {
+    if (this.#running.size >= EXCHANGES_MAX) {
+      const message = `this node serves ${EXCHANGES_MAX} HTTP requests at once; try again`;
+      return gateway.refuse(request, protocolError("OVERLOADED", message));
+    }
+    const exchange = new Exchange(this.#host, this.#callers, request);
+    this.#running.add(exchange);
+    let response: HttpResponse;
+    try {
+      response = exchange.meter(await gateway.answer(exchange));
+    } catch (error) {
+      response = gateway.refuse(request, isKvsError(error) ? error : this.#internal(error));
+    }
+    this.#running.delete(exchange);
+    exchange.finish(this.#metrics, response.status);
+    return response;
+  }
+
+  /** The log gets the name and the stack of the error, without its message, which may quote a user's value. */
+  #internal(error: unknown): KvsError {
+    if (error instanceof AssertionFailure) this.#host.crash(error);
+    const { name, stack = "" } = error instanceof Error ? error : new Error("no error");
+    const at = stack.split("\n").find((line) => /^ +at /.test(line)) ?? "";
+    const fields = { error: name, at: at.trim() };
+    this.#host.environment.trace.event("error", "server.http", "a request has failed", fields);
+    const message = "the server failed unexpectedly; see its log";
+    return protocolError("INTERNAL", message, { outcome: "unknown" });
+  }
+}
+
+type Kind = Parameters<HttpExchange["begin"]>[0];
+
+class Exchange implements HttpExchange {
+  readonly request: HttpRequest;
+  readonly deadlineMs: number;
+  readonly #host: HttpApiDependencies;
+  readonly #callers: HttpCallers;
+  readonly #beganMs: number;
+  #cancel: CancelSource | undefined;
+  #caller: SharedCaller | undefined;
+  #name: string | undefined;
+  #reservedBytes = 0;
+  #admittedBytes: number | undefined;
+
+  constructor(host: HttpApiDependencies, callers: HttpCallers, request: HttpRequest) {
+    this.request = request;
+    this.#host = host;
+    this.#callers = callers;
+    this.#beganMs = host.environment.clock.monotonicMs();
+    this.deadlineMs = this.#beganMs + DEADLINE_HANDSHAKES * host.limits.handshakeTimeoutMs;
+  }
+
+  get nodeName(): string {
+    return this.#host.cluster.status().nodeName;
+  }
+
+  get otherLeader(): string | undefined {
+    const { cluster } = this.#host;
+    if (cluster.isLeading === true || isForwarded(this.request)) return undefined;
+    const { leaderName, nodeName } = cluster.status();
+    return leaderName === nodeName ? undefined : leaderName;
+  }
+
+  get signal(): CancelSignal {
+    return (this.#cancel ??= new CancelSource()).signal;
+  }
+
+  get hasLongMessage(): boolean {
+    return this.#reservedBytes > 0;
+  }
+
+  async begin(kind: Kind, name: string): Promise<HttpCaller> {
+    const { length } = this.request.body;
+    const isLimited = kind === "work" || kind === "step";
+    this.#name = name;
+    const caller = await this.#callers.enter(this.request);
+    this.#caller = caller;
+    const { throttle } = caller;
+    throttle?.refresh();
+    if (throttle?.isActive === true) await this.#pay(throttle, kind);
+    const waiting = isLimited || length > LONG_FRAME_BYTES ? this.#reserve(length) : undefined;
+    if (waiting !== undefined) await waiting;
+    if (this.#host.isClosing() && kind !== "release") throw shuttingDown();
+    this.#admit(isLimited);
+    return caller;
+  }
+
+  /** A step waits for its turn, as on a connection. Other work is refused at once, with the time to wait. */
+  #pay(throttle: Throttle, kind: Kind): Promise<void> | void {
+    const bytes = this.request.body.length;
+    if (kind === "commit" || kind === "release")
+      return throttle.payBytes(Math.max(0, bytes - FREE_BYTES));
+    const deadlineMs = this.#beganMs + (kind === "step" ? REQUEST_TIMEOUT_MS : 0);
+    return throttle.wait({ bytes, deadlineMs }, "nothing happened, try again");
+  }
+
+  #admit(isLimited: boolean): void {
+    const { admission } = this.#host;
+    if (isLimited && !admission.hasCapacity) throw overloaded(admission);
+    this.#admittedBytes = this.hasLongMessage ? 0 : this.request.body.length;
+    admission.enter(this.#admittedBytes);
+  }
+
+  /** A short request takes nothing, but waits while the budget is overdrawn. */
+  #reserve(length: number): Promise<void> | undefined {
+    const { memory } = this.#host.environment;
+    if (memory === undefined) return undefined;
+    if (length > longestRequest(memory)) throw tooLong(length, memory);
+    const bytes = length > LONG_FRAME_BYTES ? reservedBytesFor(JSON_FACTOR * length, memory) : 0;
+    if (bytes === 0 && memory.usedBytes <= memory.limitBytes) return undefined;
+    return memory.take(bytes, this.signal).then(
+      () => void (this.#reservedBytes = bytes),
+      () => Promise.reject(noMemory()),
+    );
+  }
+
+  forward(
+    member: string,
+    asked: Parameters<HttpExchange["forward"]>[1] = this.request,
+  ): Promise<HttpResponse | undefined> {
+    const { request } = this;
+    const { principal } = this.#caller!;
+    return forwardRequest(this.#host, { member, principal, request: { ...request, ...asked } });
+  }
+
+  expire(): void {
+    const message = "the request took longer than one over HTTP may; narrow it, or use a client";
+    this.#cancel ??= new CancelSource();
+    this.#cancel.cancel(protocolError("DEADLINE_EXCEEDED", message, { outcome: "unknown" }));
+  }
+
+  /**
+   * Has the caller pay for an answer, and charges a long one to the memory.
+   *
+   * @throws {KvsError} `OVERLOADED` for the long answer of a read, while the budget is overdrawn.
+   */
+  meter(response: HttpResponse): HttpResponse {
+    const caller = this.#caller;
+    if (caller === undefined) return response;
+    const { memory } = this.#host.environment;
+    const { body, stream } = response;
+    if (stream !== undefined) return { ...response, stream: metered(stream, caller, memory) };
+    if (body === undefined) return response;
+    const isLong = body.length > PART_BYTES && memory !== undefined;
+    if (isLong && this.request.method === "GET" && memory.usedBytes > memory.limitBytes) {
+      throw noMemory();
+    }
+    if (caller.throttle?.isActive === true) caller.throttle.payBytes(body.length);
+    if (!isLong) return response;
+    const headers = new Map(response.headers).set("content-length", String(body.length));
+    return { status: response.status, headers, stream: charged(body, memory) };
+  }
+
+  finish(metrics: GatewayMetrics, status: number): void {
+    const { admission, environment } = this.#host;
+    if (this.#admittedBytes !== undefined) admission.leave(this.#admittedBytes);
+    if (this.#reservedBytes > 0) environment.memory!.give(this.#reservedBytes);
+    this.#caller?.release();
+    if (this.#name === undefined) return;
+    metrics.command(this.#name, environment.clock.monotonicMs() - this.#beganMs, status >= 400);
+  }
+}
+
+/** A body in parts. It counts as used memory until it is closed. */
+function charged(body: Uint8Array, memory: MemoryBudget): HttpBodyStream {
+  let at = 0;
+  memory.charge(body.length);
+  return {
+    next: async () => (at < body.length ? body.subarray(at, (at += PART_BYTES)) : undefined),
+    close: () => memory.give(body.length),
+  };
+}
+
+/** Each part of the stream is paid for, and counts as used memory until the next one is asked for. */
+function metered(
+  stream: HttpBodyStream,
+  caller: SharedCaller,
+  memory: MemoryBudget | undefined,
+): HttpBodyStream {
+  const closing = new CancelSource();
+  let heldBytes = 0;
+  const hold = (bytes: number): void => {
+    memory?.give(heldBytes);
+    memory?.charge(bytes);
+    heldBytes = bytes;
+  };
+  const waitForTurn = async (bytes: number): Promise<void> => {
+    const { throttle } = caller;
+    throttle?.refresh();
+    const isPaid = throttle?.isActive === true && bytes > FREE_BYTES;
+    if (isPaid) await throttle.wait({ bytes, deadlineMs: Infinity }, "");
+    if (memory && memory.usedBytes > memory.limitBytes) await memory.take(0, closing.signal);
+  };
+  return {
+    async next() {
+      const sentBytes = heldBytes;
+      hold(0);
+      await waitForTurn(sentBytes).catch(() => undefined); // the stream has ended, and says so itself
+      const part = await stream.next();
+      if (!closing.signal.aborted) hold(part?.length ?? 0);
+      return part;
+    },
+    close() {
+      closing.cancel();
+      hold(0);
+      stream.close();
+    },
+  };
+}
+
+function noMemory(): KvsError {
+  return protocolError("OVERLOADED", "the server has no memory for this request now; try again");
+}

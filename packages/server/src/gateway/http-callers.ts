@@ -1,0 +1,196 @@
+/**
+ * Who asks over HTTP. HTTP has no connection to which a login could belong, so the requests of one principal from one address
+ * share a caller. It has the guards of a connection, counts as one connection in the limits, and gets one record of its login
+ * in the audit log. It ends some seconds after its last request, cursor, transaction or stream.
+ */
+import { type HttpRequest, type KvsError, isKvsError } from "@kvs/env";
+import {
+  type GatewayUse,
+  type HttpCaller,
+  type Principal,
+  checkDatabaseName,
+  protocolError,
+  toKvsError,
+} from "@kvs/protocol";
+import { loggedOut } from "../access/refusals.ts";
+import { plainAddress } from "../limits/networks.ts";
+import { type Throttle } from "../limits/throttle.ts";
+import { principalOfHeader } from "../login/http-login.ts";
+import { type Origin } from "../login/login-log.ts";
+import { GatewayLogin } from "./gateway-login.ts";
+import { type GatewayMetrics } from "./gateway-metrics.ts";
+import { type GatewayDependencies } from "./gateways.ts";
+import { forwardedPrincipal } from "./http-forwarding.ts";
+
+/** As long as the network keeps an idle socket. */
+const IDLE_MS = 5000;
+const CLIENT = "http";
+const DETAILS = { client: CLIENT };
+
+export class HttpCallers {
+  readonly #host: GatewayDependencies;
+  readonly #metrics: GatewayMetrics;
+  readonly #callers = new Map<string, SharedCaller>();
+
+  constructor(host: GatewayDependencies, metrics: GatewayMetrics) {
+    this.#host = host;
+    this.#metrics = metrics;
+  }
+
+  /**
+   * Checks the credentials of a request. The result is held, and must be released.
+   *
+   * @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, `OVERLOADED`; `NOT_LEADER` on a witness.
+   */
+  async enter(request: HttpRequest): Promise<SharedCaller> {
+    const { logins } = this.#host;
+    const { identity, remote, headers } = request;
+    const address = plainAddress(remote.host);
+    const origin: Origin = { connection: 0, address, identity, action: "http", details: DETAILS };
+    // A witness has no accounts and no data. Asking costs time, and a node that has callers is none.
+    if (this.#callers.size === 0 && logins.isWitness) throw logins.redirect();
+    const principal =
+      forwardedPrincipal(this.#host, request) ??
+      (await principalOfHeader(logins, origin, headers.get("authorization")));
+    const key = keyOf(principal, identity?.fingerprint);
+    const known = this.#callers.get(key);
+    if (known !== undefined && !known.hasEnded) return known.hold();
+    const caller = this.#add(key, { ...origin, address: principal.address }, principal);
+    const end = (error: KvsError): void => caller.end(error);
+    const connection = { remote, identity, isEncrypted: true };
+    if (identity !== undefined) this.#host.tlsListener?.watch(key, { connection, end });
+    return caller.hold();
+  }
+
+  /** Ends the callers that are idle, or whose account has ended. */
+  sweep(nowMs: number): void {
+    for (const [key, caller] of this.#callers) {
+      if (caller.sweep(nowMs)) continue;
+      this.#callers.delete(key);
+      this.#host.tlsListener?.forget(key);
+    }
+    this.#metrics.openCount = this.#callers.size;
+  }
+
+  #add(key: string, origin: Origin, principal: Principal): SharedCaller {
+    const { logins, limits } = this.#host;
+    try {
+      if (this.#callers.size >= limits.connectionsMax) {
+        throw protocolError(
+          "OVERLOADED",
+          "the HTTP API has all the callers that it may; try again",
+        );
+      }
+      const caller = new SharedCaller(this.#host, origin, principal);
+      this.#callers.set(key, caller);
+      this.#metrics.connections.add();
+      logins.log.accepted(origin, principal);
+      return caller;
+    } catch (error) {
+      logins.log.accepted(origin, principal, toKvsError(error, "none").code);
+      throw error;
+    }
+  }
+}
+
+/** All that the guards know of a principal, and the certificate whose revocation ends it. */
+function keyOf(principal: Principal, fingerprint: string | undefined): string {
+  const { type, method, address, stamp, keyId, expiresAtMs, roles, name } = principal;
+  const known = `http ${type} ${method} ${address} ${stamp} ${keyId} ${expiresAtMs} ${fingerprint}`;
+  return `${known} ${roles && JSON.stringify(roles)} ${name}`;
+}
+
+export class SharedCaller implements HttpCaller {
+  readonly principal: Principal;
+  readonly owner: string;
+  readonly throttle: Throttle | undefined;
+  readonly #host: GatewayDependencies;
+  readonly #origin: Origin;
+  readonly #login: GatewayLogin;
+  #refusal: KvsError | undefined;
+  /** Its requests under way, and the databases that were opened for it. */
+  #holders = 0;
+  /** The first sweep after its last use. */
+  #usedMs: number | undefined;
+
+  /** @throws {KvsError} `RATE_LIMITED`. */
+  constructor(host: GatewayDependencies, origin: Origin, principal: Principal) {
+    this.#host = host;
+    this.#origin = origin;
+    this.principal = principal;
+    const end = (error: KvsError): void => this.end(error);
+    this.#login = new GatewayLogin(host, { principal, client: CLIENT, end });
+    this.owner = this.#login.owner;
+    this.throttle = this.#login.throttle;
+  }
+
+  get roles(): readonly string[] {
+    return this.#host.logins.rolesOf(this.principal);
+  }
+
+  get hasEnded(): boolean {
+    return this.#refusal !== undefined;
+  }
+
+  /** The guards notice a change of the accounts, but not that a key or a JWT expires. */
+  get refusal(): KvsError | undefined {
+    if (!this.hasEnded && this.#host.access.rightsOf(this.principal, undefined) === undefined) {
+      this.end(loggedOut(this.principal));
+    }
+    return this.#refusal;
+  }
+
+  open(database: string): GatewayUse | Promise<GatewayUse> {
+    if (this.#refusal !== undefined) throw this.#refusal;
+    const use = this.#login.find(database);
+    return use === undefined ? this.#open(database) : this.#holding(use);
+  }
+
+  async #open(database: string): Promise<GatewayUse> {
+    checkDatabaseName(database); // rights are remembered by this name
+    try {
+      await this.#login.admit(database);
+    } catch (error) {
+      const origin = { ...this.#origin, details: { ...DETAILS, database } };
+      if (isKvsError(error)) this.#host.logins.log.accepted(origin, this.principal, error.code);
+      throw error;
+    }
+    return this.#holding(this.#login.open(database, await this.#host.databases.acquire(database)));
+  }
+
+  #holding(use: GatewayUse): GatewayUse {
+    this.hold();
+    return {
+      executor: use.executor,
+      release: () => {
+        use.release();
+        this.release();
+      },
+    };
+  }
+
+  hold(): this {
+    this.#holders++;
+    return this;
+  }
+
+  release(): void {
+    this.#holders--;
+    this.#usedMs = undefined;
+  }
+
+  end(error: KvsError): void {
+    if (this.hasEnded) return;
+    this.#refusal = error;
+    this.#login.close();
+  }
+
+  /** @returns Whether it goes on. */
+  sweep(nowMs: number): boolean {
+    if (this.refusal !== undefined) return false;
+    const isIdle = this.#holders === 0 && nowMs - (this.#usedMs ??= nowMs) >= IDLE_MS;
+    if (isIdle || nowMs === Infinity) this.end(loggedOut(this.principal));
+    else this.#login.sweep(nowMs);
+    return !this.hasEnded;
+  }
+}
