@@ -86,10 +86,7 @@ const CLIENT_OPTIONS: KnownOptions<ClientOptions> = new KnownOptions(
 );
 
 /** @param inUrl Counts where the options say nothing. @throws {KvsError} `BAD_OPTION`. */
-export function resolveClientOptions(
-  given: ClientOptions,
-  inUrl?: ClientLocation,
-): ClientSettings {
+export function resolveClientOptions(given: ClientOptions, inUrl?: ClientLocation): ClientSettings {
   const options = CLIENT_OPTIONS.read(given);
   const settings: ClientSettings = {
     timeoutMs: options.timeoutMs ?? REQUEST_TIMEOUT_MS,

@@ -7,12 +7,14 @@
  * 3. The version grows with each change. A driver names the one that it knows, and is answered at the next.
  * 4. A node is the primary only while it takes writes. A driver repeats a refused write once, and would spend that try on
  *    a leader that hands over; without a primary it waits for the next.
+ * 5. Read replicas are passive secondaries. They do not turn a router into a replica set, because they come and go, and a
+ *    driver drops a server that changes its kind.
  *
  * Source: server-discovery-and-monitoring.md and server-monitoring.md of mongodb/specifications.
  */
 import { type DocumentValue, ObjectId, toDate, toPlain } from "@kvs/codec";
 import type { CancelSignal, Environment } from "@kvs/env";
-import type { GatewayCluster, MemberRole } from "@kvs/protocol";
+import type { GatewayCluster, GatewayMember, MemberRole } from "@kvs/protocol";
 import type { CommandBody, Reply } from "./command.ts";
 import { mongoError } from "./commands/errors.ts";
 
@@ -108,7 +110,8 @@ export class Topology {
     const { isLeading, isClosing, members } = this.#cluster;
     if (isClosing) throw mongoError("ShutdownInProgress", "the server is shutting down");
     const { address, setName } = this.#options;
-    const isAlone = members.every(({ isSelf, role }) => isSelf || role === "joining");
+    const isAlone =
+      members.length > 0 && members.every(({ isSelf, role }) => isSelf || role === "joining");
     const isRouter = isAlone && address === undefined && setName === undefined;
     return {
       [name === "hello" ? "isWritablePrimary" : "ismaster"]: isLeading,
@@ -125,7 +128,9 @@ export class Topology {
   }
 }
 
-function replicaSet({ term, isLeading, members }: GatewayCluster, setName: string): Reply {
+function replicaSet(cluster: GatewayCluster, setName: string): Reply {
+  const { isLeading, replicas = [] } = cluster;
+  const members = [...cluster.members, ...replicas];
   const own = members.find(({ isSelf }) => isSelf);
   const list = (name: string, role: MemberRole): Reply => {
     const addresses = members.flatMap((each) => (each.role === role ? (each.address ?? []) : []));
@@ -144,16 +149,30 @@ function replicaSet({ term, isLeading, members }: GatewayCluster, setName: strin
     ...(own.role === "learner" && { passive: true }),
     ...(own.role === "witness" && { arbiterOnly: true }),
     ...(primary !== undefined && { primary }),
+    ...tagsOf(own),
     me: own.address,
-    ...(isLeading && { electionId: electionIdOf(term) }),
+    ...(isLeading && { electionId: electionIdOf(cluster) }),
   };
 }
 
-/** Drivers believe the leader with the greatest one, and so ignore a deposed leader that does not know it yet. */
-function electionIdOf(term: number): ObjectId {
+function tagsOf({ region, zone }: GatewayMember): Reply {
+  if (region === undefined && zone === undefined) return {};
+  return { tags: { ...(region && { region }), ...(zone && { zone }) } };
+}
+
+/**
+ * Drivers believe the leader with the greatest one, and so ignore a deposed leader that does not know it yet. A promoted
+ * standby begins with low terms, so its timeline comes first, above all ids of the first timeline.
+ */
+function electionIdOf({ term, timelineStart = 0 }: GatewayCluster): ObjectId {
   const view = new DataView(new ArrayBuffer(12));
-  view.setUint32(0, 0x7fff_ffff);
-  view.setBigUint64(4, BigInt(term));
+  if (timelineStart === 0) {
+    view.setUint32(0, 0x7fff_ffff);
+    view.setBigUint64(4, BigInt(term));
+  } else {
+    view.setBigUint64(0, (1n << 63n) | BigInt(timelineStart));
+    view.setUint32(8, term);
+  }
   return new ObjectId(new Uint8Array(view.buffer));
 }
 

@@ -32,6 +32,12 @@ export interface ClusterControl {
   readonly isLeading?: boolean;
   /** Serves followers. Absent: the node has none. */
   readonly feed?: Pick<Feed, "head" | "follow" | "streamCount">;
+  /** Host and port of a read replica, which is not among the members. Absent on other nodes. */
+  readonly replicaAddress?: string;
+  /** Tells a read replica where one of its gateways listens, so that the other nodes can name it to drivers. */
+  gatewayListens?(protocol: string, address: string): void;
+  /** Why the node should get no requests; `undefined` if it may. Absent: it is ready while it knows a leader. */
+  whyNotReady?(): string | undefined;
   /** For health and metrics; absent unless the node is a follower. */
   followerStatus?(): FollowerStatus;
   /** For health and metrics; absent or `undefined` without a continuous backup. */

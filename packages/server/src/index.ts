@@ -72,3 +72,4 @@ export { parseOrigin } from "./web-origins.ts";
 export { type NetworkRules } from "./limits/address-gate.ts";
 export { type AddressLimits } from "./limits/limiter.ts";
 export { networkFault } from "./limits/networks.ts";
+export { ReadReplica, type ReadReplicaOptions } from "./replicas/read-replica.ts";

@@ -400,7 +400,9 @@ export class Server extends ManyFields implements AsyncDisposable {
 
   #notReady(): string | undefined {
     if (this.#closing !== undefined) return "closing";
-    const { leaderName } = this.#host.cluster.status();
+    const { cluster } = this.#host;
+    if (cluster.whyNotReady !== undefined) return cluster.whyNotReady();
+    const { leaderName } = cluster.status();
     return leaderName === undefined ? "no node leads the cluster" : undefined;
   }
 

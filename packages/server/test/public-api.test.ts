@@ -10,6 +10,7 @@ test("the package exports these names", () => {
       "JWT_ALGORITHMS",
       "NetworkTls",
       "NodeSource",
+      "ReadReplica",
       "ReplicatedNode",
       "Server",
       "StreamFollower",

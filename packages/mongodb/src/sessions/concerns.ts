@@ -95,14 +95,14 @@ function checkLevel(level: string, isInTransaction: boolean, isCausal: boolean):
 export function consistencyOf(
   command: Command,
   concern: ReadConcern | undefined,
-  { isLeading, members }: GatewayCluster,
+  { isLeading, members, replicas = [] }: GatewayCluster,
 ): ReadConsistency | undefined {
   const preference = within(command, "$readPreference")?.text("mode") ?? "primary";
   const mode = oneOf(preference, MODES, "$readPreference.mode");
   if (isLeading) return undefined;
   if (mode === "primary")
     throw mongoError("NotPrimaryNoSecondaryOk", "not primary, and the read preference is primary");
-  if (!members.some((member) => member.isSelf && hasData(member)))
+  if (!members.some(isSelfWithData) && !replicas.some(isSelfWithData))
     throw mongoError("NotPrimaryOrSecondary", "this node holds no data; read from another one");
   if (concern?.level === "linearizable")
     throw mongoError("NotWritablePrimary", "not primary, and the read concern is linearizable");
@@ -125,7 +125,7 @@ export function writeConcernError(
   if (count !== undefined && count <= members.filter(hasData).length) return undefined;
   const { ok: _ok, ...error } = errorReply(
     count === undefined
-      ? mongoError("UnknownReplWriteConcern", 'nodes have no tags; use w: "majority"')
+      ? mongoError("UnknownReplWriteConcern", 'write concerns have no tags; use w: "majority"')
       : mongoError("UnsatisfiableWriteConcern", "Not enough data-bearing nodes"),
   );
   return { ...error, errInfo: { writeConcern: { w } } };
@@ -143,6 +143,10 @@ function wOf(concern: Members): DocumentValue | undefined {
   const count = Math.trunc(numberIn(w) ?? -1);
   if (count >= 0 && count <= W_MAX) return count + 0;
   throw mongoError("FailedToParse", `w is "majority", or a number from 0 to ${W_MAX}`);
+}
+
+function isSelfWithData(node: GatewayCluster["members"][number]): boolean {
+  return node.isSelf && hasData(node);
 }
 
 function hasData({ role }: GatewayCluster["members"][number]): boolean {

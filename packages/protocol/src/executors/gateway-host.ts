@@ -9,7 +9,7 @@
  */
 import type { CancelSignal, KvsError } from "@kvs/env";
 import type { AggregateIntoRequest } from "../requests/aggregate.ts";
-import type { MemberRole } from "../wire/cluster-status.ts";
+import type { MemberRole, NodeLocation } from "../wire/cluster-status.ts";
 import type { DatabaseExecutor } from "./executor.ts";
 import type { LocalReplica } from "./hosted-database.ts";
 import type { Principal } from "../security/principal.ts";
@@ -68,14 +68,18 @@ export interface GatewayConnections {
 /** The cluster as this node sees it. */
 export interface GatewayCluster {
   readonly term: number;
+  /** As in the cluster's status. A promotion raises it, and the terms begin again. */
+  readonly timelineStart?: number | undefined;
   /** Whether this node takes writes. A new leader does so a moment after its election, and none while it hands over. */
   readonly isLeading: boolean;
   readonly isClosing: boolean;
   /** In the order of their names. This node is missing while it joins, and once it has left. */
   readonly members: readonly GatewayMember[];
+  /** The read replicas that are ready, with the role of learners. Absent if there is none. */
+  readonly replicas?: readonly GatewayMember[];
 }
 
-export interface GatewayMember {
+export interface GatewayMember extends Pick<NodeLocation, "region" | "zone"> {
   /** Of its port for the same protocol; `undefined` if it has none, or has not answered yet. */
   readonly address: string | undefined;
   readonly role: MemberRole;

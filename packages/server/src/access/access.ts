@@ -11,6 +11,7 @@ import {
 import { type Caller, type Guard } from "../connection/guard.ts";
 import { FollowerNode } from "../follow/follower-node.ts";
 import { Bucket } from "../limits/usage.ts";
+import { ReadReplica } from "../replicas/read-replica.ts";
 import { ReplicatedNode } from "../replication/replicated-node.ts";
 import { type Accounts, type UserAccount } from "./account-view.ts";
 import { forbidden, loggedOut, noRightIn } from "./refusals.ts";
@@ -272,6 +273,8 @@ export class Access {
  * passes it as `clusterControl` or `peers`, and must not lose the logins by that.
  */
 export function accountsOf(...deps: readonly (object | undefined)[]): Accounts | undefined {
-  return deps.find((part) => part instanceof ReplicatedNode || part instanceof FollowerNode)
-    ?.accounts;
+  return deps.find(
+    (part) =>
+      part instanceof ReplicatedNode || part instanceof FollowerNode || part instanceof ReadReplica,
+  )?.accounts;
 }

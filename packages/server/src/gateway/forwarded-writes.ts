@@ -7,7 +7,7 @@
  *                 ◀──────────────────────────── 200 and the result; or 202 after a second, for an exchange of HTTP is short
  *   POST /cluster/write {id} ─────────────────▶ waits for another second …
  *
- * 1. Where a login is needed, the sender must have the certificate of a member that holds data, and the leader believes
+ * 1. Where a login is needed, the sender must have the certificate of a node that holds data, and the leader believes
  *    the caller's name. Where none is needed, the write is anonymous. Users are refused: their limits of rates do not apply here.
  * 2. The order is sent once. Where an answer is lost or the leader changes, the outcome is unknown.
  * 3. A write that nobody asks about any more is canceled.
@@ -187,8 +187,9 @@ export class ForwardedWrites {
   /** Rule 1. A node that was removed keeps its certificate until somebody revokes it. */
   #mayForward({ type, name }: Principal): boolean {
     if (type !== "node") return type === "anonymous";
-    const { members } = this.#host.cluster.status();
-    return members.some((member) => member.name === name && member.role !== "witness");
+    const { members, replicas = [] } = this.#host.cluster.status();
+    const withData = [...members.filter(({ role }) => role !== "witness"), ...replicas];
+    return withData.some((node) => node.name === name);
   }
 
   async #hold(id: string): Promise<HttpResponse> {

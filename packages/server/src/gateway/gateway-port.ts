@@ -8,6 +8,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { CURSOR_PAUSE_MS, DRAIN_POLL_MS } from "../connection/exchange.ts";
+import { locationOf } from "../replication/location.ts";
 import { serverError } from "../server-error.ts";
 import { GatewayConnection, type PortDependencies } from "./gateway-connection.ts";
 import { type GatewayDependencies } from "./gateways.ts";
@@ -71,6 +72,7 @@ export class OpenPort implements GatewayPort {
       accounts?.onChange(() => this.#checkAccounts()),
     );
     this.#finder.sweep(cluster.status());
+    cluster.gatewayListens?.(this.name, this.address!);
     const fields = { gateway: this.name, host: listensOn, port: this.port };
     trace.event("info", "server.gateway", "a gateway listens", fields);
   }
@@ -82,8 +84,9 @@ export class OpenPort implements GatewayPort {
   /** Where clients reach it. */
   get address(): string | undefined {
     if (this.#listener === undefined) return undefined;
-    const { members, nodeName } = this.#host.cluster.status();
-    const own = members.find(({ name }) => name === nodeName)?.address;
+    const { cluster } = this.#host;
+    const { members, nodeName } = cluster.status();
+    const own = cluster.replicaAddress ?? members.find(({ name }) => name === nodeName)?.address;
     return this.#options.address ?? own?.replace(/\d+$/u, String(this.port));
   }
 
@@ -116,15 +119,26 @@ export class OpenPort implements GatewayPort {
 
   cluster(): GatewayCluster {
     const { cluster } = this.#host;
-    const { term, role, nodeName, members } = cluster.status();
+    const { term, role, nodeName, members, replicas, timelineStart } = cluster.status();
     return {
       term,
+      timelineStart,
       isLeading: cluster.isLeading ?? role === "leader",
       isClosing: this.#closing !== undefined,
       members: members.map((member) => {
         const isSelf = member.name === nodeName;
         const address = isSelf ? this.address : this.#finder.addressOf(member.id);
-        return { address, role: member.role, isLeader: member.isLeader, isSelf };
+        const { isLeader } = member;
+        return { address, role: member.role, isLeader, isSelf, ...locationOf(member) };
+      }),
+      ...(replicas && {
+        replicas: replicas.map((replica) => ({
+          address: replica.gateways?.[this.name],
+          role: "learner",
+          isLeader: false,
+          isSelf: replica.name === nodeName,
+          ...locationOf(replica),
+        })),
       }),
     };
   }

@@ -39,8 +39,12 @@ export interface FormatGateDependencies {
  * 3. No step is undone. A crash or a change of leader in between is harmless: the next call continues.
  * 4. A cluster that this program has founded has no earlier release to go back to. It takes these steps as soon as it has
  *    several members, so that no feature's first use needs a node that is down.
+ * 5. A running read replica of an older release keeps a feature off too. A silent one is not waited for: no write depends
+ *    on it, and it stops by itself at a format that it does not know.
  */
 export class FormatGate {
+  /** Gives the running read replicas whose program does not know a format. They would stop following at it. */
+  oldReplicas: (format: number) => readonly { name: string; newestFormat: number }[] = () => [];
   readonly #deps: FormatGateDependencies;
   readonly #newest: number;
   readonly #enabling = new Mutex();
@@ -71,6 +75,8 @@ export class FormatGate {
     await this.#enabling.run(async () => {
       this.#enabled = Math.max(this.#enabled, await this.#deps.book.format());
       if (feature.format <= this.#enabled) return;
+      const old = this.#replicasBelow(feature.format);
+      if (old.length > 0) throw this.#refuse(feature, old);
       await this.#untilAll(feature, ({ newest }) => newest);
       await this.#raise(feature.format);
       await this.#untilAll(feature, ({ current }) => current);
@@ -86,6 +92,7 @@ export class FormatGate {
     this.#enabled = Math.max(this.#enabled, await book.format());
     if (format <= this.#enabled) return;
     const unready = this.#membersBelow(format, roster.members, ({ newest }) => newest);
+    unready.push(...this.#replicasBelow(format));
     // With a member of an earlier release, the way back stays open as in a cluster that was upgraded.
     if (unready.some((member) => isTooOld(member, format))) return file.forgetFoundingFormat();
     if (unready.length > 0) return;
@@ -167,6 +174,11 @@ export class FormatGate {
       this.#deps.environment.trace.event("warn", "server.cluster", "a feature stays off", fields);
     }
     return error;
+  }
+
+  #replicasBelow(format: number): MissingMember[] {
+    const old = this.oldReplicas(format);
+    return old.map(({ name, newestFormat: newest }) => ({ id: 0, name, newest }));
   }
 
   /** Members of the list and of the Raft group whose format is below this one, or not known yet. */

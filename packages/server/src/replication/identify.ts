@@ -43,6 +43,10 @@ export async function identify(
   environment: Environment,
   { file, cluster, join, path }: IdentifyOptions,
 ): Promise<Identified> {
+  if (file.isReadReplica) {
+    const message = `the data in ${path} are those of a read replica; start it with --read-replica, or use an empty directory`;
+    throw serverError("SERVER_OTHER_NODE", message, { details: { path } });
+  }
   if (join !== undefined && file.isFounding) await clear(environment, file, path);
   if (file.identity !== undefined) {
     const found = knownNode(file, cluster, path);

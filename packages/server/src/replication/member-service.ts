@@ -41,6 +41,7 @@ export interface MemberService {
   readonly membership: Membership;
   readonly quorum: Quorum;
   readonly book: MembershipStore;
+  readonly formats: FormatGate;
   readonly locations: MemberLocations;
   /** Hands leadership to the best successor, if there is one. @throws {KvsError} as `Leadership.transfer`. */
   handOver(): Promise<void>;
@@ -102,6 +103,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   return {
     quorum,
     book,
+    formats,
     locations,
     handOver,
     membership: new Membership({ environment, node, roster, book, quorum, settings, file }),

@@ -15,7 +15,7 @@ import { type NodeFile } from "./node-file.ts";
 /** The database in which the cluster keeps what it knows of itself. No client opens it. */
 export const CLUSTER_DATABASE = "_cluster";
 
-const MEMBERS_KEY = "members";
+export const MEMBERS_KEY = "members";
 const TOKENS = "tokens";
 const FORMAT_KEY = "format";
 const COMPACTION_KEY = "compaction";
@@ -35,6 +35,8 @@ export interface TokenRecord {
 
 /** The operations of one transaction on the membership store. */
 export interface BookChange {
+  /** For the other rows of the cluster's database. */
+  readonly transaction: Transaction;
   members(): Promise<MemberList>;
   setMembers(list: MemberList): Promise<void>;
   token(proof: string): Promise<TokenRecord | undefined>;
@@ -118,6 +120,7 @@ export class MembershipStore {
 
 function changeOf(tx: Transaction, { clock }: Environment): BookChange {
   return {
+    transaction: tx,
     members: async () => {
       const list = await tx.getForUpdate<MemberList>(MEMBERS_KEY);
       assert(list !== undefined, "the membership store is changed only after it has begun");

@@ -12,6 +12,7 @@ import { type NodeId, type RaftNode } from "@kvs/raft";
 import { type AddNodeOptions } from "../cluster-control.ts";
 import { fromHex, toHex } from "../hex.ts";
 import {
+  type BookChange,
   type MembershipStore,
   type MemberEntry,
   type MemberList,
@@ -97,7 +98,7 @@ export class Membership {
         return attempt === request.attempt && !isLeaving;
       });
       const isAgain = known !== undefined && token.attempt === request.attempt;
-      if (!isAgain) this.#checkToken(token, environment.clock.wallMs());
+      if (!isAgain) checkToken(token, environment.clock.wallMs());
       if (!isAgain) await change.setToken(proof, { ...token, attempt: request.attempt });
       if (known !== undefined) return this.#invitation(list, known);
       const name = token.name === "" ? request.name : token.name;
@@ -130,17 +131,6 @@ export class Membership {
     if (newestFormat >= format) return;
     const message = `the program of ${name} is too old for the cluster's data; use the one of the other nodes`;
     throw protocolError("CLUSTER_VERSION", message, { details: { format, newestFormat } });
-  }
-
-  #checkToken(token: TokenRecord, nowMs: number): void {
-    if (token.attempt !== "") {
-      const message =
-        "another node has joined with this token; make one for each: kvsctl cluster add";
-      throw protocolError("JOIN_TOKEN_USED", message);
-    }
-    if (nowMs <= token.expiresAtMs) return;
-    const message = "the token was not used in time; make another one: kvsctl cluster add";
-    throw protocolError("JOIN_TOKEN_EXPIRED", message);
   }
 
   /** The list with a new member in it, which takes the place of a lost one of its name or address. */
@@ -185,6 +175,44 @@ export class Membership {
     const invitation = { clusterId, nodeId: id, nodeName: name, isWitness, members: known };
     return format > FIRST_FORMAT ? { ...invitation, format } : invitation;
   }
+}
+
+/**
+ * Uses up a token for a read replica.
+ *
+ * @throws {KvsError} `BAD_JOIN_TOKEN`, `JOIN_TOKEN_EXPIRED`, `JOIN_TOKEN_USED`; `BAD_OPTION` if it was made for another name.
+ */
+export async function spendToken(
+  environment: Environment,
+  change: BookChange,
+  { token: text, attempt, name }: Pick<JoinRequest, "token" | "attempt" | "name">,
+): Promise<void> {
+  const proof = proofOf(environment, text);
+  const token = proof === undefined ? undefined : await change.token(proof);
+  if (token === undefined) throw badToken();
+  if (token.attempt === attempt) {
+    const message = `the cluster no longer knows ${name}, which has used this token; make another one: kvsctl cluster add`;
+    throw protocolError("JOIN_TOKEN_USED", message);
+  }
+  checkToken(token, environment.clock.wallMs());
+  if (token.name !== "" && token.name !== name) {
+    throw protocolError(
+      "BAD_OPTION",
+      `the token is for ${token.name}; say --node-id ${token.name}`,
+    );
+  }
+  await change.setToken(proof!, { ...token, attempt });
+}
+
+function checkToken(token: TokenRecord, nowMs: number): void {
+  if (token.attempt !== "") {
+    const message =
+      "another node has joined with this token; make one for each: kvsctl cluster add";
+    throw protocolError("JOIN_TOKEN_USED", message);
+  }
+  if (nowMs <= token.expiresAtMs) return;
+  const message = "the token was not used in time; make another one: kvsctl cluster add";
+  throw protocolError("JOIN_TOKEN_EXPIRED", message);
 }
 
 function checkRequest({ name, address, attempt, version }: JoinRequest): void {

@@ -1,4 +1,4 @@
-import { FIRST_FORMAT, crc32, decodeUtf8, encodeUtf8, newestFormat } from "@kvs/codec";
+import { FIRST_FORMAT, FOLLOWERS, crc32, decodeUtf8, encodeUtf8, newestFormat } from "@kvs/codec";
 import { type Environment, KvsError, Mutex, assert, isKvsError, readFullyAt } from "@kvs/env";
 import { type Founder, type NodeRecord } from "@kvs/protocol";
 import { type StoreOptions, makeDirectory, replaceFile } from "@kvs/txn";
@@ -34,6 +34,8 @@ const CONTENT = z.object({
   members: z.readonly(z.array(z.object({ id: count, name: z.string(), address: z.string() }))),
   /** The id with which this node asked to join a cluster; "" for founders. */
   attempt: z.string(),
+  /** True in the directory of a read replica, which has no identity and no Raft log. */
+  isReadReplica: z.optional(z.boolean()),
   /** Whether this node was made a cluster of its own, with data that may be of another, and has not yet said so in the log. */
   isSeceded: z.boolean(),
   /** Identifies this directory among all that the node ever had. Absent unless several nodes found a cluster. */
@@ -113,6 +115,16 @@ export class NodeFile {
   /** `undefined` until a node claims the directory. */
   get identity(): NodeIdentity | undefined {
     return this.#content.identity;
+  }
+
+  get isReadReplica(): boolean {
+    return this.#content.isReadReplica === true;
+  }
+
+  /** Releases without read replicas would found a cluster on its data, so it takes a format that they refuse. */
+  async becomeReadReplica(): Promise<void> {
+    await this.raiseFormat(FOLLOWERS.format);
+    await this.#save({ isReadReplica: true });
   }
 
   get members(): readonly NodeRecord[] {

@@ -51,6 +51,9 @@ import { type FeedHold } from "../follow/feed-hold.ts";
 import { type History } from "../follow/history.ts";
 import { MemberOrigin, openHold } from "../follow/member-origin.ts";
 import { Timelines } from "../follow/timelines.ts";
+import { listsReplica } from "../replicas/replica-list.ts";
+import { REPLICA_PATH } from "../replicas/replica-messages.ts";
+import { type ReplicaService, serveReplicas } from "../replicas/replica-service.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { amongNodes } from "../tls/node-network.ts";
 import { type ClusterOptions } from "./cluster-options.ts";
@@ -150,6 +153,7 @@ interface NodeDependencies {
   readonly timelines: Timelines;
   readonly hold: FeedHold;
   readonly isWitness: boolean;
+  readonly tls: NetworkTls | undefined;
   readonly backup: NodeBackup | undefined;
 }
 
@@ -166,6 +170,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   readonly feed: Feed;
   readonly #deps: NodeDependencies;
   readonly #origin: MemberOrigin;
+  readonly #replicas: ReplicaService;
   #closing: Promise<void> | undefined;
   #isRetiring = false;
 
@@ -174,6 +179,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const admitsFollower = this.admitsFollower.bind(this);
     this.#origin = new MemberOrigin({ ...deps, admitsFollower });
     this.feed = new Feed(deps.environment, this.#origin);
+    this.#replicas = serveReplicas(deps, () => this.status());
   }
 
   /**
@@ -233,8 +239,8 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   /** Which nodes may follow this one; see `FollowerCheck`. Users and keys go by their rights. */
-  admitsFollower(_name: string, _secret: string | undefined): boolean {
-    return false;
+  admitsFollower(name: string, secret: string | undefined): boolean {
+    return listsReplica(this.#replicas.list, name, secret);
   }
 
   /** The replica in its group. */
@@ -261,12 +267,13 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   /** Whether a connection at this path is that of another node. */
   isPeerPath(path: string): boolean {
-    return path === PEER_PATH;
+    return path === PEER_PATH || path === REPLICA_PATH;
   }
 
   /** Takes a connection that another node opened, in the turn in which it was handed out. */
   acceptPeer(connection: Connection): void {
-    this.#deps.transport.accept(connection);
+    if (connection.path === REPLICA_PATH) this.#replicas.accept(connection);
+    else this.#deps.transport.accept(connection);
   }
 
   /** @throws {KvsError} `BAD_DATABASE_NAME`; `NOT_LEADER` on a witness, which has no data. */
@@ -297,6 +304,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const isPreferable = roster.location.region !== undefined;
     return {
       ...roster.status(node),
+      ...this.#replicas.status(),
       ...(record !== undefined && { founding: record }),
       ...(survival !== undefined && { survival }),
       ...(isPreferable &&
@@ -309,7 +317,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   get membersVersion(): number {
-    return this.#deps.roster.version;
+    return this.#replicas.version;
   }
 
   get isLeading(): boolean {
@@ -356,11 +364,13 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return this.#deps.members.membership.addNode(options);
   }
 
-  joinCluster(request: JoinRequest): Promise<Invitation> {
+  async joinCluster(request: JoinRequest): Promise<Invitation> {
+    this.#replicas.refuseName(request.name);
     return this.#deps.members.membership.join(request);
   }
 
-  leaveCluster(name: string): Promise<void> {
+  async leaveCluster(name: string): Promise<void> {
+    if (await this.#replicas.remove(name)) return;
     return this.#deps.members.membership.leave(name);
   }
 
@@ -399,7 +409,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     this.#deps.diskSpace.close();
     this.#deps.compactor.close();
     await founding.close();
-    const kept = members.close();
+    const kept = Promise.all([members.close(), this.#replicas.close()]);
     const closed = replica.close();
     await raft.close();
     await closed;
@@ -512,7 +522,7 @@ async function openParts(
   const compactor = new NodeCompactor({ ...logs, book: members.book, backup });
   const ends = { founded: () => gate.open(), failed: onFailure };
   const founding = new Founding({ environment, file, roster, path, ...ends });
-  const base = { ...logs, diskSpace, raft, transport, backup };
+  const base = { ...logs, diskSpace, raft, transport, backup, tls };
   return { ...base, file, compactor, replica, members, founding, accounts, isWitness };
 }
 
