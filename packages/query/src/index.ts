@@ -70,3 +70,4 @@ export { KeyValueView, enginePartsOf } from "./engine/deprecated.ts";
 export { type EngineParts, type EnginePipe } from "./engine/engine-pipe.ts";
 export { type RowSource } from "./rows/row-store.ts";
 export { noteStandalone, removeStandaloneNote } from "./engine/server-folder.ts";
+export { versionOfToken } from "./rows/change-log-rows.ts";

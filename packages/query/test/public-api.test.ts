@@ -62,6 +62,7 @@ test("its engine exports these names", () => {
       "removeStandaloneNote",
       "sortKeyOf",
       "valuesAt",
+      "versionOfToken",
     ]
   `);
 });

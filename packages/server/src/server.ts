@@ -16,6 +16,7 @@ import {
   addTransactionMetrics,
 } from "./observe/server-metrics.ts";
 import { addBackupMetrics, reportBackup } from "./observe/backup-health.ts";
+import { addFollowerMetrics, reportFollower } from "./observe/follower-health.ts";
 import { type HealthReport, reportHealth } from "./observe/health.ts";
 import { answerHttp, refusePage } from "./observe/http-routes.ts";
 import { auditGuard } from "./audit/audit-guard.ts";
@@ -226,6 +227,9 @@ export class Server extends ManyFields implements AsyncDisposable {
         cluster.backupStatus!()!,
       );
     }
+    if (cluster.followerStatus !== undefined) {
+      addFollowerMetrics(this.#metrics.registry, () => cluster.followerStatus!());
+    }
     if (databases.transactionFigures !== undefined) {
       addTransactionMetrics(this.#metrics.registry, () => databases.transactionFigures!());
     }
@@ -282,8 +286,10 @@ export class Server extends ManyFields implements AsyncDisposable {
     const security = { certificate: this.#tlsListener?.status, insecure: this.#openParts() };
     const backupStatus = this.#host.cluster.backupStatus?.();
     const backup = backupStatus && reportBackup(backupStatus, this.#environment.clock.wallMs());
+    const followerStatus = this.#host.cluster.followerStatus?.();
+    const follower = followerStatus && reportFollower(followerStatus);
     return reportHealth(
-      { nodeId, cluster, isClosing, isAtLimit, ...security, audit: this.#audit, backup },
+      { nodeId, cluster, isClosing, isAtLimit, ...security, audit: this.#audit, backup, follower },
       probes,
     );
   }
@@ -402,6 +408,9 @@ export class Server extends ManyFields implements AsyncDisposable {
     if (this.#closing !== undefined) return "closing";
     const { cluster } = this.#host;
     if (cluster.whyNotReady !== undefined) return cluster.whyNotReady();
+    const follower = cluster.followerStatus?.();
+    if (follower !== undefined)
+      return follower.version > 0 ? undefined : "the node has no data yet";
     const { leaderName } = cluster.status();
     return leaderName === undefined ? "no node leads the cluster" : undefined;
   }

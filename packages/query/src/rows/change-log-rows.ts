@@ -236,3 +236,8 @@ export function positionOf(token: string): Position {
     throw protocolError("BAD_OPTION", "this is no token of a change; give one as it was delivered");
   return { offset: numbers[0]!, version: numbers[1]!, ordinal: numbers[2]!, phase: numbers[3]! };
 }
+
+/** The version of the commit that a token names. @throws {KvsError} `BAD_OPTION`. */
+export function versionOfToken(token: string): number {
+  return positionOf(token).version;
+}

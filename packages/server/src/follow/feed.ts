@@ -116,7 +116,7 @@ export class Feed {
       close: async () => {
         this.#streams.delete(stream);
         stream.cancel(ended());
-        void messages.return(); // it waits for a step that is under way
+        messages.return().catch(() => undefined); // it waits for a step that is under way
       },
     };
   }

@@ -7,10 +7,11 @@ import {
   type LocalReplica,
   type RawEntry,
   type RequestContext,
+  freshnessOf,
   notLeader,
   protocolError,
 } from "@kvs/protocol";
-import { type DatabaseEngine } from "@kvs/query/engine";
+import { type DatabaseEngine, versionOfToken } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
 import { type Get } from "../replication/get-rounds.ts";
 import { type Replica } from "../replication/replica.ts";
@@ -134,7 +135,10 @@ export class FollowerReplica implements Replica, LocalReplica {
     const { watch } = this.#follower;
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       const { type } = request;
-      if (type === "watch" || type === "watchAll") watch.noteWatch(false);
+      if (type === "watch" || type === "watchAll") {
+        watch.noteWatch(false);
+        return inner.execute(request, this.#reaching(request.from, context));
+      }
       if (type !== "startChanges") return inner.execute(request, context);
       watch.noteWatch(true);
       return watch.confirm().catch((error: unknown) => Promise.reject(this.#withHint(error)));
@@ -143,6 +147,14 @@ export class FollowerReplica implements Replica, LocalReplica {
       execute: execute as DatabaseExecutor["execute"],
       begin: (options) => inner.begin(options),
     };
+  }
+
+  /** A token from the primary may be ahead of the data here, which would take it for one of another history. */
+  #reaching(token: string | undefined, context: RequestContext): RequestContext {
+    const freshness = freshnessOf(context.consistency) ?? this.#default;
+    if (token === undefined || freshness?.maxStalenessMs !== Infinity) return context;
+    const minVersion = Math.max(freshness.minVersion, versionOfToken(token));
+    return { ...context, consistency: { consistency: "local", minVersion } };
   }
 
   #refusal(): KvsError {

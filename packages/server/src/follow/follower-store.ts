@@ -70,6 +70,8 @@ export class FollowerStore {
     this.tail = this.#newTail();
     state.onReplaced(async () => {
       const before = this.engine;
+      // Until the engine is open the follower counts as empty: the old tail may not belong to the new history.
+      this.tail = new CommitTail(0, 0);
       this.engine = await openReader({ environment: deps.environment, state });
       this.tail = this.#newTail();
       await before.close();

@@ -36,6 +36,10 @@ const SILENT_TICKS = 6;
 /** A link that nobody uses closes before its server would close it. */
 const UNUSED_TICKS = 30;
 const TIMEOUT_MS = 10_000;
+/** The server answers at a request's deadline. After so many more ticks, the request or its answer was damaged on the way. */
+const LATE_TICKS = 5;
+/** A tick in which so much arrives does not count: the answer may wait behind pages on a slow link. */
+const BUSY_BYTES: number = 16 << 10;
 
 export interface LinkRequest<T> {
   readonly code: number;
@@ -48,6 +52,7 @@ export interface LinkRequest<T> {
 
 interface Pending extends PromiseWithResolvers<unknown> {
   readonly read: (reader: FrameReader) => unknown;
+  readonly dueTick: number;
 }
 
 export class NodeLink {
@@ -62,6 +67,8 @@ export class NodeLink {
   #receivedBytes = 0;
   /** Ticks without a byte from the server. They are counted, so that a pause of this process is not held against the server. */
   #silentTicks = 0;
+  /** Ticks in which the link was not busy. */
+  #tickCount = 0;
   #timer: Timer;
   #failure: KvsError | undefined;
 
@@ -123,7 +130,9 @@ export class NodeLink {
     this.#frame.beginRequest(fields, this.#lastId, code, timeoutMs);
     write(this.#frame);
     this.#frame.end();
-    const pending = { ...Promise.withResolvers<unknown>(), read };
+    const dueTick = this.#tickCount + timeoutMs / TICK_MS + LATE_TICKS;
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    const pending = { promise, resolve, reject, read, dueTick };
     this.#pending.set(this.#lastId, pending);
     if (this.#frame.isFull) this.#flush();
     return pending.promise as Promise<T>;
@@ -162,7 +171,12 @@ export class NodeLink {
   #tick(): void {
     const { receivedBytes } = this.#connection;
     this.#silentTicks = receivedBytes > this.#receivedBytes ? 0 : this.#silentTicks + 1;
+    if (receivedBytes - this.#receivedBytes < BUSY_BYTES) this.#tickCount++;
     this.#receivedBytes = receivedBytes;
+    for (const { dueTick } of this.#pending.values()) {
+      if (this.#tickCount > dueTick)
+        return this.close(lost("the source has not answered a request"));
+    }
     const isDue = this.#pending.size > 0;
     if (this.#silentTicks >= (isDue ? SILENT_TICKS : UNUSED_TICKS)) {
       return this.close(lost(`the source has sent nothing for ${this.#silentTicks} s`));

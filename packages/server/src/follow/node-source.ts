@@ -245,12 +245,17 @@ async function* stepsOf(
   signal: CancelSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const steps: Promise<Step>[] = [];
+  let [askedCount, answeredCount] = [0, 0];
+  const ask = (number: number): Promise<Step> =>
+    askCursor(link, RequestCode.FOLLOW_NEXT, cursor, (reader) => {
+      if (number !== answeredCount++) throw damaged("the answer to a step is missing");
+      return readStep(reader);
+    });
   let leave: (reason: unknown) => void = nothing;
   signal.addEventListener("abort", () => leave(signal.reason));
   for (let isOpen = cursor !== 0; isOpen;) {
     throwIfCanceled(signal);
-    while (steps.length < STEPS_AHEAD)
-      steps.push(askCursor(link, RequestCode.FOLLOW_NEXT, cursor, readStep));
+    while (steps.length < STEPS_AHEAD) steps.push(ask(askedCount++));
     const next = Promise.withResolvers<Step>();
     leave = next.reject;
     steps.shift()!.then(next.resolve, next.reject);

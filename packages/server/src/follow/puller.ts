@@ -192,6 +192,7 @@ export class Puller {
       throwIfCanceled(signal);
       this.sourceTs = Math.max(this.sourceTs, page.newestTs);
       await data.apply(page, { untilTs, signal, onWait });
+      this.#pauseMs = Math.min(this.#pauseMs, PAUSE_MS.max);
       if (this.progress === following) changed();
       else this.#report(following);
       if ((page.commits.at(-1)?.timestamp ?? 0) >= untilTs) return;

@@ -49,6 +49,8 @@ export interface FollowerStatus {
   readonly sourceVersion: Timestamp;
   /** How old the data may be: 0 while the follower is current, `undefined` while it has none. */
   readonly lagMs: number | undefined;
+  /** Whether the source can tell that the follower is current. A backup target cannot. */
+  readonly canConfirm: boolean;
   /** Whether the source answers, and cannot confirm that it has the primary's newest writes. */
   readonly isSourceCutOff: boolean;
   /** If `diverged`: the last commit that the source has too, or 0 if none is known. */
@@ -190,6 +192,7 @@ export class StreamFollower {
       version,
       sourceVersion: sourceTs,
       lagMs: version === 0 ? undefined : Math.round(lagMs),
+      canConfirm: source?.confirm !== undefined,
       isSourceCutOff: this.watch.isCutOff,
       forkTs,
       error,

@@ -1,6 +1,7 @@
 import { type ClusterStatus, type Survival } from "@kvs/protocol";
 import type { BackupHealth, BackupReport } from "./backup-health.ts";
 import { checkSurvival } from "./survival-health.ts";
+import type { FollowerHealth, FollowerReport } from "./follower-health.ts";
 
 /** The state of one resource that the server needs. */
 export type CheckStatus = "ok" | "warn" | "fail" | "unknown";
@@ -42,7 +43,10 @@ export interface HealthReport {
     readonly backup?: CheckStatus;
     /** Only on the leader of a cluster with regions or zones: it warns while the cluster survives less than it could. */
     readonly survival?: CheckStatus;
+    /** Only on a standby node or a read replica: it warns while the node lags or gets no commits. */
+    readonly follower?: CheckStatus;
   };
+  readonly follower?: FollowerHealth;
   readonly backup?: BackupHealth;
   readonly survival?: Survival;
   /** Only with an audit log: the records that it has lost since the start. */
@@ -68,6 +72,8 @@ export interface HealthFacts {
   readonly audit?: { readonly status: CheckStatus; readonly lostCount: number } | undefined;
   /** Absent without a continuous backup. */
   readonly backup?: BackupReport | undefined;
+  /** Absent on a member of a Raft group. */
+  readonly follower?: FollowerReport | undefined;
 }
 
 /** Runs all checks. */
@@ -81,16 +87,14 @@ export async function reportHealth(
     probe(probes.diskSpace),
   ]);
   const network: CheckStatus = facts.isAtLimit || facts.isClosing ? "warn" : "ok";
-  const { certificate, audit, backup, insecure = [] } = facts;
+  const { audit, backup, follower, insecure = [] } = facts;
   const { survival } = facts.cluster;
   const checks = {
     storage,
     memory,
     disk_space: diskSpace,
     network,
-    ...(certificate && { certificate }),
-    ...(audit && { audit: audit.status }),
-    ...(backup && { backup: backup.check }),
+    ...optionalChecks(facts),
     ...(survival && { survival: checkSurvival(survival) }),
   };
   return {
@@ -98,12 +102,23 @@ export async function reportHealth(
     node_id: facts.nodeId,
     role: facts.cluster.role,
     cluster_size: facts.cluster.members.length,
-    replication_status: replicationOf(facts.cluster),
+    replication_status: follower?.replication ?? replicationOf(facts.cluster),
     checks,
     ...(audit && { audit_lost_records: audit.lostCount }),
     ...(backup && { backup: backup.health }),
     ...(survival && { survival }),
+    ...(follower && { follower: follower.health }),
     ...(insecure.length > 0 && { insecure }),
+  };
+}
+
+function optionalChecks(facts: HealthFacts): Partial<HealthReport["checks"]> {
+  const { certificate, audit, backup, follower } = facts;
+  return {
+    ...(certificate && { certificate }),
+    ...(audit && { audit: audit.status }),
+    ...(backup && { backup: backup.check }),
+    ...(follower && { follower: follower.check }),
   };
 }
 

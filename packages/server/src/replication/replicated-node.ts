@@ -49,7 +49,7 @@ import { type AddNodeOptions, type ClusterControl } from "../cluster-control.ts"
 import { Feed } from "../follow/feed.ts";
 import { type FeedHold } from "../follow/feed-hold.ts";
 import { type History } from "../follow/history.ts";
-import { MemberOrigin, openHold } from "../follow/member-origin.ts";
+import { type FollowerCheck, MemberOrigin, openHold } from "../follow/member-origin.ts";
 import { Timelines } from "../follow/timelines.ts";
 import { listsReplica } from "../replicas/replica-list.ts";
 import { REPLICA_PATH } from "../replicas/replica-messages.ts";
@@ -176,7 +176,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   private constructor(deps: NodeDependencies) {
     this.#deps = deps;
-    const admitsFollower = this.admitsFollower.bind(this);
+    const admitsFollower: FollowerCheck = (name, secret) => this.admitsFollower(name, secret);
     this.#origin = new MemberOrigin({ ...deps, admitsFollower });
     this.feed = new Feed(deps.environment, this.#origin);
     this.#replicas = serveReplicas(deps, () => this.status());

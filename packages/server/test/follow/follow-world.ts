@@ -1,8 +1,13 @@
 import { type Environment } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
 import { type DiskCall, type DiskVerdict, type Simulation } from "@kvs/sim";
+import { expect } from "vitest";
 import { FollowerNode, type FollowerNodeOptions } from "../../src/follow/follower-node.ts";
-import { NodeSource, type SourceLogin } from "../../src/follow/node-source.ts";
+import {
+  NodeSource,
+  type NodeSourceOptions,
+  type SourceLogin,
+} from "../../src/follow/node-source.ts";
 import { type StreamFollower } from "../../src/follow/stream-follower.ts";
 import { Server } from "../../src/server.ts";
 import { type ServerOptions } from "../../src/server-options.ts";
@@ -16,6 +21,7 @@ export interface FollowerSetup extends Partial<Omit<FollowerNodeOptions, "source
   /** The hosts that it follows, in order. */
   readonly of: readonly string[];
   readonly login?: SourceLogin;
+  readonly tls?: NodeSourceOptions["tls"];
   readonly store?: Partial<FollowerNodeOptions["store"]>;
   readonly server?: Partial<ServerOptions>;
   readonly onDiskCall?: (call: DiskCall) => DiskVerdict | undefined;
@@ -33,6 +39,10 @@ export interface FollowWorld extends ClusterWorld {
   readonly followed: (name: string) => Promise<HostedDatabase>;
   /** Waits until a follower has all that a node has applied now. */
   readonly caughtUp: (name: string, node: string) => Promise<void>;
+  /** The server of a follower. */
+  readonly server: (name: string) => Server;
+  /** Expects that a follower comes to have the keys and versions of a node's database "app". */
+  readonly expectSame: (name: string, node: string) => Promise<void>;
   /** How many copies a follower has installed in its directory. */
   readonly copies: (name: string) => number;
 }
@@ -43,6 +53,7 @@ export function withFollowers(
 ): Promise<Simulation> {
   return withNodes(options, (world) => {
     const nodes = new Map<string, FollowerNode>();
+    const servers = new Map<string, Server>();
     const setups = new Map<string, FollowerSetup>();
     const follower = (name: string): StreamFollower => nodes.get(name)!.follower;
     const start = async (name: string, setup: FollowerSetup): Promise<void> => {
@@ -50,7 +61,13 @@ export function withFollowers(
       setups.set(name, setup);
       nodes.delete(name);
       const main = async (environment: Environment): Promise<void> => {
-        nodes.set(name, await serve(setup.program?.(environment) ?? environment, name, setup));
+        const [node, server] = await serve(
+          setup.program?.(environment) ?? environment,
+          name,
+          setup,
+        );
+        nodes.set(name, node);
+        servers.set(name, server);
       };
       const onDiskCall = (call: DiskCall) => setups.get(name)!.onDiskCall?.(call);
       if (isNew) world.simulation.addHost(name, { main, onDiskCall });
@@ -60,34 +77,46 @@ export function withFollowers(
       }
       await world.until(() => nodes.has(name));
     };
+    const caughtUp = (name: string, node: string): Promise<void> => {
+      const { publishedTs } = world.node(node).store;
+      return world.until(() => follower(name).version >= publishedTs);
+    };
     return body({
       ...world,
       start,
       follower,
       followerNode: (name) => nodes.get(name)!,
       followed: (name) => nodes.get(name)!.open("app"),
-      caughtUp: (name, node) => {
-        const { publishedTs } = world.node(node).store;
-        return world.until(() => follower(name).version >= publishedTs);
+      caughtUp,
+      server: (name) => servers.get(name)!,
+      expectSame: async (name, node) => {
+        const entries = await entriesOf(await world.app(node));
+        await caughtUp(name, node);
+        expect(await entriesOf(follower(name).engine.database("app"))).toEqual(entries);
       },
       copies: (name) => Number(/\d*$/.exec(follower(name).statePath)![0]),
     });
   });
 }
 
+async function entriesOf({ kv }: HostedDatabase): Promise<unknown[]> {
+  const entries: unknown[] = [];
+  for await (const entry of kv.scan({})) entries.push(entry);
+  return entries;
+}
+
 async function serve(
   environment: Environment,
   name: string,
-  { of, login, store, server, ...options }: FollowerSetup,
-): Promise<FollowerNode> {
+  { of, login, tls, store, server, ...options }: FollowerSetup,
+): Promise<[FollowerNode, Server]> {
   const node = await FollowerNode.open(environment, {
     ...options,
     name,
     store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 20, ...store },
-    sources: of.map((host) => new NodeSource(environment, { address: `${host}:5000`, login })),
+    sources: of.map((host) => new NodeSource(environment, { address: `${host}:5000`, login, tls })),
   });
   node.listensAt(`${name}:5000`);
   const serving = { databases: node, clusterControl: node, host: name, nodeId: name };
-  await Server.start(environment, { ...serving, insecure: true, ...server });
-  return node;
+  return [node, await Server.start(environment, { ...serving, insecure: true, ...server })];
 }

@@ -24,6 +24,7 @@ export interface ClusterWorldOptions extends Partial<SimulationOptions> {
   readonly store?: Partial<StoreOptions>;
   readonly raft?: ReplicatedNodeOptions["raft"];
   readonly logBytesMax?: number;
+  readonly followerHoldBytes?: number;
   readonly timing?: ReplicatedNodeOptions["timing"];
   readonly membership?: ReplicatedNodeOptions["membership"];
   /** By host; read at each start. */
@@ -100,6 +101,7 @@ export async function withNodes(
     store = {},
     raft = {},
     logBytesMax,
+    followerHoldBytes,
     timing = {},
     membership = {},
     locations,
@@ -127,6 +129,7 @@ export async function withNodes(
       store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 20, ...store },
       raft,
       ...(logBytesMax !== undefined && { logBytesMax }),
+      followerHoldBytes,
       timing,
       membership,
       location: locations?.[host],
@@ -186,7 +189,7 @@ export async function withNodes(
 }
 
 /** The world of a program that knows so many more formats of data than this one. */
-function programOf(world: Environment, furtherFormats: number): Environment {
+export function programOf(world: Environment, furtherFormats: number): Environment {
   const { hooks } = world;
   if (furtherFormats === 0) return world;
   return {

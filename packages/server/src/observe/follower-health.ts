@@ -1,0 +1,73 @@
+import type { FollowerStatus } from "../follow/stream-follower.ts";
+import type { CheckStatus, HealthReport } from "./health.ts";
+import { type Metrics } from "./metrics.ts";
+
+/** A follower that is further behind cannot keep up, or its source is cut off. */
+const LAG_WARN_MS = 10_000;
+
+/** A standby node or a read replica in `GET /health`. */
+export interface FollowerHealth {
+  readonly state: FollowerStatus["state"];
+  readonly source?: string | undefined;
+  /** Of the newest commit here, and of the newest that the source has named. */
+  readonly version: number;
+  readonly source_version: number;
+  /** How old the data may be. Absent while there are none. */
+  readonly lag_seconds?: number | undefined;
+  /** If `diverged`: the last commit that the source has too, or 0 if none is known. */
+  readonly fork_version?: number | undefined;
+  /** The code of the failure. */
+  readonly error?: string | undefined;
+  /** What an administrator must do about `diverged` and `outdated`. Other causes are in the log. */
+  readonly cause?: string | undefined;
+}
+
+export interface FollowerReport {
+  /** Never `fail`: a follower without a source still serves relaxed reads. */
+  readonly check: CheckStatus;
+  readonly replication: HealthReport["replication_status"];
+  readonly health: FollowerHealth;
+}
+
+export function reportFollower(status: FollowerStatus): FollowerReport {
+  const { state, source, version, lagMs, error } = status;
+  const replication = replicationOf(status);
+  return {
+    check: replication === "healthy" ? "ok" : "warn",
+    replication,
+    health: {
+      state,
+      source,
+      version,
+      source_version: status.sourceVersion,
+      lag_seconds: lagMs === undefined ? undefined : lagMs / 1000,
+      fork_version: status.forkTs,
+      error: error?.code,
+      cause: state === "diverged" || state === "outdated" ? error?.message : undefined,
+    },
+  };
+}
+
+function replicationOf(status: FollowerStatus): FollowerReport["replication"] {
+  const { state, error, lagMs = 0, canConfirm, version, sourceVersion } = status;
+  if (state === "copying") return "lagging";
+  if (state !== "following" || error !== undefined) return "broken";
+  // A backup target cannot tell an idle primary from a lost one, so old data alone are no fault there.
+  const mayBeIdle = !canConfirm && version >= sourceVersion;
+  return lagMs > LAG_WARN_MS && !mayBeIdle ? "lagging" : "healthy";
+}
+
+export function addFollowerMetrics(registry: Metrics, status: () => FollowerStatus): void {
+  const gauge = (name: string, help: string, read: () => number): void =>
+    registry.gauge(`kvs_follower_${name}`, help, read);
+  gauge("failing", "Whether this follower lags, or gets no commits: 1 or 0.", () =>
+    Number(replicationOf(status()) !== "healthy"),
+  );
+  gauge(
+    "lag_seconds",
+    "How old this follower's data may be; NaN while it has none.",
+    () => (status().lagMs ?? NaN) / 1000,
+  );
+  gauge("version", "The newest commit of this follower.", () => status().version);
+  gauge("source_version", "The newest commit of its source.", () => status().sourceVersion);
+}
