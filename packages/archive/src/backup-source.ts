@@ -55,7 +55,7 @@ export interface BackupSource extends SourceContents {
   updateState(change: (state: string | undefined) => string): Promise<void>;
   /** Says, as JSON, from which other databases this one descends. Each full backup records it for followers of the target. */
   history?(): Promise<unknown>;
-  /** Names the drops and large deletions in a batch, for `listDeletions`. It is called for every batch, so be quick. */
+  /** Names the drops and deletions in a batch, for `listDeletions`. It is called for every batch, so be quick. */
   describe?(batch: Uint8Array): Promise<readonly DeletionNote[]> | undefined;
 }
 

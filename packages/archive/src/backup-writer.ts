@@ -15,7 +15,7 @@ import { type Timestamp, timestampToMs } from "@kvs/txn";
 import { archiveError } from "./archive-error.ts";
 import { BackupJobs, type Schedule } from "./backup-jobs.ts";
 import { type BackupSource } from "./backup-source.ts";
-import { type LogHead, LogShipper } from "./log-shipper.ts";
+import { type LogHead, LogShipper, type Shipment } from "./log-shipper.ts";
 import { type ObjectStore } from "./object-store.ts";
 import { type RestoredStoreOptions } from "./replay.ts";
 import { isoOf } from "./survey.ts";
@@ -24,7 +24,12 @@ import { TargetClient } from "./target-client.ts";
 const DAY_MS = 86_400_000;
 /** Uploads of the log begin at most this often, which leaves a quarter of a second for the upload within a lag of one. */
 const SHIP_INTERVAL_MS = 750;
-const SEGMENT_BYTES_DEFAULT: number = 4 << 20;
+const SEGMENT_BYTES_DEFAULT: number = 8 << 20;
+/**
+ * Under heavy writes the pause is shorter, so that it gathers only this share of a segment. The source then still has the
+ * commits in memory, and the uploads have room to catch up.
+ */
+const GATHERED_SHARE = 1 / 2;
 const PART_BYTES_DEFAULT: number = 8 << 20;
 /** Pauses after a failure double from the first to the longest. Full backups cost more, so they are tried less often. */
 const RETRY_MS = { first: 250, logMax: 5000, jobMax: 300_000 } as const;
@@ -52,7 +57,7 @@ export interface BackupWriterOptions {
   readonly takeOver?: number | undefined;
   /** Told of each gap, and of each failure that differs from the one before. It must not throw. */
   readonly onError?: ((error: KvsError) => void) | undefined;
-  /** The content of a log segment, and of a part of a full backup. Defaults: 4 MiB and 8 MiB. */
+  /** The content of a log segment, and of a part of a full backup. Default: 8 MiB for both. */
   readonly segmentBytes?: number | undefined;
   readonly partBytes?: number | undefined;
 }
@@ -136,7 +141,7 @@ export class BackupWriter extends ManyFields {
     this.#jobAlarm = new Alarm(environment.clock);
     this.#jobsRest = new Alarm(environment.clock);
     // The log's requests are not repeated by the client, so that the status shows a failure at once.
-    const target = new TargetClient(environment, { ...options, signal, tries: 1 });
+    const target = new TargetClient(environment, { ...options, signal, tries: 1, isFast: true });
     const onGap = (lastTs: Timestamp, isEmptied = false): void => this.#noteGap(lastTs, isEmptied);
     this.#shipper = new LogShipper({ environment, source, target, segmentBytes, takeOver, onGap });
     this.#jobs = new BackupJobs({
@@ -248,13 +253,18 @@ export class BackupWriter extends ManyFields {
       this.#unreadSinceMs ??= clock.monotonicMs();
       if (this.#isLogIdle) this.#logAlarm.ring();
     });
+    const gatheredBytes = GATHERED_SHARE * (this.#options.segmentBytes ?? SEGMENT_BYTES_DEFAULT);
+    let [startMs, intervalMs] = [clock.monotonicMs(), SHIP_INTERVAL_MS];
     for (let retryMs: number = RETRY_MS.first; !this.#isStopped;) {
-      const startMs = clock.monotonicMs();
+      const previousMs = startMs;
+      startMs = clock.monotonicMs();
       this.#logAlarm.reset();
       try {
-        const isFull = await this.#shipOnce(startMs);
+        const { outcome, bytes } = await this.#shipOnce(startMs);
         retryMs = RETRY_MS.first;
-        if (isFull) continue;
+        if (outcome === "full") continue;
+        const fittingMs = ((startMs - previousMs + 1) * gatheredBytes) / bytes;
+        intervalMs = Math.min(SHIP_INTERVAL_MS, fittingMs);
       } catch (error) {
         if (!this.#isStopped) this.#noteLogFailure(error);
         await this.#logAlarm.wait(retryMs, false);
@@ -262,8 +272,7 @@ export class BackupWriter extends ManyFields {
         continue;
       }
       // A program that ends without closing its database stays for this pause, and so uploads its last commits.
-      if (await this.#logAlarm.wait(startMs + SHIP_INTERVAL_MS - clock.monotonicMs(), true))
-        continue;
+      if (await this.#logAlarm.wait(startMs + intervalMs - clock.monotonicMs(), true)) continue;
       this.#isLogIdle = (this.#unreadSinceMs ?? this.#unshippedSinceMs) === undefined;
       if (this.#isLogIdle) await this.#logAlarm.wait(Infinity, false);
       this.#isLogIdle = false;
@@ -271,18 +280,18 @@ export class BackupWriter extends ManyFields {
     unsubscribe();
   }
 
-  /** @returns Whether a full segment went, and more is waiting. */
-  async #shipOnce(startMs: number): Promise<boolean> {
+  async #shipOnce(startMs: number): Promise<Shipment> {
     this.#unshippedSinceMs ??= this.#unreadSinceMs;
     this.#unreadSinceMs = undefined;
     // Later waiters get a round of their own, for they may have asked the shipper to reconnect.
     const waiters = [...this.#waiters];
     const neededTs = waiters.reduce((most, { timestamp }) => Math.max(most, timestamp), 0);
-    const outcome = await this.#shipper.ship(neededTs);
+    const shipment = await this.#shipper.ship(neededTs);
+    const { outcome } = shipment;
     const head = this.#shipper.head!;
     if (outcome === "moved") {
       this.#unshippedSinceMs ??= startMs;
-      return false;
+      return shipment;
     }
     if (this.#logError !== undefined) this.#trace("info", "the backup works again");
     this.#logError = undefined;
@@ -294,7 +303,7 @@ export class BackupWriter extends ManyFields {
     const served = new Set(waiters.filter(({ timestamp }) => timestamp <= head.lastTs));
     this.#waiters = this.#waiters.filter((waiter) => !served.has(waiter));
     for (const { resolve } of served) resolve(head);
-    return outcome === "full";
+    return shipment;
   }
 
   #noteLogFailure(cause: unknown): void {

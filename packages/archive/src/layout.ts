@@ -129,14 +129,18 @@ export function decodeRecord(name: string, content: Uint8Array): unknown {
 
 /** What one commit has removed, in the words of the layer that knows names. */
 export interface DeletionNote {
-  readonly kind: "delete" | "drop";
+  /**
+   * `delete` is a large deletion. `series` is a small one, which is listed only if many follow each other. `replace` has put
+   * other documents in the place of a collection.
+   */
+  readonly kind: "delete" | "series" | "drop" | "replace";
   /** For example `shop.orders`. */
   readonly name: string;
-  /** How many documents or keys were deleted; 0 if a drop does not say. */
+  /** How many documents or keys were deleted; 0 if a drop or a replacement does not say. */
   readonly count: number;
 }
 
-/** A drop, or a series of large deletions. */
+/** A drop, a replacement, or deletions that follow each other. A `series` may have gone on to twice its count. */
 export interface Deletion extends DeletionNote {
   /** Its first and its last commit. */
   readonly version: Timestamp;
@@ -198,6 +202,9 @@ export function decodeSegment(name: string, content: Uint8Array): LogSegment {
   }
 }
 
-export function lastTsOf({ commits, previousTs }: LogSegment): Timestamp {
+export function lastTsOf({
+  commits,
+  previousTs,
+}: Pick<LogSegment, "commits" | "previousTs">): Timestamp {
   return commits.at(-1)?.timestamp ?? previousTs;
 }

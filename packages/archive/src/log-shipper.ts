@@ -12,11 +12,14 @@
  * 5. If the source no longer has the commits behind the newest segment, the timeline ends and the next one begins.
  * 6. An upload also succeeds in a target that was emptied, and that another database may have got since. So a writer reads its
  *    timeline's record again now and then, and segments with another timeline's id prove no ownership.
+ * 7. Segments are uploaded one at a time, because a second one that won its name beside a lost first one would break another
+ *    writer's chain. While the log is behind, the next segment is read and compressed during the upload.
  */
-import { type Environment, type KvsError, TurnBudget, isKvsError } from "@kvs/env";
+import { type Environment, type KvsError, isKvsError } from "@kvs/env";
 import { type Timestamp, timestampFromMs } from "@kvs/txn";
 import { archiveError } from "./archive-error.ts";
-import { type BackupSource, type SourceCommit } from "./backup-source.ts";
+import { type BackupSource } from "./backup-source.ts";
+import { type OpenSeries, findDeletions } from "./deletions.ts";
 import {
   type Deletion,
   type LogSegment,
@@ -56,6 +59,24 @@ export interface LogShipperDependencies {
   readonly takeOver: number | undefined;
   /** Told that the commits after this one, up to the next full backup, cannot be restored; in an emptied target, no earlier ones. */
   readonly onGap: (lastTs: Timestamp, isEmptied?: boolean) => void;
+}
+
+/** What one call of `ship` has done. */
+export interface Shipment {
+  /** `full` if more is waiting, and `moved` if the end of the log has to be read again. */
+  readonly outcome: "done" | "full" | "moved";
+  /** The length of the batches that were uploaded. */
+  readonly bytes: number;
+}
+
+/** A segment that is ready for its upload. */
+interface PackedSegment {
+  /** The end of the log once the segment is in the target. */
+  readonly head: LogHead;
+  readonly object: Uint8Array;
+  readonly batchBytes: number;
+  readonly deletions: readonly Deletion[];
+  readonly series: OpenSeries;
 }
 
 /** The newest timeline as it was found. */
@@ -99,6 +120,9 @@ export class LogShipper {
   #head: LogHead | undefined;
   #isConnected = false;
   #checkedMs = 0;
+  #series: OpenSeries = new Map();
+  /** The segment that follows the head, if it was packed during the last upload. */
+  #next: PackedSegment | undefined;
 
   constructor(deps: LogShipperDependencies) {
     this.#deps = deps;
@@ -114,29 +138,27 @@ export class LogShipper {
    * Uploads at most one segment.
    *
    * @param neededTs Commits up to this one are uploaded even if they are only bookkeeping.
-   * @returns `full` if more is waiting, and `moved` if the end of the log has to be read again.
    * @throws {KvsError} `ARCHIVE_TARGET_IN_USE`; errors of the target and of the source.
    */
-  async ship(neededTs: Timestamp): Promise<"done" | "full" | "moved"> {
-    const { environment, source, segmentBytes } = this.#deps;
+  async ship(neededTs: Timestamp): Promise<Shipment> {
+    const { environment, source } = this.#deps;
+    let packed = this.#next;
+    this.#next = undefined;
     try {
       if (!this.#isConnected) {
+        [packed, this.#series] = [undefined, new Map()];
         await this.#connect();
         this.#checkedMs = environment.clock.monotonicMs();
       }
-      const head = this.#head!;
       const newestTs = source.lastTs();
-      const found = await source.after(head.lastTs, segmentBytes);
-      if (found.type !== "commits") return this.reconnect();
-      const visibleTs = source.lastTs();
-      const commits = found.commits.filter(({ timestamp }) => timestamp <= visibleTs);
-      const isWanted = neededTs > head.lastTs || commits.some((each) => !each.isBookkeeping);
-      if (commits.length === 0) return "done";
-      // The source has stopped at the limit in bytes, or before a gap.
-      const isFull = commits.at(-1)!.timestamp < newestTs;
-      if (!isWanted && !isFull) return "done";
-      if (!(await this.#append(head, commits))) return this.reconnect();
-      return isFull ? "full" : "done";
+      const segment = packed ?? (await this.#pack(this.#head!, this.#series, neededTs));
+      if (segment === "none") return { outcome: "done", bytes: 0 };
+      if (segment === "moved" || !(await this.#append(segment, neededTs))) {
+        this.reconnect();
+        return { outcome: "moved", bytes: 0 };
+      }
+      const outcome = segment.head.lastTs < newestTs ? "full" : "done";
+      return { outcome, bytes: segment.batchBytes };
     } catch (error) {
       this.#isConnected = false;
       throw error;
@@ -144,26 +166,62 @@ export class LogShipper {
   }
 
   /** Makes the next `ship` read the end of the log again. */
-  reconnect(): "moved" {
+  reconnect(): void {
     this.#isConnected = false;
-    return "moved";
+  }
+
+  /** Reads and packs the segment that follows `head`. */
+  async #pack(
+    head: LogHead,
+    seriesBefore: OpenSeries,
+    neededTs: Timestamp,
+  ): Promise<PackedSegment | "none" | "moved"> {
+    const { environment, source, target, segmentBytes } = this.#deps;
+    const newestTs = source.lastTs();
+    const found = await source.after(head.lastTs, segmentBytes);
+    if (found.type !== "commits") return "moved";
+    const visibleTs = source.lastTs();
+    const commits = found.commits.filter(({ timestamp }) => timestamp <= visibleTs);
+    if (commits.length === 0) return "none";
+    const isWanted = neededTs > head.lastTs || commits.some((each) => !each.isBookkeeping);
+    // The source has stopped at the limit in bytes, or before a gap.
+    const isFull = commits.at(-1)!.timestamp < newestTs;
+    if (!isWanted && !isFull) return "none";
+    const read = { previousTs: head.lastTs, commits };
+    const deps = { clock: environment.clock, source };
+    const { deletions, series } = await findDeletions(deps, read, seriesBefore);
+    const content = encodeSegment({ ...read, format: source.format(), deletions });
+    const next = { ...head, segment: head.segment + 1, lastTs: lastTsOf(read) };
+    const object = await target.pack(nameOf("log", next.timeline, next.segment), head, content);
+    const batchBytes = commits.reduce((sum, { batch }) => sum + batch.length, 0);
+    return { head: next, object, batchBytes, deletions, series };
   }
 
   /** @returns False if the log is not where it was left. */
-  async #append(head: LogHead, commits: readonly SourceCommit[]): Promise<boolean> {
-    const { environment, source, target } = this.#deps;
+  async #append(segment: PackedSegment, neededTs: Timestamp): Promise<boolean> {
+    const { environment, segmentBytes } = this.#deps;
     if (environment.clock.monotonicMs() - this.#checkedMs > TRUST_MS) {
-      if (!(await this.#isInTarget(head))) return false;
+      if (!(await this.#isInTarget(this.#head!))) return false;
       this.#checkedMs = environment.clock.monotonicMs();
     }
-    const deletions = await this.#describe(head.lastTs, commits);
-    const content = { previousTs: head.lastTs, format: source.format(), deletions, commits };
-    const next = { ...head, segment: head.segment + 1, lastTs: lastTsOf(content) };
-    const name = nameOf("log", next.timeline, next.segment);
-    const isOurs = await target.create(name, head, encodeSegment(content));
+    const isBehind = segment.batchBytes >= segmentBytes;
+    const [uploaded, next] = await Promise.allSettled([
+      this.#upload(segment),
+      isBehind ? this.#pack(segment.head, segment.series, neededTs) : "none",
+    ]);
+    if (uploaded.status === "rejected") throw uploaded.reason;
+    if (next.status === "rejected") throw next.reason;
+    if (uploaded.value && typeof next.value !== "string") this.#next = next.value;
+    return uploaded.value;
+  }
+
+  async #upload({ head, object, deletions, series }: PackedSegment): Promise<boolean> {
+    const name = nameOf("log", head.timeline, head.segment);
+    const isOurs = await this.#deps.target.upload(name, object);
     if (!isOurs) return false;
-    this.#advance(next);
-    await this.#listDeletions(next, deletions);
+    this.#advance(head);
+    this.#series = series;
+    await this.#listDeletions(head, deletions);
     return true;
   }
 
@@ -181,26 +239,6 @@ export class LogShipper {
     this.#head = { ...head, writerId: this.writerId };
     this.#isConnected = true;
     this.#deps.source.release(head.lastTs);
-  }
-
-  /** The deletions of a segment, with one entry for each kind and name. */
-  async #describe(previousTs: Timestamp, commits: readonly SourceCommit[]): Promise<Deletion[]> {
-    const { source, environment } = this.#deps;
-    const turns = TurnBudget.of(environment.clock);
-    const found = new Map<string, Deletion>();
-    for (let at = 0; at < commits.length && source.describe !== undefined; at++) {
-      if (at % 1024 === 0) await turns.wait();
-      const { batch, timestamp: version } = commits[at]!;
-      const describing = source.describe(batch);
-      if (describing === undefined) continue;
-      const versionBefore = commits[at - 1]?.timestamp ?? previousTs;
-      for (const note of await describing) {
-        const key = `${note.kind} ${note.kind === "drop" ? version : ""} ${note.name}`;
-        const first = found.get(key) ?? { ...note, count: 0, version, versionBefore };
-        found.set(key, { ...first, count: first.count + note.count, lastVersion: version });
-      }
-    }
-    return [...found.values()];
   }
 
   /** A crash may come between a segment and this copy of its list, so whoever continues after a segment repeats it. */
@@ -243,8 +281,8 @@ export class LogShipper {
 
   /** Whether the log is this database's own, and if so whether the source still has the commits behind it. */
   async #streamAfter(head: LogHead): Promise<"foreign" | "gone" | "commits"> {
-    const { source, target } = this.#deps;
-    const writers = this.#writersIn(await target.unlessCanceled(source.readState()));
+    const { source } = this.#deps;
+    const writers = await this.#knownWriters();
     const isKnown = writers.includes(head.writerId);
     if (!isKnown || head.lastTs > source.lastTs()) return "foreign";
     const { type } = await source.after(head.lastTs, 1);
@@ -301,7 +339,7 @@ export class LogShipper {
     last: number,
     timelineId: string | undefined,
   ): Promise<LogTail> {
-    const { target } = this.#deps;
+    const { target, takeOver } = this.#deps;
     const tail: LogTail = { isIntact: true, hasEndMarker: false };
     for (let at = last; at >= Math.max(0, last - DAMAGED_SEGMENTS_MAX); at--) {
       const object = await target.fetchObject(nameOf("log", timeline, at)).catch(unlessDamaged);
@@ -311,7 +349,12 @@ export class LogShipper {
       }
       tail.writerId ??= object.writerId;
       // Without the key only the writer can be checked, and the timeline ends anyway.
-      const content = await target.openSegment(object).catch(unlessUnreadable);
+      const content = await target.openSegment(object).catch(async (error: unknown) => {
+        // Two databases may well give their keys the same name. For its own log, a wrong key is a mistake to report.
+        const mayRefuse =
+          timeline === takeOver || !(await this.#knownWriters()).includes(object.writerId);
+        return mayRefuse && isKvsError(error, "KEY_REFUSED") ? undefined : unlessUnreadable(error);
+      });
       if (content !== "end")
         return { ...tail, content, isIntact: tail.isIntact && content !== undefined };
       tail.isIntact = false;
@@ -356,8 +399,7 @@ export class LogShipper {
 
   /** Saves this writer's id in the source, unless it is there. */
   async #register(lastWriterId: string | undefined): Promise<void> {
-    const { source, target } = this.#deps;
-    const known = this.#writersIn(await target.unlessCanceled(source.readState()));
+    const known = await this.#knownWriters();
     if (known.includes(this.writerId)) return;
     this.earlierWriters = known;
     await this.#saveWriters((writers) => [
@@ -376,6 +418,11 @@ export class LogShipper {
       return JSON.stringify(state);
     });
     return target.unlessCanceled(saving);
+  }
+
+  async #knownWriters(): Promise<readonly string[]> {
+    const { source, target } = this.#deps;
+    return this.#writersIn(await target.unlessCanceled(source.readState()));
   }
 
   #writersIn(text: string | undefined): readonly string[] {

@@ -44,6 +44,9 @@ const METHOD_BARE_ZSTD = 2;
 const CHECKSUM_BYTES = 4;
 /** Content that is compressed and encrypted by one call. */
 const BLOCK_BYTES: number = 1 << 20;
+/** Its nonce, tag and length. */
+const BLOCK_HEAD_BYTES_MAX: number = NONCE_BYTES + TAG_BYTES + 4;
+const BLOCKS_AHEAD = 2;
 /** No object is longer, nor is its content: a full log segment, and the longest batch behind it. */
 export const OBJECT_BYTES_MAX: number = 96 << 20;
 /** Unwrapped keys that a reader keeps. It meets a new one with each restart of the writer and each full backup. */
@@ -77,10 +80,13 @@ interface DataKey {
 export class ObjectPacker {
   readonly #environment: Environment;
   readonly #provider: KeyProvider | undefined;
+  readonly #isFast: boolean;
   readonly #unwrapped = new Map<string, Cipher>();
   #key: DataKey | undefined;
 
-  constructor(environment: Environment, provider: KeyProvider | undefined) {
+  /** @param isFast For the log: `pack` compresses lightly, and takes two of the four threads that the disk needs too. */
+  constructor(environment: Environment, provider: KeyProvider | undefined, isFast = false) {
+    this.#isFast = isFast;
     this.#environment = environment;
     this.#provider = provider;
   }
@@ -110,25 +116,49 @@ export class ObjectPacker {
     writer.varBytes(key?.wrapped.bytes ?? new Uint8Array(0));
     writer.varint(content.length);
     const header = writer.toBytes();
-    for (let at = 0; at < content.length; at += BLOCK_BYTES) {
-      await TurnBudget.of(clock).wait();
-      const plain = content.subarray(at, at + BLOCK_BYTES);
-      const block = await (bare ?? compressors.zstd).compress(plain);
-      if (key !== undefined) {
-        const nonce = random.fill(new Uint8Array(NONCE_BYTES));
-        const tag = new Uint8Array(TAG_BYTES);
-        key.cipher.seal({ nonce, tag, associated: associatedOf(header, name, at) }, block, block);
-        writer.bytes(nonce);
-        writer.bytes(tag);
+    const blocks: { readonly seal: Uint8Array; readonly bytes: Uint8Array }[] = [];
+    let nextAt = 0;
+    const packBlocks = async (): Promise<void> => {
+      while (nextAt < content.length) {
+        const at = nextAt;
+        nextAt += BLOCK_BYTES;
+        const plain = content.subarray(at, at + BLOCK_BYTES);
+        if (bare === undefined) await TurnBudget.of(clock).wait();
+        const bytes = await (bare?.compress(plain, this.#isFast) ??
+          compressors.zstd.compress(plain));
+        const seal = new Uint8Array(key === undefined ? 0 : NONCE_BYTES + TAG_BYTES);
+        if (key !== undefined) {
+          const nonce = random.fill(seal.subarray(0, NONCE_BYTES));
+          const [tag, associated] = [seal.subarray(NONCE_BYTES), associatedOf(header, name, at)];
+          key.cipher.seal({ nonce, tag, associated }, bytes, bytes);
+        }
+        blocks[at / BLOCK_BYTES] = { seal, bytes };
       }
-      writer.varBytes(block);
+    };
+    await Promise.all(this.#isFast ? [packBlocks(), packBlocks()] : [packBlocks()]);
+    const blockBytes = blocks.reduce(
+      (sum, { bytes }) => sum + bytes.length + BLOCK_HEAD_BYTES_MAX,
+      0,
+    );
+    const object = new ByteWriter({ initialBytes: header.length + blockBytes + CHECKSUM_BYTES });
+    object.bytes(header);
+    for (const { seal, bytes } of blocks) {
+      object.bytes(seal);
+      object.varBytes(bytes);
     }
-    writer.u32(checksumOf(name, writer.view()));
-    return writer.view();
+    object.u32(checksumOf(name, object.view()));
+    return object.view();
   }
 
   /** @throws {KvsError} `ARCHIVE_DAMAGED`, `ARCHIVE_KEY_MISMATCH`; errors of the key provider. */
   async unpack(object: StoredObject): Promise<Uint8Array> {
+    const blocks: Uint8Array[] = [];
+    for await (const block of this.unpackBlocks(object)) blocks.push(block);
+    return blocks.length === 1 ? blocks[0]! : concatBytes(blocks);
+  }
+
+  /** As `unpack`, in pieces. Each is authentic, and the next ones are decompressed while the caller uses it. */
+  async *unpackBlocks(object: StoredObject): AsyncGenerator<Uint8Array, void, undefined> {
     const { name, header, contentBytes } = object;
     const { compressors, clock } = this.#environment;
     const cipher = await this.#cipherOf(object);
@@ -136,20 +166,22 @@ export class ObjectPacker {
     const compressor = isBare ? compressors.standard?.zstd : compressors.zstd;
     if (compressor === undefined) throw unknownVersion(name);
     const reader = new ByteReader(object.blocks);
-    const content = new Uint8Array(contentBytes);
+    const pending: Promise<Uint8Array>[] = [];
     try {
       for (let at = 0; at < contentBytes; at += BLOCK_BYTES) {
         await TurnBudget.of(clock).wait();
         const block = readBlock(reader, cipher, associatedOf(header, name, at));
         if (block === undefined) throw damagedObject(name, "was altered or exchanged");
         const plainBytes = Math.min(BLOCK_BYTES, contentBytes - at);
-        content.set(await compressor.decompress(block, plainBytes), at);
+        const plain = Promise.resolve(compressor.decompress(block, plainBytes));
+        plain.catch(() => undefined); // it is reported when its turn comes
+        if (pending.push(plain) > BLOCKS_AHEAD) yield await pending.shift()!;
       }
       reader.expectEnd();
+      for (const plain of pending) yield await plain;
     } catch (error) {
       throw asDamage(name, error);
     }
-    return content;
   }
 
   async #keyFor(timelineId: string): Promise<DataKey | undefined> {

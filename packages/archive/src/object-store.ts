@@ -18,6 +18,8 @@ import { type CancelSignal, KvsError, type Outcome, assert } from "@kvs/env";
 export interface ObjectStore {
   /** The target's URL for messages. It holds no secret. */
   readonly url: string;
+  /** True if reading an object again costs no more than reading a copy of it from the disk. */
+  readonly isLocal?: boolean;
   /**
    * Stores a new object. The caller must not change `bytes` until the call has ended.
    *
@@ -46,7 +48,7 @@ export interface TargetCallOptions {
 }
 
 export interface ListOptions extends TargetCallOptions {
-  /** Only names greater than this one are listed. Azure cannot start at a name, so there the earlier ones cost requests too. */
+  /** Only names greater than this one are listed. Azure starts there only if an object has this name, and the SDK is recent. */
   readonly after?: string | undefined;
 }
 

@@ -221,12 +221,13 @@ async function* readParts(
   };
   let done = 0;
   for await (const object of readAhead(fetch, 0, parts - 1, PARTS_AHEAD)) {
-    const content = await target.open(object).catch(async (error: unknown) => {
+    try {
+      yield* target.openBlocks(object);
+    } catch (error) {
       await removeTree(disk, `${path}/parts/${numberOf(object.name)}`); // the target may be mended
       throw error;
-    });
-    yield content;
-    done += content.length;
+    }
+    done += object.contentBytes;
     onProgress?.({ phase: "full-backup", done, total });
   }
 }

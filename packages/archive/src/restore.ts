@@ -8,6 +8,7 @@ import {
   timestampToMs,
 } from "@kvs/txn";
 import { archiveError } from "./archive-error.ts";
+import { isOpenAt } from "./deletions.ts";
 import { type Deletion, timelineOf } from "./layout.ts";
 import { type ObjectStore } from "./object-store.ts";
 import {
@@ -73,7 +74,7 @@ const UNFINISHED_NAMES: readonly string[] = [MARKER, WORK_FOLDER, "log", "keys"]
  * interruption, the same call resumes. If a full backup is damaged, an older one is used.
  *
  * The result is a new database: it cannot write to this target unless it takes the target over. The disk needs room for the
- * store and, for a while, for the compressed full backup.
+ * store and, unless the target is a folder, for a while also for the compressed full backup.
  *
  * @throws {KvsError} `ARCHIVE_OUTSIDE_WINDOW` or `ARCHIVE_DAMAGED`, whose message has the window that can be restored;
  *   `TXN_STORE_EXISTS` if the folder holds anything else; `ARCHIVE_KEY_MISMATCH`; errors of the target, the keys and the disk.
@@ -106,7 +107,8 @@ export async function restoreBackup(
       target,
       path: `${path}/${WORK_FOLDER}`,
     };
-    const restored = await buildStore({ ...work, keepsParts: true }, survey, options);
+    const keepsParts = options.target.isLocal !== true;
+    const restored = await buildStore({ ...work, keepsParts }, survey, options);
     await moveIntoPlace(environment, path);
     return restored;
   } finally {
@@ -138,11 +140,10 @@ export interface ListedDeletion extends Deletion {
   readonly timeMs: number;
 }
 
-/** Deletions from one collection with shorter pauses than this are listed as one: a large one takes many commits. */
-const DELETION_PAUSE_MS = 2000;
-
 /**
- * The drops and large deletions in the log, oldest first.
+ * The drops, replacements and large deletions in the log, oldest first.
+ *
+ * Cost: reads one object for each log segment that has any, and keeps the result in memory.
  *
  * @throws {KvsError} `ARCHIVE_DAMAGED`, `ARCHIVE_KEY_MISMATCH`; errors of the target and the keys.
  *
@@ -158,26 +159,32 @@ export async function* listDeletions(
   options: ReadOptions,
 ): AsyncGenerator<ListedDeletion, void, undefined> {
   const target = new TargetClient(environment, options);
-  const open: ListedDeletion[] = [];
+  const all: ListedDeletion[] = [];
+  /** Where the latest entry of each kind and name is. */
+  const latest = new Map<string, number>();
   for await (const name of target.list("deletions/")) {
     const timeline = timelineOf(name);
     const record = await target.readRecord<{ readonly deletions: Deletion[] }>(name);
     for (const deletion of record?.deletions ?? []) {
-      const timeMs = timestampToMs(deletion.version);
-      const isOpen = (earlier: ListedDeletion): boolean =>
-        earlier.kind === "delete" &&
-        earlier.timeline === timeline &&
-        timeMs - timestampToMs(earlier.lastVersion) < DELETION_PAUSE_MS;
-      while (open.length > 0 && !isOpen(open[0]!)) yield open.shift()!;
-      const at = open.findIndex((each) => isOpen(each) && each.name === deletion.name);
-      if (at < 0 || deletion.kind === "drop") open.push({ ...deletion, timeline, timeMs });
+      const key = `${timeline} ${deletion.kind} ${deletion.name}`;
+      const at = latest.get(key) ?? all.length;
+      const count = all[at] && mergedCount(all[at], deletion);
+      if (count !== undefined) all[at] = { ...all[at]!, count, lastVersion: deletion.lastVersion };
       else {
-        const count = open[at]!.count + deletion.count;
-        open[at] = { ...open[at]!, count, lastVersion: deletion.lastVersion };
+        latest.set(key, all.length);
+        all.push({ ...deletion, timeline, timeMs: timestampToMs(deletion.version) });
       }
     }
   }
-  yield* open;
+  // A series is listed some time after it began.
+  yield* all.toSorted((one, other) => one.timeline - other.timeline || one.version - other.version);
+}
+
+/** The count of both entries together, if the later one continues the earlier one. */
+function mergedCount(earlier: Deletion, later: Deletion): number | undefined {
+  if (later.kind === "series") return later.version === earlier.version ? later.count : undefined;
+  const continues = later.kind === "delete" && isOpenAt(earlier, later.version);
+  return continues ? earlier.count + later.count : undefined;
 }
 
 export async function surveyOf(target: TargetClient): Promise<Survey> {

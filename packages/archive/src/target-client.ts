@@ -41,6 +41,8 @@ export interface TargetClientOptions {
   readonly keyProvider?: KeyProvider | undefined;
   readonly signal?: CancelSignal | undefined;
   readonly tries?: number;
+  /** As for `ObjectPacker`. */
+  readonly isFast?: boolean;
 }
 
 /** Reads and writes the objects of a target in their envelopes, and repeats requests that get no answer. */
@@ -58,7 +60,7 @@ export class TargetClient {
     this.#environment = environment;
     this.#store = options.target;
     this.#tries = options.tries ?? TRIES_DEFAULT;
-    this.#packer = new ObjectPacker(environment, options.keyProvider);
+    this.#packer = new ObjectPacker(environment, options.keyProvider, options.isFast);
     this.#plainPacker = new ObjectPacker(environment, undefined);
   }
 
@@ -140,6 +142,16 @@ export class TargetClient {
     return this.unlessCanceled(this.#packer.unpack(object));
   }
 
+  /** As `open`, in pieces. */
+  async *openBlocks(object: StoredObject): AsyncGenerator<Uint8Array, void, undefined> {
+    const blocks = this.#packer.unpackBlocks(object);
+    for (;;) {
+      const step = await this.unlessCanceled(blocks.next());
+      if (step.done === true) return;
+      yield step.value;
+    }
+  }
+
   async openSegment(object: StoredObject): Promise<LogSegment | "end"> {
     if (object.wrappedKey === undefined && object.contentBytes === END_MARKER.length) {
       if (compareBytes(await this.#plainPacker.unpack(object), END_MARKER) === 0) return "end";
@@ -187,7 +199,7 @@ export class TargetClient {
   }
 
   /**
-   * The highest number of a segment, or -1. A week's log has 800,000 of them, and a listing of a folder or of Azure costs as much
+   * The highest number of a segment, or -1. A week's log has 800,000 of them, and a listing of a folder costs as much
    * as all names before its beginning. So the search leaps ahead by reading single segments, and lists only at both ends.
    *
    * @param known The segment that was the last one when the caller saw it.

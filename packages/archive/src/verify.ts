@@ -57,11 +57,15 @@ export async function verifyBackup(
   const survey = await surveyOf(target);
   const hashName = survey.hashes.findLast((name) => timelineOf(name) === survey.newestTimeline);
   const version = hashName === undefined ? -1 : numberOf(hashName);
-  const backup = (await survey.usable()).findLast(
-    (each) => each.isNewest && each.version <= version,
-  );
-  if (backup === undefined)
-    throw await survey.refusal("a version whose hash the source has recorded");
+  const newest = (await survey.usable()).filter((each) => each.isNewest);
+  if (newest.length === 0) throw await survey.refusal("the newest commit");
+  const backup = newest.findLast((each) => each.version <= version);
+  if (backup === undefined) {
+    const message =
+      "the backup can be restored, but its source has not yet recorded a hash to compare it with; " +
+      "a database records one right after each full backup, so let it run with this target, and verify again later";
+    throw archiveError("ARCHIVE_OUTSIDE_WINDOW", message, { retryable: true });
+  }
   const path = `${options.scratchPath}/${WORK_FOLDER}`;
   await makeDirectory(environment, path);
   const lock = await disk.lock(`${path}/lock`);

@@ -1,3 +1,4 @@
+import { linkSync } from "node:fs";
 import fs from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
@@ -16,7 +17,7 @@ afterEach(() => {
 });
 
 /** Stands in for a file system that a test cannot mount. */
-function replace(call: "writeFile" | "link" | "open", by: (...words: never[]) => Promise<unknown>) {
+function replace(call: "link" | "open", by: (...words: never[]) => Promise<unknown>) {
   const spy = vi.spyOn(fs, call).mockImplementation(by as never);
   syncBuiltinESMExports();
   return spy;
@@ -118,25 +119,31 @@ test.each([
   expect(await fs.readdir(folder, { recursive: true })).toEqual([".uploads"]);
 });
 
-test("winner and loser both sync every folder above the object", async () => {
+test("winner and loser both sync every folder above the object, and the next upload there only its own", async () => {
   const folder = await tempFolder();
   const store = openTarget(folder);
   await store.create("first", BYTES);
   const synced: string[] = [];
-  replace("open", async (path: string) => ({ sync: async () => synced.push(path), close() {} }));
+  const { open } = fs;
+  replace("open", async (path: string, flags?: string) =>
+    flags === "wx" ? open(path, flags) : { sync: async () => synced.push(path), close() {} },
+  );
 
   await store.create("a/b/c", BYTES);
   await expect(store.create("a/b/c", BYTES)).rejects.toThrow(/already has/);
+  await store.create("a/b/d", BYTES);
+  await store.delete("a/b/c");
+  await store.create("a/b/e", BYTES);
 
   const above = [folder, join(folder, "a"), join(folder, "a/b")];
-  expect(synced).toEqual([...above, ...above]);
+  expect(synced).toEqual([...above, ...above, above[2], above[2], ...above]);
 });
 
 test("a hung mount blocks one call, however many callers come and give up", async () => {
   const store = openTarget(await tempFolder());
   await store.create("first", BYTES);
   const mount = Promise.withResolvers<void>();
-  const writes = replace("writeFile", () => mount.promise);
+  const writes = replace("open", () => mount.promise);
 
   for (let caller = 0; caller < 8; caller++) {
     const source = new CancelSource();
@@ -148,4 +155,18 @@ test("a hung mount blocks one call, however many callers come and give up", asyn
 
   expect(await namesIn(store, "")).toEqual(["first"]);
   expect(writes).toHaveBeenCalledTimes(1);
+});
+
+test("a folder with more names than one turn sorts is listed in order", async () => {
+  const folder = await tempFolder();
+  const names = Array.from({ length: 9000 }, (_, at) => `${(at * 7919) % 9000}`);
+  await fs.writeFile(join(folder, ".empty"), "");
+  for (const name of names) linkSync(join(folder, ".empty"), join(folder, name));
+
+  const listed: string[] = [];
+  for await (const { name } of openTarget(folder).list("", { after: "1" })) {
+    if (listed.push(name) === 500) break;
+  }
+
+  expect(listed).toEqual(names.toSorted().slice(2, 502));
 });

@@ -85,12 +85,28 @@ export class AzureService implements Service {
     yield* chunksOf(readableStreamBody, abortSignal);
   }
 
+  /**
+   * Azure begins at `startFrom`. Older SDKs and Azurite ignore it, and OneLake then lists nothing. So the listing counts only if
+   * it shows a name up to `after`, and is otherwise repeated from the beginning.
+   */
   async *pages(
     prefix: string,
-    _after: string,
+    after: string,
     abortSignal: AbortSignal,
   ): AsyncGenerator<ListedObject[], void, undefined> {
     const options = { prefix: this.#prefix + prefix, abortSignal };
+    let isComplete = false;
+    if (after !== "") {
+      for await (const page of this.#list({ ...options, startFrom: this.#prefix + after })) {
+        isComplete ||= page.length > 0 && page[0]!.name <= after;
+        if (!isComplete) break;
+        yield page;
+      }
+    }
+    if (!isComplete) yield* this.#list(options);
+  }
+
+  async *#list(options: object): AsyncGenerator<ListedObject[], void, undefined> {
     for await (const { segment } of this.#container
       .listBlobsFlat(options)
       .byPage({ maxPageSize: PAGE_NAMES })) {

@@ -4,7 +4,8 @@
  * 1. An object is written and synced in `.uploads`, and then gets its name by a hard link. Unlike a rename, a link fails if
  *    the name is taken, also over NFS.
  * 2. A name is durable when all folders above it are synced. The loser of a race syncs them too, because it will rely on
- *    the winner's object, and the winner may have died before its own sync.
+ *    the winner's object, and the winner may have died before its own sync. Only a folder in which this store has just
+ *    published needs no sync above it: each call costs a turn of the event loop, which a busy database makes long.
  * 3. Once this store has written, the folder is never made again. If its volume is unmounted, requests fail, and do not
  *    continue the backup on the disk below the mount point.
  * 4. At most two calls of the file system are under way. Each call on a hung mount blocks one of Node's four threads for
@@ -13,6 +14,7 @@
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { type ListedObject, isObjectName } from "../src/object-store.ts";
 import { type Failure, type Service, refusal, wordOf } from "./service.ts";
 
@@ -24,17 +26,24 @@ const FILE_MODE = 0o600;
 const FOLDER_MODE = 0o700;
 const CHUNK_BYTES = 1024 * 1024;
 const PAGE_NAMES = 100;
+/** Those of the log, its deletions and the parts of a full backup, and a spare one. */
+const KNOWN_FOLDERS_MAX = 4;
+/** Entries of a folder that are read, and looked at, in one turn of the event loop. */
+const READ_ENTRIES = 4096;
 /** If one of these calls is refused, the object has not got its name. */
 const BEFORE_THE_NAME: ReadonlySet<string | undefined> = new Set(["mkdir", "write", "link"]);
 
 export class FolderService implements Service {
   readonly mayOverwrite: boolean = false;
+  readonly isLocal: boolean = true;
   readonly #root: string;
   readonly #uploads: string;
   /** Long writes have a queue of their own, so that log segments do not wait behind the parts of a full backup. */
   readonly #longWrites = new CallQueue();
   readonly #calls = new CallQueue();
   #isPrepared = false;
+  /** The folders of the latest uploads. Their names are durable, and they stay while those objects do. */
+  #durableFolders: string[] = [];
 
   constructor(root: string) {
     this.#root = root;
@@ -46,7 +55,7 @@ export class FolderService implements Service {
     const upload = join(this.#uploads, randomUUID());
     await (bytes.length > CHUNK_BYTES ? this.#longWrites : this.#calls).run(async () => {
       try {
-        await fs.writeFile(upload, bytes, { flag: "wx", mode: FILE_MODE, flush: true, signal });
+        await writeDurably(upload, bytes, signal);
         await this.#publish(upload, name);
       } catch (error) {
         if (codeOf(error) === "ENOENT") await this.#checkPresent();
@@ -90,6 +99,7 @@ export class FolderService implements Service {
 
   remove(name: string, signal: AbortSignal): Promise<void> {
     return this.#calls.run(async () => {
+      this.#durableFolders = [];
       await this.#unlessAbsent(fs.unlink(join(this.#root, name)));
       // Retention deletes in an order that a power cut must not change.
       await this.#unlessAbsent(syncFolder(dirname(join(this.#root, name))));
@@ -142,6 +152,12 @@ export class FolderService implements Service {
 
   async #publish(upload: string, name: string): Promise<void> {
     const folders = this.#foldersOf(name);
+    const parent = folders.at(-1) ?? this.#root;
+    if (this.#durableFolders.includes(parent)) {
+      // After any failure, the way below finds the cause.
+      const isLinked = await fs.link(upload, join(this.#root, name)).then(() => true, () => false);
+      if (isLinked) return syncFolder(parent);
+    }
     let isTaken = false;
     // `remove` may take an empty folder away between two of these calls.
     for (let attempt = 1; ; attempt++) {
@@ -158,6 +174,7 @@ export class FolderService implements Service {
       }
     }
     for (const folder of [this.#root, ...folders]) await syncFolder(folder);
+    this.#durableFolders = [...this.#durableFolders.slice(1 - KNOWN_FOLDERS_MAX), parent];
     if (isTaken) throw new FolderFailure(refusal("TARGET_OBJECT_EXISTS"));
   }
 
@@ -178,11 +195,9 @@ export class FolderService implements Service {
   /** The files and subfolders that the listing needs, in order. The name of a subfolder ends with "/". */
   async #namesIn(folder: string, listing: Listing): Promise<string[]> {
     const path = join(this.#root, folder);
-    const entries = await this.#unlessAbsent(fs.readdir(path, { withFileTypes: true }));
-    // The mount point of an unmounted volume is an empty folder.
-    if (folder === "") await this.#checkPresent();
+    const entries = await this.#unlessAbsent(fs.opendir(path, { bufferSize: READ_ENTRIES }));
     const names: string[] = [];
-    for (const entry of entries ?? []) {
+    for await (const entry of entries ?? []) {
       if (!isObjectName(entry.name)) continue;
       const name = folder + entry.name;
       const kind = entry.isSymbolicLink()
@@ -193,7 +208,9 @@ export class FolderService implements Service {
         names.push(name);
       if (kind.isDirectory() && mayHoldListed(`${name}/`, listing)) names.push(`${name}/`);
     }
-    return names.toSorted();
+    // The mount point of an unmounted volume is an empty folder.
+    if (folder === "") await this.#checkPresent();
+    return sortedInTurns(names);
   }
 
   #measure(names: readonly string[], { signal }: Listing): Promise<ListedObject[]> {
@@ -288,6 +305,31 @@ class FolderFailure extends Error {
     super(failure.code);
     this.failure = failure;
   }
+}
+
+/** `writeFile` would write half a MiB in each turn of the event loop. */
+async function writeDurably(path: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
+  const file = await fs.open(path, "wx", FILE_MODE);
+  try {
+    for (let at = 0; at < bytes.length;) at += (await file.write(bytes, at)).bytesWritten;
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  signal.throwIfAborted();
+}
+
+/** Sorts in short turns: a week's log has 800,000 names, which take more than a second. */
+async function sortedInTurns(names: string[]): Promise<string[]> {
+  if (names.length <= READ_ENTRIES) return names.toSorted();
+  const left = await sortedInTurns(names.slice(0, names.length >> 1));
+  const right = await sortedInTurns(names.slice(names.length >> 1));
+  for (let [at, one, other] = [0, 0, 0]; at < names.length; at++) {
+    if (at % (8 * READ_ENTRIES) === 0) await setImmediate();
+    const isLeft = other === right.length || (one < left.length && left[one]! < right[other]!);
+    names[at] = isLeft ? left[one++]! : right[other++]!;
+  }
+  return names;
 }
 
 /** Makes a folder and the missing ones above it, durably. Node's recursive `mkdir` syncs nothing, and never ends below /proc. */

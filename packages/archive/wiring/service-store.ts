@@ -39,6 +39,7 @@ interface Call {
 /** Makes an `ObjectStore` of a service: adds time limits, cancellation, typed errors and the check that nothing is overwritten. */
 export class ServiceStore implements ObjectStore {
   readonly url: string;
+  readonly isLocal: boolean;
   readonly #service: Service;
   readonly #timeoutMs: number;
   /** The check of the service while it runs, and after it has succeeded. */
@@ -48,6 +49,7 @@ export class ServiceStore implements ObjectStore {
 
   constructor(service: Service, { url, timeoutMs }: Pick<Target, "url" | "timeoutMs">) {
     this.url = url;
+    this.isLocal = service.isLocal ?? false;
     this.#service = service;
     this.#timeoutMs = timeoutMs;
   }

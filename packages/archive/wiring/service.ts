@@ -14,6 +14,8 @@ import { type CloudTarget } from "./target-url.ts";
 export interface Service {
   /** True if the service might ignore the condition of `put`, so that this has to be tried. */
   readonly mayOverwrite: boolean;
+  /** As in `ObjectStore`. */
+  readonly isLocal?: boolean;
   /** Stores the object unless its name is taken. */
   put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>;
   get(name: string, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined>;

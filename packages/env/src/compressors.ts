@@ -48,6 +48,7 @@ export interface CompressionThread {
 
 /** As `Compressor`, but it works outside the event loop, and notices only the damage that its format shows. */
 export interface StandardCompressor {
-  compress(plain: Uint8Array): Promise<Uint8Array>;
+  /** @param isFast Asks zstd for its level 1, which is two to four times as fast, and whose result is up to a third longer. */
+  compress(plain: Uint8Array, isFast?: boolean): Promise<Uint8Array>;
   decompress(packed: Uint8Array, plainBytes: number): Promise<Uint8Array>;
 }

@@ -47,6 +47,8 @@ const CHUNK_MIN_BYTES = 64;
 
 /** Output is collected in chunks of at most this many bytes: a false length allocates no more. */
 const CHUNK_MAX_BYTES = 128 * 1024;
+/** The same for work in another thread, where each chunk waits for a turn of the event loop. A block of a backup has 1 MiB. */
+const THREAD_CHUNK_MAX_BYTES: number = (1 << 20) + CHUNK_MIN_BYTES;
 const ZSTD_LEVEL = 3;
 const ZSTD_FAST_LEVEL = 1;
 
@@ -61,19 +63,32 @@ export const nodeCompressors: Compressors = {
   ),
   standard: {
     zlib: standard("zlib", promisify(deflate), promisify(inflate)),
-    zstd: standard("zstd", promisify(zstdCompress), promisify(zstdDecompress)),
+    zstd: standard("zstd", promisify(zstdCompress), promisify(zstdDecompress), {
+      params: { [constants.ZSTD_c_compressionLevel]: ZSTD_FAST_LEVEL },
+    }),
   },
 };
 
 type Coding = (bytes: Uint8Array, options: { readonly chunkSize: number }) => Promise<Uint8Array>;
 
-function standard(name: string, pack: Coding, unpack: Coding): StandardCompressor {
+function standard(
+  name: string,
+  pack: Coding,
+  unpack: Coding,
+  fast: object = {},
+): StandardCompressor {
   return {
-    compress: (plain) => pack(plain, { chunkSize: chunkBytes(plain.length) }),
+    compress: (plain, isFast = false) =>
+      pack(plain, {
+        ...(isFast && fast),
+        chunkSize: chunkBytes(plain.length, THREAD_CHUNK_MAX_BYTES),
+      }),
     async decompress(packed: Uint8Array, plainBytes: number): Promise<Uint8Array> {
-      const plain = await unpack(packed, restoreOptions(plainBytes)).catch((cause: unknown) => {
-        throw damaged(name, packed, plainBytes, cause);
-      });
+      const plain = await unpack(packed, restoreOptions(plainBytes, THREAD_CHUNK_MAX_BYTES)).catch(
+        (cause: unknown) => {
+          throw damaged(name, packed, plainBytes, cause);
+        },
+      );
       if (plain.length !== plainBytes) throw damaged(name, packed, plainBytes);
       return new Uint8Array(plain.buffer, plain.byteOffset, plain.length);
     },
@@ -150,13 +165,19 @@ function inflated(stream: Uint8Array, plainBytes: number): Uint8Array {
 }
 
 /** Bounds the output: one byte more than asked for is an error of node:zlib. */
-function restoreOptions(plainBytes: number): { maxOutputLength: number; chunkSize: number } {
-  return { maxOutputLength: Math.max(1, plainBytes), chunkSize: chunkBytes(plainBytes) };
+function restoreOptions(
+  plainBytes: number,
+  chunkMaxBytes?: number,
+): { maxOutputLength: number; chunkSize: number } {
+  return {
+    maxOutputLength: Math.max(1, plainBytes),
+    chunkSize: chunkBytes(plainBytes, chunkMaxBytes),
+  };
 }
 
 /** One chunk for most outputs, with room to spare: a chunk filled to the brim asks for another. */
-function chunkBytes(length: number): number {
-  return Math.min(length + CHUNK_MIN_BYTES, CHUNK_MAX_BYTES);
+function chunkBytes(length: number, maxBytes: number = CHUNK_MAX_BYTES): number {
+  return Math.min(length + CHUNK_MIN_BYTES, maxBytes);
 }
 
 function damaged(

@@ -27,6 +27,8 @@ const HEAD_BYTES = 16;
 const COPIED_BYTES_MAX: number = 256 << 10;
 /** The free space is asked for whenever the held log has grown by this much, or by an eighth. */
 const LOOK_BYTES_MIN: number = 256 << 10;
+/** Each read of the log costs a turn of the event loop, in which the writers can add a MiB or two. */
+const READ_BYTES = { min: 64 << 10, max: 4 << 20 } as const;
 /** Errors of a log that no longer has the records, or not in a form that can be trusted. */
 const LOSSES = ["WAL_TRUNCATED", "WAL_DAMAGED", "WAL_KEY_UNKNOWN", "WAL_NOT_AUTHENTIC"] as const;
 
@@ -120,11 +122,15 @@ export class CommitStream {
 
   async #read(from: number, walk: ChainWalk): Promise<void> {
     const { environment, wal } = this.#deps;
+    const chunkBytes = Math.min(READ_BYTES.max, Math.max(READ_BYTES.min, wal.durableLsn - from));
     try {
-      for await (const records of wal.scan(from > wal.headPosition ? from : undefined)) {
+      for await (const records of wal.scan(
+        from > wal.headPosition ? from : undefined,
+        chunkBytes,
+      )) {
         for (const record of records) if (record.kind === RECORD_BATCH) walk.take(record);
         if (walk.isOver) break;
-        await TurnBudget.of(environment.clock).wait();
+        await TurnBudget.of(environment.clock).begin(); // the writers would starve resumed work
       }
       walk.end();
     } catch (error) {

@@ -116,6 +116,8 @@ class Restore {
   #nextPage = 0;
   #logEnd = 0;
   #hasRing = false;
+  /** A sync of the page file that runs beside the writes, so that the last one has little left to do. */
+  #syncing: Promise<void> | undefined;
 
   constructor(environment: Environment, path: string) {
     this.#environment = environment;
@@ -150,6 +152,7 @@ class Restore {
     const file = this.#pages!;
     const size = await file.size();
     if (size < end.pageCount * PAGE_BYTES) await file.allocate(size, end.pageCount * PAGE_BYTES);
+    await this.#syncing;
     await file.datasync();
     await disk.rename(restoringPath(this.#path), pages);
     await disk.syncDirectory(this.#path);
@@ -162,6 +165,7 @@ class Restore {
   }
 
   async close(): Promise<void> {
+    await this.#syncing?.catch(() => undefined); // the restore has failed already
     await this.#segment?.close();
     await this.#pages?.close();
   }
@@ -197,6 +201,10 @@ class Restore {
     await writeFullyAt(this.#pages!, payload, position * PAGE_BYTES);
     this.#nextPage = position + count;
     this.#copiedPages += count;
+    if (this.#copiedPages % SYNCED_PAGES >= count) return;
+    await this.#syncing;
+    this.#syncing = this.#pages!.datasync();
+    this.#syncing.catch(() => undefined); // it is reported when it is awaited
   }
 
   async #takeLog({ position, payload }: CopyFrame): Promise<void> {
@@ -243,6 +251,8 @@ function segmentPath(log: string, base: number): string {
   return `${log}/${String(base).padStart(SEGMENT_NAME_DIGITS, "0")}.wal`;
 }
 
+/** A sync begins after each 64 MiB. */
+const SYNCED_PAGES = 16_384;
 const SEGMENT_NAME_DIGITS = 20;
 /** Page numbers have 32 bits. */
 const PAGES_MAX = 2 ** 32;

@@ -258,9 +258,10 @@ export class Wal implements AsyncDisposable {
    *
    * @param from The start or the end of a record, as `start`, `lsn` or `lastStart` told it. Default:
    *   the first whole record of the log.
+   * @param chunkBytes What is read from the disk at once. Default: 1 MiB.
    * @returns A reader that ends where the durable log ends at the time.
    */
-  scan(from?: number): WalReader {
+  scan(from?: number, chunkBytes?: number): WalReader {
     this.#assertOpen();
     const head = this.#segments.headBase + SEGMENT_HEADER_BYTES;
     assert(from === undefined || from <= this.endLsn, "a scan begins within the log");
@@ -270,6 +271,7 @@ export class Wal implements AsyncDisposable {
       mayBeginInside: from === undefined || from === head,
       limit: () => this.durableLsn,
       opener: this.#deps.opener,
+      ...(chunkBytes === undefined ? {} : { chunkBytes }),
     });
   }
 

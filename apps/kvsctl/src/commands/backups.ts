@@ -45,7 +45,12 @@ export function log({ output }: Invocation, flags: TargetFlags): Promise<void> {
     for await (const deletion of listDeletions(createNodeEnvironment(), source)) {
       isEmpty = false;
       const { kind, name, count, timeMs, versionBefore } = deletion;
-      const what = kind === "drop" ? `dropped ${name}` : `deleted ${count} from ${name}`;
+      const what = {
+        drop: `dropped ${name}`,
+        replace: `replaced ${name} by a rename or $out`,
+        delete: `deleted ${count} from ${name}`,
+        series: `deleted ${count} or more from ${name}, a few at a time`,
+      }[kind];
       if (output.isJson) await output.value(deletion);
       else await output.line(`${isoOf(timeMs)}  ${what}  (before it: --at ${versionBefore})`);
     }

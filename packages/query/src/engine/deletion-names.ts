@@ -1,15 +1,23 @@
 import { decodeKey, readUnsigned } from "@kvs/codec";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
+import { entryOf } from "../indexes/catalog.ts";
 import { MOVED_NOW, readListed } from "../indexes/space-list.ts";
 import { type RowSource } from "../rows/row-store.ts";
-import { FIRST_SPACE, SPACE_BYTES, SPACE_LIST, keyOfRow, rowRange } from "../rows/rows.ts";
+import {
+  FIRST_SPACE,
+  SPACE_BYTES,
+  SPACE_CATALOG,
+  SPACE_LIST,
+  keyOfRow,
+  rowRange,
+} from "../rows/rows.ts";
 
-/** A commit that deletes fewer documents or keys than this from one collection is everyday work. */
+/** A commit that deletes fewer documents or keys than this from one collection is listed only in a series of such commits. */
 const DELETED_MIN = 10;
 
 /** As `DeletionNote` of `@kvs/archive`. The name is `database.collection`, or `database (keys)`. */
 export interface NamedDeletion {
-  readonly kind: "delete" | "drop";
+  readonly kind: "delete" | "series" | "drop" | "replace";
   readonly name: string;
   readonly count: number;
 }
@@ -26,10 +34,12 @@ interface ListRow {
 interface Findings {
   readonly listed: ListRow[];
   readonly deleted: Map<number, number>;
+  /** Whether it marks the catalog of a collection as dropped. */
+  hasDropped: boolean;
 }
 
 /**
- * Names the drops and large deletions in the batches of a commit stream, for the log of a continuous backup.
+ * Names the drops, replacements and deletions in the batches of a commit stream, for the log of a continuous backup.
  *
  * @example
  * ```ts
@@ -52,17 +62,21 @@ export class DeletionNames {
   /** Call it for the batches in their order. It answers `undefined` at once for nearly all of them. */
   describe(batch: Uint8Array): Promise<NamedDeletion[]> | undefined {
     const reader = this.#reader.reset(batch);
-    const mayBeLarge = reader.remaining >= DELETED_MIN;
     let found: Findings | undefined;
     while (reader.next()) {
       const space =
         reader.tree === MAIN_TREE ? readUnsigned(batch, reader.keyFrom, SPACE_BYTES) : -1;
       const isDelete = reader.type === MUTATION_DELETE;
-      const matters = isDelete ? mayBeLarge && space >= FIRST_SPACE : space === SPACE_LIST;
+      const matters = isDelete
+        ? this.#mayBeNamed(space)
+        : space === SPACE_LIST || space === SPACE_CATALOG;
       if (!matters) continue;
-      found ??= { listed: [], deleted: new Map() };
+      found ??= { listed: [], deleted: new Map(), hasDropped: false };
       if (isDelete) found.deleted.set(space, (found.deleted.get(space) ?? 0) + 1);
-      else {
+      else if (space === SPACE_CATALOG) {
+        const value = batch.subarray(reader.valueFrom, reader.valueTo);
+        found.hasDropped ||= entryOf({ value, version: MOVED_NOW }).isDropped === true;
+      } else {
         const key = batch.subarray(reader.keyFrom, reader.keyTo);
         found.listed.push(...readListRow(key, batch.subarray(reader.valueFrom, reader.valueTo)));
       }
@@ -71,7 +85,12 @@ export class DeletionNames {
     return found && this.#name(found);
   }
 
-  async #name({ listed, deleted }: Findings): Promise<NamedDeletion[]> {
+  /** Each update of an indexed field deletes an entry of the index. */
+  #mayBeNamed(space: number): boolean {
+    return space >= FIRST_SPACE && (!this.#isLoaded || this.#names.has(space));
+  }
+
+  async #name({ listed, deleted, hasDropped }: Findings): Promise<NamedDeletion[]> {
     if (!this.#isLoaded) {
       for await (const { key, value } of this.#rows.scan(
         rowRange(SPACE_LIST, undefined, undefined),
@@ -84,9 +103,14 @@ export class DeletionNames {
     const found: NamedDeletion[] = [];
     for (const [space, count] of deleted) {
       const name = this.#names.get(space);
-      if (name !== undefined && count >= DELETED_MIN) found.push({ kind: "delete", name, count });
+      if (name !== undefined)
+        found.push({ kind: count >= DELETED_MIN ? "delete" : "series", name, count });
     }
-    if (listed.some(({ hasArrived }) => hasArrived)) return found; // a rename
+    // A rename, or the end of an `$out`. Its source has lost only its name.
+    const arrived = listed.find(({ hasArrived }) => hasArrived);
+    if (arrived !== undefined && hasDropped)
+      found.push({ kind: "replace", name: arrived.name, count: 0 });
+    if (arrived !== undefined) return found;
     for (const { name, isGone } of listed) if (isGone) found.push({ kind: "drop", name, count: 0 });
     return found;
   }

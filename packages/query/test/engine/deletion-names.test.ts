@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { DeletionNames, type NamedDeletion, openEngine } from "../../src/index.ts";
 import { SMALL, newStorage } from "../fixture.ts";
 
-test("drops and large deletions are named, and other commits are not", () =>
+test("drops, replacements and deletions are named, and other commits are not", () =>
   new InstantWorld(newStorage()).run(async (environment) => {
     const commitStream = { holdBytes: 1 << 30 };
     const { store, engine } = await openEngine(environment, {
@@ -29,12 +29,25 @@ test("drops and large deletions are named, and other commits are not", () =>
 
     expect(await named(orders.insertMany(documents))).toEqual([]);
     expect(await named(orders.createIndex({ n: 1 }))).toEqual([]);
-    expect(await named(orders.deleteMany({ n: { $lt: 3 } }))).toEqual([]);
+    expect(await named(orders.deleteMany({ n: { $lt: 3 } }))).toEqual([
+      { kind: "series", name: "shop.orders", count: 3 },
+    ]);
     expect(await named(orders.updateMany({}, { $inc: { n: 100 } }))).toEqual([]);
     expect(await named(orders.deleteMany({ n: { $lt: 120 } }))).toEqual([
       { kind: "delete", name: "shop.orders", count: 17 },
     ]);
     expect(await named(db.renameCollection("orders", "old"))).toEqual([]);
+    const replaced = [{ kind: "replace", name: "shop.old", count: 0 }];
+    expect(await named(old.aggregate([{ $out: "copy" }]).toArray())).toEqual([]);
+    expect(
+      await named(
+        db
+          .collection("copy")
+          .aggregate([{ $out: "old" }])
+          .toArray(),
+      ),
+    ).toEqual(replaced);
+    expect(await named(db.renameCollection("copy", "old", { dropTarget: true }))).toEqual(replaced);
     expect(await named(old.drop())).toEqual([{ kind: "drop", name: "shop.old", count: 0 }]);
     expect(await named(db.collection("small").insert({}))).toEqual([]);
     expect(await named(db.collection("small").drop())).toEqual([

@@ -13,8 +13,9 @@ import { decodeCommand } from "../replication/command.ts";
 import type { StreamPosition } from "./backup-rows.ts";
 import type { NodeBackupDependencies } from "./node-backup.ts";
 
-/** Entries of this length are decoded in about a millisecond. */
-const READ_BYTES: number = 256 << 10;
+/** So many entries are decoded in about a millisecond, whatever their length: the batches are not copied. */
+const READ_ENTRIES = 2048;
+const READ_BYTES: number = 4 << 20;
 /** Positions that are remembered. A writer asks again for the beginning or the end of its last read. */
 const POSITIONS_MAX = 8;
 /** Errors of a log that no longer has the entries, or not in a form that can be trusted. */
@@ -66,13 +67,13 @@ export class RaftCommitStream {
     const walk = new Walk(timestamp, newestTs, bytes, start);
     let index = start?.index ?? node.core.state.log.baseIndex;
     while (!walk.isOver && index < commitIndex) {
-      const batches = await this.#read(index + 1, commitIndex);
+      const batches = await this.#read(index + 1, Math.min(commitIndex, index + READ_ENTRIES));
       if (batches.length === 0) return { type: "gone" };
       for (const batch of batches) {
         walk.take(batch);
         index += countOf(batch);
       }
-      await TurnBudget.of(environment.clock).wait();
+      await TurnBudget.of(environment.clock).begin(); // the writers would starve resumed work
     }
     const { commits, from, to } = walk;
     if (from === undefined || !walk.isOver) return { type: "gone" };
