@@ -77,3 +77,34 @@ test.each([
 
   expect(createRequire(join(folder, "package.json"))("@azure/storage-blob").used).toEqual(used);
 });
+
+test.each([
+  ["obeys", 2],
+  ["ignores", 3],
+  ["misreads", 3],
+])("a listing of Azure is complete if the service %s startFrom", async (manner, sent) => {
+  const folder = await installed("@azure/storage-blob");
+  const sdk = createRequire(join(folder, "package.json"))("@azure/storage-blob");
+  const seen = { sent: 0 };
+  const listBlobsFlat = ({ startFrom = "" }): object => ({
+    *byPage() {
+      const from = { obeys: startFrom, ignores: "", misreads: startFrom && "z" }[manner]!;
+      const listed = ["p/a", "p/b", "p/c"].filter((name) => name >= from);
+      seen.sent += listed.length;
+      yield { segment: { blobItems: listed.map((name) => ({ name, properties: {} })) } };
+    },
+  });
+  sdk.BlobServiceClient.fromConnectionString = () => ({
+    url: "",
+    getContainerClient: () => ({ listBlobsFlat }),
+  });
+  vi.stubEnv("AZURE_STORAGE_CONNECTION_STRING", "one");
+
+  const found: string[] = [];
+  for await (const { name } of openTarget(`azblob://shop/p?sdk_dir=${folder}`).list("", {
+    after: "b",
+  }))
+    found.push(name);
+
+  expect([found, seen.sent]).toEqual([["c"], sent]);
+});

@@ -155,7 +155,10 @@ export class FolderService implements Service {
     const parent = folders.at(-1) ?? this.#root;
     if (this.#durableFolders.includes(parent)) {
       // After any failure, the way below finds the cause.
-      const isLinked = await fs.link(upload, join(this.#root, name)).then(() => true, () => false);
+      const isLinked = await fs.link(upload, join(this.#root, name)).then(
+        () => true,
+        () => false,
+      );
       if (isLinked) return syncFolder(parent);
     }
     let isTaken = false;

@@ -23,6 +23,7 @@ import { type CollectionService } from "./collection-service.ts";
 import { type DocumentRows } from "../execution/document-rows.ts";
 import { ModifyDocuments } from "../execution/modify-documents.ts";
 import { whileMoved } from "../indexes/space-list.ts";
+import { emptiedMark } from "../rows/change-log-rows.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import { LIST_BYTES, LIST_DOCUMENTS, writeInParts } from "../rows/write-parts.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
@@ -114,6 +115,10 @@ export class AggregateInto {
         const { stream, writer } = results;
         const target = this.#targetIn(within, results);
         await writer.begin(target);
+        if (target.writtenCount > 0) {
+          const mark = emptiedMark(space); // for the log of a continuous backup
+          await rows.write([mark.key], () => [mark]);
+        }
         for await (const some of stream) await writer.write(some, target);
         return target.writtenCount > 0;
       });

@@ -2,11 +2,13 @@ import { decodeKey, readUnsigned } from "@kvs/codec";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
 import { entryOf } from "../indexes/catalog.ts";
 import { MOVED_NOW, readListed } from "../indexes/space-list.ts";
+import { spaceEmptiedBy } from "../rows/change-log-rows.ts";
 import { type RowSource } from "../rows/row-store.ts";
 import {
   FIRST_SPACE,
   SPACE_BYTES,
   SPACE_CATALOG,
+  SPACE_CHANGES,
   SPACE_LIST,
   keyOfRow,
   rowRange,
@@ -34,6 +36,8 @@ interface ListRow {
 interface Findings {
   readonly listed: ListRow[];
   readonly deleted: Map<number, number>;
+  /** The spaces that an `$out` has filled anew in this batch. */
+  readonly emptied: number[];
   /** Whether it marks the catalog of a collection as dropped. */
   hasDropped: boolean;
 }
@@ -64,22 +68,18 @@ export class DeletionNames {
     const reader = this.#reader.reset(batch);
     let found: Findings | undefined;
     while (reader.next()) {
-      const space =
-        reader.tree === MAIN_TREE ? readUnsigned(batch, reader.keyFrom, SPACE_BYTES) : -1;
+      if (reader.tree !== MAIN_TREE) continue;
+      const space = readUnsigned(batch, reader.keyFrom, SPACE_BYTES);
       const isDelete = reader.type === MUTATION_DELETE;
       const matters = isDelete
-        ? this.#mayBeNamed(space)
+        ? space === SPACE_CHANGES || this.#mayBeNamed(space)
         : space === SPACE_LIST || space === SPACE_CATALOG;
-      if (!matters) continue;
-      found ??= { listed: [], deleted: new Map(), hasDropped: false };
-      if (isDelete) found.deleted.set(space, (found.deleted.get(space) ?? 0) + 1);
-      else if (space === SPACE_CATALOG) {
-        const value = batch.subarray(reader.valueFrom, reader.valueTo);
-        found.hasDropped ||= entryOf({ value, version: MOVED_NOW }).isDropped === true;
-      } else {
-        const key = batch.subarray(reader.keyFrom, reader.keyTo);
-        found.listed.push(...readListRow(key, batch.subarray(reader.valueFrom, reader.valueTo)));
-      }
+      if (matters)
+        noteRow(
+          (found ??= { listed: [], deleted: new Map(), emptied: [], hasDropped: false }),
+          reader,
+          space,
+        );
     }
     reader.release();
     return found && this.#name(found);
@@ -90,7 +90,7 @@ export class DeletionNames {
     return space >= FIRST_SPACE && (!this.#isLoaded || this.#names.has(space));
   }
 
-  async #name({ listed, deleted, hasDropped }: Findings): Promise<NamedDeletion[]> {
+  async #name({ listed, deleted, emptied, hasDropped }: Findings): Promise<NamedDeletion[]> {
     if (!this.#isLoaded) {
       for await (const { key, value } of this.#rows.scan(
         rowRange(SPACE_LIST, undefined, undefined),
@@ -101,18 +101,13 @@ export class DeletionNames {
     }
     this.#follow(listed);
     const found: NamedDeletion[] = [];
-    for (const [space, count] of deleted) {
-      const name = this.#names.get(space);
-      if (name !== undefined)
-        found.push({ kind: count >= DELETED_MIN ? "delete" : "series", name, count });
+    for (const space of new Set([...deleted.keys(), ...emptied])) {
+      const [name, count] = [this.#names.get(space), deleted.get(space) ?? 0];
+      if (name === undefined) continue;
+      if (emptied.includes(space)) found.push({ kind: "replace", name, count: 0 });
+      else found.push({ kind: count >= DELETED_MIN ? "delete" : "series", name, count });
     }
-    // A rename, or the end of an `$out`. Its source has lost only its name.
-    const arrived = listed.find(({ hasArrived }) => hasArrived);
-    if (arrived !== undefined && hasDropped)
-      found.push({ kind: "replace", name: arrived.name, count: 0 });
-    if (arrived !== undefined) return found;
-    for (const { name, isGone } of listed) if (isGone) found.push({ kind: "drop", name, count: 0 });
-    return found;
+    return [...found, ...lostCollections(listed, hasDropped)];
   }
 
   #follow(rows: readonly ListRow[]): void {
@@ -121,6 +116,30 @@ export class DeletionNames {
       this.#spaces.set(name, space);
       if (space !== undefined) this.#names.set(space, name);
     }
+  }
+}
+
+function lostCollections(listed: readonly ListRow[], hasDropped: boolean): NamedDeletion[] {
+  // A rename, or the end of a large `$out`. Its source has lost only its name.
+  const arrived = listed.find(({ hasArrived }) => hasArrived);
+  if (arrived !== undefined)
+    return hasDropped ? [{ kind: "replace", name: arrived.name, count: 0 }] : [];
+  return listed
+    .filter(({ isGone }) => isGone)
+    .map(({ name }) => ({ kind: "drop", name, count: 0 }));
+}
+
+function noteRow(found: Findings, row: BatchReader, space: number): void {
+  if (space >= FIRST_SPACE)
+    return void found.deleted.set(space, (found.deleted.get(space) ?? 0) + 1);
+  const key = row.bytes.subarray(row.keyFrom, row.keyTo);
+  const value = row.bytes.subarray(row.valueFrom, row.valueTo);
+  if (space === SPACE_LIST) found.listed.push(...readListRow(key, value));
+  else if (space === SPACE_CATALOG)
+    found.hasDropped ||= entryOf({ value, version: MOVED_NOW }).isDropped === true;
+  else {
+    const emptied = spaceEmptiedBy(key);
+    if (emptied !== undefined) found.emptied.push(emptied);
   }
 }
 

@@ -13,7 +13,7 @@ import { ByteReader, ByteWriter, decodeDocument, encodeUtf8 } from "@kvs/codec";
 import { type ChangeRetention, checkedRetention, protocolError } from "@kvs/protocol";
 import { type Entry, type Mutation, type ScanRange, type Timestamp } from "@kvs/txn";
 import { type RowView } from "./row-access.ts";
-import { SPACE_BYTES, SPACE_CHANGES, rowKey } from "./rows.ts";
+import { SPACE_BYTES, SPACE_CHANGES, rowKey, spaceOfRow } from "./rows.ts";
 import type { SessionTransaction } from "./session-rows.ts";
 
 export const Tag = { STATE: 0, RETENTION: 1, HEAD: 2, PART: 3, REPLACED: 4, DROPPED: 5 } as const;
@@ -108,6 +108,17 @@ export function headsFrom(offset: number): ScanRange {
 /** A batch cannot show that a document was replaced and not updated. As a delete, this is harmless if the log is off by then. */
 export function replacedMark(row: Uint8Array): Mutation {
   return { type: "delete", key: logKey(Tag.REPLACED, row) };
+}
+
+/** Nor that the documents which it puts are all new, as after an `$out`. The mark is that of a row without a key. */
+export function emptiedMark(space: number): Mutation {
+  return replacedMark(rowKey(space, new Uint8Array(0)));
+}
+
+/** The space that the key of an `emptiedMark` names; `undefined` for any other key of this log. */
+export function spaceEmptiedBy(key: Uint8Array): number | undefined {
+  const isMark = key[SPACE_BYTES] === Tag.REPLACED && key.length === 2 * SPACE_BYTES + 1;
+  return isMark ? spaceOfRow(key.subarray(SPACE_BYTES + 1)) : undefined;
 }
 
 /** Nor that its drops are those of a whole database. */
