@@ -171,6 +171,10 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.#nodes.hasSessions;
   }
 
+  get isOnStandby(): boolean {
+    return this.#nodes.isOnStandby;
+  }
+
   /** Generates the ids of new documents, so that a resent insert has the same ids. */
   get ids(): UuidSource | undefined {
     return this.hasSessions ? this.#ids : undefined;

@@ -85,6 +85,11 @@ export class NodeConnections {
     return this.pool.hasSessions;
   }
 
+  /** Whether the URL names only the nodes of a standby. */
+  get isOnStandby(): boolean {
+    return this.#topology.isOfStandby;
+  }
+
   /** Sends a frame of requests. */
   send(channel: Channel, frame: Uint8Array): void {
     channel.send(frame);

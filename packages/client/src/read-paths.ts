@@ -32,10 +32,13 @@ export class ReadPaths {
   /** @throws {KvsError} `BAD_OPTION`. */
   get(options?: ReadOptions | null): RequestPath {
     const { consistency, maxStalenessMs, spreadReads } = this.#settings;
-    const stalenessMs = stalenessOf({
-      consistency: options?.consistency ?? consistency,
+    const level = options?.consistency ?? consistency;
+    const allowed = stalenessOf({
+      consistency: level,
       maxStalenessMs: options?.maxStalenessMs ?? maxStalenessMs,
     });
+    // A standby answers a read without options from the data that it has, so this level must be spelled out for it.
+    const stalenessMs = level === "linearizable" && this.#dispatcher.isOnStandby ? 0 : allowed;
     const isForLeader = stalenessMs === undefined && !spreadReads;
     if (isForLeader || !this.#dispatcher.hasSessions) return this.#dispatcher;
     if (this.#anyNode === undefined || this.#anyNode.stalenessMs !== stalenessMs) {

@@ -29,6 +29,8 @@ export interface SitesWorld {
   readonly simulation: Simulation;
   /** The nodes that have answered a get. */
   readonly reads: Set<string>;
+  /** The consistency that each get has named. */
+  readonly levels: (string | undefined)[];
   /** By the index of the site. */
   readonly states: SiteState[];
   connectionCount(): number;
@@ -42,6 +44,7 @@ export async function withSites(
 ): Promise<void> {
   const simulation = new Simulation({ seed: 1 });
   const reads = new Set<string>();
+  const levels: SitesWorld["levels"] = [];
   const states = sites.map((): SiteState => ({}));
   const servers: Server[] = [];
   let nodeCount = 0;
@@ -54,7 +57,10 @@ export async function withSites(
       const status = (): ClusterStatus => ({ ...statusOf(site, name), ...states[at] });
       simulation.addHost(name, {
         main: async (environment) => {
-          const databases = counted(await data.promise, () => reads.add(name));
+          const databases = counted(await data.promise, (level) => {
+            reads.add(name);
+            levels.push(level);
+          });
           const clusterControl = { status } as ClusterControl;
           const options = { databases, clusterControl, host: name, insecure: true };
           servers.push(await Server.start(environment, options));
@@ -70,6 +76,7 @@ export async function withSites(
       await body({
         simulation,
         reads,
+        levels,
         states,
         connectionCount: () => servers.reduce((sum, each) => sum + each.connectionCount, 0),
         connect: (url, options) => connectWith(environment, url, options),
@@ -89,14 +96,17 @@ function openData(environment: Environment): Promise<ReplicatedNode> {
   });
 }
 
-function counted(node: ReplicatedNode, onGet: () => void): DatabaseProvider {
+function counted(
+  node: ReplicatedNode,
+  onGet: (level: string | undefined) => void,
+): DatabaseProvider {
   return {
     open: async (name) => {
       const database = await node.open(name);
       const { executor } = database as unknown as { executor: DatabaseExecutor };
       const execute = executor.execute.bind(executor);
       executor.execute = (request, context) => {
-        if (request.type === "get") onGet();
+        if (request.type === "get") onGet(context.consistency?.consistency);
         return execute(request, context);
       };
       return database;

@@ -38,6 +38,17 @@ test("a client reads from a standby if its URL names nothing else, although a no
     expect(await db.kv.get("site")).toBe("s");
   }));
 
+test("a standby is told if a read must be linearizable", () =>
+  withBoth(async (world) => {
+    await using db = await world.connect("kvs://s1,s2/app");
+    world.levels.length = 0;
+
+    await db.kv.get("site");
+    await db.kv.get("site", { consistency: "linearizable" });
+
+    expect(world.levels).toEqual([undefined, "linearizable"]);
+  }));
+
 test("a standby does not stand in for a primary that is down", () =>
   withBoth(async (world) => {
     await using before = await world.connect(BOTH);

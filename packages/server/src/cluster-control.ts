@@ -31,7 +31,7 @@ export interface ClusterControl {
   /** Whether this node takes writes. Absent: whenever its role is `leader`. */
   readonly isLeading?: boolean;
   /** Serves followers. Absent: the node has none. */
-  readonly feed?: Pick<Feed, "head" | "follow" | "streamCount">;
+  readonly feed?: Pick<Feed, "head" | "follow">;
   /** Host and port of a read replica, which is not among the members. Absent on other nodes. */
   readonly replicaAddress?: string;
   /** Tells a read replica where one of its gateways listens, so that the other nodes can name it to drivers. */

@@ -229,11 +229,9 @@ const handleWithin: Handler = (handled, reader) => {
 const handleRelaxed: Handler = (handled, reader) => {
   const maxStalenessMs = reader.uintIfAny();
   const minVersion = reader.uint();
-  handled.relax(
-    maxStalenessMs === undefined
-      ? { consistency: "local", minVersion }
-      : { consistency: "bounded", maxStalenessMs, minVersion },
-  );
+  if (maxStalenessMs === undefined) handled.relax({ consistency: "local", minVersion });
+  else if (maxStalenessMs === 0) handled.relax({ consistency: "linearizable" });
+  else handled.relax({ consistency: "bounded", maxStalenessMs, minVersion });
   const code = reader.uint();
   const format = requestFormat(code);
   if (format?.scope !== "data" || format.kind.isWrite)

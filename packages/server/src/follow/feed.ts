@@ -85,11 +85,6 @@ export class Feed {
     this.#origin = origin;
   }
 
-  /** Followers that read commits or a copy from this node. */
-  get streamCount(): number {
-    return this.#streams.size;
-  }
-
   async head(request: RequestOf<"followHead">, principal?: Principal): Promise<Uint8Array> {
     this.#admit(request, principal);
     await this.#origin.prepare();

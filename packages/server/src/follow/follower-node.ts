@@ -110,7 +110,7 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
       clock,
       random,
       replica,
-      wrap: (executor) => replica.withWatches(executor),
+      executorOf: (local) => replica.executorOf(local),
     });
   }
 

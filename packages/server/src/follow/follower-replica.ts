@@ -15,6 +15,7 @@ import { type DatabaseEngine, versionOfToken } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
 import { type Get } from "../replication/get-rounds.ts";
 import { type Replica } from "../replication/replica.ts";
+import { ReplicatedExecutor } from "../replication/replicated-executor.ts";
 import { toClientError } from "../replication/replication-error.ts";
 import { CATCH_UP_MS } from "./source-watch.ts";
 import { type StreamFollower } from "./stream-follower.ts";
@@ -130,16 +131,25 @@ export class FollowerReplica implements Replica, LocalReplica {
     return toClientError(error, this.#leader());
   }
 
-  /** Only the primary can turn the change log on and keep it on, so the follower's questions tell it of readers here. */
-  withWatches(inner: DatabaseExecutor): DatabaseExecutor {
+  /**
+   * Answers the requests to one database. Only the primary can turn the change log on and keep it on, so the follower's
+   * questions tell it of readers here. A read that names the level `linearizable` gets it, whatever the default is.
+   */
+  executorOf(local: () => DatabaseExecutor): DatabaseExecutor {
     const { watch } = this.#follower;
+    const inner = new ReplicatedExecutor(this, local);
+    const strictReplica = new FollowerReplica(this.#follower, { leader: this.#leader });
+    const strict = new ReplicatedExecutor(strictReplica, local);
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       const { type } = request;
       if (type === "watch" || type === "watchAll") {
         watch.noteWatch(false);
         return inner.execute(request, this.#reaching(request.from, context));
       }
-      if (type !== "startChanges") return inner.execute(request, context);
+      if (type !== "startChanges") {
+        const isStrict = context.consistency?.consistency === "linearizable";
+        return (isStrict ? strict : inner).execute(request, context);
+      }
       watch.noteWatch(true);
       return watch.confirm().catch((error: unknown) => Promise.reject(this.#withHint(error)));
     };

@@ -21,8 +21,8 @@ import { type Timelines } from "./timelines.ts";
 
 /** The row that makes every member keep its recent log. */
 const FOLLOWED_KEY = "followed";
-/** The pause between two attempts to write it. One may wait as long for a member that is down. */
-const MARK_PAUSE_MS = 10_000;
+/** The pause between two attempts to write it and to raise the format. One may wait for a member that is down. */
+const MARK_PAUSE_MS = 30_000;
 
 /** Whether a node may follow. @param secret `undefined` if a certificate has proven the name. */
 export type FollowerCheck = (name: string, secret: string | undefined) => boolean;
@@ -83,8 +83,7 @@ export class MemberOrigin implements FeedOrigin {
   }
 
   async prepare(): Promise<void> {
-    const { environment, node, roster, replica, accounts, hold } = this.#deps;
-    const rows = accounts.clusterRows;
+    const { environment, node, roster, replica, hold } = this.#deps;
     if (node.configuration.witnesses.includes(roster.self))
       throw notLeader(roster.hint(node.leader));
     hold.turnOn();
@@ -93,7 +92,7 @@ export class MemberOrigin implements FeedOrigin {
       await replica.confirm();
     }
     const nowMs = environment.clock.monotonicMs();
-    if (rows.get(FOLLOWED_KEY) === true || nowMs - this.#markedMs < MARK_PAUSE_MS) return;
+    if (this.#isMarked || nowMs - this.#markedMs < MARK_PAUSE_MS) return;
     this.#markedMs = nowMs;
     this.#markFollowed().catch(ignoreFailure); // followers need it only to spare a copy
   }
@@ -149,6 +148,14 @@ export class MemberOrigin implements FeedOrigin {
     return commits.map((each) => (isSecret(each) ? { ...each, isCompressible: false } : each));
   }
 
+  /** The format is raised while all members are up, so that a planned switch does not need them all. */
+  get #isMarked(): boolean {
+    const { accounts, state } = this.#deps;
+    return (
+      accounts.clusterRows.get(FOLLOWED_KEY) === true && state.store.format >= FOLLOWERS.format
+    );
+  }
+
   get #leads(): boolean {
     return this.#deps.replica.leadership.engine !== undefined;
   }
@@ -161,7 +168,8 @@ export class MemberOrigin implements FeedOrigin {
   async #markFollowed(): Promise<void> {
     const { engine } = this.#deps.replica.leadership;
     if (engine === undefined) return void (await this.#askLeader().head());
-    await engine.database(CLUSTER_DATABASE).kv.put(FOLLOWED_KEY, true);
+    const isFollowed = this.#deps.accounts.clusterRows.get(FOLLOWED_KEY) === true;
+    if (!isFollowed) await engine.database(CLUSTER_DATABASE).kv.put(FOLLOWED_KEY, true);
     await engine.enable(FOLLOWERS);
   }
 

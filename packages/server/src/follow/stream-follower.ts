@@ -51,8 +51,6 @@ export interface FollowerStatus {
   readonly lagMs: number | undefined;
   /** Whether the source can tell that the follower is current. A backup target cannot. */
   readonly canConfirm: boolean;
-  /** Whether the source answers, and cannot confirm that it has the primary's newest writes. */
-  readonly isSourceCutOff: boolean;
   /** If `diverged`: the last commit that the source has too, or 0 if none is known. */
   readonly forkTs: Timestamp | undefined;
   readonly error: KvsError | undefined;
@@ -193,7 +191,6 @@ export class StreamFollower {
       sourceVersion: sourceTs,
       lagMs: version === 0 ? undefined : Math.round(lagMs),
       canConfirm: source?.confirm !== undefined,
-      isSourceCutOff: this.watch.isCutOff,
       forkTs,
       error,
     };

@@ -17,15 +17,18 @@ export interface ReplicatedDatabaseDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly replica: Replica;
-  /** Puts another executor in front of the one that answers requests. */
-  readonly wrap?: (executor: DatabaseExecutor) => DatabaseExecutor;
+  /** Makes the executor, from the database in the node's current engine. Default: a `ReplicatedExecutor`. */
+  readonly executorOf?: (local: () => DatabaseExecutor) => DatabaseExecutor;
 }
 
 /** A database of a cluster, on one of its nodes. */
 export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplica {
   readonly #replica: Replica;
 
-  constructor(name: string, { clock, random, replica, wrap }: ReplicatedDatabaseDependencies) {
+  constructor(
+    name: string,
+    { clock, random, replica, executorOf }: ReplicatedDatabaseDependencies,
+  ) {
     let engine: DatabaseEngine | undefined;
     let inEngine: DatabaseExecutor | undefined;
     const local = (): DatabaseExecutor => {
@@ -35,11 +38,10 @@ export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplic
       }
       return inEngine!;
     };
-    const executor = new ReplicatedExecutor(replica, local);
     super(name, {
       clock,
       random,
-      executor: wrap?.(executor) ?? executor,
+      executor: executorOf?.(local) ?? new ReplicatedExecutor(replica, local),
       close: () => Promise.resolve(), // the replica serves others, too
     });
     this.#replica = replica;

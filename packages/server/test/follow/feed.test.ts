@@ -1,4 +1,5 @@
-import { type Environment, hashesOf } from "@kvs/env";
+import { FOLLOWERS } from "@kvs/codec";
+import { type Environment, type KeyProvider, hashesOf } from "@kvs/env";
 import {
   type AccountChange,
   type NumberedWrite,
@@ -119,6 +120,46 @@ describe("a feed", () => {
       await expect(nobody.ask({ type: "databases" })).rejects.toMatchObject({
         code: "UNAUTHENTICATED",
       });
+    });
+  });
+
+  it("leaves an encrypted primary's data encrypted on the follower's disk", async () => {
+    const provider: KeyProvider = {
+      name: "plain",
+      wrap: async (dataKey) => ({ masterKeyName: "k", bytes: dataKey.slice() }),
+      unwrap: async ({ bytes }) => bytes.slice(),
+    };
+    const store = { encryption: { provider } };
+    await withFollowers({ ...ONE, store }, async (world) => {
+      const { kv } = await world.app(await world.leader());
+      await kv.put("copied", "a telling secret");
+      await world.start("f1", { of: ["n1"], store });
+      await world.caughtUp("f1", "n1");
+
+      await kv.put("streamed", "a telling secret");
+      await world.expectSame("f1", "n1");
+      await world.follower("f1").pause();
+
+      const { storage } = world.simulation.host("f1");
+      const isTelling = (path: string): boolean =>
+        Buffer.from(storage.readFile(path)).includes("a telling secret");
+      expect(storage.files().filter(isTelling)).toEqual([]);
+      expect(storage.files()).toContain("data/state-1/keys");
+    });
+  });
+
+  it("raises the format once a member that was down at first is back", async () => {
+    await withFollowers({}, async (world) => {
+      const leader = await world.leader();
+      const other = leader === "n1" ? "n2" : "n1";
+      world.crash(other);
+      await world.start("f1", { of: [leader] });
+      await world.sleep(15_000);
+      expect(world.follower("f1").status()).toMatchObject({ state: "following", lagMs: 0 });
+
+      await world.restart(other);
+
+      await world.until(() => world.follower("f1").store.format === FOLLOWERS.format);
     });
   });
 

@@ -57,6 +57,22 @@ describe("reads on a follower", () => {
     });
   });
 
+  it("are linearizable if they say so, although the default is local", async () => {
+    await withFollowers(ONE, async (world) => {
+      const { kv } = await world.app(await world.leader());
+      await kv.put("a", 1);
+      await world.start("f1", { of: ["n1"], defaultReads: "local" });
+      await world.until(() => world.follower("f1").status().lagMs === 0);
+      const far = (await world.followed("f1")).kv;
+      world.simulation.network.override("n1", "f1", { delayMinMs: 200 });
+
+      await kv.put("a", 2);
+
+      expect(await far.get("a")).toBe(1);
+      expect(await far.get("a", { consistency: "linearizable" })).toBe(2);
+    });
+  });
+
   it("are refused while it has no data, and so is /ready", async () => {
     await withFollowers(ONE, async (world) => {
       const ready = async (): Promise<string> =>
