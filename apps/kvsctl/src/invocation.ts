@@ -53,6 +53,11 @@ export async function withDatabase<T>(
   }
 }
 
+/** The URL of one node. Only the hosts change: the scheme says whether to encrypt. */
+export function urlOfNode(url: string, address: string): string {
+  return url.replace(/(?<=^kvss?:\/\/(?:[^/]*@)?)[^/@?]*(?=[/?]|$)/, () => address);
+}
+
 /** Tells on standard error that there is no such collection, and which one may have been meant. */
 export async function noteIfMissing(database: Database, collection: string): Promise<void> {
   const message = await missingCollection(database, collection);

@@ -4,6 +4,7 @@ import { idleAuditSettings } from "./audit-settings.ts";
 import { idleBackupSettings } from "./backup-settings.ts";
 import { checkLogin } from "./login-settings.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
+import { checkStandby, isClusterUrl } from "./standby-settings.ts";
 import { checkTls } from "./tls-settings.ts";
 
 /** Settings that are good alone and not together: a line for each mistake. */
@@ -21,6 +22,7 @@ export function contradictions(config: ServerConfig): string[] {
   const idle = idleAuditSettings(config);
   if (idle.length > 0) refuse(idle, `there is no audit log without ${SETTINGS.auditDir.path}`);
   checkBackup(config, refuse);
+  checkStandby(config, refuse);
   checkMode(config, refuse);
   checkAddress(config, refuse);
   checkMongodb(config, refuse);
@@ -39,7 +41,11 @@ function checkKeys(config: ServerConfig, refuse: Refuse): void {
 }
 
 function checkBackup(config: ServerConfig, refuse: Refuse): void {
-  const idle = idleBackupSettings(config);
+  const { standbyOf = "" } = config;
+  const readsTarget = standbyOf !== "" && !isClusterUrl(standbyOf);
+  const idle = idleBackupSettings(config).filter(
+    (name) => !(readsTarget && name.startsWith("backupKey")),
+  );
   if (idle.length > 0) refuse(idle, `there is no backup without ${SETTINGS.backupTo.path}`);
   if (config.backupKeyFile && config.backupKeySource) {
     refuse(

@@ -31,7 +31,7 @@ export async function loadBackup(config: ServerConfig): Promise<LoadedBackup | u
     const start = clusterBackup({
       target,
       ...schedules,
-      keyProvider: ownKeysOf(config) ?? encryptionOf(config).encryption?.provider,
+      keyProvider: backupKeysOf(config),
       retainMs: config.backupKeepFor,
       holdBytes: config.backupHoldSize,
       takeOver: config.backupTakeOver || undefined,
@@ -67,6 +67,11 @@ function schedulesOf(
   const schedule = parse(verify.path, backupVerifySchedule);
   const scratchPath = config.backupScratchDir || config.dataDir;
   return { fullSchedule, verify: { schedule, scratchPath, store: encryptionOf(config) } };
+}
+
+/** The master keys of a backup target: its own, or else those of the data. */
+export function backupKeysOf(config: ServerConfig): KeyProvider | undefined {
+  return ownKeysOf(config) ?? encryptionOf(config).encryption?.provider;
 }
 
 function ownKeysOf({

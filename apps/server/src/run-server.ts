@@ -12,12 +12,21 @@ import {
   withoutCode,
 } from "@kvs/env";
 import { openEngine } from "@kvs/query";
-import { type CheckStatus, ReplicatedNode, Server, addressOf, warmUp } from "@kvs/server";
+import {
+  type CheckStatus,
+  ReplicatedNode,
+  type RoleNode,
+  Server,
+  SiteNode,
+  addressOf,
+  warmUp,
+} from "@kvs/server";
 import { auditOptionsOf } from "./audit-settings.ts";
 import { isEverywhere } from "./contradictions.ts";
 import { httpGatewayOf } from "./http-settings.ts";
 import { limitOptions } from "./limit-settings.ts";
 import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
+import { type LoadedSite, loadOtherSite } from "./load-other-site.ts";
 import { loginOptionsOf } from "./login-settings.ts";
 import { loadGateway } from "./mongodb-settings.ts";
 import { splitMemory } from "./request-memory.ts";
@@ -63,15 +72,36 @@ export async function runServer(
   const backup = await loadBackup(config);
   const secure = await openTls(environment, config);
   const slowQueryMs = config.slowQuery === 0 ? undefined : config.slowQuery;
-  let node: ReplicatedNode | undefined;
+  let otherSite: LoadedSite | undefined;
+  const closeTargets = (): void => {
+    backup?.close();
+    otherSite?.close?.();
+  };
   try {
-    const options = await nodeOptionsOf(environment, config, secure?.tls, backup?.start);
-    const opened = (node = await ReplicatedNode.open({ ...environment, slowQueryMs }, options));
-    const { server, mongodbPort } = await serveNode(environment, config, secure, node);
+    otherSite = await loadOtherSite(environment, config, secure?.tls);
+    let served: ServedNode | undefined;
+    const site = await SiteNode.start(
+      { ...environment, slowQueryMs },
+      {
+        node: await nodeOptionsOf(environment, config, secure?.tls, backup?.start),
+        standbyOf: otherSite,
+        serve: async (node) => {
+          // A port that the system has chosen stays the same in each role.
+          const ports = served && {
+            port: served.server.port,
+            mongodbPort: served.mongodbPort ?? ("off" as const),
+          };
+          served = await serveNode(environment, { ...config, ...ports }, secure, node);
+          if (backup === undefined && node instanceof ReplicatedNode)
+            warnOfMissingTarget(environment, node);
+          return served.server;
+        },
+      },
+    );
+    const { server, mongodbPort } = served!;
     if (secure !== undefined) followFiles(secure);
-    if (backup === undefined) warnOfMissingTarget(environment, node);
     let closing: Promise<void> | undefined;
-    const isIdle = (): boolean => closing === undefined && server.connectionCount === 0;
+    const isIdle = (): boolean => closing === undefined && served!.server.connectionCount === 0;
     scheduleUpkeep(environment.clock, WARM_UP_DELAY_MS, () => {
       if (isIdle()) void compileCode(environment, isIdle);
     });
@@ -80,16 +110,20 @@ export async function runServer(
       mongodbPort,
       reload: async () => secure?.files.reload(),
       close: () =>
-        (closing ??= closeAll(server, opened).finally(() => {
+        (closing ??= site.close().finally(() => {
           secure?.files.close();
-          backup?.close();
+          closeTargets();
         })),
     };
   } catch (error) {
-    await node?.close().catch(() => undefined);
-    backup?.close();
+    closeTargets();
     throw error;
   }
+}
+
+interface ServedNode {
+  readonly server: Server;
+  readonly mongodbPort: number | undefined;
 }
 
 /** Opens the ports for a node. Closing the server closes that of the gateway, too. */
@@ -97,13 +131,13 @@ async function serveNode(
   environment: Environment,
   config: ServerConfig,
   secure: ServedTls | undefined,
-  node: ReplicatedNode,
-): Promise<{ readonly server: Server; readonly mongodbPort: number | undefined }> {
+  node: RoleNode,
+): Promise<ServedNode> {
   const startGateway = await loadGateway(environment, config);
   const server = await Server.start(environment, {
     databases: node,
     clusterControl: node,
-    peers: node,
+    ...(node instanceof ReplicatedNode && { peers: node }),
     host: config.host,
     port: config.port,
     insecure: config.insecure,
@@ -131,7 +165,7 @@ async function serveNode(
 }
 
 /** Tells the node where others reach it, unless the list of founders says so. */
-function announceAddress(node: ReplicatedNode, config: ServerConfig, port: number): void {
+function announceAddress(node: RoleNode, config: ServerConfig, port: number): void {
   const { nodeAddress, clusterNodes, host } = config;
   if (nodeAddress !== "") node.listensAt(nodeAddress);
   else if (clusterNodes === "" && !isEverywhere(host)) node.listensAt(addressOf(host, port));
@@ -158,16 +192,6 @@ async function compileCode(environment: Environment, isIdle: () => boolean): Pro
 /** @param text Absent from a configuration that a program wrote before the setting existed. */
 function listOf(text: string = ""): string[] {
   return text === "" ? [] : text.split(",").map((item) => item.trim());
-}
-
-/** Others lead first, so that clients find a leader. */
-async function closeAll(server: Server, node: ReplicatedNode): Promise<void> {
-  await node.handOver();
-  try {
-    await server.close();
-  } finally {
-    await node.close();
-  }
 }
 
 function memoryStatus(config: ServerConfig): CheckStatus {

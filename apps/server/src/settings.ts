@@ -20,6 +20,7 @@ import {
 import { LOGIN_SETTINGS, type LoginConfig } from "./login-settings.ts";
 import { HTTP_SETTINGS, type HttpConfig } from "./http-settings.ts";
 import { MONGODB_SETTINGS, type MongodbConfig } from "./mongodb-settings.ts";
+import { STANDBY_SETTINGS, type StandbyConfig } from "./standby-settings.ts";
 import { TLS_SETTINGS, type TlsConfig } from "./tls-settings.ts";
 
 /**
@@ -45,6 +46,7 @@ export interface ServerConfig
     AuditConfig,
     BackupConfig,
     HttpConfig,
+    StandbyConfig,
     LimitConfig,
     LoginConfig,
     MongodbConfig,
@@ -442,6 +444,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     fallback: 0,
   },
   ...BACKUP_SETTINGS,
+  ...STANDBY_SETTINGS,
   ...AUDIT_SETTINGS,
   logLevel: {
     path: "log.level",

@@ -3,11 +3,15 @@ import {
   type ClusterMember,
   type ClusterStatus,
   type Executor,
+  type FenceRequest,
   type Invitation,
   type JoinRequest,
   type JoinToken,
   KnownOptions,
+  type PromotionResult,
   REQUEST_FORMATS,
+  type StandbyStatus,
+  badArgument,
   checkInteger,
   checkNodeName,
 } from "@kvs/protocol";
@@ -32,6 +36,13 @@ const ADD_OPTIONS: KnownOptions<AddNodeOptions> = new KnownOptions("addNode", {
   name: true,
   ttlMs: true,
 });
+
+export interface PromoteOptions {
+  /** Goes on if the primary cannot be fenced. Its writes that the standby lacks are then lost. Default: false. */
+  readonly force?: boolean;
+}
+
+const PROMOTE_OPTIONS: KnownOptions<PromoteOptions> = new KnownOptions("promote", { force: true });
 
 /** The nodes behind a database. A server without a cluster is a cluster of one. */
 export interface Cluster {
@@ -70,6 +81,29 @@ export interface Cluster {
    * @throws {KvsError} `NODE_NEEDED`, `CLUSTER_CHANGING` (retryable), `BAD_OPTION`.
    */
   leaveCluster(name: string): Promise<void>;
+  /** Whether the connected node belongs to a primary or a standby, and how far it is. */
+  standbyStatus(): Promise<StandbyStatus>;
+  /**
+   * Makes the connected standby the primary, or lets a fenced cluster take writes again. Connect to the hosts of that site
+   * alone. It resolves when the promotion is decided, and can be repeated.
+   *
+   * @throws {KvsError} `PROMOTION_REFUSED`, `PROMOTION_UNFINISHED`.
+   */
+  promote(options?: PromoteOptions): Promise<PromotionResult>;
+  /**
+   * Ends the writes of the connected primary, for a standby that cannot reach it. Other standbys do this in `promote`.
+   *
+   * @returns The version of the fence, which the standby must reach.
+   * @throws {KvsError} `PROMOTION_REFUSED`.
+   */
+  fence(standby: FenceRequest): Promise<number>;
+  /**
+   * Drops the commits that the connected site has and the primary lacks, and follows the primary.
+   *
+   * @returns Whether there were any.
+   * @throws {KvsError} `PROMOTION_REFUSED`.
+   */
+  discardDiverged(): Promise<boolean>;
 }
 
 export class RemoteCluster implements Cluster {
@@ -126,5 +160,24 @@ export class RemoteCluster implements Cluster {
   async leaveCluster(name: string): Promise<void> {
     checkNodeName(name);
     await this.#calls.execute({ type: "leaveCluster", name }, {});
+  }
+
+  async standbyStatus(): Promise<StandbyStatus> {
+    return this.#calls.execute({ type: "standbyStatus" }, {});
+  }
+
+  async promote(options?: PromoteOptions): Promise<PromotionResult> {
+    const { force: isForced = false } = PROMOTE_OPTIONS.read(options);
+    if (typeof isForced !== "boolean") throw badArgument("force", "force is true or false");
+    const isBack = (await this.standbyStatus()).role === "fenced";
+    return this.#calls.execute({ type: "promote", isForced, isBack }, {});
+  }
+
+  async fence(standby: FenceRequest): Promise<number> {
+    return this.#calls.execute({ type: "fence", standby }, {});
+  }
+
+  async discardDiverged(): Promise<boolean> {
+    return this.#calls.execute({ type: "discardDiverged" }, {});
   }
 }

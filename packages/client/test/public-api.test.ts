@@ -16,6 +16,7 @@ test("the package exports these names", () => {
       "UUID",
       "connect",
       "connectWith",
+      "parseConnectionUrl",
     ]
   `);
 });

@@ -428,3 +428,9 @@ export {
 } from "./api/users.ts";
 export { requestRanges } from "./wire/request-ranges.ts";
 export { type CompactionResult, compactStore } from "./requests/store-requests.ts";
+export {
+  type FenceRequest,
+  type PromotionResult,
+  type StandbyRequest,
+  type StandbyStatus,
+} from "./requests/standby-requests.ts";

@@ -11,6 +11,7 @@ import {
 import type { NodeBackupStatus } from "./backup/node-backup.ts";
 import type { Feed } from "./follow/feed.ts";
 import type { FollowerStatus } from "./follow/stream-follower.ts";
+import { type SiteControl, answerStandby, isStandbyRequest } from "./standby/site-control.ts";
 
 /** Options for a join token. */
 export interface AddNodeOptions {
@@ -42,6 +43,8 @@ export interface ClusterControl {
   followerStatus?(): FollowerStatus;
   /** For health and metrics; absent or `undefined` without a continuous backup. */
   backupStatus?(): NodeBackupStatus | undefined;
+  /** The role of the node's site. Absent unless a `SiteNode` has opened the node. */
+  readonly site?: SiteControl | undefined;
   /** Calls `listener` soon after `isLeading` has changed, until the returned function is called. */
   onLeadership?(listener: () => void): () => void;
   /**
@@ -85,7 +88,8 @@ export function withCluster(database: DatabaseExecutor, cluster: ClusterControl)
     if (type === "addNode") return cluster.addNode({ name: request.name, ttlMs: request.ttlMs });
     if (type === "joinCluster") return cluster.joinCluster(request.node);
     if (type === "leaveCluster") return cluster.leaveCluster(request.name);
-    return database.execute(request, context);
+    if (!isStandbyRequest(request)) return database.execute(request, context);
+    return answerStandby(cluster.site, request);
   };
   return {
     execute: execute as DatabaseExecutor["execute"],

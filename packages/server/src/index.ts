@@ -73,3 +73,6 @@ export { type NetworkRules } from "./limits/address-gate.ts";
 export { type AddressLimits } from "./limits/limiter.ts";
 export { networkFault } from "./limits/networks.ts";
 export { ReadReplica, type ReadReplicaOptions } from "./replicas/read-replica.ts";
+export { type OtherSite, type SiteSource } from "./standby/other-site.ts";
+export { type SiteControl } from "./standby/site-control.ts";
+export { type RoleNode, SiteNode, type SiteNodeOptions } from "./standby/site-node.ts";

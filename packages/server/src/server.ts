@@ -19,6 +19,7 @@ import { addBackupMetrics, reportBackup } from "./observe/backup-health.ts";
 import { addFollowerMetrics, reportFollower } from "./observe/follower-health.ts";
 import { type HealthReport, reportHealth } from "./observe/health.ts";
 import { answerHttp, refusePage } from "./observe/http-routes.ts";
+import { addStandbyMetrics, reportStandby } from "./observe/standby-health.ts";
 import { auditGuard } from "./audit/audit-guard.ts";
 import { AuditLog } from "./audit/audit-log.ts";
 import { Access, accountsOf } from "./access/access.ts";
@@ -230,6 +231,9 @@ export class Server extends ManyFields implements AsyncDisposable {
     if (cluster.followerStatus !== undefined) {
       addFollowerMetrics(this.#metrics.registry, () => cluster.followerStatus!());
     }
+    if (reportStandby(cluster.site?.status()) !== undefined) {
+      addStandbyMetrics(this.#metrics.registry, () => cluster.site!.status());
+    }
     if (databases.transactionFigures !== undefined) {
       addTransactionMetrics(this.#metrics.registry, () => databases.transactionFigures!());
     }
@@ -286,10 +290,21 @@ export class Server extends ManyFields implements AsyncDisposable {
     const security = { certificate: this.#tlsListener?.status, insecure: this.#openParts() };
     const backupStatus = this.#host.cluster.backupStatus?.();
     const backup = backupStatus && reportBackup(backupStatus, this.#environment.clock.wallMs());
+    const standby = reportStandby(this.#host.cluster.site?.status());
     const followerStatus = this.#host.cluster.followerStatus?.();
     const follower = followerStatus && reportFollower(followerStatus);
     return reportHealth(
-      { nodeId, cluster, isClosing, isAtLimit, ...security, audit: this.#audit, backup, follower },
+      {
+        nodeId,
+        cluster,
+        isClosing,
+        isAtLimit,
+        ...security,
+        audit: this.#audit,
+        backup,
+        follower,
+        standby,
+      },
       probes,
     );
   }
@@ -379,7 +394,8 @@ export class Server extends ManyFields implements AsyncDisposable {
       this.#tellOfPage(headers);
       return refusePage();
     }
-    const toNode = this.#gateways.answerNode(request);
+    const toNode =
+      this.#gateways.answerNode(request) ?? this.#host.cluster.site?.answerPeer(request);
     if (toNode !== undefined) return toNode;
     const answer = await answerHttp(request, {
       refusalOf: (operation) => this.#httpLogin.refusalOf(request, operation),

@@ -13,6 +13,7 @@ test("the package exports these names", () => {
       "ReadReplica",
       "ReplicatedNode",
       "Server",
+      "SiteNode",
       "StreamFollower",
       "WIDE_AREA_ELECTION_TIMEOUT_MS",
       "addressOf",

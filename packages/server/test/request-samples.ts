@@ -145,6 +145,16 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   addNode: { "": [{ name: "n9", ttlMs: 1000 }, { token: "secret" }] },
   joinCluster: { "": [{ node: { ...node, version: CLUSTER_VERSION } }] },
   leaveCluster: { "": [{ name: "n9" }] },
+  standbyStatus: { "": [{}] },
+  promote: {
+    "": [
+      { isForced: true, isBack: false },
+      { timeline: "t", forkVersion: 5, isPlanned: false },
+    ],
+  },
+  fence: { "": [{ standby: { timeline: "t", disks: ["d"] } }, 5] },
+  cancelPromotion: { "": [{ fenceVersion: 5, disks: ["d"] }] },
+  discardDiverged: { "": [{}, true] },
   accounts: { "": [{ of: "users" }], "for one's own password": [{ of: "password" }] },
   changeAccounts: {
     "": [{ change: { action: "createUser", name: "bob", grant: ["read"], verifier } }],

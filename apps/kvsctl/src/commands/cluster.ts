@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectedDatabase } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import type { ClusterMember, ClusterStatus } from "@kvs/protocol";
-import { CommandFailure, type Invocation, withDatabase } from "../invocation.ts";
+import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
 import { locationAdvice, locationText, returnNotice, survivalText } from "./cluster-survival.ts";
 
 /** Time for the leader to say what it knows. */
@@ -72,12 +72,7 @@ async function newestStatus(
   const leader = status.members.find(({ isLeader }) => isLeader);
   if (leader === undefined || status.role === "leader") return status;
   const { options, output } = invocation;
-  // Only the hosts change: the scheme says whether to encrypt.
-  const url = options.url.replace(
-    /(?<=^kvss?:\/\/(?:[^/]*@)?)[^/@]*(?=\/|$)/,
-    () => leader.address,
-  );
-  const toLeader = { ...options, url, timeout: LEADER_MS };
+  const toLeader = { ...options, url: urlOfNode(options.url, leader.address), timeout: LEADER_MS };
   try {
     return await withDatabase({ output, options: toLeader }, (other) =>
       other.cluster().getClusterStatus(),

@@ -24,6 +24,15 @@ export async function recoverFromLoss(
   });
   const { output } = invocation;
   if (output.isJson) return output.value({ ...found, isDone });
+  if (found.isStandby === true) {
+    const { nodeName } = found;
+    return output.line(
+      isDone
+        ? `Done: ${nodeName} is a standby of one node. Start it, and see: kvsctl standby promote --help`
+        : `This makes ${nodeName} a standby of its own. Keep the other nodes stopped, or both parts can be promoted.\n` +
+            "Nothing was changed. To do it: the same command with --accept-loss",
+    );
+  }
   for (const line of warningOf(found)) await output.line(line);
   await output.line(
     isDone

@@ -109,6 +109,11 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   addNode: [{ name: undefined, ttlMs: 1000 }, "server", "admin addNode"],
   joinCluster: [{ node }, "server", "admin joinCluster"],
   leaveCluster: [{ name: "n9" }, "server", "admin leaveCluster"],
+  standbyStatus: [{}, "server", "admin standbyStatus"],
+  promote: [{ isForced: false, isBack: false }, "server", "admin promote"],
+  fence: [{ standby: { timeline: "t", disks: [] } }, "server", "admin fence"],
+  cancelPromotion: [{ fenceVersion: 1, disks: [] }, "server", "admin fence"],
+  discardDiverged: [{}, "server", "admin discardDiverged"],
   accounts: [{ of: "users" }, "server", "admin accounts"],
   changeAccounts: [
     { change: { action: "removeKey", name: "x" } },

@@ -33,6 +33,7 @@ import { QUERY_ROWS, type QueryAnswers, type QueryRequest } from "./query-reques
 import { CONNECTION_KINDS, type ConnectionCodes, type RequestKind } from "./request-kind.ts";
 import type { AuditRow, RequestRow } from "./request-row.ts";
 import { SCHEMA_ROWS, type SchemaAnswers, type SchemaRequest } from "./schema-requests.ts";
+import { STANDBY_ROWS, type StandbyAnswers, type StandbyRequest } from "./standby-requests.ts";
 import { STORE_ROWS, type StoreAnswers, type StoreRequest } from "./store-requests.ts";
 import { type Target, completeTarget } from "./targets.ts";
 import {
@@ -60,6 +61,7 @@ export type DataRequest =
   | FollowRequest
   | StoreRequest
   | ClusterRequest
+  | StandbyRequest
   | AccountRequest;
 
 /** What each request is answered with. */
@@ -78,6 +80,7 @@ export interface Answers
     FollowAnswers,
     StoreAnswers,
     ClusterAnswers,
+    StandbyAnswers,
     AccountAnswers {}
 
 type Rows = typeof KEY_ROWS &
@@ -93,6 +96,7 @@ type Rows = typeof KEY_ROWS &
   typeof FOLLOW_ROWS &
   typeof STORE_ROWS &
   typeof CLUSTER_ROWS &
+  typeof STANDBY_ROWS &
   typeof ACCOUNT_ROWS;
 
 const ROWS: Rows = {
@@ -109,6 +113,7 @@ const ROWS: Rows = {
   ...FOLLOW_ROWS,
   ...STORE_ROWS,
   ...CLUSTER_ROWS,
+  ...STANDBY_ROWS,
   ...ACCOUNT_ROWS,
 };
 

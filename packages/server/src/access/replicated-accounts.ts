@@ -162,6 +162,11 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     return this.#follower.changesIn(batch) !== undefined;
   }
 
+  /** The keys of the cluster's database that a batch would write. */
+  keysIn(batch: Uint8Array): readonly FollowedKey[] | undefined {
+    return this.#follower.changesIn(batch);
+  }
+
   async change(given: AccountChange, context: RequestContext, allow?: () => void): Promise<void> {
     const change = checkAccountChange(given);
     const replica = this.#replica!;

@@ -87,8 +87,11 @@ const OF_READ_WRITE: readonly Operation[] = [
 
 export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<string, Grant[]>([
   ["admin", [{ access: "admin" }]],
-  ["backup", [{ access: "admin", operations: ["copy", "checkpoint", "follow"] }]],
-  ["monitor", [{ access: "admin", operations: ["health", "metrics", "cluster", "stats"] }]],
+  ["backup", [{ access: "admin", operations: ["copy", "checkpoint", "follow", "standbyStatus"] }]],
+  [
+    "monitor",
+    [{ access: "admin", operations: ["health", "metrics", "cluster", "stats", "standbyStatus"] }],
+  ],
   ["read", [{ access: "read" }]],
   [
     REPLACEABLE_ROLE,

@@ -13,6 +13,7 @@ import { type Accounts } from "../access/account-view.ts";
 import { type ClusterControl } from "../cluster-control.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { ReplicatedDatabase } from "../replication/replicated-database.ts";
+import { type SiteControl } from "../standby/site-control.ts";
 import { Feed } from "./feed.ts";
 import { FollowerReplica, type FollowerReplicaOptions } from "./follower-replica.ts";
 import { type FollowerCheck } from "./member-origin.ts";
@@ -45,6 +46,8 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
   readonly follower: StreamFollower;
   readonly feed: Feed;
   readonly isLeading = false;
+  /** Set by `SiteNode` on a node of a standby. */
+  site: SiteControl | undefined;
   readonly #environment: Environment;
   readonly #options: FollowerNodeOptions;
   readonly #replica: FollowerReplica;
@@ -135,6 +138,7 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
       commitIndex: 0,
       appliedIndex: 0,
       nextId: 0,
+      timelineStart: this.follower.history.at(-1)?.forkTs,
       members: [{ ...self, role: "learner", ...unknown }],
     };
     return this.#options.status?.(own) ?? own;

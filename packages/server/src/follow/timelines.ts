@@ -54,6 +54,9 @@ export class Timelines {
     const { environment, file, state } = this.#deps;
     const { history } = this;
     const { clusterId } = file.identity!;
+    // A snapshot from before the first commit of a promoted cluster lacks its timeline.
+    const promoted = file.site?.promotion?.history ?? [];
+    if (promoted.length > history.length) await state.noteHistory({ history: promoted, clusterId });
     if (!file.isSeceded || history.length === 0 || state.historyNote?.clusterId === clusterId)
       return;
     const position = { history, timestamp: state.store.publishedTs };

@@ -2,6 +2,7 @@ import { type ClusterStatus, type Survival } from "@kvs/protocol";
 import type { BackupHealth, BackupReport } from "./backup-health.ts";
 import { checkSurvival } from "./survival-health.ts";
 import type { FollowerHealth, FollowerReport } from "./follower-health.ts";
+import type { StandbyHealth, StandbyReport } from "./standby-health.ts";
 
 /** The state of one resource that the server needs. */
 export type CheckStatus = "ok" | "warn" | "fail" | "unknown";
@@ -45,10 +46,13 @@ export interface HealthReport {
     readonly survival?: CheckStatus;
     /** Only on a standby node or a read replica: it warns while the node lags or gets no commits. */
     readonly follower?: CheckStatus;
+    /** Only with a standby: it warns unless this node takes part in a primary, or follows one. */
+    readonly standby?: CheckStatus;
   };
   readonly follower?: FollowerHealth;
   readonly backup?: BackupHealth;
   readonly survival?: Survival;
+  readonly standby?: StandbyHealth;
   /** Only with an audit log: the records that it has lost since the start. */
   readonly audit_lost_records?: number;
   /** What is open to other machines; absent if nothing is. */
@@ -74,6 +78,8 @@ export interface HealthFacts {
   readonly backup?: BackupReport | undefined;
   /** Absent on a member of a Raft group. */
   readonly follower?: FollowerReport | undefined;
+  /** Absent on a primary that knows no other site. */
+  readonly standby?: StandbyReport | undefined;
 }
 
 /** Runs all checks. */
@@ -87,7 +93,7 @@ export async function reportHealth(
     probe(probes.diskSpace),
   ]);
   const network: CheckStatus = facts.isAtLimit || facts.isClosing ? "warn" : "ok";
-  const { audit, backup, follower, insecure = [] } = facts;
+  const { audit, backup, follower, standby, insecure = [] } = facts;
   const { survival } = facts.cluster;
   const checks = {
     storage,
@@ -95,7 +101,6 @@ export async function reportHealth(
     disk_space: diskSpace,
     network,
     ...optionalChecks(facts),
-    ...(survival && { survival: checkSurvival(survival) }),
   };
   return {
     status: overall(Object.values(checks)),
@@ -108,17 +113,21 @@ export async function reportHealth(
     ...(backup && { backup: backup.health }),
     ...(survival && { survival }),
     ...(follower && { follower: follower.health }),
+    ...(standby && { standby: standby.health }),
     ...(insecure.length > 0 && { insecure }),
   };
 }
 
 function optionalChecks(facts: HealthFacts): Partial<HealthReport["checks"]> {
-  const { certificate, audit, backup, follower } = facts;
+  const { certificate, audit, backup, follower, standby } = facts;
+  const { survival } = facts.cluster;
   return {
     ...(certificate && { certificate }),
     ...(audit && { audit: audit.status }),
     ...(backup && { backup: backup.check }),
     ...(follower && { follower: follower.check }),
+    ...(standby && { standby: standby.check }),
+    ...(survival && { survival: checkSurvival(survival) }),
   };
 }
 

@@ -14,19 +14,23 @@ const FRESH_TS = 4096;
 const DROPPED_FROM_SHARE = 1 / 16;
 
 /**
- * Opens the log of the data group. If the store already has data, from a single server, the new log starts after them,
- * so new members receive a snapshot first.
+ * Opens the log of the data group. If the store already has data, from a single server or a standby, the new log starts
+ * after them, so other members receive a snapshot first.
  */
 export async function openLog(
   log: WalLogStore,
   { store, machine }: { readonly store: Store; readonly machine: StoreMachine },
-  founders: readonly NodeRecord[],
+  file: NodeFile,
+  members: readonly NodeRecord[],
 ): Promise<WalGroupLog> {
-  const incoming = founders.map(({ id }) => id);
+  const incoming = file.isInvited ? [] : members.map(({ id }) => id);
   const groupLog = await log.group(DATA_GROUP, { incoming });
   const { lastIndex, hardState, base } = groupLog.image();
   const isNew = lastIndex === 0 && hardState.term === 0;
-  if (!isNew || incoming.length === 0 || !hasOwnData(store)) return groupLog;
+  // Of a promoted standby, only a store that ends at the fork has the first data.
+  const forkTs = file.site?.promotion?.forkTs;
+  const hasFirstData = forkTs === undefined ? hasOwnData(store) : store.publishedTs === forkTs;
+  if (!isNew || incoming.length === 0 || !hasFirstData) return groupLog;
   await machine.saveSessions(); // their file tells that the log does not have every write
   const point = { index: 1, term: 1, configuration: base.configuration };
   groupLog.write({

@@ -43,10 +43,7 @@ export async function identify(
   environment: Environment,
   { file, cluster, join, path }: IdentifyOptions,
 ): Promise<Identified> {
-  if (file.isReadReplica) {
-    const message = `the data in ${path} are those of a read replica; start it with --read-replica, or use an empty directory`;
-    throw serverError("SERVER_OTHER_NODE", message, { details: { path } });
-  }
+  refuseFollower(file, path);
   if (join !== undefined && file.isFounding) await clear(environment, file, path);
   if (file.identity !== undefined) {
     const found = knownNode(file, cluster, path);
@@ -61,6 +58,17 @@ export async function identify(
   return found;
 }
 
+/** @throws {KvsError} `SERVER_OTHER_NODE` if the data only follow a cluster, and must not be written. */
+function refuseFollower(file: NodeFile, path: string): void {
+  const isStandby = file.site?.standby !== undefined || file.nextRole !== undefined;
+  if (!isStandby && !file.isReadReplica) return;
+  const what = isStandby
+    ? "a standby; start kvs-server on them, and promote it with: kvsctl standby promote"
+    : "a read replica; start it with --read-replica, or use an empty directory";
+  const message = `the data in ${path} are those of ${what}`;
+  throw serverError("SERVER_OTHER_NODE", message, { details: { path } });
+}
+
 /** Empties the directory of a founder that waited in vain and holds nothing: it is to join a cluster instead. */
 async function clear(environment: Environment, file: NodeFile, path: string): Promise<void> {
   await removeTree(environment.disk, file.logPath);
@@ -69,7 +77,7 @@ async function clear(environment: Environment, file: NodeFile, path: string): Pr
 }
 
 /** The identity stored in a data directory. @throws {KvsError} `SERVER_OTHER_NODE` if the options name another node. */
-function knownNode(file: NodeFile, cluster: ClusterOptions, path: string): Identified {
+export function knownNode(file: NodeFile, cluster: ClusterOptions, path: string): Identified {
   const { identity, members } = file;
   assert(identity !== undefined, "a node that is known has an identity");
   // Without a list of several nodes there is nothing that could contradict.
@@ -80,7 +88,7 @@ function knownNode(file: NodeFile, cluster: ClusterOptions, path: string): Ident
 }
 
 /** One of the founders of a cluster, who are all told the same list; or a cluster of one. */
-function founder(environment: Environment, { nodeName, nodes }: ClusterOptions): Identified {
+export function founder(environment: Environment, { nodeName, nodes }: ClusterOptions): Identified {
   const members = nodes.toSorted(byName).map(({ name, host, port }, at): NodeRecord => ({
     id: at + 1,
     name,

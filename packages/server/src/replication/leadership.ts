@@ -2,6 +2,7 @@ import { type Environment, type KvsError, isKvsError, sleep } from "@kvs/env";
 import { DatabaseEngine, type EngineDependencies } from "@kvs/query/engine";
 import { type LeaderHint, notLeader } from "@kvs/protocol";
 import { type NodeId, type RaftNode, type Term } from "@kvs/raft";
+import { type Fence } from "../standby/fence.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { RaftCommitLog } from "./raft-commit-log.ts";
 import { leadershipMoved } from "./replication-error.ts";
@@ -15,6 +16,7 @@ export interface LeadershipDependencies {
   readonly node: RaftNode;
   readonly machine: StoreMachine;
   readonly diskSpace: DiskSpace;
+  readonly fence: Fence;
   /** The parts of an engine on the current store. */
   readonly engineParts: () => Promise<EngineDependencies>;
   /** Makes the first writes of a term, before anybody else gets the engine. */
@@ -46,6 +48,7 @@ export class Leadership {
 
   constructor(deps: LeadershipDependencies) {
     this.#deps = deps;
+    deps.fence.onChange = () => this.#tell();
   }
 
   /** The engine for writes; `undefined` while this node does not lead, or does not lead yet. */
@@ -59,6 +62,7 @@ export class Leadership {
    */
   get takesWrites(): boolean {
     const { term, state } = this.#deps.node.core;
+    if (this.#deps.fence.isRaised) return false;
     if (this.#leading?.engine === undefined || this.#leading.term !== term) return false;
     return state.leading !== undefined && state.leading.transfer === undefined;
   }
@@ -144,10 +148,11 @@ export class Leadership {
   }
 
   async #openLog(term: Term): Promise<RaftCommitLog> {
-    const { environment, node, machine, diskSpace, leader } = this.#deps;
+    const { environment, node, machine, diskSpace, fence, leader } = this.#deps;
     // Raft grants a read index only after an entry of the leader's term is committed and applied.
     await node.readIndex();
-    return new RaftCommitLog({ clock: environment.clock, node, machine, diskSpace, term, leader });
+    const { clock } = environment;
+    return new RaftCommitLog({ clock, node, machine, diskSpace, fence, term, leader });
   }
 
   async #openEngine(log: RaftCommitLog): Promise<DatabaseEngine> {

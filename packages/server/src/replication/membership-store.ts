@@ -65,7 +65,10 @@ export class MembershipStore {
 
   /** This node's copy of the member list, which may be stale; `undefined` before there is one. */
   async read(): Promise<ValueEntry<MemberList> | undefined> {
-    return this.#deps.local().kv.getEntry<MemberList>(MEMBERS_KEY);
+    const { local, file } = this.#deps;
+    const found = await local().kv.getEntry<MemberList>(MEMBERS_KEY);
+    // A promoted standby begins with the list of the old primary.
+    return (found?.version ?? 0) > (file.site?.promotion?.forkTs ?? 0) ? found : undefined;
   }
 
   /** Features up to this format are on, as far as this node knows. */
@@ -103,14 +106,15 @@ export class MembershipStore {
   }
 
   /**
-   * Writes the first list unless there is one: the founders, or this node alone if it has seceded and still has the old
-   * cluster's membership store. The old cluster's node ids are not reused.
+   * Writes the first list unless there is one: the founders, also of a promoted standby, or this node alone if it has seceded and
+   * still has the old cluster's membership store. The old cluster's node ids are not reused.
    */
   async begin(): Promise<void> {
     const { shared, file } = this.#deps;
     await shared.transaction(async (tx) => {
       const found = await tx.getForUpdate<MemberList>(MEMBERS_KEY);
-      if (found !== undefined && !file.isSeceded) return;
+      const isInherited = file.site?.promotion !== undefined && (await this.read()) === undefined;
+      if (found !== undefined && !file.isSeceded && !isInherited) return;
       const list = foundersList(file.members);
       await tx.put(MEMBERS_KEY, { ...list, nextId: Math.max(found?.nextId ?? 0, list.nextId) });
     }, ONCE);

@@ -4,6 +4,7 @@ import { type Founder, type NodeRecord } from "@kvs/protocol";
 import { type StoreOptions, makeDirectory, replaceFile } from "@kvs/txn";
 import * as z from "zod/mini";
 import { serverError } from "../server-error.ts";
+import { NEXT_ROLE, type NextRole, SITE_RECORD, type SiteRecord } from "../standby/site-record.ts";
 
 /** A node's identity, which lasts as long as its data directory. */
 export interface NodeIdentity {
@@ -48,6 +49,9 @@ const CONTENT = z.object({
   state: z.string(),
   /** Distinguishes this log's keys from those of other logs. */
   logId: z.readonly(z.tuple([count, count])),
+  /** Absent unless the node has been a standby. */
+  site: z.optional(SITE_RECORD),
+  nextRole: z.optional(NEXT_ROLE),
 });
 
 type Content = Readonly<z.infer<typeof CONTENT>>;
@@ -240,6 +244,45 @@ export class NodeFile {
     return this.#content.attempt;
   }
 
+  get site(): SiteRecord | undefined {
+    return this.#content.site;
+  }
+
+  async setSite(site: SiteRecord): Promise<void> {
+    await this.#save({ site });
+  }
+
+  get nextRole(): NextRole | undefined {
+    return this.#content.nextRole;
+  }
+
+  /** Says durably what the node is from its next opening on. Until then it goes on as it is. */
+  async setNextRole(nextRole: NextRole): Promise<void> {
+    const format = FORMAT + Math.max(this.format, FOLLOWERS.format) - FIRST_FORMAT;
+    await this.#save({ nextRole, format });
+  }
+
+  /** Makes the next role the present one. Call it while the node is closed and has no Raft log. */
+  async takeNextRole(): Promise<void> {
+    const { identity: former, nextRole, diskId = this.#drawText() } = this.#content;
+    assert(nextRole !== undefined, "a role is saved before it is taken");
+    const { clusterId, nodeId, members, site, dropsStore } = nextRole;
+    const formerClusterId = former?.formerClusterId ?? former?.clusterId ?? clusterId;
+    const isAlone = site.standby === undefined && members.length === 1;
+    const disks = { diskId, founders: site.promotion?.founders };
+    await this.#save({
+      identity: { clusterId, formerClusterId, nodeId, isWitness: false },
+      members,
+      site,
+      ...(isAlone ? { diskId: undefined, founders: undefined } : disks),
+      attempt: "",
+      ...(dropsStore === true && { state: this.nextStateName() }),
+      isSeceded: false,
+      foundingFormat: undefined,
+      nextRole: undefined,
+    });
+  }
+
   /** A unique random id. */
   #drawText(): string {
     const { random } = this.#environment;
@@ -253,8 +296,14 @@ export class NodeFile {
     const own = members.filter(({ id }) => id === identity.nodeId);
     const formerClusterId = identity.formerClusterId ?? identity.clusterId;
     const changed = { ...identity, clusterId, formerClusterId };
-    const alone = { identity: changed, members: own, diskId: undefined, founders: undefined };
-    await this.#save({ ...alone, isSeceded: true });
+    const alone = {
+      identity: changed,
+      members: own,
+      diskId: this.site?.standby && this.diskId,
+      founders: undefined,
+    };
+    const site = this.site && { ...this.site, promotion: undefined };
+    await this.#save({ ...alone, site, nextRole: undefined, isSeceded: true });
   }
 
   /** Call it once the log records that this node is a cluster of its own. */

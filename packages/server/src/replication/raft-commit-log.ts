@@ -9,6 +9,7 @@ import {
 import { type Clock, isKvsError } from "@kvs/env";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol";
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
+import { type Fence, fenced } from "../standby/fence.ts";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { toClientError } from "./replication-error.ts";
@@ -20,6 +21,7 @@ export interface RaftCommitLogDependencies {
   readonly node: RaftNode;
   readonly machine: StoreMachine;
   readonly diskSpace: DiskSpace;
+  readonly fence: Pick<Fence, "isRaised" | "admits">;
   /** The term that this node leads, and whose first entry it has applied. */
   readonly term: Term;
   readonly leader: () => LeaderHint | undefined;
@@ -27,7 +29,8 @@ export interface RaftCommitLogDependencies {
 
 /**
  * Commits batches during one term of this leader: each becomes an entry of the cluster's log, and takes effect once a
- * majority has it. A numbered write becomes an entry at most once.
+ * majority has it. A numbered write becomes an entry at most once. While the fence is raised, batches fail with `NOT_LEADER`;
+ * commands without a batch pass, so that a client still learns the outcome of its earlier writes.
  *
  * Every method throws, and a commit fails with, {KvsError} `NOT_LEADER`, `OVERLOADED`, `SHUTTING_DOWN` (retryable): nothing happened;
  * `RAFT_UNDECIDED` (outcome unknown).
@@ -89,11 +92,12 @@ export class RaftCommitLog implements ReplicatedCommitLog {
 
   /** Makes a commit, whose space is taken, a command of the log. */
   #submit(commit: Commit): void {
-    const { node, term, diskSpace } = this.#deps;
+    const { node, term, diskSpace, fence } = this.#deps;
     const { batch, number, dependency, listener } = commit;
     let timestamp: Timestamp;
     try {
       timestamp = this.#next();
+      if (fence.isRaised && !fence.admits(batch)) throw fenced();
       if (number !== undefined) this.claims.claim(number, timestamp);
     } catch (error) {
       diskSpace.release(batch.length);

@@ -23,6 +23,8 @@ export interface ClusterRecovery {
   readonly lastTerm: number;
   /** Entries up to here are known to be committed. Later ones may never have been acknowledged. */
   readonly commitIndex: number;
+  /** A node of a standby has no log. It becomes a standby of one node, which can be promoted alone. */
+  readonly isStandby?: true;
 }
 
 /**
@@ -43,6 +45,11 @@ export async function recoverCluster(
   const file = await NodeFile.find(environment, path);
   if (file?.identity === undefined || file.identity.isWitness) throw noData(path);
   const { nodeId } = file.identity;
+  const members = membersOf(file, nodeId);
+  if (file.site?.standby !== undefined) {
+    if (!isDryRun) await file.secede(drawClusterId(environment));
+    return { ...members, lastIndex: 0, lastTerm: 0, commitIndex: 0, isStandby: true };
+  }
   const log = await WalLogStore.open(environment, {
     path: file.logPath,
     ...(await logKeys(environment, file, options)),
@@ -51,10 +58,8 @@ export async function recoverCluster(
     const groupLog = await log.group(DATA_GROUP);
     const { hardState, base, runs, lastIndex, damaged } = groupLog.image();
     if (damaged.length > 0) throw damagedLog(path);
-    const self = file.members.find(({ id }) => id === nodeId);
     const found: ClusterRecovery = {
-      nodeName: self?.name ?? `node ${nodeId}`,
-      others: file.members.filter(({ id }) => id !== nodeId),
+      ...members,
       lastIndex,
       lastTerm: runs.at(-1)?.term ?? base.term,
       commitIndex: hardState.commitIndex,
@@ -67,6 +72,16 @@ export async function recoverCluster(
   } finally {
     await log.close();
   }
+}
+
+function membersOf(
+  { members }: NodeFile,
+  nodeId: number,
+): Pick<ClusterRecovery, "nodeName" | "others"> {
+  return {
+    nodeName: members.find(({ id }) => id === nodeId)?.name ?? `node ${nodeId}`,
+    others: members.filter(({ id }) => id !== nodeId),
+  };
 }
 
 /** Appends a configuration in which this node is the only voter. */

@@ -10,6 +10,7 @@ import {
 import { type RaftNode, readByLease } from "@kvs/raft";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
 import { type Timelines } from "../follow/timelines.ts";
+import { type Fence, fenced } from "../standby/fence.ts";
 import { type DiskSpace } from "./disk-space.ts";
 import { type PeerGate } from "./founding.ts";
 import { type Get, GetRounds } from "./get-rounds.ts";
@@ -42,6 +43,8 @@ export interface ReplicaAccessDependencies {
   readonly state: ReplicaState;
   readonly roster: Roster;
   readonly timelines: Timelines;
+  /** While it is raised, another site may have newer data, so nothing is confirmed. */
+  readonly fence: Fence;
   /** Compacts the node's files, not only those of its store. */
   readonly compact: NonNullable<EngineDependencies["compact"]>;
   /** Open once the node is a member: until then its empty store says nothing about the cluster's data. */
@@ -84,6 +87,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
       node,
       machine,
       diskSpace,
+      fence: deps.fence,
       engineParts: async () => {
         await timelines.noteFork();
         return {
@@ -198,7 +202,11 @@ export class ReplicaAccess implements LocalReplica, Replica {
     const { node, environment } = this.#deps;
     const { lease } = node.core.state.settings;
     if (lease === undefined || freshness !== undefined) return this.read(freshness, body);
-    return readByLease(environment, node, body).catch((error: unknown) => {
+    const unlessFenced = (): T | Promise<T> => {
+      if (this.#deps.fence.isRaised) throw fenced();
+      return body();
+    };
+    return readByLease(environment, node, unlessFenced).catch((error: unknown) => {
       throw this.explain(error);
     });
   }
@@ -276,6 +284,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
   /** Whether this node leads a cluster of one: nobody else could have newer data. */
   get #isAlone(): boolean {
     const { incoming, outgoing } = this.#deps.node.configuration;
+    if (this.#deps.fence.isRaised) return false;
     return incoming.length === 1 && outgoing.length === 0 && this.leadership.engine !== undefined;
   }
 
@@ -300,6 +309,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
     const asked = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     try {
       const index = await this.#catchUp();
+      if (this.#deps.fence.isRaised) throw fenced();
       if (asked.monotonicMs > this.#confirmed.monotonicMs) this.#confirmed = asked;
       return index;
     } catch (error) {

@@ -54,6 +54,9 @@ import { Timelines } from "../follow/timelines.ts";
 import { listsReplica } from "../replicas/replica-list.ts";
 import { REPLICA_PATH } from "../replicas/replica-messages.ts";
 import { type ReplicaService, serveReplicas } from "../replicas/replica-service.ts";
+import { Fence } from "../standby/fence.ts";
+import type { PrimaryParts } from "../standby/primary-site.ts";
+import { type SiteControl } from "../standby/site-control.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { amongNodes } from "../tls/node-network.ts";
 import { type ClusterOptions } from "./cluster-options.ts";
@@ -129,6 +132,12 @@ export interface ReplicatedNodeOptions {
   readonly backup?: StartBackup | undefined;
   /** The most log that a node keeps for followers. Default: 1 GiB. */
   readonly followerHoldBytes?: number | undefined;
+  /** Set by `SiteNode`. */
+  readonly site?: {
+    readonly start: (parts: PrimaryParts) => SiteControl;
+    /** If it has forked from this node's history, the node takes no write. */
+    readonly otherHistory: History | undefined;
+  };
   /** The replica stopped for good: its disk failed, or a bug. The process should end. */
   readonly onFailure?: (error: unknown) => void;
 }
@@ -152,6 +161,7 @@ interface NodeDependencies {
   readonly accounts: ReplicatedAccounts;
   readonly timelines: Timelines;
   readonly hold: FeedHold;
+  readonly fence: Fence;
   readonly isWitness: boolean;
   readonly tls: NetworkTls | undefined;
   readonly backup: NodeBackup | undefined;
@@ -168,18 +178,20 @@ interface NodeDependencies {
  */
 export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDisposable {
   readonly feed: Feed;
+  readonly site: SiteControl | undefined;
   readonly #deps: NodeDependencies;
   readonly #origin: MemberOrigin;
   readonly #replicas: ReplicaService;
   #closing: Promise<void> | undefined;
   #isRetiring = false;
 
-  private constructor(deps: NodeDependencies) {
+  private constructor(deps: NodeDependencies, { site }: ReplicatedNodeOptions) {
     this.#deps = deps;
     const admitsFollower: FollowerCheck = (name, secret) => this.admitsFollower(name, secret);
     this.#origin = new MemberOrigin({ ...deps, admitsFollower });
     this.feed = new Feed(deps.environment, this.#origin);
     this.#replicas = serveReplicas(deps, () => this.status());
+    this.site = site?.start(deps);
   }
 
   /**
@@ -196,6 +208,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     try {
       return new ReplicatedNode(
         await openParts(amongNodes(environment, options.tls), options, opened),
+        options,
       );
     } catch (error) {
       for (const each of opened.toReversed()) await each.close().catch(() => undefined);
@@ -302,6 +315,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const record = founding.record;
     const survival = members.quorum.survival();
     const isPreferable = roster.location.region !== undefined;
+    const timelineStart = this.history.at(-1)?.forkTs;
     return {
       ...roster.status(node),
       ...this.#replicas.status(),
@@ -309,6 +323,8 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       ...(survival !== undefined && { survival }),
       ...(isPreferable &&
         (this.#isRetiring || diskSpace.isStillFull) && { declinesLeadership: true }),
+      ...(timelineStart !== undefined && { timelineStart }),
+      ...(this.#deps.fence.isRaised && { isStandby: true }),
     };
   }
 
@@ -438,7 +454,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       node.failure === undefined &&
       !state.store.isPoisoned &&
       node.appliedIndex >= node.core.commitIndex;
-    return wasAlone && hasAll && file.isStateAtRoot;
+    return wasAlone && hasAll && file.isStateAtRoot && !this.#deps.fence.isRaised;
   }
 
   /** Lets `open` write in this folder. Without the note it only reads, so a full disk is no reason to fail. */
@@ -486,7 +502,7 @@ async function openParts(
   const log = await openLogStore(environment, file, options.store);
   opened.push(log);
   const machine = await StoreMachine.open(environment, state, new SessionFile(environment, path));
-  const groupLog = await openLog(log, { store: state.store, machine }, file.isInvited ? [] : known);
+  const groupLog = await openLog(log, { store: state.store, machine }, file, known);
   const { isWitness, nodeId: self } = identity;
   let members: MemberService | undefined;
   const greeted: MemberService["greeted"] = (from, address) => members?.greeted(from, address);
@@ -507,8 +523,8 @@ async function openParts(
     ...(!isWitness && { machine }),
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
   });
-  const timelines = new Timelines({ environment, file, state, rows });
-  const own = { environment, node, machine, state, roster, timelines, log, groupLog };
+  const histories = openHistory({ environment, file, state }, accounts, options);
+  const own = { environment, node, machine, state, roster, ...histories, log, groupLog };
   hold = openHold({ ...own, diskSpace, holdBytes: options.followerHoldBytes }, rows);
   const deps = { ...own, hold };
   const compact = (): Promise<CompactionResult> => compactor.compact();
@@ -524,6 +540,23 @@ async function openParts(
   const founding = new Founding({ environment, file, roster, path, ...ends });
   const base = { ...logs, diskSpace, raft, transport, backup, tls };
   return { ...base, file, compactor, replica, members, founding, accounts, isWitness };
+}
+
+/** The timelines of a node's data, and the fence that ends the newest one. */
+function openHistory(
+  parts: Pick<NodeDependencies, "environment" | "file" | "state">,
+  accounts: ReplicatedAccounts,
+  { site }: ReplicatedNodeOptions,
+): Pick<NodeDependencies, "timelines" | "fence"> {
+  const rows = accounts.clusterRows;
+  const timelines = new Timelines({ ...parts, rows });
+  const fence = new Fence({
+    rows,
+    history: () => timelines.history,
+    keysIn: (batch) => accounts.keysIn(batch),
+    otherHistory: site?.otherHistory,
+  });
+  return { timelines, fence };
 }
 
 /** Claims a directory for a founder. */

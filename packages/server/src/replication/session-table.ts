@@ -223,6 +223,11 @@ export class SessionFile {
     await replaceFile(this.#environment, this.#directory, this.#path, writer.view());
   }
 
+  /** The caller syncs the directory. */
+  async remove(): Promise<void> {
+    if (await this.exists()) await this.#environment.disk.unlink(this.#path);
+  }
+
   /** Without the file, nothing was cut from the log yet. */
   async exists(): Promise<boolean> {
     return (await this.#environment.disk.stat(this.#path)) !== undefined;

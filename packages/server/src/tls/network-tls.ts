@@ -49,6 +49,9 @@ export interface Refusal {
   readonly reason: string;
 }
 
+/** The other end of a connection, or the sender of an HTTP request. */
+type PeerEnd = Pick<Connection, "isEncrypted" | "identity" | "remote">;
+
 const OPTIONS: KnownOptions<NetworkTlsOptions> = new KnownOptions("NetworkTls", {
   encryption: true,
   credentials: true,
@@ -127,7 +130,7 @@ export class NetworkTls {
   }
 
   /** Whether the other end of a connection is this member; `undefined` stands for one that is not known here. */
-  isMember(connection: Connection, name: string | undefined): boolean {
+  isMember(connection: PeerEnd, name: string | undefined): boolean {
     const reason = this.#whyNoMember(connection, name);
     if (reason === undefined) return true;
     this.refuse({ host: connection.remote.host, identity: connection.identity, reason });
@@ -170,10 +173,7 @@ export class NetworkTls {
     return true;
   }
 
-  #whyNoMember(
-    { isEncrypted, identity }: Connection,
-    name: string | undefined,
-  ): string | undefined {
+  #whyNoMember({ isEncrypted, identity }: PeerEnd, name: string | undefined): string | undefined {
     if (isEncrypted !== true) return this.isRequired ? "it speaks no TLS" : undefined;
     if (identity === undefined) return "it has no certificate";
     const problem = prefixed("the certificate", this.nodeProblemOf(identity));

@@ -3,6 +3,7 @@ import { type RaftNode } from "@kvs/raft";
 import { type DiskVerdict, Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type DiskSpace } from "../../src/replication/disk-space.ts";
+import { type Fence } from "../../src/standby/fence.ts";
 import { Leadership } from "../../src/replication/leadership.ts";
 import { type StoreMachine } from "../../src/replication/store-machine.ts";
 import { withNodes } from "./cluster-world.ts";
@@ -92,7 +93,9 @@ async function failuresOfLeader(error: KvsError): Promise<readonly unknown[]> {
       node: node as RaftNode,
       machine: {} as StoreMachine,
       diskSpace: {} as DiskSpace,
+      fence: {} as Fence,
       engineParts: () => Promise.reject(error),
+      prepare: () => Promise.resolve(),
       leader: () => undefined,
     });
     leadership.look();

@@ -46,6 +46,7 @@ async function proposeOnFullDisk(isFreed: boolean) {
       node,
       machine,
       diskSpace,
+      fence: { isRaised: false, admits: () => false },
       term: 1,
       leader: () => undefined,
     });

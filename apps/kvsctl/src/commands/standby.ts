@@ -1,0 +1,171 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Cluster } from "@kvs/client";
+import { isKvsError } from "@kvs/env";
+import type { StandbyStatus } from "@kvs/protocol";
+import { timestampToMs } from "@kvs/txn";
+import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
+
+/** A promotion bounds its own steps, which take up to a minute together. */
+const PROMOTE_MS = 90_000;
+/** Time for one node to tell its status. */
+const NODE_MS = 2000;
+const POLL_MS = 100;
+
+export interface PromoteFlags {
+  readonly force?: boolean;
+  readonly primary?: string;
+}
+
+/** Prints the role of a site, with a row for each node. */
+export async function status(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  const { asked, nodes } = await statusOfNodes(invocation);
+  if (output.isJson)
+    return output.value({ ...asked, nodes: nodes.flatMap(({ found }) => found ?? []) });
+  await output.table(
+    ["node", "role", "state", "newest commit", "lag"],
+    nodes.map(({ name, found }) =>
+      found === undefined
+        ? [name, "", "does not answer", "", ""]
+        : [name, found.role, found.state, momentOf(found.version), lagOf(found)],
+    ),
+  );
+  if (asked.otherSite !== undefined) {
+    const relation = asked.role === "standby" ? "standby of" : "the other site is";
+    await output.line(`${relation} ${asked.otherSite}`);
+  }
+  const causes = Map.groupBy(nodes, ({ found }) => found?.cause);
+  for (const [cause, each] of causes) {
+    if (cause !== undefined)
+      await output.say(`${each.map(({ name }) => name).join(", ")}: ${cause}`);
+  }
+}
+
+/** Promotes a site, and waits until it takes writes. */
+export async function promote(invocation: Invocation, flags: PromoteFlags): Promise<void> {
+  const { output, options } = invocation;
+  const patient = {
+    output,
+    options: { ...options, timeout: Math.max(options.timeout, PROMOTE_MS) },
+  };
+  const before = await ask(invocation, (cluster) => cluster.standbyStatus());
+  if (flags.primary !== undefined && before.role !== "primary") {
+    await fencePrimary(patient, flags.primary, before);
+  }
+  const result = await ask(patient, (cluster) => cluster.promote({ force: flags.force === true }));
+  await until(
+    invocation,
+    "the promotion is decided, and its nodes have no leader yet",
+    async (cluster) => {
+      const { isStandby, leaderName } = await cluster.getClusterStatus();
+      return isStandby !== true && leaderName !== undefined;
+    },
+  );
+  if (output.isJson) return output.value(result);
+  const fork = momentOf(result.forkVersion);
+  if (before.role === "primary") {
+    return output.line(
+      `this site is the primary already, since ${fork}; --url names the site to promote`,
+    );
+  }
+  await output.line(`this site is the primary; its timeline begins after ${fork}`);
+  return output.say(
+    result.isPlanned
+      ? "No write was lost."
+      : "The other site may have later writes, and may still take some. Start it only with --standby-of " +
+          "naming this site, so that it fences itself; then see: kvsctl standby export --help",
+  );
+}
+
+/** Drops the diverged commits of a site, or tells what that would mean. */
+export async function discard(
+  invocation: Invocation,
+  { acceptLoss = false }: { readonly acceptLoss?: boolean },
+): Promise<void> {
+  const { output } = invocation;
+  const { nodes } = await statusOfNodes(invocation);
+  const diverged = nodes.filter(({ found }) => found?.state === "diverged");
+  const isDone = acceptLoss && (await ask(invocation, (cluster) => cluster.discardDiverged()));
+  if (output.isJson) return output.value({ nodes: diverged.map(({ name }) => name), isDone });
+  if (isDone)
+    return output.line("the diverged commits are discarded; the site copies the primary's data");
+  if (diverged.length === 0) return output.line("no node that answers has diverged commits");
+  const { forkVersion } = diverged[0]!.found!;
+  const names = diverged.map(({ name }) => name).join(", ");
+  const what = forkVersion ? `the commits after ${momentOf(forkVersion)}` : "ALL DATA";
+  await output.line(`WARNING: this drops ${what} on ${names}, FOR GOOD. The primary lacks them.`);
+  await output.line("To keep them, see first: kvsctl standby export --help");
+  return output.line("\nNothing was changed. To do it: the same command with --accept-loss");
+}
+
+async function fencePrimary(
+  invocation: Invocation,
+  url: string,
+  standby: StandbyStatus,
+): Promise<void> {
+  const { history, disks, state } = standby;
+  if (disks === undefined || state !== "following") {
+    throw new CommandFailure(`--primary is for a standby that follows, and this site is ${state}`);
+  }
+  const version = await ask(at(invocation, url), (cluster) =>
+    cluster.fence({ timeline: history.at(-1)?.id ?? "", disks }),
+  );
+  await until(
+    invocation,
+    "the primary is fenced, and the fence has not reached the standby",
+    async (cluster) => {
+      return (await cluster.standbyStatus()).version >= version;
+    },
+  );
+}
+
+async function statusOfNodes(invocation: Invocation): Promise<{
+  readonly asked: StandbyStatus;
+  readonly nodes: readonly { readonly name: string; readonly found: StandbyStatus | undefined }[];
+}> {
+  const [asked, { members }] = await ask(invocation, (cluster) =>
+    Promise.all([cluster.standbyStatus(), cluster.getClusterStatus()]),
+  );
+  const nodes = members.map(async ({ name, address }) => {
+    if (name === asked.nodeName) return { name, found: asked };
+    const one = at(invocation, urlOfNode(invocation.options.url, address), NODE_MS);
+    const found = await ask(one, (cluster) => cluster.standbyStatus()).catch(unlessKvsError);
+    return { name, found: found?.nodeName === name ? found : undefined };
+  });
+  return { asked, nodes: await Promise.all(nodes) };
+}
+
+/** Connects anew each time, because the nodes close their ports when they change their role. */
+async function until(
+  invocation: Invocation,
+  otherwise: string,
+  isReached: (cluster: Cluster) => Promise<boolean>,
+): Promise<void> {
+  const endMs = performance.now() + invocation.options.timeout;
+  while ((await ask(invocation, isReached).catch(unlessKvsError)) !== true) {
+    if (performance.now() > endMs) {
+      throw new CommandFailure(`${otherwise}; see kvsctl standby status, and repeat the command`);
+    }
+    await sleep(POLL_MS);
+  }
+}
+
+function ask<T>(invocation: Invocation, body: (cluster: Cluster) => Promise<T>): Promise<T> {
+  return withDatabase(invocation, (database) => body(database.cluster()));
+}
+
+function at({ output, options }: Invocation, url: string, timeout = options.timeout): Invocation {
+  return { output, options: { ...options, url, timeout } };
+}
+
+function unlessKvsError(error: unknown): undefined {
+  if (!isKvsError(error)) throw error;
+}
+
+function momentOf(version: number): string {
+  return version === 0 ? "none" : `${version} (${new Date(timestampToMs(version)).toISOString()})`;
+}
+
+function lagOf({ lagMs }: StandbyStatus): string {
+  return lagMs === undefined ? "" : `${lagMs} ms`;
+}

@@ -1,0 +1,126 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect } from "@kvs/client";
+import { open } from "@kvs/query";
+import { ServerProcess, freePorts } from "@kvs/server-app/testing";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { runKvsctl } from "./real-kvsctl.ts";
+
+const PASSWORD = "correct horse battery";
+const CURRENT = { standby: { role: "standby", state: "following" }, follower: { lag_seconds: 0 } };
+const PATIENCE = { timeout: 60_000, interval: 100 };
+
+/** Two sites of one server each, called a and b. */
+async function twoSites(login = "") {
+  const folder = mkdtempSync(join(tmpdir(), "kvs-standby-"));
+  const [a, b] = await freePorts(2);
+  const ports = { a: a!, b: b! };
+  const started: ServerProcess[] = [];
+  onTestFinished(async () => {
+    await Promise.all(started.map((server) => server.stop("SIGKILL")));
+    rmSync(folder, { recursive: true, force: true });
+  });
+  const url = (site: "a" | "b", as = login): string => `kvs://${as}127.0.0.1:${ports[site]}`;
+  const run = (site: "a" | "b", ...words: string[]) =>
+    runKvsctl([...words, "--url", url(site), "--timeout", "60000"], { cwd: folder });
+  const health = async (site: "a" | "b"): Promise<unknown> => {
+    const authorization = `Basic ${btoa(decodeURIComponent(login.slice(0, -1)))}`;
+    const headers = login === "" ? {} : { authorization };
+    return (await fetch(`http://127.0.0.1:${ports[site]}/health`, { headers })).json();
+  };
+  return {
+    folder,
+    ports,
+    url,
+    run,
+    start: (site: "a" | "b", ...flags: string[]) =>
+      ServerProcess.start({
+        dataDir: join(folder, site),
+        flags: ["--port", String(ports[site]), ...flags],
+        spawned: (server) => started.push(server),
+      }),
+    untilHealth: (site: "a" | "b", wanted: object) =>
+      vi.waitFor(async () => expect(await health(site)).toMatchObject(wanted), PATIENCE),
+  };
+}
+
+test("a standby is promoted under a client, the old primary follows, and a forced promotion is mended", async () => {
+  const admin = `root:${encodeURIComponent(PASSWORD)}@`;
+  const { folder, ports, url, run, start, untilHealth } = await twoSites(admin);
+  const secret = join(folder, "secret");
+  writeFileSync(secret, `${PASSWORD}\n`);
+  const of = (site: "a" | "b"): string[] => [
+    "--standby-of",
+    url(site, "site@"),
+    "--standby-secret-file",
+    secret,
+  ];
+  let a = await start("a", "--first-admin", "root", "--first-admin-password-file", secret);
+  {
+    await using database = await connect(url("a"));
+    await database.users().create("site", { password: PASSWORD, roles: ["backup"] });
+  }
+  await a.stop();
+  a = await start("a", ...of("b"));
+  let b = await start("b", ...of("a"));
+  await untilHealth("b", { standby: { role: "standby", state: "following" } });
+  expect((await run("b", "standby", "status")).stdout).toMatch(/node-1 .* standby .* following/);
+  expect((await run("b", "standby", "promote")).stderr).toMatch(/cannot be fenced.*fence/);
+
+  await using client = await connect(`${url("a")},127.0.0.1:${ports.b}`, { timeoutMs: 60_000 });
+  await client.users().setRole("switch", [{ access: "admin", operations: ["fence"] }]);
+  await client.users().grant("site", "switch");
+  let count = 0;
+  const promoting = { isOver: false };
+  const writing = (async () => {
+    while (!promoting.isOver) await client.kv.put(["n", count++], true, { ifVersion: 0 });
+  })();
+  const promoted = await run("b", "standby", "promote");
+  promoting.isOver = true;
+  await writing;
+
+  expect(promoted.stdout, promoted.stderr).toMatch(/No write was lost/);
+  expect(await client.kv.scan({ prefix: ["n"] }).toArray()).toHaveLength(count);
+  await untilHealth("a", CURRENT);
+
+  await a.stop();
+  await expect(
+    open(join(folder, "a")).then(async (own) => own.kv.put("own", 1).finally(() => own.close())),
+  ).rejects.toThrow(/server/);
+  await client.kv.put("only on b", 1);
+  await b.stop("SIGKILL");
+  a = await start("a", ...of("b"));
+  expect((await run("a", "standby", "promote")).stderr).toMatch(/does not answer.*--force/);
+  expect(await run("a", "standby", "promote", "--force")).toMatchObject({ exitCode: 0 });
+  await client.kv.put("only on a", 1);
+  b = await start("b", ...of("a"));
+  await untilHealth("b", { status: "degraded", standby: { role: "fenced", state: "diverged" } });
+
+  expect((await run("b", "standby", "discard")).stdout).toMatch(/Nothing was changed/);
+  expect(await run("b", "standby", "discard", "--accept-loss")).toMatchObject({ exitCode: 0 });
+  await untilHealth("b", CURRENT);
+  await using standby = await connect(url("b"));
+  expect([await standby.kv.get("only on a"), await standby.kv.get("only on b")]).toEqual([
+    1,
+    undefined,
+  ]);
+}, 180_000);
+
+test("a standby of a backup target is promoted without loss", async () => {
+  const { folder, url, run, start, untilHealth } = await twoSites();
+  const target = join(folder, "target");
+  await start("a", "--backup-to", target);
+  await start("b", "--backup-to", target, "--standby-of", target);
+  await untilHealth("b", { standby: { state: "following" } });
+  expect((await run("b", "standby", "promote")).stderr).toMatch(/has no fence.*--primary/);
+  await using primary = await connect(url("a"));
+  await primary.kv.put("last", 1);
+
+  const promoted = await run("b", "standby", "promote", "--primary", url("a"), "--json");
+
+  expect(JSON.parse(promoted.stdout)).toMatchObject({ isPlanned: true });
+  await using database = await connect(url("b"));
+  expect(await database.kv.get("last")).toBe(1);
+  await untilHealth("a", { standby: { role: "fenced" } });
+}, 180_000);

@@ -1,0 +1,121 @@
+import { readFile } from "node:fs/promises";
+import { parseConnectionUrl } from "@kvs/client";
+import { type ClientTls, type Environment, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type NetworkTls,
+  NodeSource,
+  type OtherSite,
+  type SourceLogin,
+  addressOf,
+  isLoopback,
+  parseClusterNodes,
+} from "@kvs/server";
+import { backupKeysOf } from "./load-backup.ts";
+import { invalid } from "./load-config.ts";
+import { type ServerConfig } from "./settings.ts";
+import { STANDBY_SETTINGS, type StandbyConfig, isClusterUrl } from "./standby-settings.ts";
+
+export interface LoadedSite extends OtherSite {
+  /** Closes the connections to a backup target. Call it after the node has closed. */
+  close?(): void;
+}
+
+/**
+ * Prepares the way to the site that `--standby-of` names. It makes no request.
+ *
+ * @throws {KvsError} `CONFIG_INVALID` for a wrong URL, an unreadable file and a missing SDK.
+ */
+export async function loadOtherSite(
+  environment: Environment,
+  config: ServerConfig,
+  tls: NetworkTls | undefined,
+): Promise<LoadedSite | undefined> {
+  const { standbyOf = "" } = config;
+  if (standbyOf === "") return undefined;
+  try {
+    if (isClusterUrl(standbyOf)) return await loadCluster(environment, config, tls);
+    return await loadTarget(environment, config);
+  } catch (error) {
+    if (!isKvsError(error, "BAD_URL", "BAD_DATABASE_NAME", "TARGET_INVALID")) throw error;
+    throw mistake("standbyOf", withoutCode(error));
+  }
+}
+
+async function loadTarget(environment: Environment, config: ServerConfig): Promise<LoadedSite> {
+  const { openTarget } = await import("@kvs/archive");
+  const { archiveSource } = await import("@kvs/server/backup");
+  const target = openTarget(config.standbyOf!);
+  const keyProvider = backupKeysOf(config);
+  return {
+    name: target.url,
+    sources: () => [archiveSource(environment, { target, keyProvider })],
+    close: () => target.close(),
+  };
+}
+
+async function loadCluster(
+  environment: Environment,
+  config: ServerConfig,
+  own: NetworkTls | undefined,
+): Promise<LoadedSite> {
+  const { hosts, isEncrypted, user, password } = parseConnectionUrl(config.standbyOf!);
+  const addresses = hosts.map(({ host, port }) => addressOf(host, port));
+  const shared = addresses.find((address) => ownAddresses(config).includes(address));
+  if (shared !== undefined) {
+    throw mistake("standbyOf", `${shared} belongs to this site; name the nodes of the other one`);
+  }
+  const login = loginOf(user, password, await readSetting(config, "standbySecretFile"));
+  const authority = await readSetting(config, "standbyAuthorityFile");
+  // With one authority for both sites, the node's certificate also serves where clients need one.
+  const tls = (): ClientTls => {
+    if (authority !== undefined) return { authority };
+    if (own?.credentials.authority === undefined) return {};
+    const { certificate, key } = own.credentials;
+    return { certificate, key, authority: own.credentials.authority };
+  };
+  const options = { ...(login && { login }), ...(isEncrypted && { tls }) };
+  return {
+    name: `${isEncrypted ? "kvss" : "kvs"}://${addresses.join()}`,
+    sources: () => addresses.map((address) => new NodeSource(environment, { ...options, address })),
+  };
+}
+
+function ownAddresses({ host, port, nodeAddress, clusterNodes, nodeName }: ServerConfig): string[] {
+  const listed =
+    clusterNodes === "" ? [] : parseClusterNodes(clusterNodes, nodeName || undefined).nodes;
+  const hosts = isLoopback(host) ? [host, "localhost"] : [host];
+  const nodes = [...listed, ...hosts.map((each) => ({ host: each, port }))];
+  return [nodeAddress, ...nodes.map((node) => addressOf(node.host, node.port))];
+}
+
+function loginOf(
+  user: string | undefined,
+  password: string | undefined,
+  secret: string | undefined,
+): SourceLogin | undefined {
+  if (password !== undefined && secret !== undefined) {
+    throw mistake("standbySecretFile", "the URL has a password, too; give it in one place");
+  }
+  if (user === undefined) return secret === undefined ? undefined : { apiKey: secret };
+  if ((password ?? secret) !== undefined) return { user, password: (password ?? secret)! };
+  const { path } = STANDBY_SETTINGS.standbySecretFile;
+  throw mistake("standbyOf", `the user ${user} needs a password; put it into the file ${path}`);
+}
+
+/** The content of the file that a setting names, without the end of its last line. */
+async function readSetting(
+  config: ServerConfig,
+  name: keyof StandbyConfig,
+): Promise<string | undefined> {
+  const path = config[name] ?? "";
+  if (path === "") return undefined;
+  try {
+    return (await readFile(path, "utf8")).replace(/\r?\n$/, "");
+  } catch (error) {
+    throw mistake(name, `${path} cannot be read (${(error as NodeJS.ErrnoException).code})`);
+  }
+}
+
+function mistake(name: keyof StandbyConfig, why: string): Error {
+  return invalid([`${STANDBY_SETTINGS[name].path}: ${why}`]);
+}

@@ -1,0 +1,64 @@
+import { place, text } from "./setting-schemas.ts";
+import type { ServerConfig, Setting, SettingName } from "./settings.ts";
+
+/** How the other site is reached. Texts are "" for none. Absent from a configuration that a program wrote before they existed. */
+export interface StandbyConfig {
+  readonly standbyOf?: string;
+  readonly standbySecretFile?: string;
+  readonly standbyAuthorityFile?: string;
+}
+
+export const STANDBY_SETTINGS: {
+  readonly [Name in keyof StandbyConfig]-?: Setting<string>;
+} = {
+  standbyOf: {
+    path: "standby.of",
+    variable: "KVS_STANDBY_OF",
+    flag: "--standby-of <url>",
+    description:
+      "the other site, kvs://host:port,… or a backup target; an empty directory becomes its standby",
+    schema: text(0, 8192),
+    fallback: "",
+  },
+  standbySecretFile: {
+    path: "standby.secret_file",
+    variable: "KVS_STANDBY_SECRET_FILE",
+    flag: "--standby-secret-file <file>",
+    description: "file with the password of the user in that URL, or else with an API key",
+    schema: place(0),
+    fallback: "",
+  },
+  standbyAuthorityFile: {
+    path: "standby.authority_file",
+    variable: "KVS_STANDBY_AUTHORITY_FILE",
+    flag: "--standby-authority-file <file>",
+    description: "the authority that signs the other site's nodes, if not that of this site",
+    schema: place(0),
+    fallback: "",
+  },
+};
+
+/** Whether a URL is meant to name a cluster, as opposed to a backup target. */
+export function isClusterUrl(url: string): boolean {
+  return /^kvss?:/.test(url);
+}
+
+/** Refuses settings of a standby that would have no effect. */
+export function checkStandby(
+  { standbyOf = "", standbySecretFile, standbyAuthorityFile }: ServerConfig,
+  refuse: (names: readonly SettingName[], why: string) => void,
+): void {
+  const { path } = STANDBY_SETTINGS.standbyOf;
+  if (standbySecretFile && !isClusterUrl(standbyOf)) {
+    refuse(["standbySecretFile"], `it is for a ${path} that begins with kvs:// or kvss://`);
+  }
+  if (standbyAuthorityFile && !standbyOf.startsWith("kvss:")) {
+    refuse(["standbyAuthorityFile"], `it is for a ${path} that begins with kvss://`);
+  }
+  // Both would be taken for the name of a folder.
+  if (/^[\w.-]+:\d+(?:[,/]|$)/.test(standbyOf)) {
+    refuse(["standbyOf"], `the address of a cluster needs its scheme: kvs://${standbyOf}`);
+  } else if (/^(?:mongodb|https?|wss?):/.test(standbyOf)) {
+    refuse(["standbyOf"], "the URL of a cluster begins with kvs:// or kvss://");
+  }
+}

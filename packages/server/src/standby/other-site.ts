@@ -1,0 +1,106 @@
+import { type Environment, type KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { type AnswerTo, type StandbyRequest, type StandbyStatus } from "@kvs/protocol";
+import { type CommitSource } from "../follow/commit-source.ts";
+import { refused } from "./promotion.ts";
+
+/** A fence may wait for a new format, and a canceled promotion for its ballots. */
+const CHANGE_MS = 30_000;
+
+/** What `--standby-of` names: the nodes of a cluster, or a backup target. */
+export interface OtherSite {
+  /** Its URL, without credentials. */
+  readonly name: string;
+  /** Makes a source for each of its addresses. Each call gives new ones, which the caller closes. */
+  sources(): readonly SiteSource[];
+}
+
+export interface SiteSource extends CommitSource {
+  /** As `NodeSource.ask`. A backup target lacks it. */
+  ask?<R extends StandbyRequest>(request: R, timeoutMs?: number): Promise<AnswerTo<R>>;
+}
+
+/** What the other site is. A backup target counts as a primary. */
+export type OtherState = Pick<StandbyStatus, "role" | "history" | "version">;
+
+/** Asks the other site. It contacts the configured addresses only, and follows no hint to a leader. */
+export class OtherSiteClient {
+  readonly name: string;
+  readonly sources: readonly SiteSource[];
+
+  constructor(site: OtherSite) {
+    this.name = site.name;
+    this.sources = site.sources();
+  }
+
+  get isTarget(): boolean {
+    return this.sources.every((source) => source.ask === undefined);
+  }
+
+  /**
+   * The state of the node that is furthest, among those that answer within `patienceMs` of the first.
+   *
+   * @throws {KvsError} if none does.
+   */
+  async state({ clock }: Environment, patienceMs = 250): Promise<OtherState> {
+    const states: OtherState[] = [];
+    const asked = this.sources.map(async (source) => void states.push(await stateOf(source)));
+    await firstOf(asked);
+    const { promise: late, resolve } = Promise.withResolvers<void>();
+    const timer = clock.schedule(patienceMs, resolve);
+    await Promise.race([Promise.allSettled(asked), late]);
+    timer.cancel();
+    return states.toSorted(
+      (a, b) => b.history.length - a.history.length || b.version - a.version,
+    )[0]!;
+  }
+
+  /** Asks all addresses at once, so that one which hangs costs no time. @throws {KvsError} if none succeeds. */
+  ask<R extends StandbyRequest>(request: R): Promise<AnswerTo<R>> {
+    if (this.isTarget) return Promise.reject(refused("a backup target cannot be asked"));
+    return firstOf(this.sources.map((source) => source.ask!(request, CHANGE_MS)));
+  }
+
+  /** As `ask`, but one address after the other, for a request that every node would act on. */
+  async askInTurn<R extends StandbyRequest>(request: R): Promise<AnswerTo<R>> {
+    let failure: KvsError = refused("a backup target cannot be asked");
+    for (const source of this.sources) {
+      try {
+        if (source.ask !== undefined) return await source.ask(request, CHANGE_MS);
+      } catch (error) {
+        if (!isKvsError(error) || error.code === "PROMOTION_REFUSED") throw error;
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.sources.map((source) => source.close()));
+  }
+}
+
+/** The text of an expected failure. A bug is thrown on. */
+export function causeOf(error: unknown): string {
+  if (!isKvsError(error)) throw error;
+  return withoutCode(error);
+}
+
+async function stateOf(source: SiteSource): Promise<OtherState> {
+  if (source.ask !== undefined) return source.ask({ type: "standbyStatus" });
+  const { history, newestTs } = await source.head();
+  return { role: "primary", history, version: newestTs };
+}
+
+/** The first success, or else the failure that says most: a bug, a final refusal, a node that does not lead, or any. */
+async function firstOf<T>(attempts: readonly Promise<T>[]): Promise<T> {
+  try {
+    return await Promise.any(attempts);
+  } catch (error) {
+    const errors = (error as AggregateError).errors as unknown[];
+    throw errors.toSorted((a, b) => rank(a) - rank(b))[0];
+  }
+}
+
+function rank(error: unknown): number {
+  return isKvsError(error) ? Number(error.retryable) + Number(error.code.startsWith("NET_")) : -1;
+}

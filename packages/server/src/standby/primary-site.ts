@@ -1,0 +1,394 @@
+/** A node's part in a primary, fenced or not. promotion.ts has the protocol and the rules that comments here name. */
+import { FOLLOWERS } from "@kvs/codec";
+import { type HttpRequest, type HttpResponse, Mutex } from "@kvs/env";
+import {
+  type FenceRequest,
+  type NodeRecord,
+  type PromotionResult,
+  type StandbyStatus,
+  notLeader,
+} from "@kvs/protocol";
+import { type DatabaseEngine } from "@kvs/query/engine";
+import { type RaftNode } from "@kvs/raft";
+import { type Timestamp } from "@kvs/txn";
+import { type NodeBackup } from "../backup/node-backup.ts";
+import { beginTimeline, drawTimelineId, forkOf, startsWith } from "../follow/history.ts";
+import { HISTORY_KEY, type Timelines } from "../follow/timelines.ts";
+import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { type NodeFile } from "../replication/node-file.ts";
+import { type ReplicaAccess } from "../replication/replica-access.ts";
+import { type Roster } from "../replication/roster.ts";
+import { FENCE_KEY, type Fence, type FenceRow } from "./fence.ts";
+import { OtherSiteClient, type OtherState, causeOf } from "./other-site.ts";
+import { refused } from "./promotion.ts";
+import { type PeerAnswer, type PeerState, SitePeers } from "./site-peers.ts";
+import { type Departure, type NextRole, asStandby } from "./site-record.ts";
+import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-role.ts";
+
+/** How often a node asks the other site: while it takes writes, while it is fenced, and if that is a backup target. */
+const LOOK_MS = { active: 2000, fenced: 200, diverged: 2000, target: 30_000 } as const;
+/** How often a node that is fenced or has no leader asks its peers. */
+const PEERS_MS = 500;
+/** A node that has missed more changes of role than this must be replaced. */
+const DEPARTURES_MAX = 16;
+
+/** The parts of a `ReplicatedNode` that its site works with. */
+export interface PrimaryParts {
+  readonly file: NodeFile;
+  readonly roster: Roster;
+  readonly node: RaftNode;
+  readonly replica: ReplicaAccess;
+  readonly timelines: Timelines;
+  readonly fence: Fence;
+  readonly backup: NodeBackup | undefined;
+}
+
+export class PrimarySite implements SiteRole {
+  readonly #deps: RoleDependencies & PrimaryParts;
+  readonly #other: OtherSiteClient | undefined;
+  readonly #peers: SitePeers;
+  /** Held while the fence is committed or lifted, and while the next role is saved. */
+  readonly #changing = new Mutex();
+  readonly #loops: readonly Repeating[];
+  /** The last answer of the other site, and why the last question got none. */
+  #otherState: OtherState | undefined;
+  #otherFailure: string | undefined;
+  #loggedCause: string | undefined;
+  #isClosed = false;
+
+  /** @param otherState What the other site said before the node opened. */
+  constructor(deps: RoleDependencies & PrimaryParts, otherState: OtherState | undefined) {
+    const { environment, tls, otherSite } = deps;
+    this.#deps = deps;
+    this.#other = otherSite && new OtherSiteClient(otherSite);
+    this.#otherState = otherState;
+    this.#peers = new SitePeers({
+      environment,
+      tls,
+      state: () => this.#state(),
+      handle: (_request, from) => this.#handle(from),
+    });
+    const steps = otherSite ? [() => this.#lookAtOther(), () => this.#lookAtPeers()] : [];
+    this.#loops = steps.map((step) => new Repeating(environment, step));
+  }
+
+  status(): StandbyStatus {
+    const { roster, fence, replica, timelines } = this.#deps;
+    return {
+      nodeName: roster.name,
+      role: fence.isRaised ? "fenced" : "primary",
+      version: replica.version,
+      history: timelines.history,
+      otherSite: this.#other?.name,
+      ...(fence.isRaised ? this.#fencedState() : this.#activeState()),
+    };
+  }
+
+  fence({ timeline, disks }: FenceRequest): Promise<Timestamp> {
+    const { replica, fence, timelines, backup } = this.#deps;
+    return this.#changing.run(async () => {
+      const engine = this.#requireLeading();
+      if (timelines.history.at(-1)?.id !== timeline) {
+        throw refused("the standby has not followed the newest timeline of this cluster");
+      }
+      if (!fence.isRaised) await this.#commitFence(engine, { disks });
+      else if (fence.row?.disks.some((disk) => disks.includes(disk)) !== true) {
+        throw refused("this cluster is fenced already, and not for that standby");
+      }
+      const fenceTs = replica.version;
+      await backup?.catchUp(); // the new primary ends the target's timeline
+      return fenceTs;
+    });
+  }
+
+  promote({ isForced, isBack }: Parameters<SiteRole["promote"]>[0]): Promise<PromotionResult> {
+    const { fence, file, timelines } = this.#deps;
+    return this.#changing.run(async () => {
+      if (fence.isRaised) {
+        if (!isBack) throw refused("this cluster is fenced; the request was meant for its standby");
+        return this.#promoteBack(isForced);
+      }
+      const { history } = timelines;
+      if (history.length < 2) throw refused("this is the primary; ask a node of its standby");
+      const { id: timeline, forkTs: forkVersion } = history.at(-1)!;
+      const promotion = file.site?.promotion;
+      const isPlanned = promotion?.forkTs === forkVersion && promotion.isPlanned;
+      return { timeline, forkVersion, isPlanned };
+    });
+  }
+
+  cancelPromotion(): Promise<void> {
+    return Promise.reject(refused("it is no standby, or has been promoted"));
+  }
+
+  async discardDiverged(): Promise<boolean> {
+    const { fence, node, roster } = this.#deps;
+    if (!fence.isRaised) return false;
+    const { leader } = node;
+    if (leader !== undefined && leader !== roster.self) throw notLeader(roster.hint(leader));
+    if (this.#other === undefined) {
+      throw refused("this node knows no primary to follow; start each node with --standby-of URL");
+    }
+    await this.#askOther();
+    return this.#changing.run(async () => {
+      if (!fence.isRaised) return false;
+      if (this.#otherFailure !== undefined || this.#sharedTs() === undefined) {
+        const why = this.#otherFailure ?? "it has not been promoted";
+        throw refused(`nothing is discarded until ${this.#other!.name} is the primary: ${why}`);
+      }
+      await this.#depart(true);
+      return true;
+    });
+  }
+
+  answerPeer(request: HttpRequest): Promise<HttpResponse> | undefined {
+    return this.#peers.answer(request);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const stopped = this.#loops.map((loop) => loop.close());
+    await this.#other?.close();
+    await Promise.all(stopped);
+  }
+
+  #activeState(): Pick<StandbyStatus, "state" | "cause"> {
+    const { history } = this.#deps.timelines;
+    const other = this.#otherState;
+    if (this.#otherFailure !== undefined) {
+      return { state: "active", cause: `the other site cannot be asked: ${this.#otherFailure}` };
+    }
+    if (other?.role !== "primary" || this.#other!.isTarget) return { state: "active" };
+    const isRelated = forkOf(history, other.history) !== undefined;
+    const advice = !isRelated
+      ? "its data are unrelated; correct --standby-of, or start the standby with an empty directory"
+      : startsWith(history, other.history)
+        ? "restart it with --standby-of, so that it fences itself"
+        : "stop one of them, and start it with an empty directory";
+    return { state: "conflict", cause: `the other site takes writes, too: ${advice}` };
+  }
+
+  #fencedState(): Pick<StandbyStatus, "state" | "cause" | "forkVersion"> {
+    const sharedTs = this.#sharedTs() ?? this.#deps.fence.row?.forkTs;
+    if (sharedTs !== undefined && this.#lastWriteTs > sharedTs) {
+      const cause =
+        "this cluster has commits that the new primary lacks; save them with kvsctl standby export, " +
+        "then run kvsctl standby discard";
+      return { state: "diverged", cause, forkVersion: sharedTs };
+    }
+    const cause =
+      this.#other === undefined
+        ? "to follow the new primary, start each node with --standby-of URL"
+        : this.#otherFailure === undefined
+          ? "the standby is not promoted yet"
+          : `the other site cannot be asked: ${this.#otherFailure}`;
+    return {
+      state: "waiting",
+      cause: `${cause}; kvsctl standby promote here calls the switch off`,
+    };
+  }
+
+  /** The last commit that is not a fence. */
+  get #lastWriteTs(): Timestamp {
+    const { fence, replica } = this.#deps;
+    return fence.row?.previousTs ?? replica.version;
+  }
+
+  /** The last commit that this node shares with the other site, if that is a primary on a timeline of its own. */
+  #sharedTs(): Timestamp | undefined {
+    const { history } = this.#deps.timelines;
+    const other = this.#otherState;
+    if (other?.role !== "primary") return undefined;
+    // A backup target may only lag.
+    if (this.#other!.isTarget && startsWith(history, other.history)) return undefined;
+    const forkTs = forkOf(history, other.history);
+    return forkTs === Infinity ? undefined : forkTs;
+  }
+
+  async #askOther(): Promise<void> {
+    const { environment, fence } = this.#deps;
+    try {
+      this.#otherState = await this.#other!.state(environment);
+      this.#otherFailure = undefined;
+      fence.otherHistory = this.#otherState.history;
+    } catch (error) {
+      this.#otherFailure = causeOf(error);
+    }
+  }
+
+  async #lookAtOther(): Promise<number> {
+    const { environment, fence, replica } = this.#deps;
+    await this.#askOther();
+    if (this.#isClosed) return 0;
+    const { state, cause } = this.status();
+    if (cause !== this.#loggedCause && cause !== undefined) {
+      environment.trace.event("warn", "server.standby", cause, { state });
+    }
+    this.#loggedCause = cause;
+    const { engine } = replica.leadership;
+    if (engine !== undefined && fence.isRaised) await this.#changing.run(() => this.#giveWay());
+    if (this.#other!.isTarget) return LOOK_MS.target;
+    return state === "waiting" ? LOOK_MS.fenced : LOOK_MS[fence.isRaised ? "diverged" : "active"];
+  }
+
+  /** Makes a fork that the leader has seen known to all nodes, and follows the new primary if that loses nothing (rule 6). */
+  async #giveWay(): Promise<void> {
+    const { fence, replica, roster, timelines } = this.#deps;
+    if (!fence.isRaised || this.#isClosed) return;
+    const engine = this.#requireLeading();
+    await replica.leadership.require().settle();
+    const sharedTs = this.#sharedTs();
+    // The row would cost a node that is alone, and has nothing to keep, a whole copy.
+    const needsRow = roster.members.length > 1 || replica.version > (sharedTs ?? 0);
+    if (fence.row === undefined && needsRow) {
+      const forkTs = forkOf(timelines.history, this.#otherState!.history)!;
+      await this.#commitFence(engine, { disks: [], forkTs });
+    }
+    if (sharedTs === undefined || this.#lastWriteTs > sharedTs) return;
+    await this.#depart(replica.version > sharedTs);
+  }
+
+  async #commitFence(
+    engine: DatabaseEngine,
+    reason: Pick<FenceRow, "disks" | "forkTs">,
+  ): Promise<void> {
+    const { environment, fence, replica, timelines } = this.#deps;
+    const log = replica.leadership.require();
+    await engine.enable(FOLLOWERS);
+    await fence.whileProposing(async () => {
+      await log.settle();
+      const row: FenceRow = {
+        ...reason,
+        timeline: timelines.history.at(-1)!.id,
+        previousTs: replica.version,
+        members: this.#membersWithData(),
+      };
+      const database = engine.database(CLUSTER_DATABASE);
+      await database.transaction((tx) => tx.put(FENCE_KEY, row), { attempts: 1 });
+    });
+    const fields = { version: replica.version, fork: reason.forkTs };
+    environment.trace.event("warn", "server.standby", "the cluster is fenced", fields);
+    this.#loops[0]?.hurry();
+  }
+
+  /** Rule 5. */
+  async #promoteBack(isForced: boolean): Promise<PromotionResult> {
+    const { environment, replica, timelines } = this.#deps;
+    const engine = this.#requireLeading();
+    await replica.leadership.require().settle();
+    const obstacle = await this.#cancelSwitch().then(() => undefined, causeOf);
+    if (obstacle !== undefined && !isForced) {
+      throw refused(
+        `the other site may be the primary: ${obstacle}. With --force this cluster takes writes anyway, ` +
+          "without those that the other site has taken",
+      );
+    }
+    if (obstacle !== undefined) await this.#fenceOther().catch(causeOf);
+    if (this.#requireLeading() !== engine) throw notLeader(undefined);
+    const position = { history: timelines.history, timestamp: replica.version };
+    const history = beginTimeline(position, drawTimelineId(environment.random));
+    await engine.database(CLUSTER_DATABASE).transaction(
+      async (tx) => {
+        await tx.delete(FENCE_KEY);
+        await tx.put(HISTORY_KEY, history);
+      },
+      { attempts: 1 },
+    );
+    environment.trace.event("warn", "server.standby", "the fence is lifted", { isForced });
+    const isPlanned = obstacle === undefined;
+    return { timeline: history.at(-1)!.id, forkVersion: position.timestamp, isPlanned };
+  }
+
+  async #cancelSwitch(): Promise<void> {
+    const { fence, replica } = this.#deps;
+    const disks = fence.row?.disks ?? [];
+    if (disks.length === 0) throw refused("it has been promoted");
+    if (this.#other === undefined) throw refused("this node has no --standby-of to ask it by");
+    await this.#other.askInTurn({ type: "cancelPromotion", fenceVersion: replica.version, disks });
+  }
+
+  async #fenceOther(): Promise<void> {
+    const other = await this.#other?.state(this.#deps.environment);
+    const timeline = other?.history.at(-1)?.id;
+    const isRelated = other && forkOf(other.history, this.#deps.timelines.history) !== undefined;
+    if (!isRelated || timeline === undefined) return;
+    await this.#other!.ask({ type: "fence", standby: { timeline, disks: [] } });
+  }
+
+  /** @throws {KvsError} `NOT_LEADER`; `PROMOTION_REFUSED` once the node is to become a standby. */
+  #requireLeading(): DatabaseEngine {
+    const { replica, file } = this.#deps;
+    if (file.nextRole !== undefined) throw refused("this cluster has become a standby");
+    replica.leadership.require();
+    return replica.leadership.engine!;
+  }
+
+  #membersWithData(): NodeRecord[] {
+    const { roster, node } = this.#deps;
+    const { incoming, outgoing, learners, witnesses } = node.configuration;
+    const ids = [...incoming, ...outgoing, ...learners].filter((id) => !witnesses.includes(id));
+    return roster.members
+      .filter(({ id }) => ids.includes(id))
+      .map(({ id, name, address }) => ({ id, name, address }));
+  }
+
+  /** Makes the site a standby, beginning with this node. */
+  async #depart(mayDiscard: boolean): Promise<void> {
+    const { file, fence, timelines } = this.#deps;
+    const { clusterId, site } = roleIn(file);
+    const departure = { clusterId, timeline: timelines.history.at(-1)!.id, mayDiscard };
+    const departures = [...site.departures, departure].slice(-DEPARTURES_MAX);
+    const members = fence.row?.members ?? this.#membersWithData();
+    await this.#becomeStandby(
+      { clusterId, members, site: { epoch: site.epoch + 1, departures } },
+      departure,
+    );
+  }
+
+  async #becomeStandby(
+    { clusterId, members, site }: Omit<NextRole, "nodeId">,
+    departure: Departure,
+  ): Promise<void> {
+    const { environment, file, roster, timelines, reopen } = this.#deps;
+    const nodeId = roster.self;
+    if (file.nextRole !== undefined || this.#isClosed) return;
+    if (members.every(({ id }) => id !== nodeId)) return; // a witness, or one that was removed
+    // A node that has not even applied the history cannot prove that it lacks nothing but commits.
+    const mayDiscard = departure.mayDiscard || timelines.history.length === 0;
+    const record = asStandby(site, { mayDiscard, disks: file.founders ?? [] });
+    await file.setNextRole({ clusterId, nodeId, members, site: record });
+    environment.trace.event("info", "server.standby", "this node becomes a standby");
+    void this.#peers.ask({ type: "state" });
+    reopen();
+  }
+
+  async #lookAtPeers(): Promise<number> {
+    const { fence, node } = this.#deps;
+    if (!fence.isRaised && node.leader !== undefined) return PEERS_MS;
+    for (const peer of await this.#peers.ask({ type: "state" })) await this.#learnFrom(peer);
+    return PEERS_MS;
+  }
+
+  async #handle(from: PeerState): Promise<PeerAnswer> {
+    await this.#learnFrom(from);
+    return { ...this.#state(), isGranted: false };
+  }
+
+  async #learnFrom({ role }: PeerState): Promise<void> {
+    const { roster, timelines } = this.#deps;
+    const departure = role.site.departures.find(({ clusterId }) => clusterId === roster.clusterId);
+    if (departure === undefined || this.#other === undefined) return;
+    await this.#changing.run(async () => {
+      // The cluster was promoted back by force while a deposed leader left it.
+      if (timelines.history.slice(0, -1).some(({ id }) => id === departure.timeline)) return;
+      await this.#becomeStandby(role, departure);
+    });
+  }
+
+  #state(): PeerState {
+    const { file, roster, fence } = this.#deps;
+    const role = file.nextRole ?? { ...roleIn(file), members: roster.members };
+    const isActive = !fence.isRaised && !file.isFounding && file.nextRole === undefined;
+    return { name: roster.name, diskId: file.diskId, role, isActive };
+  }
+}

@@ -1,0 +1,190 @@
+/**
+ * How a primary and its standby exchange their roles. A *site* is the nodes of one of them.
+ *
+ *                 fence, or a fork is seen              the other site is promoted
+ *      primary ─────────────────────────────▶ fenced ──────────────────────────────▶ standby ◀── empty directory
+ *       ▲   ▲                                 │   │  and has every commit              ▲  │
+ *       │   └───────── promoted back ─────────┘   └──▶ diverged ───── discard ─────────┘  │
+ *       └─────────────────────────────────── promotion ───────────────────────────────────┘
+ *
+ * A primary, fenced or not, is a Raft cluster. The nodes of a standby are followers and run no Raft, so they decide their
+ * promotion by single-decree Paxos (Lamport, "Paxos Made Simple"). The node that gets the command drives it:
+ *
+ *   catch up with the primary
+ *   fence ──▶ primary       commits the fence and answers with its timestamp (fence.ts)
+ *   apply the fence
+ *   promise ──▶ each node   saves the ballot, pauses, and reports its position
+ *   accept ──▶ each node    reaches the highest of those positions, makes it durable, and saves the promotion
+ *   a majority has accepted: each node saves its next role, and reopens as a member of the new cluster
+ *
+ * 1. The fence is the last commit of its timeline, and names one standby. A planned promotion forks exactly there, so it
+ *    loses nothing.
+ * 2. A standby decides at most one promotion in each epoch, however many commands run at once or break off. A node that has
+ *    accepted one keeps its store at the fork until it knows that the promotion was not decided.
+ * 3. So a majority of the new cluster has equal stores, and its log begins after them. Every other node begins with an
+ *    empty log: it votes, cannot be elected, and gets a snapshot.
+ * 4. A node joins only if its store belongs to the new history, and only with the data directory that the promotion names.
+ *    One that lost its disk may have voted, as founding.ts explains.
+ * 5. Without `--force`, a fenced cluster takes writes again only after a majority of the standby has canceled the fence,
+ *    which is a decision of the same Paxos. So a planned switch never leaves two primaries.
+ * 6. Only the leader of a fenced cluster decides by itself that its site becomes a standby, because only it has applied
+ *    every commit. The other nodes learn that from their peers.
+ * 7. Commits that the other site lacks are dropped only on the administrator's word. The fence itself does not count.
+ * 8. A new role is saved in `node.json` before anything closes, so a crash at any step is the same as the reopening.
+ *
+ * A forced promotion skips the fence if the primary does not answer. That primary takes writes until it sees the fork.
+ */
+import { type Environment, type KvsError } from "@kvs/env";
+import { type Founder, type PromotionResult } from "@kvs/protocol";
+import { type Timestamp } from "@kvs/txn";
+import { type Position, beginTimeline, drawTimelineId } from "../follow/history.ts";
+import { drawClusterId } from "../replication/identify.ts";
+import { serverError } from "../server-error.ts";
+import { type PeerAnswer, type PeerRequest } from "./site-peers.ts";
+import { type Promotion, type StandbyRecord } from "./site-record.ts";
+
+/** What a ballot is to decide, unless an earlier ballot may have decided a promotion. */
+export type Intent =
+  | PromoteIntent
+  /** That there is no promotion, and never will be for a fence up to `fenceTs`. */
+  | { readonly type: "cancel"; readonly fenceTs: Timestamp };
+
+interface PromoteIntent {
+  readonly type: "promote";
+  /** Absent if the primary could not be fenced. */
+  readonly fenceTs: Timestamp | undefined;
+  readonly isForced: boolean;
+}
+
+export type BallotResult =
+  | { readonly type: "promoted"; readonly promotion: Promotion }
+  | { readonly type: "canceled" }
+  /** Another ballot came between, or too few nodes answered or reached the fork. */
+  | { readonly type: "undecided"; readonly granted: readonly string[] };
+
+/** The nodes of a standby, as the one that drives a ballot sees them. */
+export interface Electorate {
+  /** All nodes, also those that are down. */
+  readonly count: number;
+  readonly epoch: number;
+  /** Higher than any that is known to be promised. */
+  readonly ballot: number;
+  /** Asks the nodes that are up. This node's answer comes first. */
+  ask(request: PeerRequest): Promise<readonly PeerAnswer[]>;
+}
+
+/**
+ * Runs one ballot. Two nodes may use the same number, because a node promises each number only once.
+ *
+ * @throws {KvsError} `PROMOTION_REFUSED` if the stores do not allow what is intended.
+ */
+export async function runBallot(
+  environment: Environment,
+  nodes: Electorate,
+  intent: Intent,
+): Promise<BallotResult> {
+  const { count, epoch, ballot } = nodes;
+  const granting = async (request: PeerRequest): Promise<readonly PeerAnswer[]> =>
+    (await nodes.ask(request)).filter(({ isGranted }) => isGranted);
+  const promises = await granting({ type: "promise", epoch, ballot });
+  if (!isMajority(promises.length, count)) return undecided(promises);
+
+  const earlier = possiblyDecided(promises, count);
+  if (earlier === undefined && intent.type === "cancel") {
+    const grants = await granting({ type: "cancel", epoch, ballot, fenceTs: intent.fenceTs });
+    return isMajority(grants.length, count) ? { type: "canceled" } : undecided(grants);
+  }
+  const promotion = earlier ?? propose(environment, promises, intent as PromoteIntent);
+  if (typeof promotion === "string") {
+    await granting({ type: "cancel", epoch, ballot, fenceTs: 0 }); // the nodes have paused
+    throw refused(promotion);
+  }
+  const grants = await granting({ type: "accept", epoch, ballot, promotion });
+  return isMajority(grants.length, count) ? { type: "promoted", promotion } : undecided(grants);
+}
+
+export function isMajority(some: number, count: number): boolean {
+  return 2 * some > count;
+}
+
+/** The promotion that a majority has accepted under one ballot. */
+export function decidedAmong(
+  records: readonly StandbyRecord[],
+  count: number,
+): Promotion | undefined {
+  const accepted = records.flatMap((record) => record.accepted ?? []);
+  return accepted.find(({ ballot }) =>
+    isMajority(accepted.filter((each) => each.ballot === ballot).length, count),
+  )?.promotion;
+}
+
+export function resultOf({ history, forkTs, isPlanned }: Promotion): PromotionResult {
+  return { timeline: history.at(-1)!.id, forkVersion: forkTs, isPlanned };
+}
+
+export function refused(message: string): KvsError {
+  return serverError("PROMOTION_REFUSED", message);
+}
+
+export function unfinished(why: string): KvsError {
+  const message = `${why}. Repeat the command, or call the switch off with kvsctl standby promote on the fenced cluster`;
+  return serverError("PROMOTION_UNFINISHED", message, { outcome: "unknown" });
+}
+
+function undecided(answers: readonly PeerAnswer[]): BallotResult {
+  return { type: "undecided", granted: answers.map(({ name }) => name) };
+}
+
+/**
+ * The accepted promotion with the highest ballot, among those that a majority may hold. Plain Paxos would adopt any accepted
+ * one. But the nodes that did not accept it go on following, and could never return to its fork.
+ */
+function possiblyDecided(promises: readonly PeerAnswer[], count: number): Promotion | undefined {
+  const accepted = promises.flatMap(({ role }) => role.site.standby!.accepted ?? []);
+  const silent = count - promises.length;
+  const mayBeDecided = ({ promotion: { clusterId } }: (typeof accepted)[number]): boolean => {
+    const holders = accepted.filter((each) => each.promotion.clusterId === clusterId);
+    return isMajority(holders.length + silent, count);
+  };
+  return accepted.toSorted((a, b) => b.ballot - a.ballot).find(mayBeDecided)?.promotion;
+}
+
+/** A promotion at the newest position, or why there can be none. */
+function propose(
+  environment: Environment,
+  promises: readonly PeerAnswer[],
+  { fenceTs, isForced }: PromoteIntent,
+): Promotion | string {
+  const newest = promises.map(({ position }) => position!).toSorted(newestFirst)[0]!;
+  if (newest.timestamp === 0) return "the standby has no data yet; wait for its first copy";
+  const isCanceled = promises.some(({ role }) => role.site.standby!.canceledTs >= newest.timestamp);
+  const isPlanned = newest.timestamp === fenceTs && !isCanceled;
+  if (!isPlanned && !isForced) {
+    return "the primary has called this switch off; finish kvsctl standby promote there, and try again";
+  }
+  return {
+    clusterId: drawClusterId(environment),
+    history: beginTimeline(newest, drawTimelineId(environment.random)),
+    forkTs: newest.timestamp,
+    isPlanned,
+    members: promises[0]!.role.members,
+    founders: foundersAmong(promises),
+  };
+}
+
+/** A later timeline counts before a later commit, for an old primary's nodes replace their diverged stores one by one. */
+function newestFirst(a: Position, b: Position): number {
+  return timelineStartOf(b) - timelineStartOf(a) || b.timestamp - a.timestamp;
+}
+
+function timelineStartOf({ history, timestamp }: Position): Timestamp {
+  return history.findLast(({ forkTs }) => forkTs < timestamp)?.forkTs ?? 0;
+}
+
+/** The disks of the nodes that have answered, and the last known ones of the others. */
+function foundersAmong(promises: readonly PeerAnswer[]): Founder[] {
+  const known = promises.toReversed().flatMap(({ role }) => role.site.standby!.disks);
+  const present = promises.map(({ role, diskId }) => ({ id: role.nodeId, diskId: diskId! }));
+  const byId = new Map([...known, ...present].map((founder) => [founder.id, founder]));
+  return [...byId.values()].toSorted((a, b) => a.id - b.id);
+}

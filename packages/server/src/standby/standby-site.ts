@@ -1,0 +1,419 @@
+/** A node's part in a standby. promotion.ts has the protocol and the rules that comments here name. */
+import {
+  CancelSource,
+  type HttpRequest,
+  type HttpResponse,
+  Mutex,
+  sleep,
+  withoutCode,
+} from "@kvs/env";
+import { type NodeRecord, type PromotionResult, type StandbyStatus } from "@kvs/protocol";
+import { type Timestamp } from "@kvs/txn";
+import { type CommitSource } from "../follow/commit-source.ts";
+import { forkOf, isAncestor, startsWith } from "../follow/history.ts";
+import { NodeSource } from "../follow/node-source.ts";
+import { type StreamFollower } from "../follow/stream-follower.ts";
+import { type NodeFile } from "../replication/node-file.ts";
+import { Acceptor } from "./acceptor.ts";
+import { fencePrimary } from "./fence-primary.ts";
+import { OtherSiteClient, causeOf } from "./other-site.ts";
+import {
+  type Intent,
+  decidedAmong,
+  isMajority,
+  refused,
+  resultOf,
+  runBallot,
+  unfinished,
+} from "./promotion.ts";
+import { type PeerAnswer, type PeerRequest, type PeerState, SitePeers } from "./site-peers.ts";
+import { type NextRole, type Promotion, asStandby } from "./site-record.ts";
+import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-role.ts";
+
+const LOOK_MS = 500;
+/** A promotion that has not gone on for so long has lost the node that drove it. */
+const ABANDONED_MS = 15_000;
+/** How long a node starts ballots, and its longest pause between two. The pause is random, so that rivals drift apart. */
+const BALLOTS = { totalMs: 20_000, pauseMs: 500 } as const;
+
+export interface StandbyParts {
+  readonly file: NodeFile;
+  readonly follower: StreamFollower;
+  /** All nodes of the standby, at the addresses that the settings give. */
+  readonly members: readonly NodeRecord[];
+}
+
+export class StandbySite implements SiteRole {
+  readonly #deps: RoleDependencies & StandbyParts;
+  readonly #other: OtherSiteClient | undefined;
+  readonly #peers: SitePeers;
+  readonly #acceptor: Acceptor;
+  /** Held while the node votes, or changes what its file says. */
+  readonly #acting = new Mutex();
+  /** Held while the node drives a promotion. */
+  readonly #driving = new Mutex();
+  readonly #closing = new CancelSource();
+  readonly #loop: Repeating;
+  /** The names of the follower's sources. */
+  #sourceNames: string | undefined;
+  /** The role of a peer that was promoted without this node, and why this node has not joined. */
+  #leftOut: { readonly role: NextRole; readonly isDiverged: boolean } | undefined;
+
+  constructor(deps: RoleDependencies & StandbyParts) {
+    const { environment, tls, otherSite, file, follower } = deps;
+    this.#deps = deps;
+    this.#other = otherSite && new OtherSiteClient(otherSite);
+    this.#peers = new SitePeers({
+      environment,
+      tls,
+      state: () => this.#state(),
+      handle: (request, from) => this.#handle(request, from),
+    });
+    const sources = (): CommitSource[] => this.#sources(this.#peers.others, true);
+    this.#acceptor = new Acceptor({ environment, file, follower, sources });
+    if (this.#acceptor.record.mayDiscard) follower.discardDiverged();
+    this.#loop = new Repeating(environment, () => this.#look());
+  }
+
+  status(): StandbyStatus {
+    const { follower, file } = this.#deps;
+    const { history, timestamp: version } = follower.position;
+    const { lagMs } = follower.status();
+    return {
+      nodeName: this.#name,
+      role: "standby",
+      version,
+      history,
+      otherSite: this.#other?.name,
+      lagMs,
+      disks: [
+        ...new Set([file.diskId!, ...this.#acceptor.record.disks.map(({ diskId }) => diskId)]),
+      ],
+      ...this.#condition(),
+    };
+  }
+
+  promote({ isForced, isBack }: Parameters<SiteRole["promote"]>[0]): Promise<PromotionResult> {
+    const { environment, follower } = this.#deps;
+    return this.#driving.run(async () => {
+      if (isBack) throw refused("this cluster has just become a standby; look at its status again");
+      const up = await this.#survey();
+      const earlier = this.#promotion ?? (await this.#finishEarlier(up));
+      if (earlier !== undefined) return resultOf(earlier);
+      await this.#acting.run(() => this.#acceptor.resume());
+      const disks = up.map(({ diskId }) => diskId!);
+      const { signal } = this.#closing;
+      const order = { environment, follower, other: this.#other, disks, isForced, signal };
+      const fenceTs = await fencePrimary(order).catch((error: unknown) => {
+        if (!isForced || signal.aborted) throw error;
+        const fields = { error: causeOf(error) };
+        environment.trace.event("warn", "server.standby", "the promotion is forced", fields);
+        return undefined;
+      });
+      return resultOf((await this.#decide(up, { type: "promote", fenceTs, isForced }))!);
+    });
+  }
+
+  fence(): Promise<Timestamp> {
+    return Promise.reject(refused("it is a standby, too"));
+  }
+
+  cancelPromotion(fenceTs: Timestamp, disks: readonly string[]): Promise<void> {
+    return this.#driving.run(async () => {
+      const up = await this.#survey();
+      if (this.#promotion === undefined) {
+        this.#requireMajority(up);
+        if (!up.some(({ diskId }) => disks.includes(diskId!))) {
+          throw refused("the fence is for another standby");
+        }
+        if ((await this.#decide(up, { type: "cancel", fenceTs })) === undefined) return;
+      }
+      throw refused("it has been promoted");
+    });
+  }
+
+  async discardDiverged(): Promise<boolean> {
+    const answers = await this.#askAll({ type: "discard" }, this.#peers.others);
+    return answers.some(({ isGranted }) => isGranted);
+  }
+
+  answerPeer(request: HttpRequest): Promise<HttpResponse> | undefined {
+    return this.#peers.answer(request);
+  }
+
+  async close(): Promise<void> {
+    this.#closing.cancel(unfinished("the node has closed"));
+    const stopped = this.#loop.close();
+    await this.#other?.close();
+    await stopped;
+    await this.#acting.run(() => Promise.resolve());
+  }
+
+  get #name(): string {
+    const { members, file } = this.#deps;
+    return members.find(({ id }) => id === file.identity!.nodeId)!.name;
+  }
+
+  /** The promotion that this node knows to be decided. */
+  get #promotion(): Promotion | undefined {
+    return (this.#deps.file.nextRole ?? this.#leftOut?.role)?.site.promotion;
+  }
+
+  #condition(): Pick<StandbyStatus, "state" | "cause" | "forkVersion"> {
+    const { follower, file } = this.#deps;
+    const { state, forkTs, error } = follower.status();
+    const discard = "save them with kvsctl standby export, then run kvsctl standby discard";
+    if (file.nextRole !== undefined) return { state: "promoting" };
+    if (this.#leftOut?.isDiverged === true) {
+      const cause = `the other nodes were promoted without this node's newest commits; ${discard}`;
+      const forkVersion = forkOf(follower.position.history, this.#promotion!.history);
+      return { state: "diverged", cause, forkVersion };
+    }
+    if (this.#leftOut !== undefined) {
+      const cause =
+        "the other nodes are a primary that does not know this data directory; mount the node's disk, or let it join " +
+        "as a new node with an empty directory, --join and a token of: kvsctl cluster add";
+      return { state: "conflict", cause };
+    }
+    if (state === "paused") return { state: "promoting" };
+    if (state === "diverged") {
+      const cause = `this node has commits that the primary lacks; check --standby-of, or ${discard}`;
+      return { state, cause, forkVersion: forkTs };
+    }
+    if (this.#other === undefined && state !== "following") {
+      const cause =
+        "this standby has no --standby-of; give it, or run kvsctl standby promote --force";
+      return { state, cause };
+    }
+    return { state, cause: error && withoutCode(error) };
+  }
+
+  #state(): PeerState {
+    const { file, follower, members } = this.#deps;
+    const { state, error } = follower.status();
+    const isStarting = error === undefined && (state === "connecting" || state === "copying");
+    const isReady = state === "following" && !this.#acceptor.record.mayDiscard;
+    return {
+      name: this.#name,
+      diskId: file.diskId,
+      role: file.nextRole ?? { ...roleIn(file), members },
+      position: follower.position,
+      feed: isReady ? "ready" : isStarting || state === "following" ? "soon" : "none",
+    };
+  }
+
+  async #look(): Promise<number> {
+    const up = await this.#survey();
+    if (this.#closing.signal.aborted || this.#promotion !== undefined) return LOOK_MS;
+    this.#chooseSources(up);
+    const acceptor = this.#acceptor;
+    if (acceptor.record.mayDiscard && this.#deps.follower.status().state === "following") {
+      await this.#acting.run(() => acceptor.save({ mayDiscard: false }));
+    }
+    if ((acceptor.waitedMs ?? 0) > ABANDONED_MS) {
+      await this.#acting.run(() => acceptor.resume());
+      if (acceptor.record.accepted) await this.#driving.run(() => this.#finishEarlier(up));
+    }
+    return LOOK_MS;
+  }
+
+  /**
+   * Follows the nodes with lower ids, and the primary only if none of them can. So each commit crosses the remote link once,
+   * and no node waits for one that waits for it.
+   */
+  #chooseSources([own, ...peers]: readonly PeerState[]): void {
+    const { follower } = this.#deps;
+    const before = peers.filter(({ role }) => role.nodeId < own!.role.nodeId);
+    const relays = before.filter(({ feed }) => feed === "ready");
+    const needsCopy = own!.position!.timestamp === 0 || this.#acceptor.record.mayDiscard;
+    const isRemoteUsed = !(needsCopy && before.some(({ feed }) => feed !== "none"));
+    const names = `${relays.map(({ name }) => name).join()} ${isRemoteUsed}`;
+    if (names === this.#sourceNames) return;
+    this.#sourceNames = names;
+    follower.setSources(this.#sources(this.#recordsOf(relays), isRemoteUsed));
+  }
+
+  #sources(peers: readonly NodeRecord[], isRemoteUsed: boolean): CommitSource[] {
+    const { environment, otherSite, file } = this.#deps;
+    const login = { node: this.#name, secret: secretOf(file) };
+    const near = peers.map(({ address }) => new NodeSource(environment, { address, login }));
+    return isRemoteUsed ? [...near, ...(otherSite?.sources() ?? [])] : near;
+  }
+
+  #recordsOf(states: readonly PeerState[]): NodeRecord[] {
+    return this.#peers.others.filter(({ name }) => states.some((state) => state.name === name));
+  }
+
+  /** Asks the peers, and acts on their news. @returns The nodes that are standbys of this epoch, this one first. */
+  async #survey(): Promise<readonly PeerState[]> {
+    const answers = await this.#peers.ask({ type: "state" });
+    return this.#acting.run(async () => {
+      if (this.#promotion === undefined) this.#leftOut = undefined;
+      for (const answer of answers) await this.#learnFrom(answer);
+      const up = [this.#state(), ...answers.filter((answer) => this.#isFellow(answer))];
+      const records = up.flatMap(({ role }) => role.site.standby ?? []);
+      const decided = decidedAmong(records, this.#deps.members.length);
+      if (decided !== undefined) await this.#joinDecided(decided);
+      return up;
+    });
+  }
+
+  #isFellow({ role: { clusterId, site } }: PeerState): boolean {
+    const { file } = this.#deps;
+    const isSame = clusterId === file.identity!.clusterId && site.epoch === file.site!.epoch;
+    return isSame && site.standby !== undefined;
+  }
+
+  /** @throws {KvsError} `PROMOTION_REFUSED`. */
+  #requireMajority(up: readonly PeerState[]): void {
+    const { members } = this.#deps;
+    if (isMajority(up.length, members.length)) return;
+    const missing = members.filter(({ name }) => up.every((state) => state.name !== name));
+    throw refused(
+      `a majority of the standby's nodes must be up; start ${missing.map(({ name }) => name).join(" or ")}. ` +
+        "If they are lost, stop this node and make it a standby of its own with kvsctl cluster recover",
+    );
+  }
+
+  /** Completes a promotion that some nodes have accepted, or frees them of it. */
+  async #finishEarlier(up: readonly PeerState[]): Promise<Promotion | undefined> {
+    this.#requireMajority(up);
+    if (up.every(({ role }) => role.site.standby?.accepted === undefined)) return undefined;
+    return this.#decide(up, { type: "cancel", fenceTs: 0 });
+  }
+
+  /** Runs ballots until one decides. @returns `undefined` if it has canceled. */
+  async #decide(first: readonly PeerState[], intent: Intent): Promise<Promotion | undefined> {
+    const { environment, file, members } = this.#deps;
+    const { clock, random } = environment;
+    const endMs = clock.monotonicMs() + BALLOTS.totalMs;
+    for (let up = first; this.#promotion === undefined; up = await this.#survey()) {
+      const promised = up.map(({ role }) => role.site.standby?.promised ?? 0);
+      const peers = this.#recordsOf(up);
+      const electorate = {
+        count: members.length,
+        epoch: file.site!.epoch,
+        ballot: Math.max(...promised, this.#acceptor.record.promised) + 1,
+        ask: (request: PeerRequest) => this.#askAll(request, peers),
+      };
+      const result = await runBallot(environment, electorate, intent);
+      if (result.type === "canceled") return undefined;
+      if (result.type === "promoted") {
+        await this.#acting.run(() => this.#joinDecided(result.promotion));
+        return result.promotion;
+      }
+      if (clock.monotonicMs() > endMs) {
+        const names = result.granted.join(", ") || "no node";
+        throw unfinished(`only ${names} of the standby agreed; see the status of the other nodes`);
+      }
+      await sleep(clock, random.below(BALLOTS.pauseMs), this.#closing.signal);
+    }
+    return this.#promotion;
+  }
+
+  async #askAll(request: PeerRequest, peers: readonly NodeRecord[]): Promise<PeerAnswer[]> {
+    const [own, others] = await Promise.all([
+      this.#handle(request, undefined),
+      this.#peers.ask(request, peers),
+    ]);
+    // A node that has learned of a promotion meanwhile has no vote any more.
+    return [own, ...others].filter((each) => request.type === "discard" || this.#isFellow(each));
+  }
+
+  async #handle(request: PeerRequest, from: PeerState | undefined): Promise<PeerAnswer> {
+    // A vote can take seconds, and the asker would take this node for down.
+    if (request.type === "state") {
+      void this.#acting.run(() => this.#learnFrom(from!)).catch(causeOf);
+      return { ...this.#state(), isGranted: false };
+    }
+    return this.#acting.run(async () => {
+      const isGranted = await this.#grant(request, from).catch((error: unknown) => {
+        const fields = { request: request.type, error: causeOf(error) };
+        this.#deps.environment.trace.event("warn", "server.standby", "a vote has failed", fields);
+        return false;
+      });
+      return { ...this.#state(), isGranted };
+    });
+  }
+
+  async #grant(request: PeerRequest, from: PeerState | undefined): Promise<boolean> {
+    if (this.#isOver || (from !== undefined && !this.#isFellow(from))) return false;
+    if (!("ballot" in request)) return this.#discard();
+    return this.#promotion === undefined && this.#acceptor.vote(request);
+  }
+
+  async #discard(): Promise<boolean> {
+    const { environment, follower } = this.#deps;
+    if (this.#condition().state !== "diverged") return false;
+    await this.#acceptor.save({ mayDiscard: true });
+    const fields = { version: follower.position.timestamp };
+    environment.trace.event("warn", "server.standby", "diverged commits are discarded", fields);
+    if (this.#leftOut === undefined) follower.discardDiverged();
+    else await this.#join(this.#leftOut.role);
+    return true;
+  }
+
+  get #isOver(): boolean {
+    return this.#closing.signal.aborted || this.#deps.file.nextRole !== undefined;
+  }
+
+  async #learnFrom(peer: PeerState): Promise<void> {
+    const { role, diskId } = peer;
+    const { epoch } = this.#deps.file.site!;
+    const { disks, mayDiscard } = this.#acceptor.record;
+    if (this.#isOver || role.site.epoch < epoch) return;
+    if (role.site.promotion !== undefined) return this.#join(role);
+    if (role.site.standby === undefined) {
+      if (peer.isActive === true) this.#leftOut ??= { role, isDiverged: false };
+    } else if (role.site.epoch > epoch) {
+      // The site has been a primary since this node last looked, or since it lost its disk.
+      const nodeId = role.members.find(({ name }) => name === this.#name)?.id;
+      const site = asStandby(role.site, { mayDiscard });
+      if (nodeId !== undefined) await this.#become({ ...role, nodeId, site });
+    } else if (diskId !== undefined && disks.every((each) => each.diskId !== diskId)) {
+      const others = disks.filter(({ id }) => id !== role.nodeId);
+      await this.#acceptor.save({ disks: [...others, { id: role.nodeId, diskId }] });
+    }
+  }
+
+  async #joinDecided(promotion: Promotion): Promise<void> {
+    const { file, members } = this.#deps;
+    const { epoch, departures } = file.site!;
+    const site = { epoch, departures, promotion };
+    if (!this.#isOver) await this.#join({ ...roleIn(file), members, site });
+  }
+
+  /** Becomes a member of the promoted cluster of which `role` is a node (rules 3 and 4). */
+  async #join(role: NextRole): Promise<void> {
+    const { file, follower } = this.#deps;
+    const { clusterId, history, members, founders } = role.site.promotion!;
+    const nodeId = founders.find(({ diskId }) => diskId === file.diskId)?.id;
+    if (nodeId === undefined || role.members.every(({ id }) => id !== nodeId)) {
+      this.#leftOut = { role, isDiverged: false };
+      return;
+    }
+    const position = await follower.pause();
+    const belongs = isAncestor(position, history) || startsWith(position.history, history);
+    if (!belongs && !this.#acceptor.record.mayDiscard) {
+      this.#leftOut = { role, isDiverged: true };
+      return;
+    }
+    await this.#become({ clusterId, nodeId, members, site: role.site, dropsStore: !belongs });
+  }
+
+  async #become(role: NextRole): Promise<void> {
+    const { environment, file, reopen } = this.#deps;
+    await file.setNextRole(role);
+    const { forkTs: fork, isPlanned: planned } = role.site.promotion ?? {};
+    if (fork !== undefined) {
+      environment.trace.event("info", "server.standby", "this node is promoted", { fork, planned });
+    }
+    void this.#peers.ask({ type: "state" });
+    reopen();
+  }
+}
+
+/** What a node of a standby shows to follow a peer without TLS. Raft's peers show no more. */
+export function secretOf(file: NodeFile): string {
+  return String(file.identity!.clusterId);
+}

@@ -1,0 +1,265 @@
+import { describe, expect, test } from "vitest";
+import { ReplicatedNode } from "../../src/index.ts";
+import { type Sites, withSites } from "./sites-world.ts";
+
+const NOT_LEADER = { code: "NOT_LEADER", outcome: "none" };
+const REFUSED = { code: "PROMOTION_REFUSED" };
+
+/** Fences site a for site b, as a promotion does that then breaks off. */
+async function fenceOnly(sites: Sites): Promise<void> {
+  const { history, disks } = sites.status("b1")!;
+  const leader = await sites.leader("a");
+  await sites.site(leader).fence({ timeline: history.at(-1)!.id, disks: disks! });
+}
+
+describe.each([
+  { a: 1, b: 1 },
+  { a: 3, b: 3 },
+])("sites of $a and $b nodes", (sizes) => {
+  test("a switch under load loses nothing, takes no copy, and can be made again the other way", async () => {
+    await withSites(sizes, async (sites) => {
+      const paths = (): unknown[] =>
+        [...sites.hosts("a"), ...sites.hosts("b")].map((host) => sites.node(host)!.statePath);
+      const before = paths();
+      for (const [to, from] of [
+        ["b", "a"],
+        ["a", "b"],
+        ["b", "a"],
+      ] as const) {
+        const app = await sites.app(await sites.leader(from));
+        const writing = sites.writeUntilRefused(from, app);
+
+        const result = await sites.promote(sites.hosts(to).at(-1)!);
+
+        expect(result.isPlanned).toBe(true);
+        expect(await writing).toMatchObject(NOT_LEADER);
+        await sites.expectPrimary(to, from);
+        expect(await sites.promote(`${to}1`)).toEqual(result);
+      }
+      expect(paths()).toEqual(before);
+    });
+  });
+
+  test("a fence outlasts its leader, stops expiry and linearizable reads, and can be lifted", async () => {
+    await withSites(sizes, async (sites) => {
+      await (await sites.app(await sites.leader("a"))).kv.put("short", 1, { ttlMs: 3000 });
+      await fenceOnly(sites);
+      const first = await sites.raftLeader("a");
+      const { version } = sites.status(first)!;
+      sites.crash(first);
+      await sites.restart(first);
+      await sites.sleep(10_000);
+      const leader = await sites.raftLeader("a");
+      const app = await sites.app(leader);
+
+      await expect(app.kv.put("late", 1)).rejects.toMatchObject(NOT_LEADER);
+      for (const host of sites.hosts("a")) {
+        await expect((await sites.app(host)).kv.get("late")).rejects.toMatchObject(NOT_LEADER);
+        expect(await sites.keys(host)).toEqual(sites.written);
+        expect(sites.status(host)).toMatchObject({ role: "fenced", state: "waiting", version });
+        expect(sites.node(host)!.status().isStandby).toBe(true);
+      }
+
+      expect(await sites.promote(leader)).toMatchObject({ isPlanned: true, forkVersion: version });
+      await sites.expectPrimary("a", "b");
+      await sites.promote("b1");
+      await sites.expectPrimary("b", "a");
+    });
+  });
+});
+
+test("a standby serves reads by default, and refuses writes", async () => {
+  await withSites({ a: 1, b: 1 }, async (sites) => {
+    sites.cut();
+    const app = await sites.app("b1");
+
+    expect(await app.kv.get(sites.written[0]!)).toBe(1);
+    await expect(app.kv.put("own", 1)).rejects.toMatchObject(NOT_LEADER);
+    expect(sites.node("b1")!.status()).toMatchObject({ isStandby: true, timelineStart: 0 });
+  });
+});
+
+test("without the primary, a promotion says what would be lost and changes nothing", async () => {
+  await withSites({ a: 1, b: 1 }, async (sites) => {
+    const link = sites.cut();
+
+    const refusal = sites.promote("b1");
+
+    await expect(refusal).rejects.toMatchObject(REFUSED);
+    await expect(refusal).rejects.toThrow(/newest commit is version \d+, [\d.]+ s old\. --force/);
+    link.heal();
+    await sites.expectPrimary("a", "b");
+  });
+});
+
+test("a standby without a majority does not fence the primary", async () => {
+  await withSites({ a: 1, b: 3 }, async (sites) => {
+    for (const host of ["b1", "b3"]) sites.kill(host);
+
+    await expect(sites.promote("b2", true)).rejects.toThrow(/start b1 or b3/);
+
+    await sites.expectPrimary("a", "b");
+  });
+});
+
+test("a standby that has the fence is promoted although the primary is gone, which then stays fenced", async () => {
+  await withSites({ a: 1, b: 1 }, async (sites) => {
+    await fenceOnly(sites);
+    await sites.until(() => sites.status("b1")!.version === sites.status("a1")!.version);
+    const link = sites.cut();
+
+    expect(await sites.promote("b1")).toMatchObject({ isPlanned: true });
+
+    await expect(sites.promote("a1")).rejects.toMatchObject(REFUSED);
+    link.heal();
+    await sites.expectPrimary("b", "a");
+  });
+});
+
+test("a fence that was called off promotes no standby, even one that has not seen it lifted", async () => {
+  await withSites({ a: 1, b: 3 }, async (sites) => {
+    await fenceOnly(sites);
+    const { version } = sites.status("a1")!;
+    await sites.until(() =>
+      sites.hosts("b").every((host) => sites.status(host)!.version === version),
+    );
+    await sites.site("b1").cancelPromotion(version, sites.status("b1")!.disks!);
+    sites.cut();
+    sites.crash("b2");
+    await sites.restart("b2");
+
+    await expect(sites.promote("b2")).rejects.toThrow(/called this switch off/);
+  });
+});
+
+test("a fence is for one standby", async () => {
+  await withSites({ a: 1, b: 1 }, async (sites) => {
+    const timeline = sites.status("a1")!.history.at(-1)!.id;
+    await expect(sites.site("a1").fence({ timeline: "other", disks: [] })).rejects.toMatchObject(
+      REFUSED,
+    );
+    await sites.site("a1").fence({ timeline, disks: ["of a third site"] });
+
+    await expect(sites.promote("b1")).rejects.toThrow(/not for that standby/);
+    await expect(sites.promote("a1")).rejects.toThrow(/for another standby/);
+    sites.cut();
+    await expect(sites.promote("b1")).rejects.toMatchObject(REFUSED);
+  });
+});
+
+test.each([1, 2, 3, 4])(
+  "commands on all nodes of both sites at once leave one primary, seed %i",
+  async (seed) => {
+    await withSites({ seed, a: 1, b: 3 }, async (sites) => {
+      await fenceOnly(sites);
+      const back = sites.sleep(seed * 130 - 130).then(() => sites.promote("a1"));
+
+      const outcomes = await Promise.allSettled([
+        back,
+        ...sites.hosts("b").map((host) => sites.promote(host)),
+      ]);
+
+      const results = outcomes.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
+      expect(results).not.toEqual([]);
+      const timelines = new Map(
+        results.map(({ forkVersion, timeline }) => [timeline, forkVersion]),
+      );
+      expect(new Set(timelines.values()).size).toBe(timelines.size);
+      const [to, from] = sites.status("a1")?.role === "primary" ? ["a", "b"] : ["b", "a"];
+      await sites.expectPrimary(to, from);
+    });
+  },
+);
+
+test("nodes of both sites that were down during the switch take their new roles when they are back", async () => {
+  await withSites({ a: 3, b: 3 }, async (sites) => {
+    for (const host of ["a3", "b1"]) sites.crash(host);
+    await sites.write("a", 5);
+    await sites.promote("b2");
+    await sites.expectPrimary("b", "a");
+    sites.crash("b2");
+
+    for (const host of ["a3", "b1"]) await sites.restart(host);
+
+    await sites.expectPrimary("b", "a");
+    const { members } = sites.node("b1")!.status();
+    expect(members.map(({ name, role }) => `${name} ${role}`)).toEqual([
+      "b1 voter",
+      "b2 voter",
+      "b3 voter",
+    ]);
+  });
+});
+
+test("nodes that were down during two switches catch up with both", async () => {
+  await withSites({ a: 3, b: 3 }, async (sites) => {
+    for (const host of ["a3", "b3"]) sites.crash(host);
+    await sites.promote("b1");
+    await sites.expectPrimary("b", "a");
+    await sites.promote("a1");
+    await sites.expectPrimary("a", "b");
+
+    for (const host of ["a3", "b3"]) await sites.restart(host);
+
+    await sites.expectPrimary("a", "b");
+  });
+});
+
+test("a node that lost its disk after the promotion does not come back as the member that it was", async () => {
+  await withSites({ a: 1, b: 3 }, async (sites) => {
+    await sites.promote("b1");
+    await sites.expectPrimary("b", "a");
+    sites.loseDisk("b3");
+
+    await sites.restart("b3");
+
+    await sites.until(() => sites.status("b3")?.state === "conflict");
+    expect(sites.status("b3")!.cause).toMatch(/kvsctl cluster add/);
+    expect(sites.node("b3")).not.toBeInstanceOf(ReplicatedNode);
+  });
+});
+
+test("one node of a standby pulls over the remote link, and the next one takes over", async () => {
+  await withSites({ a: 1, b: 3 }, async (sites) => {
+    const { network } = sites.simulation;
+    const pullers = async (): Promise<string[]> => {
+      await sites.sleep(7000);
+      const before = sites.hosts("b").map((host) => network.bytesSent("a1", host));
+      const noise = sites.simulation.random.fill(new Uint8Array(100_000));
+      await (await sites.app("a1")).kv.put("large", noise);
+      await sites.untilFollowing("b", "a");
+      return sites
+        .hosts("b")
+        .filter(
+          (host, at) => sites.node(host) && network.bytesSent("a1", host) - before[at]! > 50_000,
+        );
+    };
+
+    expect(await pullers()).toEqual(["b1"]);
+    sites.crash("b1");
+    expect(await pullers()).toEqual(["b2"]);
+    await sites.restart("b1");
+    expect(await pullers()).toEqual(["b1"]);
+  });
+});
+
+test("prepared transactions and expiry go on at the new primary", async () => {
+  await withSites({ a: 1, b: 1 }, async (sites) => {
+    const old = await sites.app("a1");
+    await old.kv.put("short", 1, { ttlMs: 5000 });
+    const transaction = await old.begin();
+    await transaction.put("prepared", 1);
+    await transaction.prepare("g1");
+
+    await sites.promote("b1");
+
+    const app = await sites.app(await sites.leader("b"));
+    expect(await app.inDoubt()).toMatchObject([{ globalId: "g1" }]);
+    await app.commitPrepared("g1");
+    expect(await app.kv.get("prepared")).toBe(1);
+    await sites.sleep(1000);
+    const { version } = sites.status("b1")!;
+    await sites.until(() => sites.status("b1")!.version > version);
+    expect(await app.kv.get("short")).toBeUndefined();
+  });
+});
