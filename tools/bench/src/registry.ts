@@ -7,6 +7,7 @@ import { failoverSuite } from "./suites/failover.ts";
 import { loginSuite } from "./suites/login.ts";
 import { mongodbSuite } from "./suites/mongodb.ts";
 import { nodeSuite } from "./suites/node.ts";
+import { observeSuite } from "./suites/observe.ts";
 import { raftSuite } from "./suites/raft.ts";
 import { recoverySuite } from "./suites/recovery.ts";
 import { serverSuite } from "./suites/server.ts";
@@ -21,6 +22,7 @@ export const suites: readonly Suite[] = [
   raftSuite,
   serverSuite,
   loginSuite,
+  observeSuite,
   documentsSuite,
   mongodbSuite,
   clusterSuite,

@@ -130,6 +130,8 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "txn-p99-ms": "99th percentile of transactions with two reads and two writes",
   }),
   ...prefixed("server.wait-beside-", LONG_REQUESTS, "another client's longest wait during "),
+  "observe.http-get": "reads of a key through the HTTP API, each caller on a kept connection",
+  "observe.http-get-password": "the same with a user and a password in every request",
   "login.event-loop-ms": "time of the server's main thread to connect, log in and close",
   ...prefixed(
     "login.p99-ratio-beside-",
