@@ -50,11 +50,12 @@ export class Router {
         branch = branch.fixed.get(segments[at]!);
         continue;
       }
-      const taken = segments.slice(at, REST.has(variable.name) ? segments.length : at + 1);
-      const value = taken.map(decodeSegment).join("/");
+      let value = decodeSegment(segments[at]!);
+      while (at + 1 < segments.length && REST.has(variable.name)) {
+        value += `/${decodeSegment(segments[++at]!)}`;
+      }
       if (value === "") return undefined;
       parameters.set(variable.name, value);
-      at += taken.length - 1;
       branch = variable.branch;
     }
     return branch && branch.routes.size > 0 ? { routes: branch.routes, parameters } : undefined;

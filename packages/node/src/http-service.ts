@@ -29,6 +29,8 @@ const BODIES_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
 /** How much of a body that is too long is read and dropped, so that its sender hears of the 413. */
 const DROPPED_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
 
+const JOINED_BYTES_MAX = 1024;
+
 /** Stands for a status when nobody is left to be told one. */
 const HUNG_UP = 0;
 const STATUS_NO_CONTENT = 204;
@@ -69,8 +71,8 @@ export class HttpService {
       const refusal = await this.#port.refusalOf(message); // counted, for one socket can bring any number of requests
       if (refusal !== undefined) return forbid(response, refusal);
       if (this.#handler === undefined) return refuse(response, STATUS_NOT_FOUND);
-      const status = message.destroyed ? HUNG_UP : await this.#read(message, body);
-      if (status === HUNG_UP) response.destroy();
+      const status = hasBody(message) ? await this.#read(message, body) : undefined;
+      if (status === HUNG_UP || message.socket.destroyed) response.destroy();
       else if (status !== undefined) refuse(response, status);
       else await this.#answer(this.#handler, requestOf(message, body), response);
     } finally {
@@ -82,6 +84,7 @@ export class HttpService {
 
   /** Reads the body; returns the status of a refusal if it breaks a bound, or `HUNG_UP`. */
   #read(message: IncomingMessage, body: Body): Promise<number | undefined> {
+    if (message.destroyed) return Promise.resolve(HUNG_UP);
     return new Promise((resolve) => {
       let status: number | undefined;
       let seenBytes = 0;
@@ -180,6 +183,11 @@ interface Body {
   heldBytes: number;
 }
 
+/** RFC 9112, 6.3. Waiting for the end of an empty body would take each GET through the machinery of streams. */
+function hasBody({ headers }: IncomingMessage): boolean {
+  return headers["content-length"] !== undefined || headers["transfer-encoding"] !== undefined;
+}
+
 function requestOf(message: IncomingMessage, body: Body): HttpRequest {
   const { socket } = message;
   return {
@@ -199,7 +207,10 @@ function write(to: ServerResponse, response: HttpResponse): void {
   for (const [name, value] of response.headers ?? []) headers[name] = value;
   if (response.status !== STATUS_NO_CONTENT) headers["content-length"] = length; // RFC 9110, 8.6
   to.writeHead(response.status, headers);
-  to.end(response.body);
+  const { body } = response;
+  // Node.js joins a text with the head into one write, and sends bytes as a second buffer.
+  if (body === undefined || body.length > JOINED_BYTES_MAX) to.end(body);
+  else to.end(String.fromCharCode.apply(undefined, body as never), "latin1");
 }
 
 function refuse(to: ServerResponse, status: number): void {

@@ -45,7 +45,7 @@ export class HttpCallers {
   async enter(request: HttpRequest): Promise<SharedCaller> {
     const { logins } = this.#host;
     const { identity, remote, headers } = request;
-    const address = plainAddress(remote.host);
+    const address = remote.host.includes(":") ? plainAddress(remote.host) : remote.host;
     const origin: Origin = { connection: 0, address, identity, action: "http", details: DETAILS };
     // A witness has no accounts and no data. Asking costs time, and a node that has callers is none.
     if (this.#callers.size === 0 && logins.isWitness) throw logins.redirect();
