@@ -27,6 +27,7 @@ import {
 } from "@kvs/env";
 import {
   type AggregateIntoRequest,
+  type ClusterStatus,
   Encoded,
   type Principal,
   checkDatabaseName,
@@ -187,9 +188,7 @@ export class ForwardedWrites {
   /** Rule 1. A node that was removed keeps its certificate until somebody revokes it. */
   #mayForward({ type, name }: Principal): boolean {
     if (type !== "node") return type === "anonymous";
-    const { members, replicas = [] } = this.#host.cluster.status();
-    const withData = [...members.filter(({ role }) => role !== "witness"), ...replicas];
-    return withData.some((node) => node.name === name);
+    return nodesWithData(this.#host.cluster.status()).some((node) => node.name === name);
   }
 
   async #hold(id: string): Promise<HttpResponse> {
@@ -235,6 +234,14 @@ export class ForwardedWrites {
       login?.close();
     }
   }
+}
+
+/** The nodes whose word counts when they name a caller. */
+export function nodesWithData({
+  members,
+  replicas = [],
+}: ClusterStatus): readonly { readonly name: string; readonly address: string }[] {
+  return [...members.filter(({ role }) => role !== "witness"), ...replicas];
 }
 
 /** Rule 1. */

@@ -3,15 +3,16 @@
  * node that has it. A redirect would not do. `curl` and `fetch` drop the credentials when they follow one to another host,
  * and a client behind a load balancer may not reach that host at all.
  *
- * 1. The header `KVS-Forwarded` names the principal. It is believed only from the certificate of a member that holds data.
+ * 1. The header `KVS-Forwarded` names the principal. It is believed only from the certificate of a member or read replica that holds data.
  * 2. Without TLS a member cannot prove who it is, so the caller's credentials go along and are checked again. Credentials that
  *    arrived encrypted are never sent on.
- * 3. A request is forwarded once, and only to an address in the list of members.
+ * 3. A request is forwarded once, and only to an address in the lists of members and read replicas.
  */
 import { decodeBase64, decodeDocument, encodeBase64, encodeDocument } from "@kvs/codec";
 import { HTTP_BODY_MAX_BYTES, type HttpRequest, type HttpResponse, isKvsError } from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
 import { nodeNameOf } from "../tls/node-identity.ts";
+import { nodesWithData } from "./forwarded-writes.ts";
 import type { GatewayDependencies } from "./gateways.ts";
 
 const FORWARDED = "kvs-forwarded";
@@ -38,8 +39,7 @@ export function forwardedPrincipal(
   const sender = header === undefined ? undefined : nodeNameOf(identity);
   if (sender === undefined) return undefined;
   // A node that was removed keeps its certificate until somebody revokes it.
-  const { members } = cluster.status();
-  if (!members.some(({ name, role }) => name === sender && role !== "witness")) return undefined;
+  if (!nodesWithData(cluster.status()).some(({ name }) => name === sender)) return undefined;
   const bytes = decodeBase64(header!);
   return bytes && (decodeDocument(bytes) as unknown as Principal);
 }
@@ -55,7 +55,7 @@ export async function forwardRequest(
   { cluster, amongNodes, limits }: GatewayDependencies,
   { member, principal, request }: Forwarding,
 ): Promise<HttpResponse | undefined> {
-  const address = cluster.status().members.find(({ name }) => name === member)?.address;
+  const address = nodesWithData(cluster.status()).find(({ name }) => name === member)?.address;
   if (address === undefined || isForwarded(request)) return undefined;
   const { method, path, query, body } = request;
   const headers = headersFor(request, principal);

@@ -14,14 +14,19 @@ const VALUE = { name: "Ada Lovelace", born: 1815, note: "x".repeat(60) };
 export const observeSuite: Suite = {
   name: "observe",
   description: "one server: gets through the HTTP API",
-  measures: [httpGets("observe.http-get.64", false), httpGets("observe.http-get-password.64", true)],
+  measures: [
+    httpGets("observe.http-get.64", false),
+    httpGets("observe.http-get-password.64", true),
+  ],
 };
 
 function httpGets(id: string, hasLogin: boolean): Measure {
   let server: KvsServer;
   const headers = hasLogin ? `Authorization: Basic ${btoa("admin:bench")}\r\n` : "";
   const requests = Array.from({ length: KEYS }, (_, key) =>
-    Buffer.from(`GET /v1/databases/bench/keys/k${key} HTTP/1.1\r\nHost: 127.0.0.1\r\n${headers}\r\n`),
+    Buffer.from(
+      `GET /v1/databases/bench/keys/k${key} HTTP/1.1\r\nHost: 127.0.0.1\r\n${headers}\r\n`,
+    ),
   );
   return {
     id,
@@ -34,7 +39,9 @@ function httpGets(id: string, hasLogin: boolean): Measure {
       return { type: "ready", dispose: () => server.stop() };
     },
     run: async (context) => {
-      const idle = await Promise.all(Array.from({ length: CALLERS }, () => LeanClient.open(server.port)));
+      const idle = await Promise.all(
+        Array.from({ length: CALLERS }, () => LeanClient.open(server.port)),
+      );
       const get = async (index: number): Promise<void> => {
         const client = idle.pop()!;
         await client.ask(requests[index % KEYS]!);

@@ -1,0 +1,62 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { decodeUtf8, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
+import { createNodeEnvironment } from "@kvs/node";
+import { freePorts } from "@kvs/server-app/testing";
+import { expect, test, vi } from "vitest";
+import { TestAuthority, TestServer } from "./tls-world.ts";
+
+const NAMES = ["n1", "n2"];
+const PASSWORD = "a long password";
+const ROOT = { authorization: `Basic ${btoa(`root:${PASSWORD}`)}` };
+const KEY = "PUT /databases/shop/keys/k";
+
+test("over TLS a follower passes an HTTP write on under its caller's name, which only a member may give", async () => {
+  const made = await TestAuthority.make();
+  const authority = made.certificate;
+  const addresses = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const clusterNodes = NAMES.map((name, at) => `${name}=${addresses[at]}`).join();
+  await using stack = new AsyncDisposableStack();
+  await Promise.all(
+    NAMES.map(async (nodeName) => {
+      const texts = { ...(await made.node(nodeName)), authority, revoked: await made.revoke() };
+      const node = stack.use(new TestServer(texts));
+      const firstAdminPasswordFile = join(node.folder, "password");
+      writeFileSync(firstAdminPasswordFile, PASSWORD);
+      const login = { firstAdmin: "root", firstAdminPasswordFile };
+      return node.start({ nodeName, clusterNodes, electionTimeout: "3s", ...login });
+    }),
+  );
+  const { network } = createNodeEnvironment();
+  const ask = (at: number, line: string, who: { headers?: object; tls?: object }, json = "") => {
+    const [method, path] = line.split(" ") as [string, string];
+    const headers = new Map(Object.entries(who.headers ?? {}));
+    const options = { method, headers, body: encodeUtf8(json), tls: { authority, ...who.tls } };
+    return network.request(`https://${addresses[at]}/v1${path}`, {
+      ...options,
+      timeoutMs: 120_000,
+    });
+  };
+  const root = { headers: ROOT };
+  await vi.waitFor(
+    async () => expect((await ask(0, KEY, root, "1")).status).toBe(200),
+    { timeout: 240_000, interval: 1000 }, // the first leader makes the account
+  );
+  const { leaderName } = JSON.parse(decodeUtf8((await ask(0, "GET /cluster", root)).body!));
+  const leader = NAMES.indexOf(leaderName);
+  await ask(1 - leader, "PUT /users/ada", root, '{"roles": ["readWrite@shop"]}');
+  await ask(1 - leader, "PUT /users/eve", root, '{"roles": ["read@shop"]}');
+  const [ada, eve] = [await made.user("ada"), await made.user("eve")];
+  const claimed = { type: "jwt", name: "root", roles: ["admin"], method: "jwt", address: "" };
+  const headers = { "kvs-forwarded": encodeBase64(encodeDocument(claimed)) };
+
+  const forwarded = await Promise.all([ada, eve].map((tls) => ask(1 - leader, KEY, { tls }, "2")));
+  const certificates = [{}, eve, await made.node("no-member")];
+  const forged = await Promise.all(
+    certificates.map((tls) => ask(leader, KEY, { headers, tls }, "3")),
+  );
+
+  expect(forwarded.map(({ status }) => status)).toEqual([200, 403]);
+  expect(forged.map(({ status }) => status)).toEqual([401, 403, 403]);
+  expect(decodeUtf8((await ask(leader, "GET /databases/shop/keys/k", root)).body!)).toBe("2\n");
+});
