@@ -326,8 +326,10 @@ test("by a lease a leader reads without the others, and no longer than they wait
 });
 
 test("a transaction begins after one round of confirmation", async () => {
-  await withNodes({}, async ({ app, leader, node }) => {
+  await withNodes({}, async ({ app, leader, node, until }) => {
     const first = await leader();
+    // The first leader writes the member list in a transaction of its own.
+    await until(() => node(first).clusterRows.get("members") !== undefined);
     const database = await app(first);
     const readIndex = vi.spyOn(node(first).raft, "readIndex");
 
