@@ -24,6 +24,7 @@ export function contradictions(config: ServerConfig): string[] {
   checkBackup(config, refuse);
   checkStandby(config, refuse);
   checkMode(config, refuse);
+  checkReadReplica(config, refuse);
   checkAddress(config, refuse);
   checkMongodb(config, refuse);
   return mistakes;
@@ -67,6 +68,17 @@ function checkMode({ mode, clusterNodes, join }: ServerConfig, refuse: Refuse): 
       ["mode"],
       `a node of a cluster needs ${SETTINGS.clusterNodes.path} or ${SETTINGS.join.path}`,
     );
+  }
+}
+
+function checkReadReplica(config: ServerConfig, refuse: Refuse): void {
+  const { readReplica, join, backupTo, standbyOf } = config;
+  if (readReplica !== true) return;
+  if (join === "") refuse(["readReplica"], `name members of its cluster in ${SETTINGS.join.path}`);
+  if (standbyOf)
+    refuse(["readReplica", "standbyOf"], "a node is one or the other, name that alone");
+  if (backupTo) {
+    refuse(["readReplica", "backupTo"], "only members back a cluster up; give them the target");
   }
 }
 

@@ -14,6 +14,7 @@ import {
 import { openEngine } from "@kvs/query";
 import {
   type CheckStatus,
+  ReadReplica,
   ReplicatedNode,
   type RoleNode,
   Server,
@@ -29,6 +30,7 @@ import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
 import { type LoadedSite, loadOtherSite } from "./load-other-site.ts";
 import { loginOptionsOf } from "./login-settings.ts";
 import { loadGateway } from "./mongodb-settings.ts";
+import { startReadReplica } from "./read-replica.ts";
 import { splitMemory } from "./request-memory.ts";
 import { compressionOf, nodeOptionsOf } from "./served-data.ts";
 import { type ServerConfig } from "./settings.ts";
@@ -80,24 +82,22 @@ export async function runServer(
   try {
     otherSite = await loadOtherSite(environment, config, secure?.tls);
     let served: ServedNode | undefined;
-    const site = await SiteNode.start(
-      { ...environment, slowQueryMs },
-      {
-        node: await nodeOptionsOf(environment, config, secure?.tls, backup?.start),
-        standbyOf: otherSite,
-        serve: async (node) => {
-          // A port that the system has chosen stays the same in each role.
-          const ports = served && {
-            port: served.server.port,
-            mongodbPort: served.mongodbPort ?? ("off" as const),
-          };
-          served = await serveNode(environment, { ...config, ...ports }, secure, node);
-          if (backup === undefined && node instanceof ReplicatedNode)
-            warnOfMissingTarget(environment, node);
-          return served.server;
-        },
-      },
-    );
+    const serve = async (node: RoleNode | ReadReplica): Promise<Server> => {
+      // A port that the system has chosen stays the same in each role.
+      const ports = served && {
+        port: served.server.port,
+        mongodbPort: served.mongodbPort ?? ("off" as const),
+      };
+      served = await serveNode(environment, { ...config, ...ports }, secure, node);
+      if (backup === undefined && node instanceof ReplicatedNode)
+        warnOfMissingTarget(environment, node);
+      return served.server;
+    };
+    const ofData = { ...environment, slowQueryMs };
+    const node = await nodeOptionsOf(environment, config, secure?.tls, backup?.start);
+    const site = await (config.readReplica === true
+      ? startReadReplica(ofData, config, node, serve)
+      : SiteNode.start(ofData, { node, standbyOf: otherSite, serve }));
     const { server, mongodbPort } = served!;
     if (secure !== undefined) followFiles(secure);
     let closing: Promise<void> | undefined;
@@ -131,7 +131,7 @@ async function serveNode(
   environment: Environment,
   config: ServerConfig,
   secure: ServedTls | undefined,
-  node: RoleNode,
+  node: RoleNode | ReadReplica,
 ): Promise<ServedNode> {
   const startGateway = await loadGateway(environment, config);
   const server = await Server.start(environment, {
@@ -156,7 +156,7 @@ async function serveNode(
     },
   });
   try {
-    announceAddress(node, config, server.port);
+    if (!(node instanceof ReadReplica)) announceAddress(node, config, server.port);
     return { server, mongodbPort: await startGateway?.(server.gatewayHost) };
   } catch (error) {
     await server.close().catch(() => undefined);

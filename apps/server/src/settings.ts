@@ -98,6 +98,8 @@ export interface ServerConfig
   /** Members to ask to take this node in: `host:port,…`, or names with SRV records. */
   readonly join: string;
   readonly joinToken: string;
+  /** Whether the node joins as a read replica, and not as a member. */
+  readonly readReplica?: boolean;
   readonly replicationFactor: number;
   /** Where the leader should be; "" for anywhere. */
   readonly preferredRegion?: string;
@@ -370,6 +372,14 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     description: "from: kvsctl cluster add; needed once",
     schema: text(0, 64),
     fallback: "",
+  },
+  readReplica: {
+    path: "cluster.read_replica",
+    variable: "KVS_READ_REPLICA",
+    flag: "--read-replica",
+    description: "join as a node that only serves reads, and never votes",
+    schema: flagValue,
+    fallback: false,
   },
   replicationFactor: {
     path: "cluster.replication_factor",

@@ -51,6 +51,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   clusterNodes: ["node1=127.0.0.1:5001", "node1=127.0.0.1:5001", "{}"],
   join: ["10.0.0.1:5000", "10.0.0.1:5000", "{}"],
   joinToken: ["abc", "abc", "{}"],
+  readReplica: ["false", false, "yes"],
   replicationFactor: ["5", 5, "1"],
   minimumNodes: ["2", 2, "0"],
   maxClusterSize: ["7", 7, "1000"],
@@ -425,6 +426,9 @@ test.each([
   [{ mode: "cluster" }, "node.mode: a node of a cluster needs cluster.nodes or cluster.join"],
   [{ electionTimeout: "100ms", heartbeatInterval: "60ms" }, "the first is twice the second"],
   [{ join: "h:1", host: "0.0.0.0", insecure: true }, "others cannot reach this node at 0.0.0.0"],
+  [{ readReplica: true }, "name members of its cluster in cluster.join"],
+  [{ readReplica: true, join: "h:1", backupTo: "file:///b" }, "only members back a cluster up"],
+  [{ readReplica: true, join: "h:1", standbyOf: "kvs://h" }, "a node is one or the other"],
   [{ nodeAddress: "nowhere" }, 'node.address: "nowhere" is no address'],
 ])("settings that contradict each other are refused: %o", (flags, message) => {
   expect(mistakeOf({ variables: {}, flags })).toContain(message);

@@ -1,7 +1,7 @@
 import type { ClusterMember, ClusterStatus, Survival } from "@kvs/protocol";
 
 /** A member's region and zone as `eu/a`, or the one that it has; "" if it has none. */
-export function locationText({ region, zone }: ClusterMember): string {
+export function locationText({ region, zone }: Pick<ClusterMember, "region" | "zone">): string {
   return [region, zone].filter((name) => name !== undefined).join("/");
 }
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectedDatabase } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
-import type { ClusterMember, ClusterStatus } from "@kvs/protocol";
+import type { ClusterMember, ClusterStatus, ReadReplicaStatus } from "@kvs/protocol";
 import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
 import { locationAdvice, locationText, returnNotice, survivalText } from "./cluster-survival.ts";
 
@@ -27,6 +27,10 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
         ...(hasLocations ? [locationText(member)] : []),
       ]),
     );
+    if (status.replicas !== undefined && status.replicas.length > 0) {
+      const heads = ["read replica", "address", "location", "source", "lag"];
+      await output.table(heads, status.replicas.map(replicaRow));
+    }
     const { leaderName, nodeName, term, role, preferredRegion, survival } = status;
     const leads = leaderName === undefined ? "nobody leads" : `${leaderName} leads`;
     const prefers = preferredRegion === undefined ? "" : `, preferred region ${preferredRegion}`;
@@ -36,6 +40,11 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
     if (role === "leader") return;
     await output.line(`(as ${nodeName} knows it; how far each is, only the leader knows)`);
   });
+}
+
+function replicaRow(replica: ReadReplicaStatus): readonly string[] {
+  const { name, address, source, lagMs } = replica;
+  return [name, address, locationText(replica), source, lagMs === undefined ? "" : `${lagMs} ms`];
 }
 
 /** What to do about nodes that do not take part. */
@@ -138,14 +147,16 @@ export function removeNode(invocation: Invocation, name: string): Promise<void> 
     const ids = before.members.filter((member) => member.name === name).map(({ id }) => id);
     await database.cluster().leaveCluster(name);
     const endMs = performance.now() + options.timeout;
-    while (!(await isGone(invocation, database, Math.min(...ids)))) {
+    // A read replica has no id, and is gone with the answer.
+    while (ids.length > 0 && !(await isGone(invocation, database, Math.min(...ids)))) {
       if (performance.now() > endMs) {
         throw new CommandFailure(`${name} is to go, and not gone yet; see: kvsctl cluster status`);
       }
       await sleep(POLL_MS);
     }
+    const what = ids.length > 0 ? "member" : "read replica";
     if (output.isJson) await output.value({ removed: name });
-    else await output.line(`${name} is no member any more; stop it, and remove its data`);
+    else await output.line(`${name} is no ${what} any more; stop it, and remove its data`);
   });
 }
 
