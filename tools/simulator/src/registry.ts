@@ -6,6 +6,7 @@ import { envScenario } from "./scenarios/env.ts";
 import { failoverScenario } from "./scenarios/failover.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
 import { raftScenario } from "./scenarios/raft.ts";
+import { regionsScenario } from "./scenarios/regions.ts";
 import { storageScenario } from "./scenarios/storage.ts";
 import { trafficScenario } from "./scenarios/traffic.ts";
 import { transactionsScenario } from "./scenarios/transactions.ts";
@@ -19,6 +20,7 @@ export const scenarios: readonly Scenario[] = [
   raftScenario,
   clusterScenario,
   backupScenario,
+  regionsScenario,
   nodesScenario,
   failoverScenario,
   trafficScenario,

@@ -26,6 +26,7 @@ import { type SeedOptions, type SeedResult } from "../../scenario.ts";
 import { connect } from "../cluster/client-host.ts";
 import { type ClusterExtension, type Trouble } from "../cluster/cluster-extension.ts";
 import { type ClusterFleet } from "../cluster/cluster-fleet.ts";
+import { areClocksRight } from "../cluster/cluster-knobs.ts";
 import { ClusterRun } from "../cluster/cluster-run.ts";
 import { rowsOf } from "../cluster/replica-rows.ts";
 import { type RunDriver } from "../cluster/run-driver.ts";
@@ -211,7 +212,7 @@ class BackupRun implements ClusterExtension {
 
   /** Writes to the journal, and audits it, so that its model has every write. */
   async #write(count: number): Promise<void> {
-    const { notes, knobs } = this.#fleet.deps;
+    const { notes, knobs, history } = this.#fleet.deps;
     const isDone = await this.#driver.perform(async (environment) => {
       const { clock, random } = environment;
       const database = await connect(this.#fleet, environment);
@@ -219,7 +220,7 @@ class BackupRun implements ClusterExtension {
       for (let left = count; left > 0; left--) {
         const startMs = clock.monotonicMs();
         await this.#journal
-          .step({ database, random, knobs })
+          .step({ database, random, knobs, history })
           .catch((error: unknown) => notes.refused(error));
         const tookMs = clock.monotonicMs() - startMs;
         if (tookMs >= WRITE_MS_MAX) notes.broke("writes never wait for the target", `${tookMs} ms`);
@@ -262,9 +263,7 @@ class BackupRun implements ClusterExtension {
     const { store } = this.#leader!;
     await this.#driver.perform(async () => void (rows = await rowsOf(store)), CATCH_UP_MS);
     // Retention follows the clocks, so what it must keep is known only if they are right.
-    const { offsetMaxMs, driftMaxPpm, intervals } = knobs.plan.clock;
-    const areClocksRight = offsetMaxMs + driftMaxPpm + Object.keys(intervals).length === 0;
-    const keptFromMs = areClocksRight
+    const keptFromMs = areClocksRight(knobs.plan)
       ? this.#target.lastDeletionMs - this.#knobs.retainMs
       : Infinity;
     await this.#restores.run({ version: archivedVersion, rows, keptFromMs });

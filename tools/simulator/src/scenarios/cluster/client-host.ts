@@ -17,12 +17,17 @@ export async function runClientHost(fleet: ClusterFleet, environment: Environmen
 export async function connect(
   fleet: ClusterFleet,
   environment: Environment,
+  options: Parameters<typeof connectWith>[2] = {},
 ): Promise<ConnectedDatabase> {
   const { nodes, timeoutMs } = fleet.deps.knobs;
   const url = `kvs://${nodes.map((name) => `${name}:${fleet.portOf(name)}`).join()}/${DATABASE}`;
   for (;;) {
     try {
-      return await connectWith(environment, url, { timeoutMs, connectTimeoutMs: timeoutMs });
+      return await connectWith(environment, url, {
+        ...options,
+        timeoutMs,
+        connectTimeoutMs: timeoutMs,
+      });
     } catch (error) {
       if (!isKvsError(error)) throw error;
       fleet.deps.notes.refused(error);

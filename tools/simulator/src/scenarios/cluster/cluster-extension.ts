@@ -7,6 +7,8 @@ import { type Workload } from "./workload.ts";
 /** What another scenario adds to the nodes, clients, faults and checks of a `ClusterRun`. */
 export interface ClusterExtension {
   readonly workloads: readonly Workload[];
+  /** True if votes move between the nodes. No node then stays down in the phase of liveness, since it may be needed. */
+  readonly movesVotes?: boolean;
   /** Called once, after the cluster's hosts were added and before any of them runs. */
   begin(fleet: ClusterFleet, driver: RunDriver): void;
   /** The options with which a process opens its node. */
@@ -15,6 +17,8 @@ export interface ClusterExtension {
     environment: Environment,
     usual: ReplicatedNodeOptions,
   ): ReplicatedNodeOptions;
+  /** Runs before the first fault. */
+  prepare?(): Promise<void>;
   /** Starts the faults that last as long as the phase of safety. */
   startTroubles(): Trouble[];
   /** Runs last, when the cluster is healthy and has passed its own audits. */

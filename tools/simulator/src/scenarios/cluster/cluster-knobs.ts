@@ -126,8 +126,15 @@ function drawUsualKnobs(random: Random): ClusterKnobs {
   };
 }
 
+/** Whether the wall clocks of all hosts stay right under a plan. */
+export function areClocksRight({
+  clock: { offsetMaxMs, driftMaxPpm, intervals },
+}: FaultPlan): boolean {
+  return offsetMaxMs === 0 && driftMaxPpm === 0 && Object.keys(intervals).length === 0;
+}
+
 /** One in ten has no faults; the others a subset, each with an intensity of its own. */
-function drawPlan(random: Random): FaultPlan {
+export function drawPlan(random: Random): FaultPlan {
   const plan = drawFaultPlan(random, { canFailDisks: random.chance(0.4) });
   if (plan === NO_FAULTS) return plan;
   const { calls } = plan.disk;

@@ -108,6 +108,7 @@ export class ClusterRun {
   async run(): Promise<SeedResult> {
     const phases = [
       () => this.driver.forMs(WARM_UP_MS),
+      () => this.#extension?.prepare?.(),
       () => this.#safety(),
       () => this.#liveness(),
       () => this.#quiesce(),
@@ -167,7 +168,7 @@ export class ClusterRun {
     const { fleet, simulation } = this;
     const { nodes, clientHosts } = fleet.deps.knobs;
     const random = this.#random.split("core");
-    const most = Math.ceil(nodes.length / 2) - 1;
+    const most = this.#extension?.movesVotes === true ? 0 : Math.ceil(nodes.length / 2) - 1;
     const rest = shuffle(random, [...nodes]).slice(0, random.below(most + 1));
     const core = [...nodes.filter((name) => !rest.includes(name)), ...clientHosts];
     for (const name of rest) fleet.down.add(name);

@@ -9,7 +9,7 @@ export const DATABASE = "app";
 /** As `kvs-server` has it: clocks here are off by 5 % at most, in either direction. */
 const LEASE = { tickMs: 10, driftBound: 0.1 };
 /** What nobody uses for so long is rolled back: its client may have died with it open. */
-const TRANSACTION_TIMEOUT_MS = 3000;
+export const TRANSACTION_TIMEOUT_MS = 3000;
 
 /** What one process of a node does: as `kvs-server`, until it is told to end. */
 export async function runNode(

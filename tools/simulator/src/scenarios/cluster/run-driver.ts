@@ -6,6 +6,7 @@ import { type ClusterHistory } from "./cluster-history.ts";
 import { type ClusterNotes } from "./cluster-notes.ts";
 
 const AUDITOR = "auditor";
+const POLL_MS = 100;
 
 /** Advances a simulation of clusters, checks Raft's invariants after each event, and stops at the first violation. */
 export class RunDriver {
@@ -58,6 +59,15 @@ export class RunDriver {
       },
     });
     return end === "until";
+  }
+
+  /** As `until`, for a condition that costs too much to be checked after every event. */
+  async poll(isReached: () => boolean, withinMs: number): Promise<boolean> {
+    for (let leftMs = withinMs; !this.isBroken && !isReached(); leftMs -= POLL_MS) {
+      if (leftMs <= 0) return false;
+      await this.forMs(POLL_MS);
+    }
+    return true;
   }
 
   /** Judges the history, unless something else is wrong already. */

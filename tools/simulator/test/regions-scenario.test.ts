@@ -1,0 +1,48 @@
+import { NO_FAULTS } from "@kvs/sim";
+import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
+import { REGION_FAULT } from "../src/scenarios/regions/region-cuts.ts";
+import { runRegions } from "../src/scenarios/regions/regions-run.ts";
+
+const TIMEOUT = { timeout: 600_000 };
+const CUTS_ONLY = { plan: NO_FAULTS, diskBytes: undefined, canRoll: false, safetyMs: 6000 };
+
+test(
+  "relays feed their regions through every fault, and a seed gives the same trace twice",
+  TIMEOUT,
+  async () => {
+    for (const seed of seeds(1)) {
+      const knobs = { layout: "relayed", cluster: { safetyMs: 4000 } } as const;
+
+      const first = await runRegions(seed, {}, knobs);
+
+      expect(first.violations).toEqual([]);
+      expect(first.probes.get("regions.fed-by-relay")).toBe(1);
+      expect(await runRegions(seed, {}, knobs)).toEqual(first);
+    }
+  },
+);
+
+test(
+  "replicas answer at every level while regions are cut off, and the voters then spread",
+  TIMEOUT,
+  async () => {
+    const knobs = {
+      layout: "lopsided",
+      cutMsMax: 1000,
+      startsReplicasLate: false,
+      cluster: CUTS_ONLY,
+    } as const;
+
+    const { violations, probes, faults } = await runRegions(1, {}, knobs);
+
+    expect(violations).toEqual([]);
+    expect(faults.get(REGION_FAULT)).toBeGreaterThan(1);
+    const reads = ["linearizable", "bounded", "local"].map(
+      (level) => `regions.${level}-read-of-a-replica`,
+    );
+    expect([...probes.keys()]).toEqual(
+      expect.arrayContaining([...reads, "regions.placement-awaited"]),
+    );
+  },
+);
