@@ -1,4 +1,4 @@
-import { type Command, type Option } from "commander";
+import { type Command, Option } from "commander";
 import type { DivergedFlags } from "./commands/standby-export.ts";
 import type { PromoteFlags } from "./commands/standby.ts";
 import type { Invocation } from "./invocation.ts";
@@ -54,6 +54,9 @@ function addExportCommand(
   offline(standby.command("export <file>"))
     .description(
       "write the commits that only a stopped old primary has into a new file; - is standard output",
+    )
+    .addOption(
+      new Option("--primary <url>", "the new primary, which knows the fork").conflicts("after"),
     )
     .option("--after <version>", "the fork, which standby promote has printed", count)
     .addOption(extendedJson("the form of").default("relaxed"))

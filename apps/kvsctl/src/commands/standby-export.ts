@@ -5,7 +5,13 @@ import { createNodeEnvironment } from "@kvs/node";
 import { findStoppedNode } from "@kvs/server";
 import { type DivergedChange, type LogEnd, StoppedCommits } from "@kvs/server/backup";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
-import { CommandFailure, type Invocation, Losses, callersPath } from "../invocation.ts";
+import {
+  CommandFailure,
+  type Invocation,
+  Losses,
+  callersPath,
+  withDatabase,
+} from "../invocation.ts";
 import type { JsonFlags } from "../output.ts";
 import { type OfflineFlags, encryptionOf, keysOf } from "./encryption.ts";
 import { intoFile, jsonLayout, writeDocuments } from "./export.ts";
@@ -13,6 +19,8 @@ import { requireData } from "./stopped-data.ts";
 
 export interface DivergedFlags extends OfflineFlags, JsonFlags {
   readonly after?: number;
+  /** The URL of the new primary. */
+  readonly primary?: string;
 }
 
 /** What an export has found. `--json` prints it. */
@@ -37,7 +45,7 @@ export async function exportDiverged(
   const losses = new Losses();
   let summary: Summary;
   try {
-    const forkVersion = forkVersionOf(stopped, flags);
+    const forkVersion = await forkVersionOf(invocation, stopped, flags);
     const { rowsUpTo, changes } = await stopped.after(forkVersion);
     summary = { forkVersion, changes: 0, unconfirmed: 0, rowsUpTo, ...stopped.logEnd };
     const fill = (stream: Writable): Promise<number> =>
@@ -69,10 +77,29 @@ async function openStopped(
   }
 }
 
-function forkVersionOf(stopped: StoppedCommits, { after, dataDir }: DivergedFlags): Timestamp {
-  const forkVersion = after ?? stopped.notedForkTs;
-  if (forkVersion !== undefined) return forkVersion;
-  throw new CommandFailure(`${dataDir} has not noted a fork; give its version with --after`);
+async function forkVersionOf(
+  { output, options }: Invocation,
+  stopped: StoppedCommits,
+  { after, primary: url, dataDir }: DivergedFlags,
+): Promise<Timestamp> {
+  if (url === undefined) {
+    const forkVersion = after ?? stopped.notedForkTs;
+    if (forkVersion !== undefined) return forkVersion;
+    const advice = "name the new primary with --primary URL, or the fork with --after VERSION";
+    throw new CommandFailure(`${dataDir} has not noted a fork; ${advice}`);
+  }
+  const { history } = await withDatabase({ output, options: { ...options, url } }, (database) =>
+    database.cluster().standbyStatus(),
+  );
+  const forkVersion = stopped.forkWith(history);
+  if (forkVersion === undefined) {
+    const cause = `${dataDir} shares no history with the site of --primary, or is an embedded database`;
+    throw new CommandFailure(`${cause}; check the URL, or give the fork with --after VERSION`);
+  }
+  if (forkVersion !== Infinity) return forkVersion;
+  throw new CommandFailure(
+    `the site of --primary has not been promoted since ${dataDir} was written, so nothing has diverged`,
+  );
 }
 
 async function* linesOf(

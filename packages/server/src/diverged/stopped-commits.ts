@@ -16,13 +16,14 @@ import { type LogIndex, countOf } from "@kvs/raft";
 import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import { type StampedBatch, Store, type StoreOptions, type Timestamp } from "@kvs/txn";
 import { readHistoryFile } from "../follow/history-file.ts";
-import { type History } from "../follow/history.ts";
+import { type History, forkOf } from "../follow/history.ts";
 import { historyOf } from "../follow/timelines.ts";
 import { decodeCommand } from "../replication/command.ts";
 import { DATA_GROUP, logKeys } from "../replication/data-log.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { NodeFile } from "../replication/node-file.ts";
 import { serverError } from "../server-error.ts";
+import { FENCE_KEY, fenceIn } from "../standby/fence.ts";
 import { CopyOnWriteDisk } from "./copy-on-write-disk.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
@@ -74,7 +75,7 @@ interface LoggedCommit extends StampedBatch {
  * @example
  * ```ts
  * await using stopped = await StoppedCommits.open(environment, { path: "kvs-data" });
- * const { changes } = await stopped.after(forkOf(stopped.history, historyOfNewPrimary)!);
+ * const { changes } = await stopped.after(stopped.forkWith(historyOfNewPrimary)!);
  * for await (const change of changes) console.log(change);
  * ```
  */
@@ -124,7 +125,12 @@ export class StoppedCommits implements AsyncDisposable {
 
   /** The fork that the cluster noted when it found that another site had been promoted. */
   get notedForkTs(): Timestamp | undefined {
-    return (this.#rows.get("fence") as { readonly forkTs?: Timestamp } | undefined)?.forkTs;
+    return fenceIn(this.#rows.get(FENCE_KEY), this.history)?.forkTs;
+  }
+
+  /** The last commit that these data share with another history: `Infinity` on the same timeline, `undefined` if they are unrelated. */
+  forkWith(history: History): Timestamp | undefined {
+    return forkOf(this.history, history);
   }
 
   /** @throws {KvsError} of the disk and the store; so do the steps of the changes. */

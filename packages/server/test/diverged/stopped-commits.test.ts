@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { StoppedCommits } from "../../src/backup/index.ts";
 import { type ReplicatedDatabase } from "../../src/replication/replicated-database.ts";
 import { type ClusterWorld, withNodes } from "../replication/cluster-world.ts";
+import { withSites } from "../standby/sites-world.ts";
 
 const FILLER = "filler";
 
@@ -309,3 +310,33 @@ test.each([1, 2])(
     });
   },
 );
+
+test("a fenced cluster has noted the fork, and a standby node that was ahead of it exports its rows", async () => {
+  await withSites({ a: 1, b: 3 }, async (sites) => {
+    for (const host of ["b2", "b3"]) await sites.stop(host);
+    await sites.write("a", 2);
+    await sites.untilFollowing("b", "a");
+    await sites.stop("b1");
+    await sites.stop("a1");
+    for (const host of ["b2", "b3"]) await sites.restart(host);
+    const { forkVersion } = await sites.promote("b2", true);
+    await sites.leader("b");
+    await sites.restart("a1");
+    await sites.until(() => sites.status("a1")?.state === "diverged");
+    await sites.sleep(3000);
+    sites.crash("a1");
+    const { history } = sites.status("b2")!;
+
+    const read = async (environment: Environment): Promise<unknown> => {
+      await using stopped = await StoppedCommits.open(environment, { path: "data" });
+      const { rowsUpTo, changes } = await stopped.after(stopped.forkWith(history)!);
+      const keys: unknown[] = [];
+      for await (const change of changes) keys.push("key" in change && change.key);
+      return { noted: stopped.notedForkTs, keys, isComplete: rowsUpTo === undefined };
+    };
+
+    const keys = sites.written.slice(-2);
+    expect(await sites.runOn("a1", read)).toEqual({ noted: forkVersion, keys, isComplete: true });
+    expect(await sites.runOn("b1", read)).toEqual({ noted: undefined, keys, isComplete: false });
+  });
+});
