@@ -1,0 +1,84 @@
+import { freePorts } from "@kvs/server-app/testing";
+import { expect, test, vi } from "vitest";
+import { Shells, blocksOf, commandsOf, openShells, patternOf, readPage } from "./page-shells.ts";
+
+const READY = '"message":"ready"';
+/** A status shows a state that comes by itself. */
+const AWAITED = { timeout: 120_000, interval: 300 };
+
+type Site = "east" | "west";
+
+/** The two machines of the page. Each runs one server at a time. */
+class Sites {
+  readonly #folder: string;
+  readonly #ports: Readonly<Record<Site, number>>;
+  readonly #running = new Map<Site, Shells>();
+
+  constructor(folder: string, [east, west]: readonly number[]) {
+    this.#folder = folder;
+    this.#ports = { east: east!, west: west! };
+  }
+
+  get exports(): string {
+    const { east, west } = this.#ports;
+    return `export EAST=kvs://127.0.0.1:${east} WEST=kvs://127.0.0.1:${west}`;
+  }
+
+  /** Runs a command line of `kvs-server`, in place of the server that has its directory. */
+  async start(line: string): Promise<void> {
+    const site = /--data-dir (\w+)/.exec(line)![1] as Site;
+    await this.kill(site);
+    const shells = new Shells(this.#folder);
+    this.#running.set(site, shells);
+    shells.remember(`${this.exports} KVS_PORT=${this.#ports[site]} KVS_WAL_SEGMENT_SIZE=1MB`);
+    await shells.start(`exec ${line}`, READY);
+  }
+
+  async kill(site: Site): Promise<void> {
+    await this.#running.get(site)?.stop();
+  }
+}
+
+test("the commands of the standby in docs/operating/regions.md print what it says", async ({
+  onTestFinished,
+}) => {
+  const { folder, shells } = await openShells();
+  const sites = new Sites(folder, await freePorts(2));
+  onTestFinished(async () => void (await Promise.all([sites.kill("east"), sites.kill("west")])));
+  shells.remember(sites.exports);
+  const section = /^## A standby cluster\n.*?(?=^## |$(?![^]))/ms.exec(
+    await readPage("docs/operating/regions.md"),
+  )![0];
+  const [planned = "", disaster = ""] = section.split("### The primary site is gone");
+  const check = async (command: string, shown: string): Promise<void> => {
+    const { exitCode, output } = await shells.run(command);
+    expect(output, command).toMatch(patternOf(shown));
+    expect(exitCode, command).toBe(Number(shown.includes("--force promotes")));
+  };
+  const untilShown = (command: string, shown: string): Promise<void> =>
+    vi.waitFor(() => check(command, shown), AWAITED);
+  let commands = 0;
+  const follow = async (part: string): Promise<void> => {
+    for (const { language, text } of blocksOf(part)) {
+      if (language === "sh") await sites.start(text.replace(/^export .*\n/, ""));
+      for (const { command, shown } of commandsOf(text)) {
+        await (command.includes("standby status") ? untilShown : check)(command, shown);
+        commands++;
+      }
+    }
+  };
+  const find = (url: string): string => `kvsctl find orders --json --url "${url}"`;
+
+  await sites.start("kvs-server --data-dir east");
+  await follow(planned);
+  await untilShown('kvsctl standby status --url "$WEST"', "…\n… standby │ following │ …\n…\n");
+  await sites.kill("west");
+  await check(`kvsctl insert orders '{"_id":"A-2"}' --url "$EAST"`, "…\n");
+  await sites.kill("east");
+  await sites.start('kvs-server --data-dir west --standby-of "$EAST"');
+  await follow(disaster);
+
+  await check(`kvsctl insert orders '{"_id":"A-3"}' --url "$WEST"`, "…\n");
+  await untilShown(find("$EAST"), '{"_id":"A-1"}\n{"_id":"A-3"}\n');
+  expect(commands).toBeGreaterThan(10);
+}, 600_000);
