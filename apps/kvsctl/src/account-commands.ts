@@ -1,4 +1,5 @@
 /** The commands `user`, `role` and `api-key`. */
+import { durationMsOf } from "@kvs/env";
 import { type Command, InvalidArgumentError } from "commander";
 import type * as Accounts from "./commands/accounts.ts";
 import type { Invocation } from "./invocation.ts";
@@ -17,8 +18,6 @@ type Add = (
   help: string,
   pick: (all: Commands) => Action,
 ) => Command;
-
-const UNITS_MS: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 export function addAccountCommands(
   program: Command,
@@ -121,7 +120,7 @@ function limit(text: string, before: object = {}): object {
 }
 
 function duration(text: string): number {
-  const [, amount, unit] = /^([1-9]\d{0,5})([mhd])$/.exec(text) ?? [];
-  if (unit !== undefined) return Number(amount) * UNITS_MS[unit]!;
+  const ms = durationMsOf(text) ?? 0;
+  if (ms >= 60_000) return ms;
   throw new InvalidArgumentError("It is a time such as 90d, 12h or 30m.");
 }

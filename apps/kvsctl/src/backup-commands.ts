@@ -87,7 +87,8 @@ function addRestoreCommand(
     ) => {
       // The shell has split `--at 10m ago`.
       const file = given === "ago" && flags.at?.isRelative === true ? undefined : given;
-      const mistake = mistakeOf(file, flags);
+      const hasUrl = command.getOptionValueSourceWithGlobals("url") === "cli";
+      const mistake = mistakeOf(file, flags) ?? (hasUrl ? mistakeWithUrl(flags) : undefined);
       if (mistake !== undefined) command.error(`error: ${mistake}`);
       const invocation = invocationOf(command);
       if (file !== undefined)
@@ -119,4 +120,10 @@ function mistakeOf(file: string | undefined, flags: Partial<RestoreFlags>): stri
     return "--into, --database and --scratch-dir need --collection";
   }
   return undefined;
+}
+
+/** Whoever names a server expects the data to arrive there. */
+function mistakeWithUrl({ from, collection }: Partial<RestoreFlags>): string | undefined {
+  if (from === undefined || collection !== undefined) return undefined;
+  return "--url needs --collection; all data are restored into an empty --data-dir, in which you then start a server";
 }

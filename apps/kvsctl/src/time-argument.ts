@@ -1,11 +1,6 @@
+import { durationMsOf } from "@kvs/env";
 import { InvalidArgumentError } from "commander";
 
-const UNITS_MS: readonly (readonly [names: RegExp, ms: number])[] = [
-  [/^s(?:ec(?:ond)?s?)?$/, 1000],
-  [/^m(?:in(?:ute)?s?)?$/, 60_000],
-  [/^h(?:(?:ou)?rs?)?$/, 3_600_000],
-  [/^d(?:ays?)?$/, 86_400_000],
-];
 /** The clocks of two machines may differ by this much. */
 const SKEW_MS = 60_000;
 
@@ -29,6 +24,12 @@ export interface Moment {
 /** A wrong guess at a zone would restore to a time after the accident, so the guess is made only where it cannot be wrong. */
 export function moment(typed: string): Moment {
   const text = typed.trim();
+  if (/^(?:\d{10}|\d{13})$/.test(text)) {
+    const asTime = new Date(Number(text.padEnd(13, "0"))).toISOString();
+    throw new InvalidArgumentError(
+      `It is too short for a version; if it is a Unix time, write ${asTime}.`,
+    );
+  }
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) {
     return { typed, at: { version: Number(text) }, isRelative: false };
   }
@@ -51,15 +52,10 @@ export function moment(typed: string): Moment {
   return { typed, at: { timeMs: iso.ms }, isRelative: false };
 }
 
-/** `2h`, `10m ago`, `1 hour 30 minutes ago`. */
+/** `2h`, `10m ago`, `1 hour 30 minutes ago`, `now`. Somebody who types `10ms ago` may mean minutes. */
 function timeAgo(text: string): number | undefined {
-  const [, amounts] = /^((?:\d+(?:\.\d+)? ?[a-z]+? ?)+?)(?: ago)?$/.exec(text) ?? [];
-  if (amounts === undefined) return undefined;
-  let ms = Date.now();
-  for (const [, amount, name] of amounts.matchAll(/([\d.]+) ?([a-z]+)/g)) {
-    ms -= Number(amount) * (UNITS_MS.find(([names]) => names.test(name!))?.[1] ?? Number.NaN);
-  }
-  return Number.isNaN(ms) ? undefined : Math.max(0, Math.floor(ms));
+  const ms = text === "now" ? 0 : durationMsOf(text.replace(/ ago$/, ""));
+  return ms === undefined || /\d ?ms/.test(text) ? undefined : Math.max(0, Date.now() - ms);
 }
 
 function isoTime(text: string): { readonly ms: number; readonly hasZone: boolean } | undefined {

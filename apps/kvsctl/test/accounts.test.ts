@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ServerProcess } from "@kvs/server-app/testing";
@@ -86,4 +86,14 @@ test("a user is made with a password from standard input, changes it, and is dis
     name,
     outcome: "removed",
   });
+});
+
+test("a restore of a collection is refused for want of rights before it reads the backup", async () => {
+  mkdirSync(join(folder, "unreadable/timelines"), { recursive: true });
+  writeFileSync(join(folder, "unreadable/timelines/000001"), "");
+  const writer = { KVS_API_KEY: await as(admin, "api-key create night --role write@default") };
+
+  const ending = await as(writer, "restore --from unreadable --collection orders");
+
+  expect(ending).toMatch(/^1 .*needs admin access/);
 });

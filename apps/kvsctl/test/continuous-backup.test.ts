@@ -13,7 +13,12 @@ import { join } from "node:path";
 import { connect } from "@kvs/client";
 import { Double, ObjectId } from "@kvs/codec";
 import { newMasterKeyLine } from "@kvs/node";
-import type { Database } from "@kvs/protocol";
+import {
+  type Database,
+  type HostedDatabase,
+  encodeCatalogOptions,
+  hostedExecutor,
+} from "@kvs/protocol";
 import { fileKeyProvider, open } from "@kvs/query";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { runKvsctl } from "./real-kvsctl.ts";
@@ -272,6 +277,38 @@ test("encrypted backups need the key flags, also for a small dropped collection 
   expect(scratchFolders()).toEqual([]);
 });
 
+test("a view comes back, and so does the order of an index with numeric fields", async () => {
+  const view = { viewOn: "grid", pipeline: [{ $match: { b: 1 } }] };
+  {
+    await using source = await open(join(folder, "grids"), {
+      ...SMALL,
+      backupTo: join(folder, "shapes"),
+    });
+    await source.collection("grid").insertMany([
+      { b: 1, 7: 2 },
+      { b: 2, 7: 1 },
+    ]);
+    await source.collection("grid").createIndex(["b", "7"], { name: "both" });
+    const request = {
+      type: "createCollection",
+      collection: "ones",
+      options: encodeCatalogOptions(view),
+    } as const;
+    await hostedExecutor(source as Database as HostedDatabase).execute(request, {});
+    await source.continuousBackup!.flush();
+  }
+
+  await lines("restore", "--from", "shapes", "--collection", "grid");
+  const printed = await lines("restore", "--from", "shapes", "--collection", "ones");
+
+  expect(printed[1]).toContain("is a view");
+  await withServer(async (live) => {
+    expect((await live.collections("ones"))[0]!.options).toEqual(view);
+    // With another order of its fields, the index of this name would conflict.
+    expect(await live.collection("grid").createIndex(["b", "7"], { name: "both" })).toBe("both");
+  });
+});
+
 test.each(["empty", "drop"])(
   "the log names kvsctl %s, and the version before it has all documents",
   async (command) => {
@@ -316,6 +353,13 @@ test.each([
   ["restore --from target --at yesterday", 2, '"10m ago"'],
   ["restore --from target --at 2020-01-01T00:00Z", 1, "choose a moment from"],
   ["restore --from target --collection orders --into again", 1, "kvsctl backups log shows"],
+  [
+    "restore --from target --collection default.orders",
+    1,
+    "--database default --collection orders",
+  ],
+  ["restore --from target --url kvs://127.0.0.1:1", 2, "--url needs --collection"],
+  ["restore --from target --timeline 5", 1, "in timeline 5 cannot be restored"],
   ["restore --from targt", 1, "holds no backups"],
   ["backups list", 2, "--from"],
   ["backups log --from file://target", 1, "three slashes"],

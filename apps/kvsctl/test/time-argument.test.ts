@@ -12,6 +12,7 @@ afterEach(() => {
 
 test.each([
   ["10m ago", "11:50:00.000"],
+  ["now", "12:00:00.000"],
   ["10m", "11:50:00.000"],
   ["90 seconds ago", "11:58:30.000"],
   ["1h30m ago", "10:30:00.000"],
@@ -27,6 +28,10 @@ test.each([
 ])("%j is %s on that day", (text, clock) => {
   expect(moment(text).at).toEqual({ timeMs: Date.parse(`2026-03-01T${clock}Z`) });
 });
+
+test.each(["1772366400", "1772366400000"])("the Unix time %s is not taken for a version", (text) =>
+  expect(() => moment(text)).toThrow("write 2026-03-01T12:00:00.000Z"),
+);
 
 test("digits alone are a version", () => {
   expect(moment("1841713152000001").at).toEqual({ version: 1_841_713_152_000_001 });

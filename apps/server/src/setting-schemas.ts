@@ -1,19 +1,12 @@
 import { existsSync } from "node:fs";
 import { isLocationName, parseOrigin } from "@kvs/server";
+import { durationMsOf } from "@kvs/env";
 import * as z from "zod/mini";
 
 /** `64MB`, `1.5 GiB`, and as Kubernetes and Docker write them: `512Mi`, `512m`. All are powers of 1024. */
 const SIZE = /^(?:(\d+)\s*b?|(\d+(?:\.\d+)?)\s*([kmgt])i?b?)$/i;
-const TIME = /^(?:(\d+)|(\d+(?:\.\d+)?)\s*(ms|s|m|h|d))$/;
 /** What only a shell expands: `~`, `$HOME`, `${HOME}`, `%APPDATA%`. */
 const OF_SHELLS = /^~(?=[/\\]|$)|\$\{\w+\}|^\$[A-Z_]+(?=[/\\]|$)|^%\w+%/;
-const TIME_UNITS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
 
 /** Yes or no. */
 export const flagValue: z.ZodMiniType<boolean> = z.transform((value: unknown, context) => {
@@ -99,8 +92,8 @@ export function sizeOrZero(least: number, most: number): z.ZodMiniType<number> {
 /** Milliseconds, or a number with a unit: `60s`. */
 export function duration(leastMs: number, mostMs: number): z.ZodMiniType<number> {
   return z.transform((value: unknown, context) => {
-    const [, plain, number = plain, unit = "ms"] = TIME.exec(String(value).trim()) ?? [];
-    const ms = Math.round(Number(number) * TIME_UNITS[unit]!);
+    const typed = String(value).trim();
+    const ms = /^\d+$/.test(typed) ? Number(typed) : (durationMsOf(typed) ?? Number.NaN);
     if (ms >= leastMs && ms <= mostMs) return ms;
     const range = `${showTime(leastMs)} to ${showTime(mostMs)}`;
     return fail(context, `is a time such as 60s (${range}), not ${show(value)}${hintOn(value)}`);

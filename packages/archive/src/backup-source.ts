@@ -1,4 +1,4 @@
-import { ByteWriter, encodeUtf8 } from "@kvs/codec";
+import { ByteWriter, encodeUtf8, toHex } from "@kvs/codec";
 import {
   type CancelSignal,
   type Environment,
@@ -93,6 +93,9 @@ export interface ContentHash {
   readonly hash: string;
 }
 
+/** The most log that a source keeps for a target that is behind, unless its owner chooses. */
+export const HOLD_BYTES_DEFAULT: number = 1 << 30;
+
 export interface StoreContentsOptions {
   /** The store's directory. */
   readonly path: string;
@@ -177,8 +180,5 @@ export async function hashContents(
   } finally {
     snapshot.close();
   }
-  const digits = Array.from(hashes.sha256(hash, run.view()), (byte) =>
-    byte.toString(16).padStart(2, "0"),
-  );
-  return { version: snapshot.timestamp, hash: digits.join("") };
+  return { version: snapshot.timestamp, hash: toHex(hashes.sha256(hash, run.view())) };
 }

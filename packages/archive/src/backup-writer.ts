@@ -1,3 +1,4 @@
+import { isoOf } from "@kvs/codec";
 import {
   AssertionFailure,
   CancelSource,
@@ -18,7 +19,6 @@ import { type BackupSource } from "./backup-source.ts";
 import { type LogHead, LogShipper, type Shipment } from "./log-shipper.ts";
 import { type ObjectStore } from "./object-store.ts";
 import { type RestoredStoreOptions } from "./replay.ts";
-import { isoOf } from "./survey.ts";
 import { TargetClient } from "./target-client.ts";
 
 const DAY_MS = 86_400_000;

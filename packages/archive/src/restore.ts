@@ -1,3 +1,4 @@
+import { isoOf } from "@kvs/codec";
 import { type CancelSignal, type Environment, type KeyProvider, KvsError, quote } from "@kvs/env";
 import {
   type Timestamp,
@@ -19,13 +20,7 @@ import {
   forgetProgress,
   storePathOf,
 } from "./replay.ts";
-import {
-  type BackupProblem,
-  type RestoreWindow,
-  Survey,
-  type UsableBackup,
-  isoOf,
-} from "./survey.ts";
+import { type BackupProblem, type RestoreWindow, Survey, type UsableBackup } from "./survey.ts";
 import { TargetClient } from "./target-client.ts";
 
 /** Where backups are read from. */
@@ -280,7 +275,7 @@ async function choosePlan(
         : "version" in at
           ? `version ${at.version}`
           : isoOf(at.timeMs);
-    throw await survey.refusal(what);
+    throw await survey.refusal(timeline === undefined ? what : `${what} in timeline ${timeline}`);
   }
   const begun = fitting.find(
     (each) => each.name === begunFrom && each.timeline === newest.timeline,

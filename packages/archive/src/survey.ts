@@ -1,4 +1,4 @@
-import { toDate } from "@kvs/codec";
+import { isoOf } from "@kvs/codec";
 import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
 import { archiveError, damagedObject } from "./archive-error.ts";
@@ -173,8 +173,8 @@ export class Survey {
   async refusal(what: string): Promise<KvsError> {
     const { ranges, problems } = await this.window();
     const remaining = ranges.map(
-      ({ fromMs, toMs, fromVersion, toVersion }) =>
-        `${isoOf(fromMs)} to ${isoOf(toMs)} (versions ${fromVersion} to ${toVersion})`,
+      ({ fromMs, toMs, fromVersion, toVersion, timeline }) =>
+        `${isoOf(fromMs)} to ${isoOf(toMs)} (versions ${fromVersion} to ${toVersion}, timeline ${timeline})`,
     );
     const advice =
       ranges.length === 0
@@ -296,8 +296,4 @@ function rangesOf(usable: readonly UsableBackup[]): RestoreRange[] {
     const toMs = Math.max(fromMs, timestampToMs(toVersion) - (isNewest ? 0 : 1));
     return { timeline, fromVersion: version, toVersion, fromMs, toMs, isNewest };
   });
-}
-
-export function isoOf(ms: number): string {
-  return toDate(ms).toISOString();
 }

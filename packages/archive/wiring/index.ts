@@ -12,6 +12,7 @@ export {
   type BackupSource,
   type CommitsAfter,
   type ContentHash,
+  HOLD_BYTES_DEFAULT,
   type SourceCommit,
   type SourceContents,
   type StoreContentsOptions,

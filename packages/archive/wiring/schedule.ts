@@ -1,13 +1,6 @@
-import { KvsError, quote } from "@kvs/env";
+import { KvsError, durationMsOf, quote } from "@kvs/env";
 import { Cron } from "croner";
 import { type Schedule } from "../src/backup-jobs.ts";
-
-const UNIT_MS: Readonly<Record<string, number>> = {
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
 
 /**
  * Reads an interval such as `6h`, or a cron expression in UTC such as `30 2 * * *` or `@daily`.
@@ -36,9 +29,9 @@ export function parseDuration(option: string, text: string): number {
   return ms;
 }
 
+/** A time in milliseconds is taken for a slip: `10ms` would leave no restore window. */
 function durationOf(text: string): number | undefined {
-  const [, count, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
-  return unit === undefined ? undefined : Number(count) * UNIT_MS[unit]!;
+  return text.endsWith("ms") ? undefined : durationMsOf(text);
 }
 
 function cronOf(text: string): Schedule | undefined {

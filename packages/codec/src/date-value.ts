@@ -13,3 +13,8 @@ export function toDate(ms: number): Date {
   // oxlint-disable-next-line eslint/no-restricted-globals -- With an argument it reads no clock.
   return new Date(ms);
 }
+
+/** A time for messages, such as `2026-03-01T12:00:00.000Z`. @param ms As for `toDate`. */
+export function isoOf(ms: number): string {
+  return toDate(ms).toISOString();
+}

@@ -2,6 +2,11 @@ const DIGITS: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
   byte.toString(16).padStart(2, "0"),
 );
 
+/** Two lower-case hexadecimal digits for each byte. */
+export function toHex(bytes: Uint8Array): string {
+  return readHex(bytes, 0, bytes.length);
+}
+
 /** The bytes in [from, to) as lower-case hexadecimal digits, each byte first combined with `mask` by exclusive or. */
 export function readHex(bytes: Uint8Array, from: number, to: number, mask = 0): string {
   const pairs: string[] = [];

@@ -27,7 +27,7 @@ export {
   WILDCARD_INDEXES,
   newestFormat,
 } from "./data-format.ts";
-export { DATE_MAX_MS, isDate, toDate } from "./date-value.ts";
+export { DATE_MAX_MS, isDate, isoOf, toDate } from "./date-value.ts";
 export { Decimal128, type DecimalParts } from "./decimal128.ts";
 export { digestOf } from "./digest.ts";
 export {
@@ -81,6 +81,7 @@ export {
 } from "./document-value.ts";
 export { toExact, toPlain } from "./exact-value.ts";
 export { Type as ExtensionType } from "./extension.ts";
+export { toHex } from "./hex.ts";
 export { type HexdumpNote, type HexdumpOptions, hexdump } from "./hexdump.ts";
 export { type Key, type KeyPart, compareKeys } from "./key.ts";
 export { type KeyRange, keyPrefixRange } from "./key-prefix.ts";

@@ -89,6 +89,7 @@ export {
   type ServerTls,
   type TlsCredentials,
 } from "./network.ts";
+export { durationMsOf } from "./duration.ts";
 export { NonceSequence } from "./nonce-sequence.ts";
 export { type Random, type Seed, createRandom, pick, shuffle } from "./random.ts";
 export { type TestHooks, noTestHooks } from "./test-hooks.ts";

@@ -31,6 +31,7 @@ test("the package exports these names", () => {
       "closestName",
       "createRandom",
       "describeValue",
+      "durationMsOf",
       "hashesOf",
       "isKvsError",
       "noTestHooks",

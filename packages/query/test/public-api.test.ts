@@ -59,6 +59,7 @@ test("its engine exports these names", () => {
       "parsePath",
       "parseProjection",
       "parseSort",
+      "readStoredCatalog",
       "removeStandaloneNote",
       "sortKeyOf",
       "valuesAt",

@@ -1,6 +1,7 @@
 /** Loaded only by an `open` with `backupTo`, and `@kvs/archive` with it. */
 import {
   BackupWriter,
+  HOLD_BYTES_DEFAULT,
   openStoreSource,
   openTarget,
   parseDuration,
@@ -11,8 +12,6 @@ import { type Store } from "@kvs/txn";
 import { type RunningBackup } from "../src/engine/backup-options.ts";
 import { DeletionNames } from "../src/engine/deletion-names.ts";
 import { type BackupPlan, type OpenOptions } from "../src/engine/open-database.ts";
-
-const HOLD_BYTES_DEFAULT: number = 1 << 30;
 
 /**
  * Checks the settings of a backup before its store is opened. The target gets no request until `start`.

@@ -1,13 +1,4 @@
-const DIGITS: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
-  byte.toString(16).padStart(2, "0"),
-);
-
-/** Two digits for each byte. */
-export function toHex(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += DIGITS[byte]!;
-  return text;
-}
+export { toHex } from "@kvs/codec";
 
 /** The bytes of a text of digits, two for each; `undefined` if it is none. */
 export function fromHex(text: string): Uint8Array | undefined {

@@ -12,6 +12,7 @@ import {
   readRestoreWindow,
   verifyBackup,
 } from "@kvs/archive";
+import { isoOf } from "@kvs/codec";
 import { isKvsError, withoutCode } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
@@ -109,7 +110,9 @@ export async function withTarget(
   const progress = new Progress(!output.isJson);
   try {
     if (!(await hasAny(target, "manifests/")) && !(await hasAny(target, "timelines/"))) {
-      throw new CommandFailure(`${target.url} holds no backups; check the URL`);
+      throw new CommandFailure(
+        `${target.url} holds no backups; give --from what the server has as --backup-to`,
+      );
     }
     await body({ target, keyProvider }, progress);
   } catch (error) {
@@ -166,10 +169,6 @@ function failOnProblems(problems: readonly BackupProblem[]): void {
   throw new CommandFailure(
     `the target is incomplete, and only the window that is shown can be restored:${lines.join("")}`,
   );
-}
-
-export function isoOf(ms: number): string {
-  return new Date(ms).toISOString();
 }
 
 const CLEAR_LINE = "\r\u001B[K";

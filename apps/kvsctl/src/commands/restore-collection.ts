@@ -20,15 +20,25 @@ import {
   type CollectionDescription,
   type CreateCollectionOptions,
   type Database,
+  type HostedDatabase,
+  type IndexFields,
   checkCollectionName,
   checkDatabaseName,
+  encodeCatalogOptions,
+  hostedExecutor,
 } from "@kvs/protocol";
-import { DatabaseEngine, engineDependenciesOf } from "@kvs/query/engine";
+import { DatabaseEngine, engineDependenciesOf, readStoredCatalog } from "@kvs/query/engine";
 import { Store, storePaths } from "@kvs/txn";
 import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
 import type { Moment } from "../time-argument.ts";
 import { type Progress, withTarget } from "./backups.ts";
-import { type RestoreFlags, asOf, noteDoubts } from "./restore.ts";
+import {
+  type RestoreFlags,
+  advisingOnInterrupt,
+  asOf,
+  noteDoubts,
+  restoringStore,
+} from "./restore.ts";
 
 /** A batch ends at either limit. Small commits leave the server free for its programs. */
 const BATCH_DOCUMENTS = 1000;
@@ -42,6 +52,14 @@ interface Job {
   readonly progress: Progress;
   readonly flags: RestoreFlags;
   readonly scratch: string;
+}
+
+/** The collection in the restored store. */
+interface Original {
+  readonly collection: Collection<object>;
+  readonly options: CollectionDescription["options"];
+  /** By the name of the index. In a description the fields are an object, which moves numeric names to the front. */
+  readonly indexKeys: ReadonlyMap<string, IndexFields>;
 }
 
 /** The file `restore.json` in the scratch folder. It fixes the moment, so that "10m ago" does not move when the command is repeated. */
@@ -67,30 +85,47 @@ export function restoreCollection(
       await requireFreeName(live, into);
       const database = flags.database ?? live.name;
       const id = shortHash([source.target.url, database, name, live.name, into]);
+      await requireRights(live, `restoring-${id}`, into);
       const scratch = join(callersPath(flags.scratchDir ?? "."), `kvs-restore-${id}`);
       const job = { environment: createNodeEnvironment(), source, progress, flags, scratch };
       const counts = await withScratch(job, async () => {
         const restored = await restoreStore(job);
         noteDoubts(progress, restored);
         const staging = `restoring-${shortHash([id, restored.timeline, restored.version])}`;
-        const copied = await withRestored(job, restored, database, async (old) => {
-          const description = await describe(old, name, restored);
-          return await copyCollection(progress, old.collection(name), description, {
-            live,
-            staging,
-          });
+        const copied = await withRestored(job, restored, database, async (old, store) => {
+          const { id: space, options } = await describe(old, name, restored);
+          const { indexKeys, options: exact } = await readStoredCatalog(store, space);
+          if (options.viewOn !== undefined) {
+            await createView(live, into, exact);
+            return { documents: 0, indexes: [], viewOn: options.viewOn };
+          }
+          const from = { collection: old.collection<object>(name), options, indexKeys };
+          const result = await copyCollection(progress, from, { live, staging });
+          await requireFreeName(live, into, staging);
+          await live.renameCollection(staging, into);
+          return { ...result, viewOn: undefined };
         });
-        await requireFreeName(live, into, staging);
-        await live.renameCollection(staging, into);
         return { ...copied, restored };
       });
       progress.clear();
-      const { documents, indexes, restored } = counts;
+      const { documents, indexes, viewOn, restored } = counts;
       const { version, timeMs, timeline } = restored;
       if (output.isJson)
-        return output.value({ collection: into, documents, indexes, version, timeMs, timeline });
+        return output.value({
+          collection: into,
+          documents,
+          indexes,
+          ...(viewOn !== undefined && { viewOn }),
+          version,
+          timeMs,
+          timeline,
+        });
       await output.say(`${into} holds ${database}.${name} ${asOf(restored)}`);
-      await output.say(`  documents: ${documents}; indexes: ${indexes.join(", ")}`);
+      await output.say(
+        viewOn === undefined
+          ? `  documents: ${documents}; indexes: ${indexes.join(", ")}`
+          : `  it is a view, and shows what ${viewOn} holds now`,
+      );
     }),
   );
 }
@@ -106,6 +141,13 @@ async function requireFreeName(live: Database, into: string, staging?: string): 
   );
 }
 
+/** Tries the last step first, on a name that no collection has, so that a refusal does not come after hours of unpacking. */
+async function requireRights(live: Database, absent: string, into: string): Promise<void> {
+  await live.renameCollection(absent, into).catch((error: unknown) => {
+    if (!isKvsError(error, "COLLECTION_NOT_FOUND")) throw error;
+  });
+}
+
 /** The scratch folder stays only after a failure from which the same command can resume. */
 async function withScratch<T>({ scratch, progress }: Job, body: () => Promise<T>): Promise<T> {
   await mkdir(scratch, { recursive: true, mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
@@ -115,11 +157,12 @@ async function withScratch<T>({ scratch, progress }: Job, body: () => Promise<T>
   });
   const lock = await createNodeEnvironment().disk.lock(join(scratch, "lock"));
   let isKept = false;
+  const advice = `repeat the command to resume, or remove ${scratch}`;
   try {
-    return await body();
+    return await advisingOnInterrupt(progress, advice, body);
   } catch (error) {
     isKept = isKvsError(error) && !/^(?:ARCHIVE|KEY)_/.test(error.code);
-    if (isKept) progress.note(`kvsctl: repeat the command to resume, or remove ${scratch}`);
+    if (isKept) progress.note(`kvsctl: ${advice}`);
     throw error;
   } finally {
     await lock.release();
@@ -160,6 +203,7 @@ async function restoreStore({
     path,
     at: note.at,
     timeline: flags.timeline,
+    store: restoringStore(),
     onProgress: progress.ofRestore,
   };
   const restored = await restoreBackup(environment, options);
@@ -172,7 +216,7 @@ async function withRestored<T>(
   { environment, source: { keyProvider: provider }, scratch }: Job,
   { isEncrypted }: RestoredBackup,
   database: string,
-  body: (old: Database) => Promise<T>,
+  body: (old: Database, store: Store) => Promise<T>,
 ): Promise<T> {
   const path = join(scratch, "store");
   const encryption = isEncrypted && provider !== undefined ? { encryption: { provider } } : {};
@@ -180,7 +224,7 @@ async function withRestored<T>(
   try {
     const dependencies = await engineDependenciesOf(environment, store, path);
     const engine = await DatabaseEngine.open(environment, { ...dependencies, isReadOnly: true });
-    return await body(engine.database(database)).finally(() => engine.close());
+    return await body(engine.database(database), store).finally(() => engine.close());
   } finally {
     await store.close();
   }
@@ -193,18 +237,19 @@ async function describe(
 ): Promise<CollectionDescription> {
   const all = await old.collections();
   const found = all.find((each) => each.name === name);
-  if (found?.options.viewOn !== undefined) {
-    throw new CommandFailure(
-      `${name} is a view of ${found.options.viewOn}, and has no documents of its own`,
-    );
-  }
   if (found !== undefined) return found;
   const closest = closestName(
     name,
     all.map((each) => each.name),
   );
-  const others = (await old.databases()).filter((each) => each !== old.name);
+  const databases = (await old.databases()).filter((each) => each !== "_cluster");
+  const others = databases.filter((each) => each !== old.name);
+  // `backups log` prints both names with a dot between them.
+  const prefix = databases.find((each) => name.startsWith(`${each}.`));
   const hints = [
+    ...(prefix === undefined
+      ? []
+      : [`did you mean --database ${prefix} --collection ${name.slice(prefix.length + 1)}?`]),
     ...(closest === undefined ? [] : [`did you mean ${closest}?`]),
     "if it was dropped before that, kvsctl backups log shows the --at to use",
     ...(others.length === 0
@@ -216,12 +261,20 @@ async function describe(
   );
 }
 
+/** Only MongoDB's drivers make views, so `createCollection` has no option for that. Its request has. */
+async function createView(live: Database, collection: string, definition: object): Promise<void> {
+  const options = encodeCatalogOptions(definition);
+  const executor = hostedExecutor(live as HostedDatabase);
+  const made = await executor.execute({ type: "createCollection", collection, options }, {});
+  if (made === "different") await requireFreeName(live, collection);
+}
+
 async function copyCollection(
   progress: Progress,
-  from: Collection<object>,
-  { options }: CollectionDescription,
+  original: Original,
   { live, staging }: { readonly live: Database; readonly staging: string },
 ): Promise<{ readonly documents: number; readonly indexes: string[] }> {
+  const { collection: from, options } = original;
   const { collation, validator, validationLevel, validationAction } = options;
   if ((await live.collections(staging)).length === 0) {
     await live.createCollection(staging, { collation } as CreateCollectionOptions);
@@ -239,7 +292,7 @@ async function copyCollection(
     const { schema, ...strictness } = stored;
     await to.setSchema(schema, strictness);
   }
-  return { documents, indexes: await copyIndexes(progress, from, to, collation !== undefined) };
+  return { documents, indexes: await copyIndexes(progress, original, to) };
 }
 
 async function copyDocuments(
@@ -274,28 +327,21 @@ async function copyDocuments(
 /** An index whose build had not ended is left out: nobody was told that it exists, and a unique one may fail. */
 async function copyIndexes(
   progress: Progress,
-  from: Collection<object>,
+  { collection: from, options: { collation }, indexKeys }: Original,
   to: Collection<object>,
-  hasCollation: boolean,
 ): Promise<string[]> {
   const indexes = (await from.indexes()).filter(({ state }) => state === "ready");
-  for (const { key, state: _state, ...options } of indexes.slice(1)) {
+  for (const { key: _key, state: _state, ...options } of indexes.slice(1)) {
     const { name, expireAfterSeconds } = options;
     progress.show(`building the index ${name}`);
     // Without a collation of its own, a new index would take that of the collection.
-    await to.createIndex(key, {
-      ...(hasCollation && { collation: { locale: "simple" } }),
+    await to.createIndex(indexKeys.get(name)!, {
+      ...(collation !== undefined && { collation: { locale: "simple" } }),
       ...options,
     });
     if (expireAfterSeconds !== undefined) {
       progress.note(
         `kvsctl: the index ${name} removes the restored documents that have expired by now`,
-      );
-    }
-    const fields = Object.keys(key);
-    if (fields.length > 1 && /^\d+$/.test(fields[0]!)) {
-      progress.note(
-        `kvsctl: check the order of the fields of the index ${name}: numbers were moved to the front`,
       );
     }
   }

@@ -1,10 +1,15 @@
 import { existsSync } from "node:fs";
+import { totalmem } from "node:os";
 import { join } from "node:path";
-import { type RestoredBackup, restoreBackup } from "@kvs/archive";
+import { type RestoredBackup, type RestoredStoreOptions, restoreBackup } from "@kvs/archive";
+import { isoOf } from "@kvs/codec";
 import { createNodeEnvironment } from "@kvs/node";
 import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
 import type { Moment } from "../time-argument.ts";
-import { type Progress, type TargetFlags, isoOf, withTarget } from "./backups.ts";
+import { type Progress, type TargetFlags, withTarget } from "./backups.ts";
+
+/** The page cache of a restore, which may run beside a server: 64 MB on a machine of 512 MB. */
+const CACHE = { share: 1 / 8, bytesMax: 1 << 30 } as const;
 
 export interface RestoreFlags extends TargetFlags {
   readonly dataDir: string;
@@ -29,13 +34,48 @@ export function restoreFolder({ output }: Invocation, flags: RestoreFlags): Prom
       }
       if (!output.isJson) progress.note(`restoring to ${isoOf(at.at.timeMs)}`);
     }
-    const options = { ...source, path, at: at?.at, timeline, onProgress: progress.ofRestore };
-    const restored = await restoreBackup(createNodeEnvironment(), options);
+    const options = {
+      ...source,
+      path,
+      at: at?.at,
+      timeline,
+      store: restoringStore(),
+      onProgress: progress.ofRestore,
+    };
+    const restored = await advisingOnInterrupt(progress, resumeAdvice(flags), () =>
+      restoreBackup(createNodeEnvironment(), options),
+    );
     noteDoubts(progress, restored);
     if (output.isJson) return output.value(restored);
     await output.say(`${dataDir} holds the data ${asOf(restored)}`);
     if (restored.isEncrypted) await output.say("it is encrypted: it needs its master key");
   });
+}
+
+function resumeAdvice({ at, dataDir }: RestoreFlags): string {
+  const moment =
+    at?.isRelative === true && "timeMs" in at.at ? ` with --at ${isoOf(at.at.timeMs)}` : "";
+  return `repeat the command${moment} to resume, or remove ${dataDir}`;
+}
+
+/** The log changes pages all over the indexes, and a small cache would read and write each of them again and again. */
+export function restoringStore(): RestoredStoreOptions {
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity) * CACHE.share;
+  return { memoryBytes: Math.min(CACHE.bytesMax, Math.floor(memoryBytes / 4096) * 4096) };
+}
+
+/** Ctrl-C ends the process as it always does. All that a restore has on the disk survives that, as it survives a crash. */
+export async function advisingOnInterrupt<T>(
+  progress: Progress,
+  advice: string,
+  body: () => Promise<T>,
+): Promise<T> {
+  const onInterrupt = (): void => {
+    progress.note(`kvsctl: the restore was interrupted; ${advice}`);
+    process.kill(process.pid, "SIGINT");
+  };
+  process.once("SIGINT", onInterrupt);
+  return body().finally(() => process.off("SIGINT", onInterrupt));
 }
 
 export function asOf({ timeMs, version }: RestoredBackup): string {

@@ -16,6 +16,7 @@ import {
   type BackupSource,
   BackupWriter,
   type BackupWriterOptions,
+  HOLD_BYTES_DEFAULT,
   storeContents,
 } from "@kvs/archive/core";
 import { CLUSTER_BACKUPS } from "@kvs/codec";
@@ -41,7 +42,6 @@ import {
 } from "./node-backup.ts";
 import { RaftCommitStream } from "./raft-commit-stream.ts";
 
-const HOLD_BYTES_DEFAULT: number = 1 << 30;
 /** The position is saved when the archived log before it has this length, or this share of the hold's limit if that is less. */
 const SAVE = { bytesMax: 1 << 20, share: 1 / 16, bytesMin: 4096 } as const;
 /** How long a leader uploads before it hands over, and before it closes. Docker kills a container after ten seconds. */
