@@ -107,7 +107,7 @@ test("a standby is promoted under a client, the old primary follows, and a force
   ]);
 }, 180_000);
 
-test("a standby of a backup target is promoted without loss", async () => {
+test("a standby of a backup target is promoted without loss, and continues the backup", async () => {
   const { folder, url, run, start, untilHealth } = await twoSites();
   const target = join(folder, "target");
   await start("a", "--backup-to", target);
@@ -123,4 +123,5 @@ test("a standby of a backup target is promoted without loss", async () => {
   await using database = await connect(url("b"));
   expect(await database.kv.get("last")).toBe(1);
   await untilHealth("a", { standby: { role: "fenced" } });
+  await untilHealth("b", { backup: { state: "ok", timeline: 2 } });
 }, 180_000);

@@ -150,13 +150,16 @@ function greet(config: ServerConfig, { port, mongodbPort }: RunningServer): void
   const isUsual = port === SETTINGS.port.fallback && s === "";
   const urlLine = isUsual ? "" : `  export KVS_URL=${url}${authority}\n`;
   const mongodbUri = `mongodb://${config.host}:${mongodbPort}${s === "" ? "" : "/?tls=true"}`;
+  // A standby would refuse the write.
+  const examples = config.standbyOf
+    ? "  kvsctl standby status"
+    : `  kvsctl put greeting '{"hello":"world"}'\n  kvsctl get greeting`;
   process.stdout.write(`
 KVS is ready at ${url}${mongodbPort === undefined ? "" : ` and ${mongodbUri}`}
 Data: ${config.dataDir}   Health: http${s}://${config.host}:${port}/health
 
 In another terminal:
-${shellPathLine()}${urlLine}  kvsctl put greeting '{"hello":"world"}'
-  kvsctl get greeting
+${shellPathLine()}${urlLine}${examples}
   kvsctl --help
 
 Ctrl-C stops it.

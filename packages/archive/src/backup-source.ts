@@ -8,7 +8,7 @@ import {
 } from "@kvs/env";
 import { type StampedBatch, type Store, type Timestamp } from "@kvs/txn";
 import { archiveError } from "./archive-error.ts";
-import { type DeletionNote } from "./layout.ts";
+import { type DeletionNote, type TimelineRecord } from "./layout.ts";
 
 /**
  * The database that a `BackupWriter` backs up: an embedded store, or the leader of a cluster.
@@ -55,6 +55,8 @@ export interface BackupSource extends SourceContents {
   updateState(change: (state: string | undefined) => string): Promise<void>;
   /** Says, as JSON, from which other databases this one descends. Each full backup records it for followers of the target. */
   history?(): Promise<unknown>;
+  /** Whether this database has replaced the one that began a timeline, as a promoted standby has. It then takes the target over. */
+  isSuccessorOf?(owner: Pick<TimelineRecord, "history" | "lineageId">): boolean;
   /** Names the drops and deletions in a batch, for `listDeletions`. It is called for every batch, so be quick. */
   describe?(batch: Uint8Array): Promise<readonly DeletionNote[]> | undefined;
 }

@@ -91,6 +91,8 @@ export interface TimelineRecord {
   readonly notBeforeTs: Timestamp;
   /** The id of the timeline with which this database began here. A gap keeps it, and a takeover does not. */
   readonly lineageId?: string | undefined;
+  /** As `BackupSource.history`, when the timeline began. */
+  readonly history?: unknown;
 }
 
 /** `manifests/T/BACKUP`. */

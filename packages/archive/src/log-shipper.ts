@@ -85,6 +85,8 @@ interface FoundLog {
   /** Why it cannot be continued, if so. */
   readonly ending: TimelineReason | undefined;
   readonly hasEndMarker: boolean;
+  /** Whether this database has replaced the one that began it. */
+  readonly isPredecessors: boolean;
   /** Those of its newest segment. */
   readonly deletions: readonly Deletion[];
 }
@@ -249,19 +251,14 @@ export class LogShipper {
   }
 
   async #connect(): Promise<void> {
-    const { target, takeOver, onGap } = this.#deps;
+    const { takeOver, onGap } = this.#deps;
     const timeline = await this.#newestTimeline();
     if (timeline === undefined) return this.#beginInEmptyTarget();
     const found = await this.#findLog(timeline);
     const { head } = found;
     const stream = await this.#streamAfter(head);
-    if (stream === "foreign") {
-      if (takeOver === timeline) return this.#replaceTimeline(found, "takeover");
-      throw targetInUse(timeline);
-    }
-    if (found.ending === "encryption" && !target.isEncrypting && takeOver !== timeline) {
-      throw keyMissing(timeline);
-    }
+    if (takeOver !== timeline) this.#checkWritable(found, stream === "foreign");
+    if (stream === "foreign") return this.#replaceTimeline(found, "takeover");
     if (found.ending === undefined) await this.#listDeletions(head, found.deletions);
     const ending = found.ending ?? (stream === "gone" ? "gap" : undefined);
     if (ending !== undefined) {
@@ -270,6 +267,12 @@ export class LogShipper {
     }
     await this.#register(head.writerId);
     this.#advance(head);
+  }
+
+  /** Refuses what only an administrator's takeover allows. */
+  #checkWritable({ head, ending, isPredecessors }: FoundLog, isForeign: boolean): void {
+    if (isForeign && !isPredecessors) throw targetInUse(head.timeline);
+    if (ending === "encryption" && !this.#deps.target.isEncrypting) throw keyMissing(head.timeline);
   }
 
   async #beginInEmptyTarget(): Promise<void> {
@@ -322,11 +325,16 @@ export class LogShipper {
     const found = {
       head,
       hasEndMarker: tail.hasEndMarker,
+      isPredecessors: this.#succeeds(first),
       deletions: tail.content?.deletions ?? [],
     };
     if (first === undefined) return { ...found, ending: "gap" };
     if (isEncrypted !== target.isEncrypting) return { ...found, ending: "encryption" };
     return { ...found, ending: tail.isIntact ? undefined : "gap" };
+  }
+
+  #succeeds(owner: TimelineRecord | undefined): boolean {
+    return owner !== undefined && this.#deps.source.isSuccessorOf?.(owner) === true;
   }
 
   #knownSegment(timelineId: string): number {
@@ -377,6 +385,7 @@ export class LogShipper {
   async #beginTimeline(before: LogHead | undefined, reason: TimelineReason): Promise<void> {
     const { environment, source, target, takeOver } = this.#deps;
     const timeline = (before?.timeline ?? 0) + 1;
+    const history = source.history && (await source.history());
     const startTs = source.lastTs();
     // After a crash behind its end marker, a takeover looks like a gap. So each new timeline leaves the past to the old ones.
     const nowTs = timestampFromMs(environment.clock.wallMs());
@@ -390,6 +399,7 @@ export class LogShipper {
       startTs,
       notBeforeTs,
       lineageId,
+      history,
     };
     source.release(startTs);
     if (!(await target.createTimeline(timeline, origin, record))) throw overtaken();

@@ -11,6 +11,7 @@
  * 2. The position row is written after the log has grown by some bytes, never after some time. Its own commit is too short
  *    to cause the next one, so an idle cluster comes to rest.
  * 3. The cluster's id is the owner's identity. A restored or recovered cluster has a new one, and is refused by the old target.
+ *    A promoted standby has a new one, too, and takes over the target of a primary from which its history descends.
  */
 import {
   type BackupSource,
@@ -25,6 +26,7 @@ import { type HostedDatabase } from "@kvs/protocol";
 import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine";
 import { type LogIndex } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
+import { historyIn } from "../follow/archive-source.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import {
   type StreamPosition,
@@ -191,6 +193,7 @@ class TermSource {
       after: (timestamp, bytes) => this.#stream.after(timestamp, bytes),
       release: (timestamp) => void this.#release(timestamp),
       history: () => Promise.resolve(timelines.history),
+      isSuccessorOf: (owner) => timelines.wasPromotedFrom(historyIn(owner)),
       describe: (batch) => names.describe(batch),
       readState: () => this.#readState(),
       updateState: (change) => this.#updateState(change),

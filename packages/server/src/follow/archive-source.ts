@@ -43,9 +43,18 @@ export function archiveSource(
   };
 }
 
-function headOf({ history, lineageId, newestTs }: TailView): SourceHead {
+/** The history of the database that has written a timeline or a full backup (rule 1). */
+export function historyIn(record: {
+  readonly history?: unknown;
+  readonly lineageId?: string | undefined;
+}): History {
+  const { history, lineageId } = record;
   const recorded = HISTORY.safeParse(history).data ?? [];
-  return { history: recorded.length > 0 ? recorded : [{ id: lineageId, forkTs: 0 }], newestTs };
+  return recorded.length > 0 || lineageId === undefined ? recorded : [{ id: lineageId, forkTs: 0 }];
+}
+
+function headOf(view: TailView): SourceHead {
+  return { history: historyIn(view), newestTs: view.newestTs };
 }
 
 async function commitsAfter(view: TailView, position: Position): Promise<SourceAnswer> {

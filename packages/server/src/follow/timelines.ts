@@ -49,6 +49,12 @@ export class Timelines {
     return historyOf(this.#deps.state, this.#deps.rows);
   }
 
+  /** Whether a promotion has founded this cluster, on a later timeline of that history. */
+  wasPromotedFrom(earlier: History): boolean {
+    const history = this.#deps.file.site?.promotion?.history ?? [];
+    return earlier.length > 0 && history.length > earlier.length && startsWith(history, earlier);
+  }
+
   /** Begins a timeline if the data were restored or recovered. Call it when a new leader has applied its whole log. */
   async noteFork(): Promise<void> {
     const { environment, file, state } = this.#deps;

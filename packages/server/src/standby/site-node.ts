@@ -116,6 +116,7 @@ export class SiteNode implements AsyncDisposable {
     this.#open = undefined;
     await site.close();
     if (isLeaving) await node.handOver();
+    else node.feed.close(); // the server would wait for the open steps of followers
     try {
       await server.close();
     } finally {
@@ -131,6 +132,8 @@ export class SiteNode implements AsyncDisposable {
         await this.#openRole(false);
       } catch (error) {
         const { onFailure } = this.#options.node;
+        const message = "the node has not opened in its new role; it takes it at its next start";
+        this.#environment.trace.event("error", "server.standby", message, { error: String(error) });
         if (onFailure === undefined) throw error;
         onFailure(error);
       }

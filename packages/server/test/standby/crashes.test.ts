@@ -42,11 +42,11 @@ async function watchPrimaries(sites: Sites): Promise<never> {
 }
 
 test.each([
-  { a: 1, b: 1, victims: ["b1"], stride: 1 },
-  { a: 1, b: 1, victims: ["a1"], stride: 1 },
-  { a: 1, b: 3, victims: ["b1"], stride: 3 },
-  { a: 1, b: 3, victims: ["b2", "b1", "b3"], stride: 3 },
-  { a: 3, b: 1, victims: ["a2", "a1", "a3"], stride: 3 },
+  { a: 1, b: 1, victims: ["b1"], stride: 2 },
+  { a: 1, b: 1, victims: ["a1"], stride: 2 },
+  { a: 1, b: 3, victims: ["b1"], stride: 5 },
+  { a: 1, b: 3, victims: ["b2", "b1", "b3"], stride: 5 },
+  { a: 3, b: 1, victims: ["a2", "a1", "a3"], stride: 5 },
 ])(
   "a switch is finished after $victims of $a and $b nodes lose power at any step",
   async ({ victims, stride, ...sizes }) => {

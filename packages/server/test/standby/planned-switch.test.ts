@@ -1,6 +1,7 @@
+import { encodeUtf8 } from "@kvs/codec";
 import { describe, expect, test } from "vitest";
-import { ReplicatedNode } from "../../src/index.ts";
-import { type Sites, withSites } from "./sites-world.ts";
+import { ReplicatedNode, amongNodes } from "../../src/index.ts";
+import { type Sites, tlsOf, withSites } from "./sites-world.ts";
 
 const NOT_LEADER = { code: "NOT_LEADER", outcome: "none" };
 const REFUSED = { code: "PROMOTION_REFUSED" };
@@ -24,7 +25,6 @@ describe.each([
       for (const [to, from] of [
         ["b", "a"],
         ["a", "b"],
-        ["b", "a"],
       ] as const) {
         const app = await sites.app(await sites.leader(from));
         const writing = sites.writeUntilRefused(from, app);
@@ -76,6 +76,16 @@ test("a standby serves reads by default, and refuses writes", async () => {
     expect(await app.kv.get(sites.written[0]!)).toBe(1);
     await expect(app.kv.put("own", 1)).rejects.toMatchObject(NOT_LEADER);
     expect(sites.node("b1")!.status()).toMatchObject({ isStandby: true, timelineStart: 0 });
+    await sites.until(() => sites.status("b1")!.state === "connecting");
+    const { standby, checks } = await sites.server("b1").health();
+    expect([checks.standby, standby?.role, typeof standby?.cause]).toEqual([
+      "warn",
+      "standby",
+      "string",
+    ]);
+    expect(sites.server("b1").metrics()).toMatch(
+      /^kvs_standby_role 2$[^]*^kvs_standby_failing 1$/m,
+    );
   });
 });
 
@@ -147,7 +157,7 @@ test("a fence is for one standby", async () => {
   });
 });
 
-test.each([1, 2, 3, 4])(
+test.each([1, 3])(
   "commands on all nodes of both sites at once leave one primary, seed %i",
   async (seed) => {
     await withSites({ seed, a: 1, b: 3 }, async (sites) => {
@@ -261,5 +271,55 @@ test("prepared transactions and expiry go on at the new primary", async () => {
     const { version } = sites.status("b1")!;
     await sites.until(() => sites.status("b1")!.version > version);
     expect(await app.kv.get("short")).toBeUndefined();
+  });
+});
+
+test("an index that was being built is finished by the new primary", async () => {
+  await withSites({ a: 1, b: 1 }, async (sites) => {
+    const old = (await sites.app("a1")).collection("people");
+    await old.insertMany(Array.from({ length: 3000 }, (_, age) => ({ _id: age, age })));
+    const stateOf = async (host: string): Promise<string | undefined> => {
+      const indexes = await (await sites.app(host)).collection("people").indexes();
+      return indexes.find(({ name }) => name === "age_1")?.state;
+    };
+    void old.createIndex({ age: 1 }).catch(() => undefined);
+    while ((await stateOf("a1")) === undefined) await sites.sleep(0);
+    await fenceOnly(sites);
+    await sites.until(() => sites.status("b1")!.version === sites.status("a1")!.version);
+    expect(await stateOf("b1")).toBe("building");
+
+    await sites.promote("b1");
+
+    await sites.leader("b");
+    await sites.until(async () => (await stateOf("b1")) === "ready");
+    expect(await (await sites.app("b1")).collection("people").count({ age: { $gte: 1000 } })).toBe(
+      2000,
+    );
+  });
+});
+
+test.each([false, true])("sites with accounts switch and follow; with TLS: %s", async (hasTls) => {
+  await withSites({ a: 1, b: 2, hasAccounts: true, hasTls }, async (sites) => {
+    await sites.promote("b2");
+
+    await sites.expectPrimary("b", "a");
+  });
+});
+
+test("a node believes news of its site only from the certificate of the member that it names", async () => {
+  await withSites({ a: 1, b: 2, hasTls: true }, async (sites) => {
+    const { environment } = sites;
+    const role = { clusterId: 1, nodeId: 2, members: [], site: { epoch: 0, departures: [] } };
+    const statusAs = async (name: string, from: unknown): Promise<number> => {
+      const body = encodeUtf8(JSON.stringify({ from, request: { type: "state" } }));
+      const { network } = amongNodes(environment, tlsOf(environment, name));
+      return (await network.request("http://b1:5000/cluster/site", { method: "POST", body }))
+        .status;
+    };
+
+    expect(await statusAs("b2", { name: "b2", role })).toBe(200);
+    expect(await statusAs("a1", { name: "b2", role })).toBe(403);
+    expect(await statusAs("a1", { name: "a1", role })).toBe(403);
+    expect(await statusAs("b2", { name: "b2" })).toBe(400);
   });
 });

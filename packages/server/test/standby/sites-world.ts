@@ -1,6 +1,12 @@
-import { type Environment, createRandom, isKvsError, sleep } from "@kvs/env";
-import { type HostedDatabase, type StandbyStatus } from "@kvs/protocol";
-import { type DiskCall, SimStorage, Simulation } from "@kvs/sim";
+import { type Environment, createRandom, hashesOf, isKvsError, sleep } from "@kvs/env";
+import { type HostedDatabase, type StandbyStatus, scramVerifier } from "@kvs/protocol";
+import {
+  type DiskCall,
+  SimStorage,
+  Simulation,
+  simulatedCertificate,
+  simulatedCredentials,
+} from "@kvs/sim";
 import { expect } from "vitest";
 import { NodeSource } from "../../src/follow/node-source.ts";
 import {
@@ -11,8 +17,11 @@ import { Server } from "../../src/server.ts";
 import { type OtherSite } from "../../src/standby/other-site.ts";
 import { type SiteControl } from "../../src/standby/site-control.ts";
 import { type RoleNode, SiteNode } from "../../src/standby/site-node.ts";
+import { NetworkTls } from "../../src/tls/network-tls.ts";
+import { amongNodes } from "../../src/tls/node-network.ts";
 
 const PORT = 5000;
+const LOGIN = { user: "root", password: "correct horse battery" };
 
 export interface SitesOptions {
   readonly seed?: number;
@@ -21,6 +30,9 @@ export interface SitesOptions {
   readonly b: number;
   /** Default: each site names the other one, except that site a begins without. */
   readonly standbyOf?: (host: string, environment: Environment) => OtherSite | undefined;
+  /** Whether there are accounts, and whether nodes have certificates. Default: neither. */
+  readonly hasAccounts?: boolean;
+  readonly hasTls?: boolean;
   readonly backup?: (host: string, environment: Environment) => ReplicatedNodeOptions["backup"];
 }
 
@@ -43,6 +55,17 @@ export async function withSites(
   if (!isDone) throw new Error("the body did not end within twenty virtual minutes");
 }
 
+export function tlsOf(environment: Environment, name: string): NetworkTls {
+  const certificate = simulatedCertificate({
+    commonName: name,
+    alternativeNames: [`URI:kvs://node/${name}`],
+  });
+  return new NetworkTls(environment, {
+    encryption: "required",
+    credentials: simulatedCredentials(certificate),
+  });
+}
+
 export class Sites {
   readonly simulation: Simulation;
   /** Called before each call of a node's disk. */
@@ -63,7 +86,8 @@ export class Sites {
     for (const host of this.hosts("b")) this.#flagged.add(host);
     for (const host of [...this.hosts("a"), ...this.hosts("b")]) {
       simulation.addHost(host, {
-        main: (environment) => this.#main(host, environment),
+        main: async (environment) =>
+          host.startsWith("a") ? this.#main(host, environment) : undefined,
         onDiskCall: (call) => this.onDiskCall?.(host, call),
       });
     }
@@ -73,12 +97,32 @@ export class Sites {
   async begin(environment: Environment): Promise<void> {
     this.#environment = environment;
     await this.write("a", 3);
+    if (this.#options.hasAccounts === true) {
+      const verifier = await scramVerifier(
+        hashesOf(environment),
+        environment.random,
+        LOGIN.password,
+      );
+      await this.node(await this.leader("a"))!.accounts.createFirstAdministrator(
+        LOGIN.user,
+        verifier,
+      );
+    }
+    for (const host of this.hosts("b")) {
+      this.kill(host);
+      await this.restart(host);
+    }
     for (const host of this.hosts("a")) {
       this.#flagged.add(host);
       this.kill(host);
       await this.restart(host);
     }
     await this.untilFollowing("b", "a");
+  }
+
+  /** Of the host on which the body runs. */
+  get environment(): Environment {
+    return this.#environment!;
   }
 
   hosts(site: string): string[] {
@@ -250,15 +294,21 @@ export class Sites {
     const [own, other] = host.startsWith("a") ? ["a", "b"] : ["b", "a"];
     const nodes = this.hosts(own).map((name) => ({ name, host: name, port: PORT }));
     const addresses = this.hosts(other).map((name) => `${name}:${PORT}`);
+    const tls = this.#options.hasTls === true ? tlsOf(environment, host) : undefined;
+    const login = this.#options.hasAccounts === true ? LOGIN : undefined;
     const otherSite = this.#options.standbyOf?.(host, environment) ?? {
       name: `kvs://${addresses.join()}`,
-      sources: () => addresses.map((address) => new NodeSource(environment, { address })),
+      sources: () =>
+        addresses.map(
+          (address) => new NodeSource(amongNodes(environment, tls), { address, login }),
+        ),
     };
     const site = await SiteNode.start(environment, {
       node: {
         cluster: { nodeName: host, nodes },
         store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 20 },
         foundsWithNewestFormat: true,
+        tls,
         backup: this.#options.backup?.(host, environment),
         onFailure: (error) =>
           environment.clock.defer(() => {
@@ -275,6 +325,7 @@ export class Sites {
           port: PORT,
           nodeId: host,
           insecure: true,
+          tls,
         });
         node.listensAt(`${host}:${PORT}`);
         this.#servers.set(host, server);

@@ -1,0 +1,46 @@
+import { createNodeEnvironment } from "@kvs/node";
+import { expect, test } from "vitest";
+import { type ConfigSources, loadConfig } from "../src/load-config.ts";
+import { type LoadedSite, loadOtherSite } from "../src/load-other-site.ts";
+
+async function load(flags: ConfigSources["flags"]): Promise<LoadedSite | undefined> {
+  return loadOtherSite(createNodeEnvironment(), loadConfig({ variables: {}, flags }), undefined);
+}
+
+test("the other site has a source for each host, and a name without the password", async () => {
+  const site = await load({ standbyOf: "kvs://ann:secret@db1,[::1]:5001/shop" });
+
+  expect(site?.name).toBe("kvs://db1:5000,[::1]:5001");
+  expect(site?.sources().map(({ name }) => name)).toEqual(["db1:5000", "[::1]:5001"]);
+});
+
+test.each([
+  [{ standbyOf: "db1:5000" }, /standby\.of: .*kvs:\/\/db1:5000/],
+  [{ standbyOf: "mongodb://db1" }, /standby\.of: .*begins with kvs:/],
+  [{ standbyOf: "kvs://db1:port" }, /standby\.of: /],
+  [{ standbyOf: "kvs://localhost:5000" }, /localhost:5000 belongs to this site/],
+  [
+    { standbyOf: "kvs://b:1", clusterNodes: "a=localhost:1,b=b:1", nodeName: "a" },
+    /b:1 belongs to this site/,
+  ],
+  [{ standbyOf: "kvs://ann@db1" }, /ann needs a password.*standby\.secret_file/],
+  [{ standbyOf: "kvs://db1", standbySecretFile: "missing" }, /standby\.secret_file: .*ENOENT/],
+  [
+    { standbyOf: "kvs://ann:x@db1", standbySecretFile: import.meta.filename },
+    /has a password, too/,
+  ],
+  [{ standbyOf: "target", standbySecretFile: "secret" }, /standby\.secret_file: .*kvs:\/\//],
+  [{ standbyOf: "kvs://db1", standbyAuthorityFile: "ca" }, /standby\.authority_file: .*kvss:\/\//],
+  [{ standbyOf: "kvs://db1", backupKeyFile: "keys" }, /backup\.key_file: there is no backup/],
+])("%j is refused by name", async (flags, message) => {
+  const loading = load(flags);
+
+  await expect(loading).rejects.toMatchObject({ code: "CONFIG_INVALID" });
+  await expect(loading).rejects.toThrow(message);
+});
+
+test("a standby of a target may have its key without a backup of its own", () => {
+  const flags = { standbyOf: "target", backupKeyFile: "keys" };
+
+  expect(loadConfig({ variables: {}, flags })).toMatchObject(flags);
+});

@@ -1,0 +1,93 @@
+import { readRestoreWindow } from "@kvs/archive/core";
+import { MemoryObjectStore } from "@kvs/archive/testing";
+import { type Environment } from "@kvs/env";
+import { expect, test } from "vitest";
+import { archiveSource, clusterBackup } from "../../src/backup/index.ts";
+import { type NodeBackupStatus, type OtherSite, type ReplicatedNode } from "../../src/index.ts";
+import { type Sites, type SitesOptions, withSites } from "./sites-world.ts";
+
+/** Two sites of one node each that back up into one target. */
+function sharedTarget(): SitesOptions & {
+  open(host: string, environment: Environment): MemoryObjectStore;
+  requestsOf(host: string): number;
+} {
+  const objects = new Map<string, Uint8Array>();
+  const targets = new Map<string, MemoryObjectStore>();
+  const open = (host: string, environment: Environment): MemoryObjectStore =>
+    targets.set(host, new MemoryObjectStore(environment, objects)).get(host)!;
+  return {
+    a: 1,
+    b: 1,
+    open,
+    backup: (host, environment) => clusterBackup({ target: open(host, environment) }),
+    requestsOf: (host) =>
+      Object.values(targets.get(host)!.requests).reduce((sum, count) => sum + count),
+  };
+}
+
+function backupOf(sites: Sites, host: string): NodeBackupStatus | undefined {
+  return (sites.node(host) as ReplicatedNode | undefined)?.backupStatus?.();
+}
+
+function untilArchived(sites: Sites, host: string, timeline: number): Promise<void> {
+  return sites.until(() => {
+    const status = backupOf(sites, host);
+    const isCurrent = status?.archivedVersion === sites.status(host)?.version;
+    return status?.state === "ok" && status.timeline === timeline && isCurrent;
+  });
+}
+
+test("a standby uploads nothing, and each promotion continues the target on a new timeline", async () => {
+  const options = sharedTarget();
+  await withSites(options, async (sites) => {
+    await untilArchived(sites, "a1", 1);
+    await sites.write("a");
+    expect(options.requestsOf("b1")).toBe(0);
+
+    const { forkVersion } = await sites.promote("b1");
+    await sites.expectPrimary("b", "a");
+    await untilArchived(sites, "b1", 2);
+    await sites.promote("a1");
+    await sites.expectPrimary("a", "b");
+    await untilArchived(sites, "a1", 3);
+
+    const target = options.open("body", sites.environment);
+    const { ranges, problems } = await readRestoreWindow(sites.environment, { target });
+    expect(problems).toEqual([]);
+    expect(ranges.map(({ timeline }) => timeline)).toEqual([1, 2, 3]);
+    expect(ranges[0]!.toVersion).toBe(forkVersion);
+  });
+});
+
+test("after a forced promotion the old primary cannot write into the target, nor take it back", async () => {
+  await withSites(sharedTarget(), async (sites) => {
+    await untilArchived(sites, "a1", 1);
+    sites.cut();
+    await sites.promote("b1", true);
+    await untilArchived(sites, "b1", 2);
+
+    await sites.write("a");
+    await sites.until(() => backupOf(sites, "a1")!.error?.code === "ARCHIVE_TARGET_IN_USE");
+
+    await sites.write("b");
+    await untilArchived(sites, "b1", 2);
+  });
+});
+
+test("sites that know only the target switch by a fence in its log, and the old primary follows", async () => {
+  const options = sharedTarget();
+  const standbyOf = (host: string, environment: Environment): OtherSite => {
+    const target = options.open(`${host} reads`, environment);
+    return { name: target.url, sources: () => [archiveSource(environment, { target })] };
+  };
+  await withSites({ ...options, standbyOf }, async (sites) => {
+    await expect(sites.promote("b1")).rejects.toThrow(/has no fence/);
+    await sites.write("a");
+    const { history, disks } = sites.status("b1")!;
+
+    await sites.site("a1").fence({ timeline: history.at(-1)!.id, disks: disks! });
+
+    expect(await sites.promote("b1")).toMatchObject({ isPlanned: true });
+    await sites.expectPrimary("b", "a");
+  });
+});
