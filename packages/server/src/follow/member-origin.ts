@@ -1,5 +1,5 @@
 import { FOLLOWERS } from "@kvs/codec";
-import { type CancelSignal, type Environment, isKvsError } from "@kvs/env";
+import { type CancelSignal, type Environment } from "@kvs/env";
 import { type FollowRequest, notLeader } from "@kvs/protocol";
 import { type RaftNode } from "@kvs/raft";
 import { type WalGroupLog } from "@kvs/raft/wal";
@@ -16,6 +16,7 @@ import { type FedCommit } from "./commit-source.ts";
 import { type CommitReader, type FeedOrigin } from "./feed.ts";
 import { FeedHold, type FeedHoldDependencies } from "./feed-hold.ts";
 import { type History } from "./history.ts";
+import { ignoreFailure } from "./ignore.ts";
 import { NodeSource } from "./node-source.ts";
 import { type Timelines } from "./timelines.ts";
 
@@ -188,8 +189,4 @@ export class MemberOrigin implements FeedOrigin {
     }
     return this.#leader;
   }
-}
-
-function ignoreFailure(error: unknown): void {
-  if (!isKvsError(error)) throw error;
 }

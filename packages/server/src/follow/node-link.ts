@@ -27,6 +27,7 @@ import {
   readError,
   readWelcome,
 } from "@kvs/protocol";
+import { ignoreFailure, nothing } from "./ignore.ts";
 
 const CONNECT_MS = 3000;
 const TICK_MS = 1000;
@@ -183,7 +184,7 @@ export class NodeLink {
     }
     if (isDue && this.#isGreeted && this.#silentTicks === PING_TICKS) {
       const ping = { code: RequestCode.PING, fields: 0, write: nothing, read: nothing };
-      this.ask(ping).catch(nothing);
+      this.ask(ping).catch(ignoreFailure);
     }
     this.#timer = scheduleUpkeep(this.#environment.clock, TICK_MS, () => this.#tick());
   }
@@ -193,5 +194,3 @@ export class NodeLink {
 function lost(message: string): KvsError {
   return new KvsError("CONNECTION_LOST", message, { outcome: "unknown" });
 }
-
-function nothing(): void {}

@@ -41,6 +41,7 @@ import {
   encodePosition,
 } from "./feed-messages.ts";
 import { type Position } from "./history.ts";
+import { ignoreFailure, nothing } from "./ignore.ts";
 import { NodeLink } from "./node-link.ts";
 
 /** The last of a follower's steps waits behind all others, each of which may be idle for some seconds. */
@@ -279,7 +280,7 @@ function askCursor<T>(
     read,
     timeoutMs: STEP_TIMEOUT_MS,
   });
-  answer.catch(nothing);
+  answer.catch(ignoreFailure);
   return answer;
 }
 
@@ -304,5 +305,3 @@ function impostor(): KvsError {
     "the source did not prove that it knows this user's password; it may be another server than the one that was meant";
   return protocolError("UNAUTHENTICATED", message);
 }
-
-function nothing(): void {}

@@ -23,6 +23,7 @@ import { serverError } from "../server-error.ts";
 import { type CommitPage, type CommitSource, type SourceHead } from "./commit-source.ts";
 import { type FollowerStore } from "./follower-store.ts";
 import { type History, type Position, forkOf, isAncestor } from "./history.ts";
+import { ignoreFailure } from "./ignore.ts";
 
 /** The pause after a round without progress doubles between these. */
 const PAUSE_MS = { min: 50, max: 2000 } as const;
@@ -93,7 +94,7 @@ export class Puller {
       if (this.progress.state === "following" || this.progress.state === "copying")
         this.#report({ state: "connecting" });
       if (data.version !== version) this.#pauseMs = 0;
-      else await sleep(environment.clock, this.#nextPauseMs(), round.signal).catch(nothing);
+      else await sleep(environment.clock, this.#nextPauseMs(), round.signal).catch(ignoreFailure);
     }
     signal.removeEventListener("abort", stop);
     this.#report({ state: "paused" });
@@ -305,5 +306,3 @@ function diverged(position: Position, { history }: Pick<SourceHead, "history">):
   const message = `${cause}. This node keeps its data; to follow that source, discard them or use an empty directory`;
   return serverError("SERVER_DIVERGED", message, { details: { forkVersion } });
 }
-
-function nothing(): void {}

@@ -12,6 +12,7 @@ import { type Timestamp } from "@kvs/txn";
 import { PacedQuestions } from "../replication/paced-questions.ts";
 import { type CommitSource, type SourceHead } from "./commit-source.ts";
 import { type FollowerStore } from "./follower-store.ts";
+import { ignoreFailure } from "./ignore.ts";
 import { type Puller, continues } from "./puller.ts";
 
 const CONTACT_MS = 1000;
@@ -158,9 +159,4 @@ export class SourceWatch {
 function unconfirmed(cause: string): Error {
   const message = `this follower cannot confirm that it has the newest writes, because ${cause}; ask another node, or allow older data`;
   return protocolError("NOT_LEADER", message);
-}
-
-function ignoreFailure(error: unknown): undefined {
-  if (!isKvsError(error)) throw error;
-  return undefined;
 }

@@ -122,7 +122,10 @@ export class ReplicaState {
   async replace(snapshot: AsyncIterable<Uint8Array>, options: ReplaceOptions = {}): Promise<void> {
     const { environment, file } = this.#deps;
     const [oldStore, oldPath] = [this.#store, file.statePath];
-    const { historyNote, accepts = (store) => store.publishedTs >= oldStore.publishedTs } = options;
+    const { accepts = (store) => store.publishedTs >= oldStore.publishedTs } = options;
+    // The snapshot of a promoted cluster may be from before its history row. Without the file, this node could lead next and
+    // write on the old timeline.
+    const { historyNote = this.#historyNote } = options;
     const name = file.nextStateName();
     await file.settle();
     await removeStore(environment, file.pathOf(name)); // what a failure left

@@ -32,6 +32,29 @@ describe("the history of a cluster", () => {
     });
   });
 
+  it("stays in a node's file when that node gets a snapshot from before the row", async () => {
+    await withNodes({ raft: { snapshotEntries: 10, keptEntries: 2 } }, async (world) => {
+      const leader = await world.leader();
+      const other = leader === "n1" ? "n2" : "n1";
+      await note(world, other);
+      world.crash(other);
+      const { kv } = await world.app(leader);
+      for (let at = 0; at < 60; at++) {
+        await kv.put("a", at);
+        if (at % 10 === 0) await world.node(leader).store.checkpoint();
+      }
+
+      await world.restart(other);
+      await world.until(() => world.node(other).statePath === "data/state-1");
+      expect(world.node(other).history).toEqual(NOTED);
+      world.crash(other);
+      await world.restart(other);
+
+      expect(world.node(other).history).toEqual(NOTED);
+      expect(world.node(other).clusterRows.get(HISTORY_KEY)).toBeUndefined();
+    });
+  });
+
   it("forks once at the last commit when a cluster is recovered", async () => {
     await withNodes({ names: ["n1"] }, async (world) => {
       await world.leader();
