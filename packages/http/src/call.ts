@@ -14,6 +14,7 @@ import {
   type RequestContext,
   checkCollectionName,
   checkReadOptions,
+  protocolError,
 } from "@kvs/protocol";
 import type { Cursors } from "./cursors.ts";
 import type { ChangeStreams } from "./change-streams.ts";
@@ -66,6 +67,7 @@ export class Call implements DatabaseExecutor {
   /** Executes a request with the consistency and the deadline of this call. A cursor outlives the deadline. */
   readonly execute: Executor["execute"] = (request, context) => {
     const { exchange } = this.asked;
+    this.requireTime();
     const { isLong, answer } = REQUEST_FORMATS[request.type];
     const own: RequestContext = {
       consistency: this.#consistency,
@@ -74,6 +76,14 @@ export class Call implements DatabaseExecutor {
     };
     return this.#executor.execute(request, Object.assign(own, context, NOT_DECODED));
   };
+
+  /** Ends work of several requests or steps, for whose answer nobody waits any more. @throws {KvsError} `DEADLINE_EXCEEDED`. */
+  requireTime(): void {
+    const { exchange, services } = this.asked;
+    if (services.environment.clock.monotonicMs() < exchange.deadlineMs) return;
+    const message = "the request took longer than one over HTTP may; narrow it, or use a client";
+    throw protocolError("DEADLINE_EXCEEDED", message);
+  }
 
   begin(...options: Parameters<DatabaseExecutor["begin"]>): ReturnType<DatabaseExecutor["begin"]> {
     return this.#database.begin(...options);

@@ -33,14 +33,21 @@ interface Cluster {
   readonly servers: Map<string, Server>;
 }
 
+interface ClusterOptions extends Partial<ServerOptions> {
+  readonly seed?: number;
+  readonly names?: readonly string[];
+  /** After it, a client gives a request up. */
+  readonly timeoutMs?: number;
+}
+
 async function withCluster(
-  { seed = 1, ...options }: Partial<ServerOptions> & { readonly seed?: number },
+  { seed = 1, names = NAMES, timeoutMs = 120_000, ...options }: ClusterOptions,
   body: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
   const simulation = new Simulation({ seed });
   const running = new Map<string, ReplicatedNode>();
   const servers = new Map<string, Server>();
-  const nodes = NAMES.map((name) => ({ name, host: name, port: 5000 }));
+  const nodes = names.map((name) => ({ name, host: name, port: 5000 }));
   const start = async (environment: Environment, host: string): Promise<void> => {
     const node = await ReplicatedNode.open(environment, {
       cluster: { nodeName: host, nodes },
@@ -65,7 +72,7 @@ async function withCluster(
     running.set(host, node);
   };
   const hosts = new Map(
-    NAMES.map((name) => [
+    names.map((name) => [
       name,
       simulation.addHost(name, { main: (environment) => start(environment, name) }),
     ]),
@@ -92,7 +99,7 @@ async function withCluster(
         method,
         headers: new Map(Object.entries(headers)),
         body: encodeUtf8(JSON.stringify(json) ?? ""),
-        timeoutMs: 120_000,
+        timeoutMs,
       };
       try {
         const { status, body: bytes } = await network.request(
@@ -155,7 +162,7 @@ test("any node takes a caller's writes, the steps of its transaction, and its cu
 test.for([1, 2, 3, 4, 5, 6])(
   "sixteen copies of a write with a key count once across a failover (seed %i)",
   (seed) =>
-    withCluster({ seed }, async ({ ask, roles, wait, crash }) => {
+    withCluster({ seed, timeoutMs: 3000 }, async ({ ask, roles, wait, crash }) => {
       const [leader] = await roles();
       await ask(leader, `POST ${COUNTER}`, INCREMENT, { "idempotency-key": "before" });
       const copy = async (at: number): Promise<string> => {
@@ -260,7 +267,7 @@ test("a follower's stream turns the log on, beats while nothing changes, and end
   }));
 
 test("cursors, transactions and streams are bounded, and what is idle expires", () =>
-  withCluster({}, async ({ ask, roles, wait, servers }) => {
+  withCluster({ names: ["n1"] }, async ({ ask, roles, wait, servers }) => {
     const [leader] = await roles();
     const many = async (line: string) => {
       const answers = [];
@@ -289,4 +296,21 @@ test("cursors, transactions and streams are bounded, and what is idle expires", 
     expect(servers.get(leader)!.metrics()).toContain("kvs_http_connections 0");
     const streams = Array.from({ length: 101 }, () => ask(leader, `GET ${SHOP}/changes`));
     expect(outcomeOf(await Promise.race(streams))).toBe("429 HTTP_TOO_MANY_STREAMS");
+  }));
+
+test("a write that finds its key locked fails for now, and its idempotency key can be used again", () =>
+  withCluster({}, async ({ ask, roles }) => {
+    const [leader, follower] = (await roles()) as [string, string];
+    const { transaction } = (await ask(leader, `POST ${SHOP}/transactions`)).body;
+    await ask(leader, `PUT ${SHOP}/keys/k?transaction=${transaction}`, 1);
+    const put = () => ask(follower, `PUT ${SHOP}/keys/k`, 2, { "idempotency-key": "k" });
+
+    const refused = await put();
+    await ask(leader, `POST ${SHOP}/transactions/${transaction}/rollback`);
+
+    expect(refused).toMatchObject({
+      status: 409,
+      body: { error: { retryable: true, outcome: "none" } },
+    });
+    expect(outcomeOf(await put())).toBe("200");
   }));

@@ -82,6 +82,57 @@ export const CLUSTER_ROUTES: readonly Route[] = [
     },
   },
   {
+    name: "getStandbyStatus",
+    at: "GET /cluster/standby",
+    summary:
+      "Tells whether the node that is asked belongs to a primary or a standby, and how far it is.",
+    requests: ["standbyStatus"],
+    answers: {
+      200: output(
+        {
+          nodeName: TEXT,
+          role: TEXT,
+          state: TEXT,
+          version: COUNT,
+          history: listOf(output({ id: TEXT, forkTs: COUNT })),
+        },
+        { otherSite: TEXT, lagMs: COUNT, forkVersion: COUNT, cause: TEXT },
+      ),
+    },
+    run: async (call) => json(await call.execute({ type: "standbyStatus" }, {})),
+  },
+  {
+    name: "promote",
+    at: "POST /cluster/standby/promote",
+    summary: "Makes a standby the primary. It may be repeated.",
+    requests: ["promote"],
+    body: input(
+      {},
+      {
+        force: described(
+          FLAG,
+          "Also if the primary cannot be fenced, which may lose its last commits.",
+        ),
+        back: described(FLAG, "Lets a fenced cluster take writes again."),
+      },
+    ),
+    answers: { 200: output({ timeline: TEXT, forkVersion: COUNT, isPlanned: FLAG }) },
+    async run(call) {
+      const { force, back } = call.body();
+      const request = { type: "promote", isForced: force === true, isBack: back === true } as const;
+      return json(await call.execute(request, {}));
+    },
+  },
+  {
+    name: "discardDiverged",
+    at: "POST /cluster/standby/discard",
+    summary: "Drops the commits that this site has and the primary lacks, and follows the primary.",
+    requests: ["discardDiverged"],
+    answers: { 200: output({ hasDiscarded: FLAG }) },
+    run: async (call) =>
+      json({ hasDiscarded: await call.execute({ type: "discardDiverged" }, {}) }),
+  },
+  {
     name: "checkpoint",
     at: "POST /checkpoint",
     summary: "Takes a checkpoint on the node that is asked.",

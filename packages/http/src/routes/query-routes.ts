@@ -6,14 +6,18 @@ import {
   memberOf,
 } from "@kvs/codec";
 import {
+  type AggregateRequest,
   type Aggregation,
+  CURSOR_BATCH_BYTES,
   Encoded,
   FOUND_LIMITS,
   type FindQuery,
   type FoundDocument,
+  OpenBatches,
   QUERY_LIMITS,
   type QueryFields,
   aggregateRequest,
+  objectOf,
   queryDocument,
 } from "@kvs/protocol";
 import type { Call } from "../call.ts";
@@ -170,8 +174,18 @@ export const QUERY_ROUTES: readonly Route[] = [
       ),
     },
     async run(call) {
-      const { pipeline, ...options } = call.body<Aggregation>();
-      return json(await call.collection.aggregate(pipeline, options).explain());
+      const aggregation = { ...call.body<Aggregation>(), explain: true };
+      const request = aggregateRequest(call.collectionName, aggregation) as AggregateRequest;
+      const batches = new OpenBatches(call.execute(request, {}));
+      try {
+        for (;;) {
+          const [found] = (await batches.next(1, CURSOR_BATCH_BYTES)).items;
+          if (found !== undefined) return json(objectOf(found));
+          call.requireTime();
+        }
+      } finally {
+        await batches.close();
+      }
     },
   },
   {
@@ -208,9 +222,7 @@ function find(call: Call, members: Members): Promise<Reply> {
 
 function documents(
   call: Call,
-  request:
-    | ({ type: "find" } & QueryFields)
-    | Extract<ReturnType<typeof aggregateRequest>, { type: "aggregate" }>,
+  request: ({ type: "find" } & QueryFields) | AggregateRequest,
 ): Promise<Reply> {
   return call.asked.services.cursors.first(
     call,

@@ -32,5 +32,7 @@ export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   copy: "kvsctl backup checks the copy as it saves it",
   joinCluster: "only a node asks it",
   follow: "only a node asks it",
+  fence: "a standby asks it of its primary during a promotion",
+  cancelPromotion: "a standby asks it of its primary during a promotion",
   followHead: "only a node asks it",
 };
