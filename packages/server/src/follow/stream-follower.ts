@@ -173,8 +173,9 @@ export class StreamFollower {
       const { monotonicMs, wallMs } = confirmed;
       return Math.max(clock.monotonicMs() - monotonicMs, clock.wallMs() - wallMs);
     }
-    const canConfirm = this.#sources.some((source) => source.confirm !== undefined);
-    return canConfirm ? Infinity : clock.wallMs() - timestampToMs(this.version);
+    const sources = this.#sources;
+    const followsTarget = sources.length > 0 && sources.every((source) => source.confirm === undefined);
+    return followsTarget ? clock.wallMs() - timestampToMs(this.version) : Infinity;
   }
 
   status(): FollowerStatus {
