@@ -7,6 +7,7 @@ import { failoverScenario } from "./scenarios/failover.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
+import { standbyScenario } from "./scenarios/standby.ts";
 import { storageScenario } from "./scenarios/storage.ts";
 import { trafficScenario } from "./scenarios/traffic.ts";
 import { transactionsScenario } from "./scenarios/transactions.ts";
@@ -21,6 +22,7 @@ export const scenarios: readonly Scenario[] = [
   clusterScenario,
   backupScenario,
   regionsScenario,
+  standbyScenario,
   nodesScenario,
   failoverScenario,
   trafficScenario,

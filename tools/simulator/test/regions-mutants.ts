@@ -6,7 +6,7 @@ export const mutants = [
     file: "packages/server/src/follow/follower-replica.ts",
     find: "this.#follower.stalenessMs <= maxStalenessMs",
     replace: "true",
-    seeds: { regions: 4 },
+    seeds: { regions: 5 },
     shows: /a read is as fresh as it asks/,
   },
   {

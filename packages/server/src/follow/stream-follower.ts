@@ -174,7 +174,8 @@ export class StreamFollower {
       return Math.max(clock.monotonicMs() - monotonicMs, clock.wallMs() - wallMs);
     }
     const sources = this.#sources;
-    const followsTarget = sources.length > 0 && sources.every((source) => source.confirm === undefined);
+    const followsTarget =
+      sources.length > 0 && sources.every((source) => source.confirm === undefined);
     return followsTarget ? clock.wallMs() - timestampToMs(this.version) : Infinity;
   }
 
