@@ -68,12 +68,12 @@ export class RunningNodes implements AsyncDisposable {
     return `kvs://127.0.0.1:${this.#ports.get(name)}/default`;
   }
 
-  /** Lets the cluster take a new node in. */
-  async join(name: string, file?: ServerFile): Promise<void> {
+  /** Lets the cluster take a new node in. @param more Further flags. */
+  async join(name: string, file?: ServerFile, more: readonly string[] = []): Promise<void> {
     await using database = await connect(this.url, { timeoutMs: PATIENCE_MS });
     const { token } = await database.cluster().addNode({ name });
     const seeds = [...this.#ports.values()].map((port) => `127.0.0.1:${port}`).join();
-    this.#invitations.set(name, ["--join", seeds, "--join-token", token]);
+    this.#invitations.set(name, ["--join", seeds, "--join-token", token, ...more]);
     this.#ports.set(name, (await freePorts(1, [...this.#ports.values()]))[0]!);
     await this.start(name, file);
   }

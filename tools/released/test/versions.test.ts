@@ -67,6 +67,7 @@ for (const release of RELEASES) {
       testClientsAndData(release);
       testClusters(release);
       testNewerFormats();
+      testReadReplicas();
       if (release.format === 2) testLocations();
       if (release.format === 1) {
         testRefusalsOfFirstRelease();
@@ -74,6 +75,26 @@ for (const release of RELEASES) {
       }
     },
   );
+}
+
+function testReadReplicas(): void {
+  test("a released client works with a cluster that has a read replica, also through that replica", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1"]);
+    const options = { timeoutMs: PATIENCE_MS };
+    await using today = await connect(nodes.url, options);
+    await today.kv.put("a", 1);
+    await nodes.join("r1", undefined, ["--read-replica"]);
+    const replicas = async (): Promise<unknown> =>
+      (await today.cluster().getClusterStatus()).replicas;
+    await expect.poll(replicas, { timeout: PATIENCE_MS }).toHaveLength(1);
+
+    await using database = await connectReleased(nodes.urlOf("r1"), options);
+
+    expect(await database.kv.get("a")).toBe(1);
+    await database.kv.put("a", 2);
+    expect(await database.kv.get("a", { consistency: "local" })).toBe(2);
+    expect((await database.cluster().getClusterStatus()).members).toMatchObject([{ name: "n1" }]);
+  });
 }
 
 function testLocations(): void {

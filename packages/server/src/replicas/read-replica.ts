@@ -188,15 +188,15 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     };
   }
 
-  /** A replica is ready while clients are told of it. */
+  /** A replica is ready while clients are told of it. A fenced leader can no longer take it off their list. */
   whyNotReady(): string | undefined {
     const { problem, cluster } = this.#link;
     if (this.#refusal !== undefined) return "the cluster has removed this read replica";
     if (problem !== undefined) return `no leader answers (${problem})`;
-    const isListed = cluster?.status.replicas?.some(({ name }) => name === this.name) === true;
-    return isListed
-      ? undefined
-      : `this read replica is not current: ${this.followerStatus().state}`;
+    const { isStandby, replicas = [] } = cluster!.status;
+    if (isStandby === true) return "its cluster is no longer the primary; let it join the new one";
+    if (replicas.some(({ name }) => name === this.name)) return undefined;
+    return `this read replica is not current: ${this.followerStatus().state}`;
   }
 
   gatewayListens(protocol: string, address: string): void {
