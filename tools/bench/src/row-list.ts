@@ -182,6 +182,8 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   "disaster.put": "durable writes with a continuous backup into a folder on the same disk",
   "disaster.lag-p99-ms":
     "99th percentile of the time until a write is in that folder, with 64 callers",
+  "disaster.standby-lag-p99-ms":
+    "99th percentile of the time until a standby serves a write, beyond the link's 80 ms, with 64 callers",
   "disaster.restore":
     "time until a server answers with 1 GB of documents and three indexes; KVS replays a tenth of them from the log",
 };

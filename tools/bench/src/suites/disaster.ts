@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { keyValueLoad } from "../measures/key-value-load.ts";
 import { restore } from "../measures/restore.ts";
+import { standbyLag } from "../measures/standby-lag.ts";
 import { type BackedUpKvs, openBackedUpKvs, openKvs } from "../servers/key-values.ts";
 import { percentileOf } from "../statistics.ts";
 import { type Measure, type Suite } from "../suite.ts";
@@ -13,7 +14,7 @@ const LOOK_MS = 20;
 export const disasterSuite: Suite = {
   name: "disaster",
   description:
-    "one server with a continuous backup into a folder: writes, the backup's lag, a restore",
+    "a continuous backup into a folder: writes, lag and restore; the lag of a standby",
   measures: [
     keyValueLoad({
       ...PUTS,
@@ -24,6 +25,7 @@ export const disasterSuite: Suite = {
       peers: { plain: openKvs },
     }),
     lag(),
+    standbyLag(PUTS),
     restore(),
   ],
 };
