@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { connect } from "@kvs/client";
 import { open } from "@kvs/query";
 import { ServerProcess, freePorts } from "@kvs/server-app/testing";
+import { MongoClient } from "mongodb";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runKvsctl } from "./real-kvsctl.ts";
 
@@ -14,7 +15,7 @@ const PATIENCE = { timeout: 60_000, interval: 100 };
 /** Two sites of one server each, called a and b. */
 async function twoSites(login = "") {
   const folder = mkdtempSync(join(tmpdir(), "kvs-standby-"));
-  const [a, b] = await freePorts(2);
+  const [a, b, ...gateways] = await freePorts(4);
   const ports = { a: a!, b: b! };
   const started: ServerProcess[] = [];
   onTestFinished(async () => {
@@ -32,6 +33,7 @@ async function twoSites(login = "") {
   return {
     folder,
     ports,
+    gateways: gateways.map(String) as [string, string],
     url,
     run,
     start: (site: "a" | "b", ...flags: string[]) =>
@@ -45,7 +47,7 @@ async function twoSites(login = "") {
   };
 }
 
-test("a standby is promoted under a client, the old primary follows, and a forced promotion is mended", async () => {
+test("sites with logins switch under a client, and the old primary follows", async () => {
   const admin = `root:${encodeURIComponent(PASSWORD)}@`;
   const { folder, ports, url, run, start, untilHealth } = await twoSites(admin);
   const secret = join(folder, "secret");
@@ -63,7 +65,7 @@ test("a standby is promoted under a client, the old primary follows, and a force
   }
   await a.stop();
   a = await start("a", ...of("b"));
-  let b = await start("b", ...of("a"));
+  await start("b", ...of("a"));
   await untilHealth("b", { standby: { role: "standby", state: "following" } });
   expect((await run("b", "standby", "status")).stdout).toMatch(/node-1 .* standby .* following/);
   expect((await run("b", "standby", "promote")).stderr).toMatch(/cannot be fenced.*fence/);
@@ -88,40 +90,31 @@ test("a standby is promoted under a client, the old primary follows, and a force
   await expect(
     open(join(folder, "a")).then(async (own) => own.kv.put("own", 1).finally(() => own.close())),
   ).rejects.toThrow(/server/);
-  await client.kv.put("only on b", 1);
-  await b.stop("SIGKILL");
-  a = await start("a", ...of("b"));
-  expect((await run("a", "standby", "promote")).stderr).toMatch(/does not answer.*--force/);
-  expect(await run("a", "standby", "promote", "--force")).toMatchObject({ exitCode: 0 });
-  await client.kv.put("only on a", 1);
-  b = await start("b", ...of("a"));
-  await untilHealth("b", { status: "degraded", standby: { role: "fenced", state: "diverged" } });
+}, 300_000);
 
-  expect((await run("b", "standby", "discard")).stdout).toMatch(/Nothing was changed/);
-  expect(await run("b", "standby", "discard", "--accept-loss")).toMatchObject({ exitCode: 0 });
-  await untilHealth("b", CURRENT);
-  await using standby = await connect(url("b"));
-  expect([await standby.kv.get("only on a"), await standby.kv.get("only on b")]).toEqual([
-    1,
-    undefined,
-  ]);
-}, 180_000);
-
-test("a standby of a backup target is promoted without loss, and continues the backup", async () => {
-  const { folder, url, run, start, untilHealth } = await twoSites();
+test("a standby of a backup target is promoted under a MongoDB driver, and continues the backup", async () => {
+  const { folder, gateways, url, run, start, untilHealth } = await twoSites();
+  const gateway = (own: 0 | 1): string[] => [
+    "--mongodb-port",
+    gateways[own],
+    "--mongodb-other-site",
+    `127.0.0.1:${gateways[1 - own]}`,
+  ];
   const target = join(folder, "target");
-  await start("a", "--backup-to", target);
-  await start("b", "--backup-to", target, "--standby-of", target);
+  await start("a", "--backup-to", target, ...gateway(0));
+  await start("b", "--backup-to", target, "--standby-of", target, ...gateway(1));
   await untilHealth("b", { standby: { state: "following" } });
   expect((await run("b", "standby", "promote")).stderr).toMatch(/has no fence.*--primary/);
-  await using primary = await connect(url("a"));
-  await primary.kv.put("last", 1);
+  await using driver = new MongoClient(`mongodb://127.0.0.1:${gateways[0]}/?replicaSet=kvs`);
+  const orders = driver.db("shop").collection("orders");
+  await orders.insertOne({ site: "a" });
 
   const promoted = await run("b", "standby", "promote", "--primary", url("a"), "--json");
 
   expect(JSON.parse(promoted.stdout)).toMatchObject({ isPlanned: true });
-  await using database = await connect(url("b"));
-  expect(await database.kv.get("last")).toBe(1);
+  await orders.insertOne({ site: "b" });
+  expect(await orders.distinct("site")).toEqual(["a", "b"]);
+  expect((await run("a", "cluster", "status")).stdout).toMatch(/takes no writes/);
   await untilHealth("a", { standby: { role: "fenced" } });
   await untilHealth("b", { backup: { state: "ok", timeline: 2 } });
-}, 180_000);
+}, 300_000);

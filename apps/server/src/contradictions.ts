@@ -3,6 +3,7 @@ import { parseAddress } from "@kvs/server";
 import { idleAuditSettings } from "./audit-settings.ts";
 import { idleBackupSettings } from "./backup-settings.ts";
 import { checkLogin } from "./login-settings.ts";
+import { otherGatewaysOf } from "./mongodb-settings.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
 import { checkStandby, isClusterUrl } from "./standby-settings.ts";
 import { checkTls } from "./tls-settings.ts";
@@ -27,6 +28,8 @@ export function contradictions(config: ServerConfig): string[] {
   checkReadReplica(config, refuse);
   checkAddress(config, refuse);
   checkMongodb(config, refuse);
+  for (const address of otherGatewaysOf(config) ?? [])
+    checkHostAndPort("mongodbOtherSite", address, refuse);
   return mistakes;
 }
 
@@ -91,9 +94,9 @@ function checkAddress({ join, nodeAddress, host }: ServerConfig, refuse: Refuse)
 
 function checkMongodb(config: ServerConfig, refuse: Refuse): void {
   const { mongodbPort = "off", mongodbAddress = "", port, host, nodeAddress } = config;
-  const given = (["mongodbAddress", "mongodbReplicaSet", "mongodbTestCommands"] as const).filter(
-    (name) => config[name],
-  );
+  const given = (
+    ["mongodbAddress", "mongodbReplicaSet", "mongodbOtherSite", "mongodbTestCommands"] as const
+  ).filter((name) => config[name]);
   if (mongodbPort === "off" && given.length > 0) {
     refuse(given, `there is no gateway without ${SETTINGS.mongodbPort.path}`);
   }

@@ -9,6 +9,8 @@ export interface MongodbConfig {
   readonly mongodbAddress?: string;
   /** "" for `kvs` in a cluster, and for no replica set on a single server. */
   readonly mongodbReplicaSet?: string;
+  /** `host:port,…` of the gateways of the standby or primary; "" for none. */
+  readonly mongodbOtherSite?: string;
   readonly mongodbIsolation?: "snapshot" | "serializable";
   readonly mongodbTestCommands?: boolean;
 }
@@ -40,6 +42,14 @@ export const MONGODB_SETTINGS: {
     schema: text(0, 255),
     fallback: "",
   },
+  mongodbOtherSite: {
+    path: "mongodb.other_site",
+    variable: "KVS_MONGODB_OTHER_SITE",
+    flag: "--mongodb-other-site <host:port,…>",
+    description: "the gateways of the site in --standby-of, so that those drivers follow a switch",
+    schema: text(0, 8192),
+    fallback: "",
+  },
   mongodbIsolation: {
     path: "mongodb.isolation",
     variable: "KVS_MONGODB_ISOLATION",
@@ -58,6 +68,12 @@ export const MONGODB_SETTINGS: {
   },
 };
 
+export function otherGatewaysOf({ mongodbOtherSite = "" }: MongodbConfig): string[] | undefined {
+  return mongodbOtherSite === ""
+    ? undefined
+    : mongodbOtherSite.split(",").map((each) => each.trim());
+}
+
 /** Starts the gateway on a server, and gives its port. The server closes it. */
 export type StartGateway = (host: GatewayHost) => Promise<number>;
 
@@ -72,6 +88,7 @@ export async function loadGateway(
   const address = mongodbAddress === "" ? undefined : mongodbAddress;
   const setName = mongodbReplicaSet === "" ? undefined : mongodbReplicaSet;
   const { mongodbIsolation: isolation, mongodbTestCommands: testCommands } = config;
-  const options = { port, address, setName, isolation, testCommands };
+  const otherSite = otherGatewaysOf(config);
+  const options = { port, address, setName, otherSite, isolation, testCommands };
   return async (host) => (await Gateway.start(environment, { host, ...options })).port;
 }

@@ -46,6 +46,10 @@ import { WriteSession } from "./write-session.ts";
 
 /** Bound to its connection, because the client wants the view of this particular node. */
 const STATUS: RequestKind = { ...requestKind(RequestCode.CLUSTER_STATUS)!, isBound: true };
+/** Why a write waits for a session that it never gets. */
+const ONLY_STANDBY = new Error(
+  "the URL names only a standby, which takes no writes; add the hosts of the primary",
+);
 const OPEN_SESSION = requestKind(RequestCode.OPEN_SESSION)!;
 const CURSOR_CODES: ReadonlySet<number> = new Set([
   RequestCode.CURSOR_NEXT,
@@ -577,7 +581,8 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   /** Rejects overdue requests and maintains the connections. */
   #sweep(nowMs: number): number {
     this.#nodes.sweep(nowMs, this.#newestVersion);
-    return this.#pending.expire(nowMs, this.#connectError);
+    const cause = this.#connectError ?? (this.#nodes.isOnStandby ? ONLY_STANDBY : undefined);
+    return this.#pending.expire(nowMs, cause);
   }
 
   #askStatus(channel: Channel): Promise<ClusterStatus> {

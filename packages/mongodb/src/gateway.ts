@@ -21,6 +21,11 @@ export interface GatewayConfig {
    */
   readonly setName?: string | undefined;
   /**
+   * The gateways of this site's standby or primary, each as `host:port`. They are listed as passive members, because a driver
+   * forgets every server that its primary does not list, and would not find the other site after a promotion.
+   */
+  readonly otherSite?: readonly string[] | undefined;
+  /**
    * The isolation level of transactions. With `snapshot` only writes of the same document conflict, as in MongoDB. With
    * `serializable`, a transaction also fails if another has changed what it read. Default: `serializable`.
    */

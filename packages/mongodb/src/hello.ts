@@ -3,7 +3,7 @@
  *
  * 1. A cluster answers as a replica set. A driver then replaces the addresses of its URI by those in the answer.
  * 2. That would lose a single server behind a mapped port, so such a server answers as a router, unless it is given an
- *    address or the name of a set. Drivers keep a router's address, and still repeat writes and allow transactions.
+ *    address, the name of a set or another site. Drivers keep a router's address, and still repeat writes and allow transactions.
  * 3. The version grows with each change. A driver names the one that it knows, and is answered at the next.
  * 4. A node is the primary only while it takes writes. A driver repeats a refused write once, and would spend that try on
  *    a leader that hands over; without a primary it waits for the next.
@@ -29,6 +29,7 @@ const AWAIT_MS_MAX = 60_000;
 export interface TopologyOptions {
   readonly address?: string | undefined;
   readonly setName?: string | undefined;
+  readonly otherSite?: readonly string[] | undefined;
 }
 
 /** What a node tells drivers of its cluster. */
@@ -109,13 +110,15 @@ export class Topology {
   answer(name: string): Reply {
     const { isLeading, isClosing, members } = this.#cluster;
     if (isClosing) throw mongoError("ShutdownInProgress", "the server is shutting down");
-    const { address, setName } = this.#options;
+    const { address, setName, otherSite } = this.#options;
     const isAlone =
       members.length > 0 && members.every(({ isSelf, role }) => isSelf || role === "joining");
-    const isRouter = isAlone && address === undefined && setName === undefined;
+    const isRouter = isAlone && (address ?? setName ?? otherSite) === undefined;
     return {
       [name === "hello" ? "isWritablePrimary" : "ismaster"]: isLeading,
-      ...(isRouter ? { msg: "isdbgrid" } : replicaSet(this.#cluster, setName ?? DEFAULT_SET_NAME)),
+      ...(isRouter
+        ? { msg: "isdbgrid" }
+        : replicaSet(this.#cluster, setName ?? DEFAULT_SET_NAME, otherSite)),
       topologyVersion: this.version,
       maxBsonObjectSize: 16 << 20,
       maxWriteBatchSize: 100_000,
@@ -128,12 +131,17 @@ export class Topology {
   }
 }
 
-function replicaSet(cluster: GatewayCluster, setName: string): Reply {
+function replicaSet(
+  cluster: GatewayCluster,
+  setName: string,
+  otherSite: readonly string[] | undefined,
+): Reply {
   const { isLeading, replicas = [] } = cluster;
   const members = [...cluster.members, ...replicas];
   const own = members.find(({ isSelf }) => isSelf);
   const list = (name: string, role: MemberRole): Reply => {
     const addresses = members.flatMap((each) => (each.role === role ? (each.address ?? []) : []));
+    if (role === "learner") addresses.push(...(otherSite ?? []));
     return addresses.length === 0 ? {} : { [name]: addresses };
   };
   const primary = members.find(({ isLeader, isSelf }) => (isSelf ? isLeading : isLeader))?.address;

@@ -16,8 +16,7 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
   return withDatabase(invocation, async (database) => {
     const status = await newestStatus(invocation, database);
     if (output.isJson) {
-      await output.value(status);
-      return;
+      return output.value(status);
     }
     const hasLocations = status.members.some((member) => locationText(member) !== "");
     await output.table(
@@ -31,14 +30,17 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
       const heads = ["read replica", "address", "location", "source", "lag"];
       await output.table(heads, status.replicas.map(replicaRow));
     }
+    if (status.isStandby === true) {
+      return output.say("this site takes no writes; see: kvsctl standby status");
+    }
     const { leaderName, nodeName, term, role, preferredRegion, survival } = status;
     const leads = leaderName === undefined ? "nobody leads" : `${leaderName} leads`;
     const prefers = preferredRegion === undefined ? "" : `, preferred region ${preferredRegion}`;
     await output.line(`${leads}, term ${term}${prefers}`);
     if (survival !== undefined) await output.line(survivalText(survival));
     for (const advice of [...locationAdvice(status), ...adviceOn(status)]) await output.say(advice);
-    if (role === "leader") return;
-    await output.line(`(as ${nodeName} knows it; how far each is, only the leader knows)`);
+    if (role === "leader") return undefined;
+    return output.line(`(as ${nodeName} knows it; how far each is, only the leader knows)`);
   });
 }
 

@@ -23,11 +23,18 @@ export async function status(invocation: Invocation): Promise<void> {
   if (output.isJson)
     return output.value({ ...asked, nodes: nodes.flatMap(({ found }) => found ?? []) });
   await output.table(
-    ["node", "role", "state", "newest commit", "lag"],
+    ["node", "role", "state", "newest commit", "its time", "lag"],
     nodes.map(({ name, found }) =>
       found === undefined
-        ? [name, "", "does not answer", "", ""]
-        : [name, found.role, found.state, momentOf(found.version), lagOf(found)],
+        ? [name, "", "does not answer", "", "", ""]
+        : [
+            name,
+            found.role,
+            found.state,
+            String(found.version),
+            timeOf(found.version),
+            lagOf(found),
+          ],
     ),
   );
   if (asked.otherSite !== undefined) {
@@ -163,7 +170,11 @@ function unlessKvsError(error: unknown): undefined {
 }
 
 function momentOf(version: number): string {
-  return version === 0 ? "none" : `${version} (${new Date(timestampToMs(version)).toISOString()})`;
+  return `${version} (${timeOf(version)})`;
+}
+
+function timeOf(version: number): string {
+  return version === 0 ? "" : new Date(timestampToMs(version)).toISOString();
 }
 
 function lagOf({ lagMs }: StandbyStatus): string {
