@@ -65,4 +65,5 @@ test("a standby that follows a backup target takes over without a loss", TIMEOUT
 
   expect(violations).toEqual([]);
   expect(probes.get("standby.promoted-as-planned")).toBe(2);
+  expect(probes.get("standby.restored-after-promotion")).toBe(1);
 });

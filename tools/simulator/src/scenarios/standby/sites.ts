@@ -104,7 +104,6 @@ export class Sites {
     const host = fleet.host(name);
     const own = name[0] as Site;
     const keyProvider = this.store.encryption?.provider;
-    const backsUp = target !== undefined && own === "a";
     const site = await SiteNode.start(environment, {
       node: {
         cluster: {
@@ -118,9 +117,10 @@ export class Sites {
         store: this.store,
         raft: { ...knobs.raft, ...(observer !== undefined && { observer }) },
         foundsWithNewestFormat: true,
-        backup: backsUp
-          ? clusterBackup({ target: target.open(host, environment, () => false), keyProvider })
-          : undefined,
+        backup:
+          target !== undefined
+            ? clusterBackup({ target: target.open(host, environment, () => false), keyProvider })
+            : undefined,
         onFailure: (error) => {
           environment.clock.defer(() => {
             throw error;

@@ -26,7 +26,7 @@ export interface Switch {
 /** What one seed decides about the sites. */
 export interface StandbyKnobs {
   readonly sizes: Readonly<Record<Site, number>>;
-  /** If given, site `b` follows the backups of site `a`, and never asks that site itself. */
+  /** If given, site `b` follows the backups of site `a`, and takes their target over when it is promoted. */
   readonly target: TargetKnobs | undefined;
   readonly switches: readonly Switch[];
   /** The probability that a process dies at a call that saves its role, its vote or its history. */

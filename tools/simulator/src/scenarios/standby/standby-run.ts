@@ -8,14 +8,17 @@
  *    node diverges. So nothing acknowledged is lost, and no two primaries take writes.
  * 2. With one, every acknowledged write is in the new primary or in the export, and no write is in both.
  * 3. Every read, on whichever node, sees a prefix of a primary's history.
+ * 4. A backup target that both sites name ends with the new primary's data.
  */
 import { connectWith } from "@kvs/client";
 import { createRandom, type Environment, pick, type Random, shuffle, sleep } from "@kvs/env";
 import { type StandbyStatus } from "@kvs/protocol";
+import { ReplicatedNode } from "@kvs/server";
 import { type LogEnd, StoppedCommits } from "@kvs/server/backup";
 import { QUIET_LINK, Simulation, startNemesis } from "@kvs/sim";
 import { type SeedOptions, type SeedResult } from "../../scenario.ts";
 import { FaultyTarget } from "../backup/faulty-target.ts";
+import { Restorer } from "../backup/restorer.ts";
 import { connect, runClientHost } from "../cluster/client-host.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";
 import { type Trouble } from "../cluster/cluster-extension.ts";
@@ -125,6 +128,7 @@ export class StandbyRun {
         () => this.#settle(each),
       ]),
       () => this.#audit(),
+      () => this.#auditTarget(),
     ];
     for (const phase of phases) if (!this.#driver.isBroken) await phase();
     return this.#driver.result(this.#fleet.deps.history, this.#options, this.#trace);
@@ -380,6 +384,39 @@ export class StandbyRun {
       for (const store of stores)
         for (const { message } of await store.check()) notes.broke("stores are sound", message);
     }, STEP_MS);
+  }
+
+  async #auditTarget(): Promise<void> {
+    const [target, sites, notes] = [this.#target, this.#sites, this.#notes];
+    if (target === undefined) return;
+    await this.#waitFor("the new primary continues the backups", () =>
+      sites.hosts(this.#primary).some((name) => {
+        const node = sites.node(name);
+        const status = node instanceof ReplicatedNode ? node.backupStatus() : undefined;
+        return status?.state === "ok" && status.archivedVersion === node?.store.publishedTs;
+      }),
+    );
+    const keyProvider = sites.store.encryption?.provider;
+    const restorer = new Restorer({
+      simulation: this.#simulation,
+      notes,
+      random: this.#random,
+      keyProvider,
+    });
+    restorer.add({
+      open: (environment) => target.openReader(environment),
+      drawMoment: () => undefined,
+      interruptions: 0,
+      done: (result) => {
+        const problem =
+          result.type === "refused"
+            ? result.error.message
+            : this.#journal.differenceAt(Infinity, result.contents);
+        if (problem === undefined) this.#probe("restored-after-promotion");
+        else notes.broke("the newest backup is the new primary's", problem);
+      },
+    });
+    await this.#waitFor("a restore ends", () => restorer.isIdle);
   }
 
   async #waitFor(promise: string, isReached: () => boolean): Promise<void> {
