@@ -1,0 +1,45 @@
+/** Deliberate bugs of the switch between primary and standby, and the tests that notice them. How to add one: tools/mutants/README.md. */
+export const mutants = [
+  {
+    id: "server.standby-no-fence",
+    breaks: "a fenced primary goes on taking writes",
+    file: "packages/server/src/replication/raft-commit-log.ts",
+    find: "if (fence.isRaised && !fence.admits(batch)) throw fenced();",
+    replace: "",
+    tests: {
+      "packages/server/test/standby/planned-switch.test.ts": "a fence outlasts its leader",
+    },
+  },
+  {
+    id: "server.standby-second-promotion",
+    breaks: "a standby founds two clusters",
+    file: "packages/server/src/standby/promotion.ts",
+    find: "isMajority(holders.length + silent, count)",
+    replace: "isMajority(holders.length, count)",
+    tests: {
+      "packages/server/test/standby/promotion.test.ts": "a promotion that a silent node may share",
+    },
+  },
+  {
+    id: "server.standby-silent-discard",
+    breaks: "an old primary drops its diverged commits unasked",
+    file: "packages/server/src/standby/primary-site.ts",
+    find: "if (sharedTs === undefined || this.#lastWriteTs > sharedTs) return;",
+    replace: "if (sharedTs === undefined) return;",
+    tests: {
+      "packages/server/test/standby/forced-promotion.test.ts":
+        "a primary that was cut off fences itself",
+    },
+  },
+  {
+    id: "server.standby-lagging-founder",
+    breaks: "a node that is behind the fork founds the cluster as if it had all commits",
+    file: "packages/server/src/replication/data-log.ts",
+    find: "store.publishedTs === forkTs",
+    replace: "store.publishedTs <= forkTs",
+    tests: {
+      "packages/server/test/standby/planned-switch.test.ts":
+        "nodes of both sites that were down during the switch",
+    },
+  },
+];
