@@ -1,6 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { ReadReplica, type ReplicatedNodeOptions, addressOf } from "@kvs/server";
+import { findMembers } from "./find-members.ts";
 import { type ServerConfig } from "./settings.ts";
 
 interface Closable {
@@ -16,15 +17,15 @@ interface Closable {
  */
 export async function startReadReplica(
   environment: Environment,
-  { nodeId: name, nodeAddress, host, port, joinToken: token }: ServerConfig,
-  { store, join, location, tls, onFailure }: ReplicatedNodeOptions,
+  { nodeId: name, nodeAddress, host, port, join, joinToken: token }: ServerConfig,
+  { store, location, tls, onFailure }: ReplicatedNodeOptions,
   serve: (replica: ReadReplica) => Promise<Closable>,
 ): Promise<Closable> {
   if (port === 0 && nodeAddress === "") {
     throw protocolError("BAD_OPTION", "a read replica has a port that others know: say --port");
   }
   const address = nodeAddress === "" ? addressOf(host, port) : nodeAddress;
-  const seeds = join?.seeds ?? [];
+  const seeds = (): Promise<readonly string[]> => findMembers(join);
   const options = { name, address, seeds, token, location, store, tls, onFailure };
   const replica = await ReadReplica.open(environment, options);
   const server = await serve(replica).catch(async (error: unknown) => {

@@ -1,6 +1,13 @@
 import { type DocumentValue } from "@kvs/codec";
-import { type Connection, type Environment, KvsError, type Timer, isKvsError } from "@kvs/env";
-import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
+import {
+  type Connection,
+  type Environment,
+  KvsError,
+  type Timer,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env";
+import { type ClusterStatus, parseClusterStatus, protocolError } from "@kvs/protocol";
 import {
   type AssignedSource,
   type LeaderAnswer,
@@ -24,7 +31,9 @@ export interface LeaderLinkDependencies {
   /** In which the replica dials other nodes. */
   readonly environment: Environment;
   /** Host and port of members, for the time before a leader has named them. */
-  readonly seeds: () => readonly string[];
+  readonly seeds: () => Promise<readonly string[]>;
+  /** The same from the replica's data. */
+  readonly storedMembers: () => readonly string[];
   readonly report: () => ReplicaReport;
   /** The leader has the replica on its list. `source` is absent while it has chosen none. */
   readonly registered: (source: AssignedSource | undefined) => void;
@@ -46,7 +55,8 @@ export class LeaderLink {
   #wake: (() => void) | undefined;
   #isUrgent = false;
   #isEnding = false;
-  #turn = 0;
+  /** The rest of the current round of members. */
+  #unasked: string[] = [];
   readonly #running: Promise<void>;
 
   constructor(deps: LeaderLinkDependencies) {
@@ -72,10 +82,9 @@ export class LeaderLink {
     let hint: string | undefined;
     let redirects = 0;
     while (!this.#isEnding) {
-      const address = hint ?? this.#nextMember();
-      const answer = await this.#talkTo(address);
+      const answer = await this.#talkTo(hint);
       if (this.problem === undefined) redirects = 0;
-      this.problem = address === undefined ? answer.reason : `${address}: ${answer.reason}`;
+      this.problem = answer.reason;
       if (answer.type === "refused") {
         this.#deps.refused(new KvsError(answer.code, answer.reason, { outcome: "none" }));
         return;
@@ -86,32 +95,41 @@ export class LeaderLink {
     }
   }
 
-  /** Voters come first, because a large cluster may have lost most of its learners. */
-  #nextMember(): string | undefined {
+  /** Voters come first, because a large cluster may have lost most of its learners. @throws {KvsError} if no node is known. */
+  async #nextMember(): Promise<string> {
+    if (this.#unasked.length > 0) return this.#unasked.shift()!;
     const members = (this.cluster?.status.members ?? [])
       .toSorted((a, b) => Number(a.role !== "voter") - Number(b.role !== "voter"))
       .map(({ address }) => address);
-    const addresses = [...new Set([...members, ...this.#deps.seeds()])].filter(Boolean);
-    return addresses[this.#turn++ % addresses.length];
+    const known = [...members, ...this.#deps.storedMembers()].filter(Boolean);
+    const seeds = await this.#deps.seeds().catch((error: unknown) => {
+      if (!isKvsError(error) || known.length === 0) throw error;
+      return [];
+    });
+    this.#unasked = [...new Set([...members, ...seeds, ...known])].filter(Boolean);
+    if (this.#unasked.length > 0) return this.#unasked.shift()!;
+    throw protocolError("NOT_LEADER", "no member of the cluster is known");
   }
 
-  /** Reports to one node for as long as it leads. @returns The answer that ended this. */
-  async #talkTo(address: string | undefined): Promise<EndingAnswer> {
-    if (address === undefined) return elsewhere("no member of the cluster is known");
+  /** Reports to the hinted node, or else the next member, for as long as it leads. @returns The answer that ended this. */
+  async #talkTo(hint: string | undefined): Promise<EndingAnswer> {
+    let place = "";
     try {
+      const address = hint ?? (await this.#nextMember());
+      place = `${address}: `;
       await this.#connect(address);
       for (;;) {
         const isLast = this.#isEnding;
         const answer = await this.#ask();
-        if (answer.type !== "registered") return answer;
+        if (answer.type === "refused") return answer;
+        if (answer.type === "elsewhere") return { ...answer, reason: place + answer.reason };
         if (isLast) return elsewhere("this replica is shutting down");
         this.#take(answer);
         if (!this.#isEnding && !this.#isUrgent) await this.#pause(REPORT_MS);
       }
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      const isRejected = error.code === "NET_REJECTED" && error.details["reason"] === undefined;
-      return elsewhere(isRejected ? NOT_A_PRIMARY : error.message);
+      return elsewhere(place + reasonOf(error));
     } finally {
       this.#connection?.close("discard");
       this.#connection = undefined;
@@ -154,6 +172,7 @@ export class LeaderLink {
       this.cluster = { status, version: cluster.version };
     }
     this.problem = undefined;
+    this.#unasked = [];
     this.#deps.registered(source);
   }
 
@@ -171,6 +190,11 @@ type EndingAnswer = Exclude<LeaderAnswer, { readonly type: "registered" }>;
 const NOT_A_PRIMARY =
   "it takes no read replicas: it is a standby, a replica, or of an older release";
 const CLOSED = elsewhere("it has closed the connection");
+
+function reasonOf(error: KvsError): string {
+  const isRejected = error.code === "NET_REJECTED" && error.details["reason"] === undefined;
+  return isRejected ? NOT_A_PRIMARY : withoutCode(error);
+}
 
 function elsewhere(reason: string): EndingAnswer {
   return { type: "elsewhere", reason };

@@ -47,8 +47,8 @@ export interface ReadReplicaOptions extends Pick<
   readonly name: string;
   /** Host and port at which clients and other replicas reach it. */
   readonly address: string;
-  /** Members of the cluster, as host and port. */
-  readonly seeds: readonly string[];
+  /** Members of the cluster, as host and port. A function is called again while no leader answers, and may throw a `KvsError`. */
+  readonly seeds: readonly string[] | (() => Promise<readonly string[]>);
   /** From `addNode`. It is needed only while the cluster does not know the replica. */
   readonly token?: string | undefined;
   readonly location?: Pick<NodeLocation, "region" | "zone"> | undefined;
@@ -238,7 +238,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
   }
 
   async #start(file: NodeFile): Promise<void> {
-    const { name, store, tailBytes, onFailure } = this.#options;
+    const { name, store, tailBytes, onFailure, seeds } = this.#options;
     this.#node = await FollowerNode.open(this.#environment, {
       name,
       store,
@@ -252,9 +252,10 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     const { follower } = this.#node;
     this.#link = new LeaderLink({
       environment: this.#environment,
-      seeds: () => {
+      seeds: typeof seeds === "function" ? seeds : () => Promise.resolve(seeds),
+      storedMembers: () => {
         const stored = follower.clusterRows.get(MEMBERS_KEY) as MemberList | undefined;
-        return [...this.#options.seeds, ...(stored?.members.map(({ address }) => address) ?? [])];
+        return stored?.members.map(({ address }) => address) ?? [];
       },
       report: () => this.#report(),
       registered: (source) => {

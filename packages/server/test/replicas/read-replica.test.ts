@@ -1,4 +1,5 @@
 import { FOLLOWERS, newestFormat } from "@kvs/codec";
+import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 import { ReadReplica } from "../../src/replicas/read-replica.ts";
 import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
@@ -106,6 +107,22 @@ test("a replica serves its data after a restart although no leader answers", () 
     expect(await (await world.replicated("r1")).kv.get("a", LOCAL)).toBe(1);
     expect(world.replica("r1").whyNotReady()).toMatch(/^no leader answers/);
     await expect(world.start("r2", { token: "" })).rejects.toThrow("no leader has answered");
+  }));
+
+test("a replica looks its seeds up again until they resolve, and says so if they never do", () =>
+  withReplicas(ALONE, async (world) => {
+    const unknown = new KvsError("NET_UNREACHABLE", "db is no known name", { outcome: "none" });
+    let failuresLeft = 3;
+    const seeds = async (): Promise<string[]> => {
+      if (failuresLeft-- > 0) throw unknown;
+      return ["n1:5000"];
+    };
+
+    await world.start("r1", { seeds });
+    failuresLeft = Infinity;
+
+    await world.untilListed({ r1: "n1" });
+    await expect(world.start("r2", { seeds })).rejects.toThrow("(db is no known name)");
   }));
 
 test("a replica is refused with a bad token, or the name or address of a node at work", () =>
