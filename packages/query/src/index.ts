@@ -70,5 +70,5 @@ export { LocalDatabase } from "./engine/local-database.ts";
 export { KeyValueView, enginePartsOf } from "./engine/deprecated.ts";
 export { type EngineParts, type EnginePipe } from "./engine/engine-pipe.ts";
 export { type RowSource } from "./rows/row-store.ts";
-export { noteStandalone, removeStandaloneNote } from "./engine/server-folder.ts";
+export { noteStandalone, removeStandaloneNote, takeProgramFork } from "./engine/server-folder.ts";
 export { versionOfToken } from "./rows/change-log-rows.ts";

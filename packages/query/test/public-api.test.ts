@@ -62,6 +62,7 @@ test("its engine exports these names", () => {
       "readStoredCatalog",
       "removeStandaloneNote",
       "sortKeyOf",
+      "takeProgramFork",
       "valuesAt",
       "versionOfToken",
     ]

@@ -23,7 +23,7 @@ import {
 } from "./backup-options.ts";
 import { storeCompaction } from "./compaction.ts";
 import { DatabaseEngine, type EngineDependencies } from "./database-engine.ts";
-import { isServerFolder, takeOverFolder } from "./server-folder.ts";
+import { isServerFolder, noteProgramFork, takeOverFolder } from "./server-folder.ts";
 
 /** The name of the tree for prepared transactions. */
 const PREPARED_TREE = "prepared-transactions";
@@ -223,6 +223,7 @@ async function openOn(
   startBackup: (() => Promise<void>) | undefined,
 ): Promise<DatabaseEngine> {
   if (await takeOverFolder(environment, path)) {
+    await noteProgramFork(environment, store, path);
     const deps = await engineDependenciesOf(environment, store, path);
     await startBackup?.(); // after the new tree, which would be a gap, and before the engine's first write
     return DatabaseEngine.open(environment, deps);

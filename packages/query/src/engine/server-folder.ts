@@ -9,14 +9,21 @@
  * 1. The note holds the position at which the cluster's log ended. Every start of a server appends to that log, so a note
  *    is void once any release has served the folder again.
  * 2. `node.json` is removed first, and the note last. Whoever finds the note alone finishes the removal.
+ * 3. If the data have a cluster's history, `open` notes their last commit in the file `fork` before its first write. The next
+ *    server begins a timeline there. Otherwise the program's writes into a restored copy would hide from a standby that the
+ *    copy lacks the standby's newest commits.
  */
 import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Environment, readFullyAt } from "@kvs/env";
-import { findLogEnd, replaceFile } from "@kvs/txn";
+import { type Environment, TurnBudget, readFullyAt } from "@kvs/env";
+import { type Store, type Timestamp, findLogEnd, replaceFile } from "@kvs/txn";
+import { KeyFollower } from "./key-follower.ts";
 
 /** It says who the node is. */
 const NODE_FILE = "node.json";
 const NOTE_FILE = "standalone";
+const FORK_FILE = "fork";
+/** Where a cluster keeps its history. */
+const HISTORY_ROW = { database: "_cluster", key: "history" } as const;
 const LOG_DIRECTORY = "raft";
 const SESSIONS_FILE = "sessions";
 /** More than a position has digits. */
@@ -44,7 +51,7 @@ export function noteStandalone(
 export async function takeOverFolder(environment: Environment, path: string): Promise<boolean> {
   const { disk } = environment;
   if (await isServerFolder(environment, path)) {
-    const note = await readNote(environment, path);
+    const note = await readNote(environment, `${path}/${NOTE_FILE}`);
     if (note === undefined) return false;
     if (note !== `${await findLogEnd(environment, `${path}/${LOG_DIRECTORY}`)}\n`) return false;
     await disk.unlink(`${path}/${NODE_FILE}`);
@@ -73,9 +80,43 @@ export async function removeStandaloneNote(environment: Environment, path: strin
   await disk.syncDirectory(path);
 }
 
+/** Rule 3. Call it before a program writes in the store. */
+export async function noteProgramFork(
+  environment: Environment,
+  store: Store,
+  path: string,
+): Promise<void> {
+  const rows = new KeyFollower(HISTORY_ROW.database).read(store, TurnBudget.of(environment.clock));
+  let hasHistory = false;
+  for await (const [key] of rows) hasHistory ||= key === HISTORY_ROW.key;
+  if (!hasHistory) return;
+  const file = `${path}/${FORK_FILE}`;
+  // A process that was killed may have written the file without syncing its directory.
+  if ((await environment.disk.stat(file)) !== undefined) await environment.disk.syncDirectory(path);
+  else await replaceFile(environment, path, file, encodeUtf8(`${store.publishedTs}\n`));
+}
+
+/**
+ * Gives `use` the last commit before a program first opened the folder, or `undefined` if none has. Then it removes that note.
+ * A damaged note reads as 0, so that no follower takes its data for an ancestor.
+ */
+export async function takeProgramFork(
+  environment: Environment,
+  path: string,
+  use: (forkTs: Timestamp | undefined) => Promise<void>,
+): Promise<void> {
+  const { disk } = environment;
+  const file = `${path}/${FORK_FILE}`;
+  if ((await disk.stat(file)) === undefined) return use(undefined);
+  const note = (await readNote(environment, file)) ?? "";
+  await use(/^\d+\n$/.test(note) ? Number(note) : 0);
+  await disk.unlink(file);
+  await disk.syncDirectory(path);
+}
+
 async function readNote({ disk }: Environment, path: string): Promise<string | undefined> {
-  if ((await disk.stat(`${path}/${NOTE_FILE}`)) === undefined) return undefined;
-  const file = await disk.open(`${path}/${NOTE_FILE}`, { readOnly: true });
+  if ((await disk.stat(path)) === undefined) return undefined;
+  const file = await disk.open(path, { readOnly: true });
   try {
     const bytes = new Uint8Array(NOTE_BYTES_MAX);
     const note = bytes.subarray(0, await readFullyAt(file, bytes, 0));

@@ -105,9 +105,19 @@ export class FollowerStore {
     return { history: historyOf(this.state, this.accounts.clusterRows), timestamp: this.version };
   }
 
+  /** As `HistoryNote.isAheadOfSource`. */
+  get isAheadOfSource(): boolean {
+    return this.state.historyNote?.isAheadOfSource === true;
+  }
+
+  async noteAheadOfSource(): Promise<void> {
+    if (this.isAheadOfSource) return;
+    await this.state.noteHistory({ history: this.position.history, isAheadOfSource: true });
+  }
+
   /** Call it before commits of a source are applied, once its history has the store as an ancestor. */
   async adopt(history: History): Promise<void> {
-    if (history.at(-1)?.id !== this.position.history.at(-1)?.id)
+    if (this.isAheadOfSource || history.at(-1)?.id !== this.position.history.at(-1)?.id)
       await this.state.noteHistory({ history });
   }
 

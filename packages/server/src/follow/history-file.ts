@@ -17,9 +17,15 @@ export interface HistoryNote {
   readonly history: History;
   /** The cluster for which the last timeline was begun, so that it does not begin another one. Followers have none. */
   readonly clusterId?: number | undefined;
+  /** Of a follower: a source with this history has lacked its newest commit, and no source has given it commits since. */
+  readonly isAheadOfSource?: boolean | undefined;
 }
 
-const NOTE = z.object({ history: HISTORY, clusterId: z.optional(z.number()) });
+const NOTE = z.object({
+  history: HISTORY,
+  clusterId: z.optional(z.number()),
+  isAheadOfSource: z.optional(z.boolean()),
+});
 
 /** @param directory The store's. The file is durable when this resolves. */
 export function writeHistoryFile(

@@ -8,6 +8,8 @@
  *
  * 1. The store changes only if it is empty, or an ancestor of the source's data, or an administrator has discarded it.
  * 2. After a stream has failed, the next round begins with the next source. `SourceWatch` brings the follower back.
+ * 3. A source whose files were replaced by older ones keeps its history. Only its log shows that it lacks the store's newest
+ *    commit, and only until that is truncated. So the follower notes this durably, and then takes `gone` for `diverged`.
  */
 import {
   type CancelSignal,
@@ -63,6 +65,10 @@ export class Puller {
   progress: Progress = { state: "paused" };
   /** The newest commit that a source has named. */
   sourceTs: Timestamp = 0;
+  /** The newest timeline of the last source from which the data were found to have diverged. */
+  divergedTimeline: string | undefined;
+  /** If set, `mayDiscard` holds only for a source whose history has this timeline. */
+  discardsFor: string | undefined;
   /** Whether the next copy may replace data that have diverged. */
   mayDiscard = false;
   readonly #deps: PullerDependencies;
@@ -168,9 +174,12 @@ export class Puller {
     const { position } = data;
     const answer = await orCanceled(source.commitsAfter(position, signal), signal);
     if (answer.type === "behind") return "behind";
-    if (answer.type === "diverged" || !continues(position, answer.history)) {
-      if (this.mayDiscard) return "gone";
-      throw diverged(position, answer);
+    if (answer.type === "diverged" && continues(position, answer.history))
+      await data.noteAheadOfSource();
+    const isLacking = answer.type === "gone" ? data.isAheadOfSource : answer.type === "diverged";
+    if (isLacking || !continues(position, answer.history)) {
+      if (this.#mayDiscardFor(answer)) return "gone";
+      throw this.#diverged(position, answer);
     }
     this.sourceTs = answer.newestTs;
     if (answer.type !== "commits") return "gone";
@@ -203,9 +212,10 @@ export class Puller {
   async #copy(source: CommitSource, untilTs: Timestamp, signal: CancelSignal): Promise<undefined> {
     const { data } = this.#deps;
     const { position } = data;
-    const { mayDiscard } = this;
     const copy = await orCanceled(source.copy(signal), signal);
-    if (!mayDiscard && !continues(position, copy.history)) throw diverged(position, copy);
+    const mayDiscard = this.#mayDiscardFor(copy);
+    if (!mayDiscard && (data.isAheadOfSource || !continues(position, copy.history)))
+      throw this.#diverged(position, copy);
     this.#report({ state: "copying", source });
     const accepts = (timestamp: Timestamp): boolean =>
       timestamp <= untilTs && (mayDiscard || timestamp >= position.timestamp);
@@ -217,6 +227,18 @@ export class Puller {
     this.mayDiscard = false;
     this.#first = source.name;
     return undefined;
+  }
+
+  #mayDiscardFor({ history }: Pick<SourceHead, "history">): boolean {
+    const { mayDiscard, discardsFor } = this;
+    return (
+      mayDiscard && (discardsFor === undefined || history.some(({ id }) => id === discardsFor))
+    );
+  }
+
+  #diverged(position: Position, source: Pick<SourceHead, "history">): KvsError {
+    this.divergedTimeline = source.history.at(-1)?.id;
+    return diverged(position, source);
   }
 
   #report(progress: Progress): void {

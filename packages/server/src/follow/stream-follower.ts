@@ -282,9 +282,19 @@ export class StreamFollower {
     return this.version >= timestamp;
   }
 
-  /** Lets the next copy replace data that are no ancestor of the source's. A restart forgets the permission. */
-  discardDiverged(): void {
+  /** The newest timeline of the last source from which the data were found to have diverged. */
+  get divergedTimeline(): string | undefined {
+    return this.#puller.divergedTimeline;
+  }
+
+  /**
+   * Lets the next copy replace data that are no ancestor of the source's. A restart forgets the permission.
+   *
+   * @param timeline The source's history must have it. Default: any source will do.
+   */
+  discardDiverged(timeline?: string): void {
     this.#puller.mayDiscard = true;
+    this.#puller.discardsFor = timeline;
     if (this.#puller.progress.state !== "copying") this.#puller.restart();
   }
 

@@ -1,6 +1,7 @@
 import { type Environment, Mutex, isKvsError } from "@kvs/env";
 import { notLeader } from "@kvs/protocol";
-import { type DatabaseEngine } from "@kvs/query/engine";
+import { type DatabaseEngine, takeProgramFork } from "@kvs/query/engine";
+import { type Timestamp } from "@kvs/txn";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { type NodeFile } from "../replication/node-file.ts";
@@ -63,11 +64,15 @@ export class Timelines {
     // A snapshot from before the first commit of a promoted cluster lacks its timeline.
     const promoted = file.site?.promotion?.history ?? [];
     if (promoted.length > history.length) await state.noteHistory({ history: promoted, clusterId });
-    if (!file.isSeceded || history.length === 0 || state.historyNote?.clusterId === clusterId)
-      return;
-    const position = { history, timestamp: state.store.publishedTs };
-    const id = drawTimelineId(environment.random);
-    await state.noteHistory({ history: beginTimeline(position, id), clusterId });
+    if (!file.isSeceded || history.length === 0) return;
+    const begin = (earlier: History, timestamp: Timestamp): History =>
+      beginTimeline({ history: earlier, timestamp }, drawTimelineId(environment.random));
+    await takeProgramFork(environment, state.path, async (programTs) => {
+      if (state.historyNote?.clusterId === clusterId) return;
+      // A program's writes get a timeline of their own, because the feed takes the last fork for the beginning of the log.
+      const earlier = programTs === undefined ? history : begin(history, programTs);
+      await state.noteHistory({ history: begin(earlier, state.store.publishedTs), clusterId });
+    });
   }
 
   /** Commits the row if the file is ahead of it. Call it before a new leader takes writes. */
