@@ -254,7 +254,8 @@ export class PrimarySite implements SiteRole {
   ): Promise<void> {
     const { environment, fence, replica, timelines } = this.#deps;
     const log = replica.leadership.require();
-    await engine.enable(FOLLOWERS);
+    // After a fork the fence is up already and would refuse the format's commit. Without the row, a restart would lower it.
+    if (reason.forkTs === undefined) await engine.enable(FOLLOWERS);
     await fence.whileProposing(async () => {
       await log.settle();
       const row: FenceRow = {
@@ -336,7 +337,9 @@ export class PrimarySite implements SiteRole {
   async #depart(mayDiscard: boolean): Promise<void> {
     const { file, fence, timelines } = this.#deps;
     const { clusterId, site } = roleIn(file);
-    const departure = { clusterId, timeline: timelines.history.at(-1)!.id, mayDiscard };
+    const timeline = timelines.history.at(-1)!.id;
+    const discardsFor = this.#otherState!.history.at(-1)?.id ?? "";
+    const departure = { clusterId, timeline, mayDiscard, discardsFor };
     const departures = [...site.departures, departure].slice(-DEPARTURES_MAX);
     const members = fence.row?.members ?? this.#membersWithData();
     await this.#becomeStandby(
@@ -355,7 +358,8 @@ export class PrimarySite implements SiteRole {
     if (members.every(({ id }) => id !== nodeId)) return; // a witness, or one that was removed
     // A node that has not even applied the history cannot prove that it lacks nothing but commits.
     const mayDiscard = departure.mayDiscard || timelines.history.length === 0;
-    const record = asStandby(site, { mayDiscard, disks: file.founders ?? [] });
+    const { discardsFor } = departure;
+    const record = asStandby(site, { mayDiscard, discardsFor, disks: file.founders ?? [] });
     await file.setNextRole({ clusterId, nodeId, members, site: record });
     environment.trace.event("info", "server.standby", "this node becomes a standby");
     void this.#peers.ask({ type: "state" });

@@ -26,6 +26,8 @@ export interface Departure {
   readonly timeline: string;
   /** Whether a node may drop commits that the other site lacks. */
   readonly mayDiscard: boolean;
+  /** The other site's newest timeline at that time. If that site is later made anew or restored without it, nothing is dropped. */
+  readonly discardsFor?: string | undefined;
 }
 
 export interface StandbyRecord {
@@ -39,6 +41,8 @@ export interface StandbyRecord {
   readonly canceledTs: Timestamp;
   /** As `Departure.mayDiscard`, until the store follows the other site. */
   readonly mayDiscard: boolean;
+  /** As `Departure.discardsFor`. */
+  readonly discardsFor?: string | undefined;
 }
 
 export interface SiteRecord {
@@ -67,6 +71,7 @@ export const FIRST_EPOCH: SiteRecord = { epoch: 0, departures: [] };
 
 export const COUNT: z.ZodMiniType<number> = z.int().check(z.nonnegative());
 const MEMBERS = z.array(z.object({ id: COUNT, name: z.string(), address: z.string() }));
+const DISCARD = { mayDiscard: z.boolean(), discardsFor: z.optional(z.string()) };
 const DISKS = z.array(z.object({ id: COUNT, diskId: z.string() }));
 
 export const PROMOTION: z.ZodMiniType<Promotion> = z.object({
@@ -80,16 +85,14 @@ export const PROMOTION: z.ZodMiniType<Promotion> = z.object({
 
 export const SITE_RECORD: z.ZodMiniType<SiteRecord> = z.object({
   epoch: COUNT,
-  departures: z.array(
-    z.object({ clusterId: COUNT, timeline: z.string(), mayDiscard: z.boolean() }),
-  ),
+  departures: z.array(z.object({ clusterId: COUNT, timeline: z.string(), ...DISCARD })),
   standby: z.optional(
     z.object({
       disks: DISKS,
       promised: COUNT,
       accepted: z.optional(z.object({ ballot: COUNT, promotion: PROMOTION })),
       canceledTs: COUNT,
-      mayDiscard: z.boolean(),
+      ...DISCARD,
     }),
   ),
   promotion: z.optional(PROMOTION),

@@ -71,7 +71,8 @@ export class StandbySite implements SiteRole {
     });
     const sources = (): CommitSource[] => this.#sources(this.#peers.others, true);
     this.#acceptor = new Acceptor({ environment, file, follower, sources });
-    if (this.#acceptor.record.mayDiscard) follower.discardDiverged();
+    const { mayDiscard, discardsFor } = this.#acceptor.record;
+    if (mayDiscard) follower.discardDiverged(discardsFor);
     this.#loop = new Repeating(environment, () => this.#look());
   }
 
@@ -345,10 +346,11 @@ export class StandbySite implements SiteRole {
   async #discard(): Promise<boolean> {
     const { environment, follower } = this.#deps;
     if (this.#condition().state !== "diverged") return false;
-    await this.#acceptor.save({ mayDiscard: true });
+    const discardsFor = this.#promotion?.history.at(-1)!.id ?? follower.divergedTimeline;
+    await this.#acceptor.save({ mayDiscard: true, discardsFor });
     const fields = { version: follower.position.timestamp };
     environment.trace.event("warn", "server.standby", "diverged commits are discarded", fields);
-    if (this.#leftOut === undefined) follower.discardDiverged();
+    if (this.#leftOut === undefined) follower.discardDiverged(discardsFor);
     else await this.#join(this.#leftOut.role);
     return true;
   }
@@ -360,7 +362,7 @@ export class StandbySite implements SiteRole {
   async #learnFrom(peer: PeerState): Promise<void> {
     const { role, diskId } = peer;
     const { epoch } = this.#deps.file.site!;
-    const { disks, mayDiscard } = this.#acceptor.record;
+    const { disks, mayDiscard, discardsFor } = this.#acceptor.record;
     if (this.#isOver || role.site.epoch < epoch) return;
     if (role.site.promotion !== undefined) return this.#join(role);
     if (role.site.standby === undefined) {
@@ -368,7 +370,7 @@ export class StandbySite implements SiteRole {
     } else if (role.site.epoch > epoch) {
       // The site has been a primary since this node last looked, or since it lost its disk.
       const nodeId = role.members.find(({ name }) => name === this.#name)?.id;
-      const site = asStandby(role.site, { mayDiscard });
+      const site = asStandby(role.site, { mayDiscard, discardsFor });
       if (nodeId !== undefined) await this.#become({ ...role, nodeId, site });
     } else if (diskId !== undefined && disks.every((each) => each.diskId !== diskId)) {
       const others = disks.filter(({ id }) => id !== role.nodeId);

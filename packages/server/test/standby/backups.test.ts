@@ -91,3 +91,24 @@ test("sites that know only the target switch by a fence in its log, and the old 
     await sites.expectPrimary("b", "a");
   });
 });
+
+test("an old primary that no node ever followed stays fenced after a restart without its other site", async () => {
+  const options = sharedTarget();
+  const standbyOf = (host: string, environment: Environment): OtherSite => {
+    const target = options.open(`${host} reads`, environment);
+    return { name: target.url, sources: () => [archiveSource(environment, { target })] };
+  };
+  await withSites({ ...options, standbyOf }, async (sites) => {
+    const { forkVersion } = await sites.promote("b1", true);
+    await untilArchived(sites, "b1", 2);
+    await sites.write("a");
+    await sites.until(() => sites.status("a1")?.state === "diverged");
+    await sites.sleep(1000);
+
+    sites.crash("a1");
+    sites.dropFlag("a1");
+    await sites.restart("a1");
+
+    expect(sites.status("a1")).toMatchObject({ role: "fenced", state: "diverged", forkVersion });
+  });
+});

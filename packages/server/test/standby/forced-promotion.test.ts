@@ -161,3 +161,32 @@ test("a standby's directory is not opened as a cluster of its own", async () => 
     await expect(opening).rejects.toThrow(/those of a standby/);
   });
 });
+
+test("an old primary that has yet to copy the new one keeps its data if that one is made anew", async () => {
+  await withSites({ a: 3, b: 1 }, async (sites) => {
+    let isCopying = false;
+    await sites.sleep(3000);
+    const link = sites.cut();
+    await sites.promote("b1", true);
+    await sites.leader("b");
+    // Their fence is the only commit that b1 lacks, so the nodes need no word to replace their stores.
+    sites.onDiskCall = (host, { path }) => {
+      if (isCopying || !host.startsWith("a") || !path.includes("state-")) return;
+      isCopying = true;
+      sites.cut();
+    };
+    link.heal();
+    await sites.until(() => isCopying);
+
+    sites.loseDisk("b1");
+    sites.dropFlag("b1");
+    await sites.restart("b1");
+    sites.simulation.network.heal();
+    await sites.sleep(30_000);
+
+    for (const host of sites.hosts("a")) expect(await sites.keys(host)).toEqual(sites.written);
+    expect(sites.status("a1")).toMatchObject({ role: "standby", state: "diverged" });
+    expect(await sites.site("a1").discardDiverged()).toBe(true);
+    await sites.untilFollowing("a", "b");
+  });
+});

@@ -246,6 +246,11 @@ export class Sites {
     return sleep(this.#environment!.clock, ms);
   }
 
+  /** The host names no other site from its next start on. */
+  dropFlag(host: string): void {
+    this.#flagged.delete(host);
+  }
+
   /** Cuts the link between the sites. */
   cut(): { heal(): void } {
     return this.simulation.network.cutRegion("a");
