@@ -12,6 +12,7 @@ import { largeWriteScenarios } from "./scenarios/large-writes.ts";
 import { memoryScenarios } from "./scenarios/memory.ts";
 import { noSync } from "./scenarios/no-sync.ts";
 import { powerCut } from "./scenarios/power-cut.ts";
+import { regions } from "./scenarios/regions.ts";
 
 /** Every scenario, in the order in which a run without a name takes them. */
 export const scenarios: readonly Scenario[] = [
@@ -23,6 +24,7 @@ export const scenarios: readonly Scenario[] = [
   hostile,
   decoders,
   cluster,
+  regions,
   availability,
   imageOf("sources"),
   ...memoryScenarios("full"),

@@ -12,6 +12,8 @@ export interface Fault {
   /** Whether a cluster that keeps its promises serves clients before it is mended. */
   readonly isEndured: boolean;
   strike(target: Target): Promise<void> | void;
+  /** Waits, while the clients go on, for what must follow the mending. @throws {Error} if it does not come. */
+  recover?(fleet: Fleet): Promise<void>;
 }
 
 export interface Target {

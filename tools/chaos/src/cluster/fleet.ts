@@ -7,6 +7,7 @@ import { type DocumentValue } from "@kvs/codec";
 import { type Environment, isKvsError } from "@kvs/env";
 import { changedEnvironment, changesOf } from "@kvs/mutants-tool";
 import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
+import { type HealthReport } from "@kvs/server";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { type Sandbox } from "../sandbox.ts";
 import { openWorld } from "./host-world.ts";
@@ -14,6 +15,8 @@ import { LOOPBACK } from "./delaying-proxy.ts";
 import { Wires } from "./wires.ts";
 
 export const NODES = ["n1", "n2", "n3"] as const;
+/** Read replicas, in a fleet that has regions. */
+const REPLICAS = ["r1", "r2"] as const;
 /** Machines of clients. */
 export const CLIENTS = ["c1", "c2", "c3"] as const;
 /** A machine that no fault ever cuts off: what is asked there says how the cluster is. */
@@ -21,7 +24,7 @@ export const WITNESS = "witness";
 
 const PROGRAM = fileURLToPath(new URL("../cluster-node-main.ts", import.meta.url));
 /** A server has the thread from four cores on. Leadership moves, so the faults meet leaders and followers of both kinds. */
-const NETWORK_THREADS = { n1: "on", n2: "off", n3: "on" } as const;
+const NETWORK_THREADS = { n1: "on", n2: "off", n3: "on", r1: "off", r2: "on" } as const;
 const POLL_MS = 50;
 /** A node that is asked how it is, and may stand still, is given so long. */
 const STATUS_TIMEOUT_MS = 1000;
@@ -32,12 +35,26 @@ export const PATIENCE_MS = 90_000;
 /** So few that a node that was away for a while gets an image. */
 const LOG_ENTRIES = "100";
 
+/** One voter, the majority, and a region without a member, where one replica is the relay of the other. */
+export const REGIONS = {
+  eu: ["n1", "c1"],
+  us: ["n2", "n3", "c2"],
+  ap: ["r1", "r2", "c3"],
+} as const;
+export const PREFERRED_REGION = "eu";
+/** Each way between two regions. */
+const REGION_DELAY_MS = 80;
+
 export type NodeName = (typeof NODES)[number];
+export type ReplicaName = (typeof REPLICAS)[number];
+export type Region = keyof typeof REGIONS;
 
 export interface FleetOptions {
   readonly mutants: readonly string[];
   /** Whether leaders read by a lease. */
   readonly hasLeases: boolean;
+  /** Whether the hosts are spread over `REGIONS`, with read replicas. Default: false. */
+  readonly hasRegions?: boolean;
 }
 
 /** Three servers in processes of their own that are one cluster, and the network between them and to clients. */
@@ -47,7 +64,7 @@ export class Fleet {
   readonly violations: string[] = [];
   readonly #sandbox: Sandbox;
   readonly #options: FleetOptions;
-  readonly #nodes = new Map<NodeName, ServerProcess>();
+  readonly #nodes = new Map<NodeName | ReplicaName, ServerProcess>();
 
   private constructor(sandbox: Sandbox, options: FleetOptions, wires: Wires) {
     this.#sandbox = sandbox;
@@ -57,14 +74,22 @@ export class Fleet {
 
   /** Founds a cluster. */
   static async found(sandbox: Sandbox, options: FleetOptions): Promise<Fleet> {
-    const wires = await Wires.open([...NODES, ...CLIENTS, WITNESS], NODES);
+    const servers = [...NODES, ...(options.hasRegions === true ? REPLICAS : [])];
+    const wires = await Wires.open([...servers, ...CLIENTS, WITNESS], servers);
     const fleet = new Fleet(sandbox, options, wires);
+    for (const [one, other] of options.hasRegions === true ? remotePairs() : [])
+      wires.separate(one, other, REGION_DELAY_MS);
     await Promise.all(NODES.map((name) => fleet.start(name)));
+    await Promise.all(fleet.replicas.map((name) => fleet.#addReplica(name)));
     return fleet;
   }
 
+  get replicas(): readonly ReplicaName[] {
+    return this.#options.hasRegions === true ? REPLICAS : [];
+  }
+
   /** Where the data of a node are. */
-  folderOf(name: NodeName): string {
+  folderOf(name: NodeName | ReplicaName): string {
     return join(this.#sandbox.folder, name);
   }
 
@@ -77,13 +102,30 @@ export class Fleet {
   /** An empty node joins in the place of one that does not run, under its name. */
   async exchange(name: NodeName, token: string): Promise<void> {
     await rm(this.folderOf(name), { recursive: true });
-    const seeds = Object.values(this.wires.detoursOf(name)).map((port) => `${LOOPBACK}:${port}`);
     const place = ["--node-address", Wires.addressOf(name)];
-    await this.#start(name, [...place, "--join", seeds.join(), "--join-token", token]);
+    await this.#start(name, [...place, "--join", this.#seedsOf(name), "--join-token", token]);
   }
 
-  async #start(name: NodeName, membership: readonly string[]): Promise<void> {
-    const { mutants, hasLeases } = this.#options;
+  /** A server resolves the names in `--join` by itself, so it gets the proxies that lead to the other members. */
+  #seedsOf(name: NodeName | ReplicaName): string {
+    const detours = this.wires.detoursOf(name);
+    const others = NODES.filter((each) => each !== name);
+    return others.map((each) => `${LOOPBACK}:${detours[Wires.addressOf(each)]}`).join();
+  }
+
+  async #addReplica(name: ReplicaName): Promise<void> {
+    await using operator = await this.connect(this.worldOf(WITNESS), "witness", PATIENCE_MS);
+    const { token } = await operator.cluster().addNode({ name });
+    await this.#startReplica(name, ["--join-token", token]);
+  }
+
+  #startReplica(name: ReplicaName, token: readonly string[] = []): Promise<void> {
+    const place = ["--node-address", Wires.addressOf(name)];
+    return this.#start(name, [...place, "--read-replica", "--join", this.#seedsOf(name), ...token]);
+  }
+
+  async #start(name: NodeName | ReplicaName, membership: readonly string[]): Promise<void> {
+    const { mutants, hasLeases, hasRegions = false } = this.#options;
     const settings = { detours: this.wires.detoursOf(name) };
     const changes = changesOf(mutants);
     const node = await ServerProcess.start({
@@ -105,6 +147,7 @@ export class Fleet {
         "--log-entries",
         LOG_ENTRIES,
         ...(hasLeases ? ["--lease-reads"] : []),
+        ...(hasRegions ? ["--region", regionOf(name), "--preferred-region", PREFERRED_REGION] : []),
       ],
     });
     this.#nodes.set(name, node);
@@ -123,7 +166,7 @@ export class Fleet {
   }
 
   /** Ends the process of a node in good order. */
-  async stop(name: NodeName): Promise<void> {
+  async stop(name: NodeName | ReplicaName): Promise<void> {
     const ending = await this.#forget(name)?.stop("SIGTERM");
     if (ending === undefined || ending.exitCode === 0) return;
     this.violations.push(`${name} did not stop cleanly: exit code ${ending.exitCode}`);
@@ -140,6 +183,14 @@ export class Fleet {
     this.wires.mend();
     const dead = NODES.filter((name) => !this.#nodes.has(name));
     await Promise.all(dead.map((name) => this.start(name)));
+    const deadReplicas = this.replicas.filter((name) => !this.#nodes.has(name));
+    await Promise.all(deadReplicas.map((name) => this.#startReplica(name)));
+  }
+
+  /** Nothing crosses the border of a region any more. */
+  cut(region: Region): void {
+    for (const [from, to] of remotePairs())
+      if (regionOf(from) === region || regionOf(to) === region) this.wires.silence(from, to);
   }
 
   /** Who leads, as the newest of those say that do. */
@@ -162,19 +213,40 @@ export class Fleet {
       const places = new Set(
         statuses.flatMap(({ appliedIndex, commitIndex }) => [appliedIndex, commitIndex]),
       );
-      if (statuses.length === NODES.length && places.size === 1) return true;
+      const isEven = statuses.length === NODES.length && places.size === 1;
+      if (isEven && (await this.areReplicasCurrent())) return true;
       await wait(POLL_MS);
     }
     return false;
   }
 
+  /** Whether each read replica has just had a leader confirm that it lacks nothing. */
+  async areReplicasCurrent(): Promise<boolean> {
+    const current = (await this.statuses(this.replicas)).filter(({ nodeName, replicas }) =>
+      replicas?.some(({ name, lagMs }) => name === nodeName && lagMs === 0),
+    );
+    return current.length === this.replicas.length;
+  }
+
+  /** The newest commit that a read replica has applied; 0 if it does not answer. */
+  async versionOf(name: ReplicaName): Promise<number> {
+    const signal = AbortSignal.timeout(STATUS_TIMEOUT_MS);
+    const asked = fetch(`http://${LOOPBACK}:${this.#nodes.get(name)!.port}/health`, { signal });
+    const health = await asked.then((response) => response.json()).catch(() => undefined);
+    return (health as HealthReport | undefined)?.follower?.version ?? 0;
+  }
+
   /** What each node knows of the cluster, of those that answer. */
-  async statuses(): Promise<readonly ClusterStatus[]> {
-    const asked = [...this.#nodes.values()].map(async ({ port }) => {
-      const signal = AbortSignal.timeout(STATUS_TIMEOUT_MS);
-      const response = await fetch(`http://${LOOPBACK}:${port}/cluster`, { signal });
-      return parseClusterStatus((await response.json()) as DocumentValue);
-    });
+  async statuses(
+    names: readonly (NodeName | ReplicaName)[] = NODES,
+  ): Promise<readonly ClusterStatus[]> {
+    const asked = names
+      .flatMap((name) => this.#nodes.get(name) ?? [])
+      .map(async ({ port }) => {
+        const signal = AbortSignal.timeout(STATUS_TIMEOUT_MS);
+        const response = await fetch(`http://${LOOPBACK}:${port}/cluster`, { signal });
+        return parseClusterStatus((await response.json()) as DocumentValue);
+      });
     const answers = await Promise.allSettled(asked);
     return answers.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
   }
@@ -213,10 +285,23 @@ export class Fleet {
     this.wires.close();
   }
 
-  #forget(name: NodeName): ServerProcess | undefined {
+  #forget(name: NodeName | ReplicaName): ServerProcess | undefined {
     const node = this.#nodes.get(name);
     this.#nodes.delete(name);
     this.wires.lead(name, undefined);
     return node;
   }
+}
+
+export function regionOf(host: string): Region {
+  const regions = Object.keys(REGIONS) as Region[];
+  return regions.find((region) => REGIONS[region].some((each) => each === host))!;
+}
+
+/** Each two hosts in different regions, in both orders. */
+function remotePairs(): (readonly [string, string])[] {
+  const hosts = Object.values(REGIONS).flat();
+  return hosts.flatMap((from) =>
+    hosts.filter((to) => regionOf(to) !== regionOf(from)).map((to) => [from, to] as const),
+  );
 }

@@ -3,7 +3,14 @@ import { type Database } from "@kvs/protocol";
 import { Store } from "@kvs/txn";
 import { findStoppedNode } from "@kvs/server";
 import { findDifference, rowsOf } from "@kvs/simulator-tool";
-import { type Fleet, NODES, type NodeName, PATIENCE_MS, WITNESS } from "./fleet.ts";
+import {
+  type Fleet,
+  NODES,
+  type NodeName,
+  PATIENCE_MS,
+  type ReplicaName,
+  WITNESS,
+} from "./fleet.ts";
 
 /** Keys that clients remove: a request that was given up may still do so, late. */
 const REMOVED_KEYS = "gone-";
@@ -57,7 +64,7 @@ async function versionsOf({ kv }: Database): Promise<Map<string, number>> {
 
 /** What the store of a stopped node holds. */
 interface Replica {
-  readonly name: NodeName;
+  readonly name: NodeName | ReplicaName;
   /** The timestamp of its newest write. */
   readonly newestTs: number;
   readonly rows: ReadonlyMap<string, number>;
@@ -78,7 +85,10 @@ export async function compareReplicas(fleet: Fleet): Promise<string[]> {
     const leader = await fleet.findLeader();
     for (const name of NODES) if (name !== leader) await fleet.stop(name);
     await fleet.stop(leader);
-    const replicas = await Promise.all(NODES.map((name) => readReplica(fleet, name)));
+    // A leader would commit that a read replica has shut down.
+    await Promise.all(fleet.replicas.map((name) => fleet.stop(name)));
+    const names = [...NODES, ...fleet.replicas];
+    const replicas = await Promise.all(names.map((name) => readReplica(fleet, name)));
     const damage = replicas.flatMap((replica) => replica.damage);
     const ends = replicas.map(({ newestTs }) => newestTs);
     if (new Set(ends).size === 1) return [...damage, ...findDifferences(replicas)];
@@ -88,7 +98,7 @@ export async function compareReplicas(fleet: Fleet): Promise<string[]> {
   }
 }
 
-async function readReplica(fleet: Fleet, name: NodeName): Promise<Replica> {
+async function readReplica(fleet: Fleet, name: Replica["name"]): Promise<Replica> {
   const environment = createNodeEnvironment();
   const { store: options } = await findStoppedNode(environment, fleet.folderOf(name));
   await using store = await Store.open(environment, {

@@ -108,6 +108,7 @@ export class Round {
     const mendedMs = performance.now();
     await this.#serve();
     this.#recoveryMs = Math.round(performance.now() - mendedMs);
+    await fault.recover?.(fleet);
   }
 
   async #end(): Promise<void> {

@@ -53,7 +53,7 @@ export class Way {
 
   async #pass(dueMs: number): Promise<void> {
     // A timer may fire up to a millisecond early.
-    while (performance.now() < dueMs) await wait(dueMs - performance.now());
+    for (let leftMs; (leftMs = dueMs - performance.now()) > 0;) await wait(leftMs);
     while (this.#opening !== undefined) await this.#opening.promise;
   }
 }

@@ -31,7 +31,8 @@ export function clusterWith(faults: readonly Fault[]): Scenario {
   };
 }
 
-async function playRounds(
+/** Makes the faults in a drawn order, and in the end compares what all servers hold. */
+export async function playRounds(
   fleet: Fleet,
   faults: readonly Fault[],
   context: ScenarioContext,
