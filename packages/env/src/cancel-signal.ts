@@ -58,6 +58,39 @@ class OwnSignal implements CancelSignal {
   }
 }
 
+/** A signal that is set when one of two is. It needs no clean-up, and calls a listener once for each of the two. */
+export function eitherSignal(first: CancelSignal, second: CancelSignal | undefined): CancelSignal {
+  return second === undefined ? first : new EitherSignal(first, second);
+}
+
+class EitherSignal implements CancelSignal {
+  readonly #first: CancelSignal;
+  readonly #second: CancelSignal;
+
+  constructor(first: CancelSignal, second: CancelSignal) {
+    this.#first = first;
+    this.#second = second;
+  }
+
+  get aborted(): boolean {
+    return this.#first.aborted || this.#second.aborted;
+  }
+
+  get reason(): unknown {
+    return this.#first.aborted ? this.#first.reason : this.#second.reason;
+  }
+
+  addEventListener(type: "abort", listener: () => void): void {
+    this.#first.addEventListener(type, listener);
+    this.#second.addEventListener(type, listener);
+  }
+
+  removeEventListener(type: "abort", listener: () => void): void {
+    this.#first.removeEventListener(type, listener);
+    this.#second.removeEventListener(type, listener);
+  }
+}
+
 /**
  * Throws the reason of a signal that is already cancelled; does nothing otherwise.
  *

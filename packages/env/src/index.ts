@@ -6,7 +6,7 @@ export {
   type StreamHandlers,
   type StreamListenOptions,
 } from "./byte-stream.ts";
-export { type CancelSignal, CancelSource, throwIfCanceled } from "./cancel-signal.ts";
+export { type CancelSignal, CancelSource, eitherSignal, throwIfCanceled } from "./cancel-signal.ts";
 export {
   type Cipher,
   type CipherMessage,

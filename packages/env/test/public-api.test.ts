@@ -32,6 +32,7 @@ test("the package exports these names", () => {
       "createRandom",
       "describeValue",
       "durationMsOf",
+      "eitherSignal",
       "hashesOf",
       "isKvsError",
       "noTestHooks",

@@ -85,6 +85,7 @@ import {
   lockKeySetOf,
 } from "./transactions/lock-key.ts";
 import type { LockTable } from "./transactions/lock-table.ts";
+import type { Requester } from "./transactions/lock-wait.ts";
 import { encodePreparedRow, writeOne } from "./transactions/prepared-format.ts";
 import type { Preparation } from "./transactions/prepared-transactions.ts";
 import type { ProposedRows } from "./transactions/proposed-rows.ts";
@@ -125,15 +126,17 @@ export class CommitPipeline {
   // The four entries
 
   /** Commits an autocommit write: see `Transactions.write`. */
+  // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each write
   write(
     keys: readonly TreeKey[],
     evaluate: Evaluator,
     route: Route,
     call: WriteCall | undefined,
+    requester?: Requester,
   ): Promise<Timestamp | undefined> {
     const queue = call === UNORDERED ? undefined : this.#deps.queue;
     const isOrdered = queue !== undefined;
-    const write = new AutocommitWrite(this.#deps, { keys, route, call, isOrdered });
+    const write = new AutocommitWrite(this.#deps, { keys, route, call, isOrdered, requester });
     write.isCounted = this.inFlight.begin(); // after the constructor, which throws for a bad key
     if (!isOrdered || (call === undefined && queue.isEmpty))
       return this.#writeAtOnce(write, evaluate, queue);

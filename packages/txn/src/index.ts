@@ -71,6 +71,7 @@ export {
 } from "./store-reads.ts";
 export { type TemporaryFile } from "./temporary-file.ts";
 export { HybridClock, type Timestamp, timestampFromMs, timestampToMs } from "./timestamp.ts";
+export { type LockWait, type Requester } from "./transactions/lock-wait.ts";
 export { type DeadlockStep, type LockErrorCode } from "./transactions/lock-table.ts";
 export {
   type InDoubt,

@@ -5,6 +5,7 @@ import type { Timestamp } from "../timestamp.ts";
 import type { TreeKey } from "./evaluation.ts";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, type WrittenKeys, lockKeyOf } from "./lock-key.ts";
 import type { LockOwner, LockTable } from "./lock-table.ts";
+import type { Requester } from "./lock-wait.ts";
 import type { Proposal, ProposedRows } from "./proposed-rows.ts";
 import { LOCK_TIMEOUT_MS_DEFAULT } from "./transaction-options.ts";
 import type { QueuePosition } from "./write-order.ts";
@@ -37,6 +38,7 @@ interface AutocommitRequest {
   readonly call: WriteCall | undefined;
   /** Whether it may have to wait in `WriteOrder`. */
   readonly isOrdered: boolean;
+  readonly requester: Requester | undefined;
 }
 
 /**
@@ -50,6 +52,7 @@ export class AutocommitWrite
   readonly isAutocommit = true;
   readonly age: number;
   readonly route: Route;
+  readonly requester: Requester | undefined;
   /** See `InFlightWrites.begin`. */
   isCounted = false;
   /** Whether others may follow it while a cluster can still refuse it. Not if its rows are read without locks, as names are. */
@@ -89,6 +92,7 @@ export class AutocommitWrite
     this.#deps = deps;
     this.age = deps.nextAge();
     this.route = request.route;
+    this.requester = request.requester;
     this.mayLead = call !== UNORDERED;
     this.lockKeys = distinct === undefined ? [lockKeyIn(keys[0]!)] : [...distinct];
     this.lockKeySet = this.lockKeys.length > SEPARATE_LOCKS_MAX ? distinct : undefined;

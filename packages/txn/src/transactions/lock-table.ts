@@ -1,6 +1,7 @@
 import { type Clock, FreshMap, KvsError, type Timer, TurnBudget, assert } from "@kvs/env";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
+import { type LockParty, type LockWait } from "./lock-wait.ts";
 
 /** Waits at the same time: beyond it new ones are refused. A wait takes some 300 bytes. */
 const LOCK_WAITS_MAX = 100_000;
@@ -15,9 +16,7 @@ const SITES_PER_KEY_MAX = 8;
 const KEYS_PER_OTHER_SET = 1024;
 
 /** Who holds and waits for locks: one transaction. */
-export interface LockOwner {
-  /** For messages. */
-  readonly id: string;
+export interface LockOwner extends LockParty {
   /** When it began, as a number that grows: of a circle the one with the largest is rolled back. */
   readonly age: number;
   /** The table's own: the entries that it holds, or held before one that follows it; `undefined`: none. */
@@ -77,6 +76,9 @@ interface Wait {
   readonly site: string | undefined;
   readonly resolve: () => void;
   readonly reject: (error: KvsError) => void;
+  readonly sinceMs: number;
+  /** Listens to the signal of the owner's requester. */
+  readonly onKill: () => void;
   timer: Timer | undefined;
 }
 
@@ -115,7 +117,7 @@ interface LockSet {
  * 2. Whoever holds a lock gets it again at once.
  * 3. A wait that would close a circle of waits is noticed in the call that begins it: of each circle
  *    the youngest transaction, and no other, is rolled back. One that guards keys counts as older than all others.
- * 4. A wait ends: with the lock, with `TXN_DEADLOCK`, or with `TXN_LOCK_TIMEOUT`.
+ * 4. A wait ends: with the lock, with `TXN_DEADLOCK`, with `TXN_LOCK_TIMEOUT`, or because its request is killed.
  * 5. One that may follow gets the lock of one that can be followed before that one is decided. If it lets the
  *    lock go earlier, that one has it back.
  * 6. Before anybody asks for a key, each earlier set that has the key asks for it, once. A set therefore has its
@@ -299,6 +301,18 @@ export class LockTable {
     return waiters;
   }
 
+  /** All waits. Nothing may lock or unlock while they are iterated. */
+  *waits(): Iterable<LockWait> {
+    for (const waits of this.#waits.values()) {
+      for (const wait of waits) {
+        const { owner: waiter, lock, sinceMs } = wait;
+        const describeKey = (): string => this.#describeKey(lock.key);
+        const end = (error: KvsError): void => this.#fail(wait, error);
+        yield { waiter, holder: lock.holder, sinceMs, describeKey, end };
+      }
+    }
+  }
+
   isWaiting(owner: LockOwner): boolean {
     return this.#waits.has(owner);
   }
@@ -445,12 +459,16 @@ export class LockTable {
   #wait(lock: Lock, request: LockRequest): Promise<void> {
     const { owner } = request;
     const site = lock.queue.length < SITES_PER_KEY_MAX ? request.site : undefined;
-    if (this.#waitCount >= LOCK_WAITS_MAX) {
+    const kill = owner.requester?.kill;
+    if (this.#waitCount >= LOCK_WAITS_MAX || kill?.aborted === true) {
       if (lock.isGuarded && lock.queue.length === 0) this.#dropGuarded(lock);
-      return Promise.reject(tooManyWaits(owner.id, LOCK_WAITS_MAX));
+      return Promise.reject(kill?.reason ?? tooManyWaits(owner.id, LOCK_WAITS_MAX));
     }
     return new Promise((resolve, reject) => {
-      const wait: Wait = { owner, lock, site: site?.(), resolve, reject, timer: undefined };
+      const [sinceMs, timer] = [this.#options.clock.monotonicMs(), undefined];
+      const onKill = (): void => this.#fail(wait, kill!.reason as KvsError);
+      const wait: Wait = { owner, lock, site: site?.(), resolve, reject, sinceMs, onKill, timer };
+      kill?.addEventListener("abort", onKill);
       lock.queue.push(wait);
       const waits = this.#waits.get(owner);
       if (waits === undefined) this.#waits.set(owner, new Set([wait]));
@@ -514,10 +532,15 @@ export class LockTable {
 
   #timeOut(wait: Wait, timeoutMs: number): void {
     const { owner, lock } = wait;
-    this.#endWait(wait);
     const key = this.#describeKey(lock.key);
     const holder = lock.holder.id;
-    wait.reject(lockTimeoutError({ transaction: owner.id, key, holder, timeoutMs }));
+    this.#fail(wait, lockTimeoutError({ transaction: owner.id, key, holder, timeoutMs }));
+  }
+
+  #fail(wait: Wait, error: KvsError): void {
+    if (this.#waits.get(wait.owner)?.has(wait) !== true) return;
+    this.#endWait(wait);
+    wait.reject(error);
   }
 
   /** The entry of a key, or else the owner of the first set that has it. */
@@ -608,6 +631,7 @@ export class LockTable {
 
   #endWait(wait: Wait): void {
     wait.timer?.cancel();
+    wait.owner.requester?.kill?.removeEventListener("abort", wait.onKill);
     const { queue } = wait.lock;
     queue.splice(queue.indexOf(wait), 1);
     const waits = this.#waits.get(wait.owner)!;

@@ -2,6 +2,7 @@ import { type KvsError, ManyFields } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
 import { type Via, routeOf } from "../deprecated.ts";
 import { type LockOwner } from "./lock-table.ts";
+import { type Requester } from "./lock-wait.ts";
 import { type Entry, type EntryBatch } from "../scan.ts";
 import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
@@ -84,6 +85,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   isCommitDue = false;
   /** Set by a database that begins it for one request. Such a transaction waits, and is waited for, as an autocommit write. */
   isAutocommit = false;
+  /** That request. */
+  requester: Requester | undefined = undefined;
   /** What it and the attempts before it have met. Only `Retries` changes it. */
   attempts: Attempts | undefined;
   /** Whether its caller has rolled it back. */

@@ -15,6 +15,7 @@ import { CommitPipeline } from "../commit-pipeline.ts";
 import { type TransactionsOptions, type Via, commitLogOf, routeOf } from "../deprecated.ts";
 import { type GuardedKeys } from "./lock-guards.ts";
 import { LockTable } from "./lock-table.ts";
+import { type LockWait, type Requester } from "./lock-wait.ts";
 import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type InFlightWrites, type WriteCall } from "./autocommit-write.ts";
@@ -251,17 +252,20 @@ export class Transactions extends ManyFields {
    * @param evaluate Reads what it needs, and returns the mutations; none: nothing is committed.
    * @param via The number that a client gave to the write, so that a cluster commits it at most once.
    * @param call As of `beginCall`, if its keys were not known when it was called for.
+   * @param requester Can end its waits for locks, and stands for it in `lockWaits`.
    * @returns The commit timestamp, or `undefined` if there was nothing to commit.
    * @throws {KvsError} `TXN_LOCK_TIMEOUT`, `TXN_TOO_MANY_WAITS`, `TXN_DEADLOCK` (retryable, outcome
    *   none); errors of the commit log; what `evaluate` throws.
    */
+  // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each write
   write(
     keys: readonly TreeKey[],
     evaluate: Evaluator,
     via?: Via,
     call?: WriteCall,
+    requester?: Requester,
   ): Promise<Timestamp | undefined> {
-    return this.#pipeline.write(keys, evaluate, routeOf(via), call);
+    return this.#pipeline.write(keys, evaluate, routeOf(via), call, requester);
   }
 
   /** A row of the main tree as the write before has left it, durable or not: for a write that holds its lock. */
@@ -382,6 +386,11 @@ export class Transactions extends ManyFields {
     const lockKey =
       this.#window.writtenInRange(lockKeys, Infinity) ?? this.#prepared?.readIn(lockKeys);
     return lockKey && this.#describe(lockKey);
+  }
+
+  /** Who waits for which lock now, and who holds it. */
+  lockWaits(): LockWait[] {
+    return [...this.#locks.waits()];
   }
 
   stats(): TransactionStats {

@@ -1,0 +1,25 @@
+import type { CancelSignal, KvsError } from "@kvs/env";
+
+/** The request for which a write or a transaction takes its locks. */
+export interface Requester {
+  /** Once it is set, the waits for locks fail with its reason, which is a `KvsError` with the outcome `none`. */
+  readonly kill?: CancelSignal | undefined;
+}
+
+/** A wait for a lock, as an operator sees it. */
+export interface LockWait {
+  readonly waiter: LockParty;
+  readonly holder: LockParty;
+  /** When it began, on the monotonic clock. */
+  readonly sinceMs: number;
+  /** The key as people call it. */
+  describeKey(): string;
+  /** Fails the wait as its timeout would, with this error. It does nothing once the wait is over. */
+  end(error: KvsError): void;
+}
+
+export interface LockParty {
+  /** The id of a transaction, or a name for an autocommit write. */
+  readonly id: string;
+  readonly requester?: Requester | undefined;
+}
