@@ -1,6 +1,6 @@
 import { dirname, resolve } from "node:path";
 import type { ReadNotes } from "@kvs/codec";
-import type { ConnectedDatabase, CredentialOptions, TlsOptions } from "@kvs/client";
+import type { ClientOptions, ConnectedDatabase, CredentialOptions, TlsOptions } from "@kvs/client";
 import { closestName, isKvsError } from "@kvs/env";
 import type { Consistency, Database } from "@kvs/protocol";
 import { Output } from "./output.ts";
@@ -36,6 +36,7 @@ export function newInvocation(options: GlobalOptions): Invocation {
 export async function withDatabase<T>(
   invocation: Invocation,
   body: (database: ConnectedDatabase) => Promise<T>,
+  more: Pick<ClientOptions, "directConnection"> = {},
 ): Promise<T> {
   const { url, timeout, consistency } = invocation.options;
   const { connect } = await import("@kvs/client"); // a third of the start, and not for all commands
@@ -45,6 +46,7 @@ export async function withDatabase<T>(
     name: "kvsctl",
     tls: invocation.options.tls?.(url),
     consistency,
+    ...more,
   });
   try {
     return await body(database);

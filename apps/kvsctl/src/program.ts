@@ -19,6 +19,7 @@ import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "./import/source-f
 import type { Consistency } from "@kvs/protocol";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
+import { addOperationCommands } from "./operation-commands.ts";
 import { addStandbyCommands } from "./standby-commands.ts";
 import { addCertificateCommands, addTlsOptions, tlsOf } from "./tls-commands.ts";
 import type { JsonFlags } from "./output.ts";
@@ -75,6 +76,7 @@ export function createProgram(version: string): Command {
   addSchemaCommands(program);
   program.commandsGroup("Servers:");
   addDemoCommand(program);
+  addOperationCommands(program, invocationOf, count);
   addClusterCommands(program);
   addStandbyCommands(program, { invocationOf, offline, extendedJson, count });
   addCertificateCommands(program, invocationOf);

@@ -29,6 +29,11 @@ export interface ClientOptions extends ReadOptions, CredentialOptions {
    */
   readonly spreadReads?: boolean;
   /**
+   * Whether all requests go to the node that the URL names, and not to the leader: for `operations()` and `stats()` of that
+   * node. Unless it leads, writes fail at their deadline. Default: false.
+   */
+  readonly directConnection?: boolean;
+  /**
    * Where the client runs, as the nodes' `--region` and `--zone` name it. Reads that any node may answer go to nodes of this
    * zone, or else of this region. Default: what the URL says; without a region, the nodes with the shortest round trips.
    */
@@ -65,6 +70,7 @@ const CLIENT_OPTIONS: KnownOptions<ClientOptions> = new KnownOptions(
     connectTimeoutMs: true,
     connections: true,
     spreadReads: true,
+    directConnection: true,
     region: true,
     zone: true,
     name: true,
@@ -93,6 +99,7 @@ export function resolveClientOptions(given: ClientOptions, inUrl?: ClientLocatio
     connectTimeoutMs: options.connectTimeoutMs ?? 5000,
     connections: options.connections ?? 1,
     spreadReads: options.spreadReads ?? false,
+    directConnection: options.directConnection ?? false,
     name: options.name ?? "kvs-client",
     requestsMax: options.requestsMax ?? 65_536,
     bytesMax: options.bytesMax ?? 256 << 20,
@@ -109,11 +116,14 @@ export function resolveClientOptions(given: ClientOptions, inUrl?: ClientLocatio
   if (typeof settings.name !== "string") {
     throw badArgument("name", `name is a text, not ${describeGiven(settings.name)}`);
   }
-  if (typeof settings.compression !== "boolean") {
-    const shown = describeGiven(settings.compression);
-    throw badArgument("compression", `compression is true or false, not ${shown}`);
-  }
+  requireFlag("compression", settings.compression);
+  requireFlag("directConnection", settings.directConnection);
   return { ...settings, consistency, maxStalenessMs, ...resolveLocation(options, inUrl) };
+}
+
+function requireFlag(name: string, given: unknown): void {
+  if (typeof given === "boolean") return;
+  throw badArgument(name, `${name} is true or false, not ${describeGiven(given)}`);
 }
 
 function resolveLocation(options: ClientLocation, inUrl: ClientLocation = {}): ClientLocation {

@@ -3,7 +3,9 @@ import {
   type Database,
   ExecutorDatabase,
   type Identity,
+  ExecutorOperations,
   ExecutorUsers,
+  type Operations,
   type Users,
 } from "@kvs/protocol";
 import { ClientLogin } from "./client-login.ts";
@@ -52,6 +54,8 @@ export interface ConnectedDatabase extends Database {
   whoami(): Identity;
   /** The users, roles and API keys of those nodes. */
   users(): Users;
+  /** What runs on the leader, or with `directConnection` on the node that the URL names. */
+  operations(): Operations;
 }
 
 class RemoteDatabase extends ExecutorDatabase implements ConnectedDatabase {
@@ -70,6 +74,10 @@ class RemoteDatabase extends ExecutorDatabase implements ConnectedDatabase {
 
   override users(): Users {
     return this.#users;
+  }
+
+  operations(): Operations {
+    return new ExecutorOperations(this.executor);
   }
 
   whoami(): Identity {

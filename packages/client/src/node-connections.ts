@@ -54,7 +54,7 @@ export class NodeConnections {
     const { target, settings, onEvent } = options;
     const { database, hosts } = target;
     const { clock } = environment;
-    const topology = new Topology(hosts);
+    const topology = new Topology(hosts, settings.directConnection);
     const notify = createNotifier((call) => clock.defer(call), onEvent);
     const dialer = new Dialer(environment, database, settings.name, options);
     this.#topology = topology;

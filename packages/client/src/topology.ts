@@ -23,6 +23,8 @@ export interface ReadNode {
  */
 export class Topology {
   readonly #seeds: readonly HostAddress[];
+  /** Whether the client keeps to the hosts of its URL, and learns of no leader or member. */
+  readonly #isDirect: boolean;
   #members: readonly HostAddress[] = [];
   /** The cluster and applied index of the node that reported the members. A removed node reports an outdated list. */
   #toldBy = { clusterId: 0, appliedIndex: 0 };
@@ -39,7 +41,8 @@ export class Topology {
   /** Whether the URL names only the nodes of one standby. That ends for good when one of them answers as a primary. */
   isOfStandby = false;
 
-  constructor(seeds: readonly HostAddress[]) {
+  constructor(seeds: readonly HostAddress[], isDirect = false) {
+    this.#isDirect = isDirect;
     this.#seeds = seeds;
     this.#addresses = seeds;
   }
@@ -136,6 +139,7 @@ export class Topology {
 
   /** Follows a redirect to this leader. */
   follow(leader: HostAddress): void {
+    if (this.#isDirect) return;
     this.#leader = leader;
     if (this.#addresses.some((each) => isSame(each, leader))) return;
     this.#members = [...this.#members, leader].slice(-NODES_MAX);
@@ -149,7 +153,7 @@ export class Topology {
    * @returns Whether the presumed leader changed.
    */
   learn(status: ClusterStatus, via: HostAddress): boolean {
-    if (!this.isUsable(status, via)) return false;
+    if (this.#isDirect || !this.isUsable(status, via)) return false;
     const isPromoted = this.meet(status, via);
     const members = status.members.filter(({ role }) => role !== "joining").slice(0, NODES_MAX);
     const nodeCount = members.length + (status.replicas?.length ?? 0);

@@ -8,6 +8,7 @@ test("options have defaults", () => {
     connectTimeoutMs: 5000,
     connections: 1,
     spreadReads: false,
+    directConnection: false,
     name: "kvs-client",
     requestsMax: 65_536,
     bytesMax: 256 << 20,

@@ -162,7 +162,7 @@ class Gateway implements HttpGateway {
     const isBound = held !== undefined && !isKeyed;
     const elsewhere = isBound
       ? toHolder(exchange, holder, route)
-      : route.needsLeader && toLeader(exchange);
+      : (toNamed(exchange, query) ?? (route.needsLeader && toLeader(exchange)));
     if (elsewhere) return elsewhere;
     const [body, condition] = [readBody(request, route), readCondition(request, route)];
     const services = this.#services;
@@ -226,6 +226,14 @@ function toLeader(exchange: HttpExchange): Promise<HttpResponse> | undefined {
   if (leader === undefined) return undefined;
   const message = `the leader ${leader} cannot be reached, or does not serve the HTTP API; try again`;
   return forward(exchange, leader, () => protocolError("NOT_LEADER", message));
+}
+
+/** The answer of the member that the parameter `node` names; `undefined` if that is this node, or none is named. */
+function toNamed(exchange: HttpExchange, query: Members): Promise<HttpResponse> | undefined {
+  const node = query["node"] as string | undefined;
+  if (node === undefined || node === exchange.nodeName) return undefined;
+  const message = "no member of this name answers over HTTP; /v1/cluster lists the members";
+  return forward(exchange, node, () => httpError("HTTP_NOT_FOUND", message));
 }
 
 /** Forwards a request that has turned out to need the leader: the leader has changed just now, or a pipeline writes. */

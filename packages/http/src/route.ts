@@ -28,6 +28,8 @@ export interface Route {
   readonly isAlone?: true;
   /** Whether the leader answers it, although it writes nothing. */
   readonly isOfLeader?: true;
+  /** Whether it is about one node, which the parameter `node` may name. */
+  readonly takesNode?: true;
   /** Whether it answers with server-sent events. */
   readonly isStream?: true;
   /** Of a route of a cursor or a transaction: as which kind of command it is limited. Default: `step`. */
@@ -51,6 +53,7 @@ const FORMAT = described(
   "The form of Extended JSON in the answer. Default: relaxed.",
 );
 const TRANSACTION = described(TEXT, "The id of the transaction of which this request is a step.");
+const NODE = described(TEXT, "The name of a member. Default: the node that is asked.");
 const CONSISTENCY: Fields = {
   consistency: described(
     choice("linearizable", "bounded", "local"),
@@ -69,6 +72,7 @@ export function completeRoute(route: Route): CompleteRoute {
     ...route.query,
     ...(isOfData && { transaction: TRANSACTION }),
     ...(isOfData && !isWrite && CONSISTENCY),
+    ...(route.takesNode && { node: NODE }),
     format: FORMAT,
   };
   const needsLeader = isWrite || route.isOfLeader === true;

@@ -314,3 +314,18 @@ test("a write that finds its key locked fails for now, and its idempotency key c
     });
     expect(outcomeOf(await put())).toBe("200");
   }));
+
+test("any node answers for the operations of the member that is named", () =>
+  withCluster({}, async ({ ask, roles }) => {
+    const [leader, follower] = await roles();
+    await ask(leader, `POST ${SHOP}/transactions`);
+
+    const own = await ask(follower!, "GET /operations");
+    const named = await ask(follower!, `GET /operations?node=${leader}`);
+    const line = `DELETE /operations/${named.body.operations[0].id}`;
+
+    expect(own.body).toMatchObject({ node: follower, operations: [] });
+    expect(named.body).toMatchObject({ node: leader, operations: [{ type: "transaction" }] });
+    expect((await ask(follower!, line)).status).toBe(404);
+    expect((await ask(follower!, `${line}?node=${leader}`)).status).toBe(204);
+  }));

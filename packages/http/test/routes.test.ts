@@ -416,6 +416,37 @@ test("no value of any member of any body makes the server fail", { timeout: 300_
   expect(failed).toEqual([]);
 });
 
+test("an open transaction is listed and killed, and the node says what its collections were asked", async () => {
+  const orders = "/databases/watched/collections/orders";
+  await ask(`PUT ${orders}/documents/a`, { n: 1 });
+  const { transaction: id } = (await ask("POST /databases/watched/transactions")).body;
+  const isOurs = ({ database }: { database?: string }): boolean => database === "watched";
+
+  const [listed] = (await ask("GET /operations")).body.operations.filter(isOurs);
+  const killed = await ask(`DELETE /operations/${listed.id}`);
+  const later = await ask(`PUT ${orders}/documents/b?transaction=${id}`, { n: 2 });
+
+  expect(listed).toMatchObject({ type: "transaction", protocol: "http", isActive: false });
+  expect([killed.status, later.status, later.body.error.code]).toEqual([
+    204,
+    409,
+    "OPERATION_KILLED",
+  ]);
+  expect((await ask(`DELETE /operations/${listed.id}`)).status).toBe(404);
+  expect((await ask("DELETE /operations/one")).status).toBe(400);
+  expect((await ask("GET /operations?node=n9")).status).toBe(404);
+  expect((await ask("GET /connections?node=n1")).body.connections).toMatchObject([
+    { protocol: "http" },
+  ]);
+  expect((await ask("GET /top")).body.collections.filter(isOurs)).toMatchObject([
+    { collection: "orders" },
+  ]);
+  expect((await ask("GET /slowQueries")).body).toEqual({ queries: [] });
+  expect((await ask(`GET ${orders}/indexUsage`)).body.indexes).toEqual([
+    { name: "_id_", count: 0 },
+  ]);
+});
+
 test("the tests above have used every route that needs no accounts and no other node", () => {
   const elsewhere = /changes$|^\/(?:me|users|roles|apiKeys|cluster\/)/;
 

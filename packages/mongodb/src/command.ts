@@ -17,8 +17,10 @@ export interface Command {
   readonly owner: string;
   /** What the account may do beyond databases, whose executors check rights themselves. */
   readonly caller: Pick<GatewayClient, "forward" | "isAdministrator" | "mayReadStats">;
-  /** Set when the connection has closed. */
+  /** Set when the connection has closed, or the command is killed. */
   readonly signal: CancelSignal;
+  /** As `RequestContext.kill`. Absent for a command that reaches no data. */
+  readonly kill?: CancelSignal | undefined;
   /** The database behind all guards of the server. @throws {KvsError} if the caller may not use it. */
   open(database: string): DatabaseUse | Promise<DatabaseUse>;
 }

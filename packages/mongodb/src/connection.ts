@@ -8,16 +8,25 @@
  * 4. Greetings and logins are never answered compressed, which would let lengths tell of secrets.
  * 5. They are short after a login, too: no rate holds for them, and a `hello` keeps its memory for as long as it waits.
  */
-import { AssertionFailure, CancelSource, type Environment, TurnBudget, isKvsError } from "@kvs/env";
+import {
+  AssertionFailure,
+  CancelSource,
+  type Environment,
+  TurnBudget,
+  eitherSignal,
+  isKvsError,
+} from "@kvs/env";
 import {
   type GatewayClient,
   type GatewayCommandKind,
+  type GatewayOperation,
   checkDatabaseName,
   toKvsError,
 } from "@kvs/protocol";
 import type { Command, CommandBody, Reply } from "./command.ts";
 import { errorReply, mongoError } from "./commands/errors.ts";
 import type { Handlers } from "./commands/handlers.ts";
+import { TrackedCommand } from "./commands/operations.ts";
 import type { Arrival } from "./commands/stream-starts.ts";
 import type { FailPoints, Sender } from "./fail-points.ts";
 import { type Topology, memberOf } from "./hello.ts";
@@ -159,13 +168,15 @@ export class Connection {
   }
 
   async #execute(request: Request, name: string, isOwn: boolean): Promise<Reply> {
+    let operation: GatewayOperation | undefined;
     try {
       const waiting = this.#client.begin(isOwn ? "greeting" : (KINDS.get(name) ?? "work"));
       if (waiting !== undefined) await waiting;
       checkRequest(request, name);
       const { failPoints, handlers, sessions } = this.#deps;
       handlers.status.countCommand(name, request.body);
-      const command = this.#commandOf(request, name);
+      operation = this.#track(request, name, isOwn);
+      const command = this.#commandOf(request, name, operation);
       if (!isOwn || (this.#hasSpoken && HELLOS.has(name))) this.#settle();
       const run = (): Reply | Promise<Reply> =>
         isOwn
@@ -175,7 +186,15 @@ export class Connection {
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
       return this.#refusal(error, name, request.body);
+    } finally {
+      operation?.end();
     }
+  }
+
+  /** Commands that only describe the server are not listed among its operations. */
+  #track({ database, body }: Request, name: string, isOwn: boolean): GatewayOperation | undefined {
+    if (isOwn || this.#deps.handlers.find(name)?.access === "none") return undefined;
+    return this.#client.track(new TrackedCommand(name, database, body));
   }
 
   #settle(): void {
@@ -183,15 +202,21 @@ export class Connection {
     this.#isNew = false;
   }
 
-  #commandOf({ database, body, wantsAnswer }: Request, name: string): Command {
+  #commandOf(
+    { database, body, wantsAnswer }: Request,
+    name: string,
+    kill: GatewayOperation | undefined,
+  ): Command {
     const client = this.#client;
+    const lost = wantsAnswer ? client.signal : new CancelSource().signal;
     return {
       name,
       database,
       body,
       owner: client.owner,
       caller: client,
-      signal: wantsAnswer ? client.signal : new CancelSource().signal,
+      signal: eitherSignal(lost, kill),
+      kill,
       open: (named) => client.open(named),
     };
   }
@@ -278,6 +303,9 @@ export class Connection {
       );
       const software = names.filter((each) => typeof each === "string").join(" ");
       this.#client.software = software.slice(0, SOFTWARE_CHARACTERS_MAX).toWellFormed();
+      const [appName] = names;
+      if (typeof appName === "string")
+        this.#client.appName = appName.slice(0, SOFTWARE_CHARACTERS_MAX).toWellFormed();
     }
     const compression = commonCompressors(this.#deps.environment, body.value("compression"));
     const speculative = body.value("speculativeAuthenticate");

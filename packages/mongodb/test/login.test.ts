@@ -166,6 +166,7 @@ const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
   serverStatus: ["login", {}],
   listCommands: ["login", {}],
   currentOp: ["login", { $ownOps: true }],
+  killOp: ["login", { op: 1 }],
   replSetGetStatus: ["login", {}],
   replSetGetConfig: ["login", {}],
   listDatabases: ["login", {}],
@@ -199,6 +200,9 @@ const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
   create: ["write", { create: "made", ...SHOP }],
   applyOps: ["write", { applyOps: [{ op: "c", ns: "shop.$cmd", o: { create: "restored" } }] }],
   compact: ["root", { compact: "orders", ...SHOP }],
+  top: ["root", {}],
+  profile: ["root", { profile: -1 }],
+  validate: ["admin", { validate: "orders", ...SHOP }],
   collMod: ["admin", { collMod: "orders", validator: { n: 1 }, ...SHOP }],
   createIndexes: [
     "admin",

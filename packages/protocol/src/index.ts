@@ -196,6 +196,7 @@ export { PassedTransaction } from "./executors/passed-transaction.ts";
 export {
   type DatabaseProvider,
   type HostedDatabase,
+  type HostedLockWait,
   type LocalReplica,
   type HostedReplica,
   type HostedTransaction,
@@ -212,6 +213,8 @@ export {
 } from "./executors/hosted-database.ts";
 export {
   type GatewayClient,
+  type GatewayCommand,
+  type GatewayOperation,
   type GatewayCluster,
   type GatewayCommandKind,
   type GatewayConnections,
@@ -337,6 +340,22 @@ export {
   type FollowRequest,
   type NodeClaim,
 } from "./requests/follow-requests.ts";
+export {
+  type CallerDescription,
+  type CollectionUsage,
+  type ConnectionDescription,
+  type ConnectionList,
+  ExecutorOperations,
+  type LockWaitDescription,
+  type OperationDescription,
+  type OperationList,
+  type Operations,
+  type SlowQuery,
+  type SlowQueryList,
+  type TopList,
+  type Usage,
+  type UsageKind,
+} from "./api/operations.ts";
 export { checkCollectionName, checkDatabaseName } from "./api/names.ts";
 export {
   type PrepareOptions,

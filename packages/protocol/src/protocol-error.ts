@@ -22,6 +22,8 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `SESSION_EXPIRED`: the cluster no longer remembers the write's session or number. If `outcome` is `none`, repeat
  *   the write in a new session; otherwise read the data first.
  * - `DEADLINE_EXCEEDED`: the request timed out; check `outcome` before you repeat it.
+ * - `OPERATION_KILLED`: somebody has stopped the request, cursor, transaction or index build. A write in parts keeps the
+ *   `details.written` documents that it had committed; any other has no effect. Ask why before you repeat it.
  * - `CURSOR_EXPIRED`: the cursor was closed or idle for too long, usually 30 minutes; run the query again.
  * - `TOO_MANY_CURSORS` (retryable): the connection has 100 open cursors; close some.
  * - `TOO_MANY_TRANSACTIONS` (retryable): the connection has 1000 open transactions; end some.
@@ -83,6 +85,7 @@ export type ProtocolErrorCode =
   | "NOT_LEADER"
   | "SESSION_EXPIRED"
   | "DEADLINE_EXCEEDED"
+  | "OPERATION_KILLED"
   | "CURSOR_EXPIRED"
   | "TOO_MANY_CURSORS"
   | "TOO_MANY_TRANSACTIONS"

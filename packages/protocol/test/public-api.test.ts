@@ -27,6 +27,7 @@ test("the package exports these names", () => {
       "ExecutorCollection",
       "ExecutorDatabase",
       "ExecutorKeyValue",
+      "ExecutorOperations",
       "ExecutorUsers",
       "FIND_QUERY",
       "FOUND_LIMITS",

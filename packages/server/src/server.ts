@@ -27,6 +27,8 @@ import { AccountRequests } from "./access/account-requests.ts";
 import { SoleNode } from "./cluster-control.ts";
 import { HttpLogin } from "./login/http-login.ts";
 import { Logins } from "./login/logins.ts";
+import { OperationRegistry } from "./operations/operation-registry.ts";
+import { OperationRequests } from "./operations/operation-requests.ts";
 import { OpenDatabases } from "./open-databases.ts";
 import {
   type PeerListener,
@@ -118,7 +120,6 @@ export class Server extends ManyFields implements AsyncDisposable {
     audit?.addMetrics(this.#metrics.registry);
     this.#databases = new OpenDatabases(options.databases, limits.databasesMax);
     this.#admission = new Admission(limits.requestsMax, limits.bytesMax);
-    const { authorize } = options;
     const accounts = accountsOf(options.databases, options.clusterControl, options.peers);
     this.#logins = new Logins(environment, {
       accounts,
@@ -140,19 +141,16 @@ export class Server extends ManyFields implements AsyncDisposable {
       ...options,
       accounts,
     });
+    const operations = new OperationRegistry(environment.clock, nodeId, options.databases);
     this.#host = {
+      operations,
       limiter: this.#limiter,
       logins: this.#logins,
       environment,
       nodeId,
       cluster: options.clusterControl ?? new SoleNode(nodeId, () => this.#address()),
       access,
-      guards: [
-        audit && auditGuard(environment.clock, audit),
-        access.guard,
-        authorize && ((inner, { database }) => authorized(inner, database, authorize)),
-        new AccountRequests(environment.clock, access, accounts).guard,
-      ],
+      guards: this.#makeGuards(options, accounts, operations),
       limits,
       databases: this.#databases,
       admission: this.#admission,
@@ -175,6 +173,22 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#gateways = new Gateways(shared);
     this.#makeHttpApi = this.#httpApiMaker(shared, options);
     this.#addMetrics(options);
+  }
+
+  /** From the wire inwards. */
+  #makeGuards(
+    { authorize }: ServerOptions,
+    accounts: ReturnType<typeof accountsOf>,
+    operations: OperationRegistry,
+  ): ConnectionHost["guards"] {
+    const [environment, audit, access] = [this.#environment, this.#audit, this.#access];
+    return [
+      audit && auditGuard(environment.clock, audit),
+      access.guard,
+      authorize && ((inner, { database }) => authorized(inner, database, authorize)),
+      new AccountRequests(environment.clock, access, accounts).guard,
+      new OperationRequests(operations, access, () => this.#host.cluster.status().nodeName).guard,
+    ];
   }
 
   #httpApiMaker(
@@ -444,6 +458,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       this.#tlsListener?.sweep(nowMs);
       if (this.#closing === undefined) this.#logins.sweep();
       this.#limiter.sweep();
+      this.#host.operations.sweep(nowMs);
       this.#gate.sweep(nowMs);
       this.#sweepMemory(nowMs);
       this.#scheduleSweep();

@@ -155,6 +155,13 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   fence: { "": [{ standby: { timeline: "t", disks: ["d"] } }, 5] },
   cancelPromotion: { "": [{ fenceVersion: 5, disks: ["d"] }] },
   discardDiverged: { "": [{}, true] },
+  operations: { "": [{ of: "all" }], "of one's own": [{ of: "own" }] },
+  killOperation: { "": [{ id: 7 }, true] },
+  connections: { "": [{ of: "all" }], "that one may see": [{ of: "allowed" }] },
+  top: { "": [{}] },
+  slowQueries: { "": [{}] },
+  indexUsage: { "": [{ collection: "c" }] },
+  validate: { "": [{ collection: "c" }] },
   accounts: { "": [{ of: "users" }], "for one's own password": [{ of: "password" }] },
   changeAccounts: {
     "": [{ change: { action: "createUser", name: "bob", grant: ["read"], verifier } }],

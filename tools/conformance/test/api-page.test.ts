@@ -12,6 +12,7 @@ const OWNERS: Readonly<Record<string, string>> = {
   cursor: "Cursor<object>",
   tx: "Transaction",
   cluster: "Cluster",
+  operations: "Operations",
   users: "Users",
 };
 

@@ -114,6 +114,13 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   fence: [{ standby: { timeline: "t", disks: [] } }, "server", "admin fence"],
   cancelPromotion: [{ fenceVersion: 1, disks: [] }, "server", "admin fence"],
   discardDiverged: [{}, "server", "admin discardDiverged"],
+  operations: [{ of: "all" }, "server", "admin operations"],
+  killOperation: [{ id: 0 }, "nowhere"], // operations.test.ts has that of another account
+  connections: [{ of: "all" }, "server", "admin operations"],
+  top: [{}, "server", "admin top"],
+  slowQueries: [{}, "server", "admin slowQueries"],
+  indexUsage: [{ collection }, "collection", "read indexes"],
+  validate: [{ collection }, "collection", "admin validate", "read find"],
   accounts: [{ of: "users" }, "server", "admin accounts"],
   changeAccounts: [
     { change: { action: "removeKey", name: "x" } },
@@ -178,7 +185,7 @@ function wrongFor(type: RequestType): Grant[][] {
   if (place === "collection") elsewhere.push({ access: "admin", collection: "other" });
   return needs.map(({ access, operations }) => {
     const others = OPERATIONS.filter((each) => each !== operations![0]);
-    const isOfBoth = type === "indexes" || type === "schema";
+    const isOfBoth = type === "indexes" || type === "indexUsage" || type === "schema";
     const lower = (["read", "write"] as const).filter((each) => each !== access && !isOfBoth);
     return [{ access: "admin", operations: others }, ...elsewhere, ...lower.map(accessAlone)];
   });

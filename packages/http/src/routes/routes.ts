@@ -7,6 +7,7 @@ import { CHANGE_ROUTES } from "./change-routes.ts";
 import { CLUSTER_ROUTES } from "./cluster-routes.ts";
 import { DOCUMENT_ROUTES } from "./document-routes.ts";
 import { KEY_ROUTES } from "./key-routes.ts";
+import { OPERATION_ROUTES } from "./operation-routes.ts";
 import { QUERY_ROUTES } from "./query-routes.ts";
 import { TRANSACTION_ROUTES } from "./transaction-routes.ts";
 
@@ -19,6 +20,7 @@ export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
   catalog: CATALOG_ROUTES,
   accounts: ACCOUNT_ROUTES,
   cluster: CLUSTER_ROUTES,
+  operations: OPERATION_ROUTES,
 };
 
 export const ROUTES: readonly CompleteRoute[] = Object.values(ROUTES_BY_TAG)
@@ -30,6 +32,7 @@ export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   fetch: "fetchEnvelope gives the same document with its version",
   watchAll: "it gives MongoDB's events, to MongoDB's drivers",
   copy: "kvsctl backup checks the copy as it saves it",
+  validate: "it may take longer than a request over HTTP; MongoDB's port has it",
   joinCluster: "only a node asks it",
   follow: "only a node asks it",
   fence: "a standby asks it of its primary during a promotion",

@@ -21,8 +21,7 @@ import type { Command, Reply, Scope } from "../command.ts";
 import { commit, toldError } from "./commit.ts";
 import type { Cursors } from "./cursors.ts";
 import { errorMembers, mongoError } from "./errors.ts";
-import { Members, membersOf } from "./members.ts";
-import { batchSizeOf } from "./reads.ts";
+import { Members, membersOf, batchSizeOf } from "./members.ts";
 import { type Writes, onErrorOf } from "./writes.ts";
 
 const MEMBERS: ReadonlyMap<string, ReadonlySet<string>> = new Map([

@@ -24,8 +24,7 @@ import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";
 import { clusteredNameOf, indexesOf, namedIndex, withDefaults } from "./indexes.ts";
-import { Members, collectionOf, membersOf } from "./members.ts";
-import { batchSizeOf } from "./reads.ts";
+import { Members, collectionOf, membersOf, batchSizeOf } from "./members.ts";
 import { estimateSize } from "./statistics.ts";
 import { checkView, isSameCollation } from "./views.ts";
 

@@ -24,8 +24,8 @@ import type { Command, Reply, Scope } from "../command.ts";
 import { LEADER_LOOK_MS, versionOf } from "../sessions/cluster-times.ts";
 import type { Cursors, Stream } from "./cursors.ts";
 import { mongoError } from "./errors.ts";
-import { Members, collectionOf, membersOf } from "./members.ts";
-import { aggregationOf, batchSizeOf } from "./reads.ts";
+import { Members, collectionOf, membersOf, batchSizeOf } from "./members.ts";
+import { aggregationOf } from "./reads.ts";
 
 /** As in MongoDB. */
 const AWAIT_MS = 1000;

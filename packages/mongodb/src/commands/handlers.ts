@@ -12,11 +12,12 @@ import { StreamStarts } from "./stream-starts.ts";
 import { compact } from "./compact.ts";
 import { Cursors } from "./cursors.ts";
 import { type DifferenceListener, reportDifferences } from "./differences.ts";
+import { profile, validate } from "./diagnostics.ts";
 import { explain, explainPipeline } from "./explain.ts";
 import { fileMd5 } from "./file-md5.ts";
 import { createIndexes, dropIndexes, listIndexes } from "./indexes.ts";
 import { firstStage, membersOf } from "./members.ts";
-import { Operations } from "./operations.ts";
+import { currentOp, killOp, top } from "./operations.ts";
 import { aggregate, count, distinct, find } from "./reads.ts";
 import { replSetGetConfig, replSetGetStatus } from "./replica-set.ts";
 import { buildInfo, getLog, getParameter, listCommands, setParameter } from "./server-facts.ts";
@@ -84,6 +85,8 @@ const MEMBERS: Readonly<Record<string, string>> = {
   dropIndexes: "index",
   applyOps: "bypassDocumentValidation allowAtomic",
   filemd5: "root",
+  validate: "full background metadata checkBSONConformance repair fixMultikey",
+  profile: "slowms",
   usersInfo: "showCredentials showCustomData showPrivileges showAuthenticationRestrictions filter",
   dbStats: "scale freeStorage",
   collStats: "scale verbose",
@@ -115,12 +118,10 @@ export class Handlers {
   readonly parameters: ServerParameters;
   readonly #onDifference: DifferenceListener | undefined;
   readonly #entries = new Map<string, HandlerEntry>();
-  readonly #operations: Operations;
 
   constructor(environment: Environment, options: HandlerOptions = {}) {
     const { topology = () => new Topology(environment, {}) } = options;
     const { clock } = environment;
-    const operations = (this.#operations = new Operations(clock));
     this.parameters = options.parameters ?? new ServerParameters();
     this.#onDifference = options.onDifference;
     const cursors = (this.cursors = new Cursors(environment, this.parameters));
@@ -145,7 +146,7 @@ export class Handlers {
         if (membersOf(command).flag("explain") === true)
           return explainPipeline(command, scope, turns);
         const stage = firstStage(command, "$changeStream");
-        if (stage === undefined) return aggregate(command, scope, { cursors, turns, operations });
+        if (stage === undefined) return aggregate(command, scope, { cursors, turns });
         return changeStream(command, watchingNoView(scope), stage, { cursors, clock, noteStream });
       },
       getMore: (command, scope) => cursors.getMore(command, scope),
@@ -153,6 +154,7 @@ export class Handlers {
     });
     this.#add(LIST, {
       count,
+      validate,
       explain: (command, scope) => explain(command, scope, turns),
       listCollections: (command, scope) => catalog.listCollections(command, scope, cursors),
       listDatabases: (command, scope) => catalog.listDatabases(command, scope),
@@ -185,7 +187,10 @@ export class Handlers {
       getLog,
       usersInfo,
       listCommands: () => listCommands([...this.names, ...otherNames]),
-      currentOp: (command, scope) => this.#operations.currentOp(command, scope, general),
+      currentOp: (command, scope) => currentOp(command, scope, general),
+      killOp,
+      profile,
+      top,
       replSetGetStatus: (command, scope) => replSetGetStatus(command, scope, topology()),
       replSetGetConfig: (command, scope) => replSetGetConfig(command, scope, topology()),
       serverStatus: (command) =>
@@ -227,8 +232,7 @@ export class Handlers {
         membersOf(command).only(known);
         const reporting =
           this.#onDifference && reportDifferences(command, scope, this.#onDifference);
-        const answer = reporting?.then(() => run(command, scope)) ?? run(command, scope);
-        return this.#operations.track(command, answer);
+        return reporting?.then(() => run(command, scope)) ?? run(command, scope);
       };
       const entry = { ...kind, handler: own === undefined ? run : checked };
       for (const spelling of spellings) this.#entries.set(spelling, entry);

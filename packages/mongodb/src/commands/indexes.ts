@@ -19,8 +19,7 @@ import {
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf } from "./cursors.ts";
 import { inNamespace, mongoError, unsupported } from "./errors.ts";
-import { Members, collectionOf, membersOf, numberIn } from "./members.ts";
-import { batchSizeOf } from "./reads.ts";
+import { Members, collectionOf, membersOf, numberIn, batchSizeOf } from "./members.ts";
 
 const KINDS: readonly IndexSyntax[] = Object.values(INDEX_SYNTAX);
 /** The options of particular kinds of indexes. They are passed on, and the database checks them. */
@@ -75,7 +74,8 @@ async function untilBuilt(
   { executor, context }: Scope,
 ): Promise<void> {
   while (!(await executor.execute(request, context))) {
-    if (context.signal?.aborted === true)
+    // After a kill, the next request drops the index.
+    if (context.signal?.aborted === true && context.kill?.aborted !== true)
       throw new KvsError("CANCELED", "the build goes on", { outcome: "applied" });
   }
 }
@@ -172,20 +172,8 @@ export async function listIndexes(
   scope: Scope,
   cursors: Cursors,
 ): Promise<Reply> {
-  const items = (await existingIndexes(command, scope)).map((index) => {
-    const { key, name, partialFilter: partialFilterExpression, state: _state, ...options } = index;
-    const collation = options.collation && withDefaults(options.collation);
-    const described = {
-      v: 2,
-      key,
-      name,
-      ...options,
-      partialFilterExpression,
-      collation,
-      ...versionOf(key),
-    };
-    return { data: encodeDocument(described as DocumentObject) };
-  });
+  const indexes = await existingIndexes(command, scope);
+  const items = indexes.map((index) => ({ data: encodeDocument(specificationOf(index)) }));
   const options = {
     namespace: `${command.database}.${collectionOf(command)}`,
     batchSize: batchSizeOf(membersOf(command)),
@@ -270,4 +258,12 @@ export async function indexesOf(
   if (name === undefined) return found && indexes;
   const clustered = { ...indexes[0]!, name, unique: true, clustered: true };
   return indexes.with(0, clustered);
+}
+
+/** An index as MongoDB's commands describe it. */
+export function specificationOf(index: IndexDescription): DocumentObject {
+  const { key, name, partialFilter: partialFilterExpression, state: _state, ...options } = index;
+  const collation = options.collation && withDefaults(options.collation);
+  const described = { v: 2, key, name, ...options, partialFilterExpression, collation };
+  return { ...described, ...versionOf(key) } as DocumentObject;
 }

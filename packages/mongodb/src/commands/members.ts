@@ -189,3 +189,9 @@ export function firstStage(command: Command, name: string): Uint8Array | undefin
 function isEmpty(bytes: Uint8Array): boolean {
   return (isEncodedObject(bytes) || isEncodedArray(bytes)) && new MemberWalk(bytes).count === 0;
 }
+
+/** The `cursor.batchSize` of a command. */
+export function batchSizeOf(members: Members): number | undefined {
+  const cursor = members.document("cursor");
+  return cursor && Members.within(cursor, "cursor").integer("batchSize");
+}

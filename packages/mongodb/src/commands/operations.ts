@@ -1,121 +1,259 @@
-/** The commands under way on this node, for `currentOp` and `$currentOp`. */
-import { type DocumentObject, type DocumentValue, decodeExact } from "@kvs/codec";
-import { type Clock, FreshSet, isKvsError } from "@kvs/env";
-import { Encoded, type RequestOf, aggregateRequest } from "@kvs/protocol";
-import type { Command, Reply, Scope } from "../command.ts";
+/** `currentOp`, `$currentOp`, `killOp` and `top`, from the node's registry of operations. */
+import { type DocumentObject, type DocumentValue, decodeExact, entriesOf } from "@kvs/codec";
+import { type KvsError, isKvsError } from "@kvs/env";
+import {
+  type CallerDescription,
+  Encoded,
+  type GatewayCommand,
+  type OperationDescription,
+  type RequestOf,
+  type Usage,
+  aggregateRequest,
+  protocolError,
+} from "@kvs/protocol";
+import type { Command, CommandBody, Reply, Scope } from "../command.ts";
 import { requireAdmin } from "./catalog.ts";
 import { readWhole } from "./cursors.ts";
 import { mongoError } from "./errors.ts";
-import { membersOf } from "./members.ts";
-import { optionsOfStage, requestOver } from "./query.ts";
+import { membersOf, numberIn } from "./members.ts";
+import { optionsOfStage, requestOver, withoutUndefined } from "./query.ts";
 
 /** Lists of writes are not among them: it would take converting a whole list to learn its length. */
-const SHOWN_MEMBERS = ["filter", "query", "sort", "pipeline", "comment"];
+const QUERY_MEMBERS = ["filter", "query", "sort", "pipeline", "indexes", "comment"];
 /** Longer and deeper members are left out. */
 const SHOWN_BYTES_MAX = 1024;
 const SHOWN_DEPTH_MAX = 32;
-/** The oldest are shown. So many are described within one turn. */
-const OPERATIONS_MAX = 500;
 const STAGE_MEMBERS: ReadonlySet<string> = new Set(
   "allUsers localOps truncateOps idleConnections idleCursors idleSessions".split(" "),
 );
-const OPS: ReadonlyMap<string, string> = new Map([
+const OPS: ReadonlyMap<string | undefined, string> = new Map([
   ["find", "query"],
   ["getMore", "getmore"],
   ["insert", "insert"],
   ["update", "update"],
+  ["modify", "update"],
   ["delete", "remove"],
+  ["remove", "remove"],
 ]);
 
-interface Operation {
-  readonly id: number;
-  readonly command: Command;
-  readonly startedMs: number;
+/** What a list has beside the operations that are at work. */
+interface Wanted {
+  readonly isOfAll: boolean;
+  readonly idleConnections: boolean;
+  readonly idleCursors: boolean;
+  readonly idleSessions: boolean;
 }
 
-export class Operations {
-  readonly #clock: Clock;
-  readonly #running = new FreshSet<Operation>();
-  #lastId = 0;
+/** A command as the registry of operations knows it. */
+export class TrackedCommand implements GatewayCommand {
+  readonly name: string;
+  readonly database: string;
+  readonly #body: CommandBody;
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(name: string, database: string, body: CommandBody) {
+    this.name = name;
+    this.database = database;
+    this.#body = body;
   }
 
-  /** Lists a command until its answer is there. */
-  track(command: Command, answer: Reply | Promise<Reply>): Reply | Promise<Reply> {
-    if (!(answer instanceof Promise)) return answer;
-    const operation = { id: ++this.#lastId, command, startedMs: this.#clock.monotonicMs() };
-    const end = (): boolean => this.#running.delete(operation);
-    this.#running.add(operation);
-    answer.then(end, end);
-    return answer;
+  describe(): ReturnType<GatewayCommand["describe"]> {
+    const { name, database } = this;
+    const members = this.#shortMembers([name, "collection", ...QUERY_MEMBERS]);
+    const collection = members[name === "getMore" ? "collection" : name];
+    return {
+      collection: typeof collection === "string" ? collection : undefined,
+      members: { ...members, $db: database },
+      query: Object.fromEntries(
+        entriesOf(members).filter(([each]) => QUERY_MEMBERS.includes(each)),
+      ),
+    };
   }
 
-  /** @param general The members that any command may have. All others are a filter. */
-  async currentOp(command: Command, scope: Scope, general: readonly string[]): Promise<Reply> {
-    requireAdmin(command);
-    const members = membersOf(command);
-    members.refuse("$all");
-    const all = await this.#describe(command, scope, members.flag("$ownOps") !== true);
-    const conditions = members.names
-      .slice(1)
-      .filter((name) => !general.includes(name) && name !== "$all" && name !== "$ownOps");
-    if (conditions.length === 0) return { inprog: all };
-    const $match = new Map(conditions.map((name) => [name, members.value(name) ?? null]));
-    const pipeline = [{ $documents: { $literal: all } }, { $match }];
-    const request = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
-    const found = await readWhole(await scope.executor.execute(request, scope.context), command);
-    return { inprog: found.map(({ data }) => new Encoded(data)) };
-  }
-
-  /** The request for a pipeline that begins with `$currentOp`. */
-  async request(command: Command, scope: Scope): Promise<RequestOf<"aggregate">> {
-    if (command.database !== "admin" || typeof membersOf(command).value(command.name) === "string")
-      throw mongoError("InvalidNamespace", "$currentOp needs the database admin, and aggregate: 1");
-    const options = optionsOfStage(command, "$currentOp").only(STAGE_MEMBERS);
-    options.refuse("idleConnections", "idleCursors", "idleSessions");
-    const isOfAll = options.flag("allUsers") === true;
-    return requestOver(command, await this.#describe(command, scope, isOfAll));
-  }
-
-  async #describe({ owner }: Command, scope: Scope, isOfAll: boolean): Promise<DocumentObject[]> {
-    // Filters show data of every database. This request changes nothing, and passes only for an admin of the server.
-    if (isOfAll) await scope.executor.execute({ type: "inDoubt" }, scope.context);
-    const nowMs = this.#clock.monotonicMs();
-    const shown = [...this.#running].filter(({ command }) => isOfAll || command.owner === owner);
-    return shown.slice(0, OPERATIONS_MAX).map((operation) => describe(operation, nowMs));
+  /** A member that cannot be converted fails its own command, and must not fail the list. */
+  #shortMembers(names: readonly string[]): DocumentObject {
+    const members: [string, DocumentValue][] = [];
+    for (const name of names) {
+      try {
+        const bytes = this.#body.stored(name);
+        if (bytes === undefined || bytes.length > SHOWN_BYTES_MAX) continue;
+        members.push([name, decodeExact(bytes.slice(), { depthMax: SHOWN_DEPTH_MAX })]);
+      } catch (error) {
+        if (!isKvsError(error)) throw error;
+      }
+    }
+    return Object.fromEntries(members);
   }
 }
 
-function describe({ id, command, startedMs }: Operation, nowMs: number): DocumentObject {
-  const { name, database } = command;
-  const members = new Map<string, DocumentValue>();
-  for (const each of [name, "collection", ...SHOWN_MEMBERS]) {
-    const value = shortMember(command, each);
-    if (value !== undefined) members.set(each, value);
+/** The error of a command that was killed. Its cursor or its time limit may have noticed that first, and named another cause. */
+export function asKilled({ kill }: Command, error: KvsError): KvsError {
+  const isOfStop = isKvsError(error, "CANCELED", "MONGODB_REFUSED", "DEADLINE_EXCEEDED");
+  if (kill?.aborted !== true || !isOfStop) return error;
+  if (error.outcome === "none") return kill.reason as KvsError;
+  return protocolError("OPERATION_KILLED", "the operation was killed", { outcome: error.outcome });
+}
+
+/** @param general The members that any command may have. All others are a filter. */
+export async function currentOp(
+  command: Command,
+  scope: Scope,
+  general: readonly string[],
+): Promise<Reply> {
+  requireAdmin(command);
+  const members = membersOf(command);
+  const all = await describeAll(scope, {
+    isOfAll: members.flag("$ownOps") !== true,
+    idleConnections: members.flag("$all") === true,
+    idleCursors: false,
+    idleSessions: true,
+  });
+  const conditions = members.names
+    .slice(1)
+    .filter((name) => !general.includes(name) && name !== "$all" && name !== "$ownOps");
+  if (conditions.length === 0) return { inprog: all };
+  const $match = new Map(conditions.map((name) => [name, members.value(name) ?? null]));
+  const pipeline = [{ $documents: { $literal: all } }, { $match }];
+  const request = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
+  const found = await readWhole(await scope.executor.execute(request, scope.context), command);
+  return { inprog: found.map(({ data }) => new Encoded(data)) };
+}
+
+/** The request for a pipeline that begins with `$currentOp`. */
+export async function currentOpRequest(
+  command: Command,
+  scope: Scope,
+): Promise<RequestOf<"aggregate">> {
+  if (command.database !== "admin" || typeof membersOf(command).value(command.name) === "string")
+    throw mongoError("InvalidNamespace", "$currentOp needs the database admin, and aggregate: 1");
+  const options = optionsOfStage(command, "$currentOp").only(STAGE_MEMBERS);
+  const all = await describeAll(scope, {
+    isOfAll: options.flag("allUsers") === true,
+    idleConnections: options.flag("idleConnections") === true,
+    idleCursors: options.flag("idleCursors") === true,
+    idleSessions: options.flag("idleSessions") !== false,
+  });
+  return requestOver(command, all);
+}
+
+/** As in MongoDB, the answer does not say whether there was such an operation. */
+export async function killOp(command: Command, { executor, context }: Scope): Promise<Reply> {
+  requireAdmin(command);
+  const given = membersOf(command).value("op");
+  if (given === undefined) throw mongoError("NoSuchKey", "killOp needs op, an opid of currentOp");
+  const id = numberIn(given);
+  if (id === undefined) throw mongoError("TypeMismatch", "op is a number, an opid of currentOp");
+  if (!Number.isSafeInteger(id)) throw mongoError("BadValue", "op is a whole number");
+  if (id > 0) await executor.execute({ type: "killOperation", id }, context);
+  return { info: "attempting to kill op" };
+}
+
+export async function top(command: Command, { executor, context }: Scope): Promise<Reply> {
+  requireAdmin(command);
+  const { collections } = await executor.execute({ type: "top" }, context);
+  const totals = new Map<string, unknown>([["note", "all times in microseconds"]]);
+  for (const { database, collection, ...usage } of collections) {
+    const { total, queries, steps, inserts, updates, deletes, other } = usage;
+    totals.set(`${database}.${collection}`, {
+      total: figuresOf(total),
+      readLock: figuresOf(queries, steps),
+      writeLock: figuresOf(inserts, updates, deletes),
+      queries: figuresOf(queries),
+      getmore: figuresOf(steps),
+      insert: figuresOf(inserts),
+      update: figuresOf(updates),
+      remove: figuresOf(deletes),
+      commands: figuresOf(other),
+    });
   }
-  const collection = members.get(name === "getMore" ? "collection" : name);
+  return { totals };
+}
+
+function figuresOf(...usages: readonly Usage[]): Reply {
+  const timeMs = usages.reduce((sum, usage) => sum + usage.timeMs, 0);
+  const count = usages.reduce((sum, usage) => sum + usage.count, 0);
+  return { time: BigInt(Math.round(timeMs * 1000)), count: BigInt(count) };
+}
+
+async function describeAll(
+  { executor, context }: Scope,
+  wanted: Wanted,
+): Promise<DocumentObject[]> {
+  const of = wanted.isOfAll ? "all" : "own";
+  const { node, operations } = await executor.execute({ type: "operations", of }, context);
+  const requests = operations.filter(({ type }) => type === "request");
+  const inUse = new Set(requests.map(({ transaction }) => transaction));
+  const isShown = ({ type, isActive, protocol, transaction }: OperationDescription): boolean => {
+    // A request stands for its transaction, and a `getMore` for its cursor.
+    if (type === "transaction") return isActive ? !inUse.has(transaction) : wanted.idleSessions;
+    return type !== "cursor" || (isActive ? protocol !== "mongodb" : wanted.idleCursors);
+  };
+  const all = operations.filter(isShown).map((operation) => describe(operation, node));
+  if (!wanted.idleConnections) return all;
+  const { connections } = await executor.execute({ type: "connections", of }, context);
+  const busy = new Set(operations.filter(({ isActive }) => isActive).map((op) => op.connection));
+  for (const each of connections) {
+    if (!busy.has(each.connection))
+      all.push({ type: "op", ...callerOf(each, node), active: false });
+  }
+  return all;
+}
+
+function describe(operation: OperationDescription, node: string): DocumentObject {
+  const {
+    id,
+    type,
+    name,
+    isActive,
+    ageMs,
+    database = "",
+    collection,
+    transaction,
+    waitsFor,
+  } = operation;
+  const idleType = type === "cursor" ? "idleCursor" : "idleSession";
   return {
-    type: "op",
-    active: true,
+    type: isActive ? "op" : idleType,
+    ...callerOf(operation, node),
+    active: isActive,
     opid: id,
-    secs_running: BigInt(Math.floor((nowMs - startedMs) / 1000)),
-    microsecs_running: BigInt(Math.floor((nowMs - startedMs) * 1000)),
-    op: OPS.get(name) ?? "command",
-    ns: `${database}.${typeof collection === "string" ? collection : "$cmd"}`,
-    command: members.set("$db", database),
+    secs_running: BigInt(Math.floor(ageMs / 1000)),
+    microsecs_running: BigInt(ageMs * 1000),
+    op: isActive ? (OPS.get(name) ?? "command") : "none",
+    ...(type !== "transaction" && { ns: `${database}.${collection ?? "$cmd"}` }),
+    command: operation.command ?? commandOf(operation),
+    waitingForLock: waitsFor !== undefined,
+    ...(waitsFor && {
+      waitingFor: withoutUndefined({
+        opid: waitsFor.operation,
+        holder: waitsFor.holder,
+        key: waitsFor.key,
+      }),
+    }),
+    ...(transaction !== undefined && { transaction: { id: transaction } }),
+    ...(operation.isKilled && { killPending: true }),
   };
 }
 
-/** One that cannot be converted fails its own command, and must not fail this one. */
-function shortMember({ body }: Command, name: string): DocumentValue | undefined {
-  try {
-    const bytes = body.stored(name);
-    const isShort = bytes !== undefined && bytes.length <= SHOWN_BYTES_MAX;
-    return isShort ? decodeExact(bytes, { depthMax: SHOWN_DEPTH_MAX }) : undefined;
-  } catch (error) {
-    if (!isKvsError(error)) throw error;
-    return undefined;
-  }
+/** For another protocol's request, and for a viewer who may not see the values. MongoDB cuts a long command in this way. */
+function commandOf({
+  name,
+  database,
+  collection,
+  query,
+  shape,
+}: OperationDescription): DocumentObject {
+  if (name === undefined) return {};
+  return withoutUndefined({ [name]: collection ?? 1, $truncated: query ?? shape, $db: database });
+}
+
+function callerOf(caller: CallerDescription, node: string): DocumentObject {
+  const { connection, protocol, address, account, client } = caller;
+  return withoutUndefined({
+    host: node,
+    desc: `conn${connection}`,
+    connectionId: connection,
+    client: address,
+    appName: protocol === "mongodb" ? caller.appName : client,
+    effectiveUsers: account === "" ? undefined : [{ user: account, db: "admin" }],
+  });
 }

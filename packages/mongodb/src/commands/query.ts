@@ -165,3 +165,8 @@ export function requestOver(
 function unlessZero(number: number): Uint8Array | undefined {
   return number === 0 ? undefined : encodeDocument(number);
 }
+
+/** A pipeline refuses `undefined`, also within `$literal`. */
+export function withoutUndefined(members: DocumentObject): DocumentObject {
+  return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined));
+}

@@ -15,9 +15,18 @@ import {
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
+import { PROFILE_COLLECTION, indexStatsRequest, profileRequest } from "./diagnostics.ts";
 import { NO_OPLOG, inNamespace, mongoError, unsupported } from "./errors.ts";
-import { Members, collectionOf, documentFrom, firstStage, membersOf, numberIn } from "./members.ts";
-import type { Operations } from "./operations.ts";
+import {
+  Members,
+  batchSizeOf,
+  collectionOf,
+  documentFrom,
+  firstStage,
+  membersOf,
+  numberIn,
+} from "./members.ts";
+import { currentOpRequest } from "./operations.ts";
 import { type QueryParts, pipelineOf, queryOf, withinBounds } from "./query.ts";
 import { statsRequest } from "./statistics.ts";
 import { isViewError, withoutViews } from "./views.ts";
@@ -28,7 +37,6 @@ type PipelineRequest = AggregateRequest | AggregateIntoRequest;
 export interface ReadDependencies {
   readonly cursors: Cursors;
   readonly turns: Turns;
-  readonly operations: Operations;
 }
 
 export function find(command: Command, scope: Scope, cursors: Cursors): Promise<Reply> {
@@ -44,6 +52,8 @@ export function find(command: Command, scope: Scope, cursors: Cursors): Promise<
   const parts = findParts(members);
   const start = (request: RequestOf<"find" | "aggregate">): Promise<Reply> =>
     cursors.start(command, scope, options, (context) => scope.executor.execute(request, context));
+  if (collection === PROFILE_COLLECTION)
+    return profileRequest(command, scope, pipelineOf(members, parts)).then(start);
   return start({ type: "find", collection, query: queryOf(members, members, parts) }).catch(
     async (error: unknown) => {
       if (!isViewError(error)) throw error;
@@ -142,7 +152,7 @@ export async function viewRequest(
 export async function aggregate(
   command: Command,
   scope: Scope,
-  { cursors, turns, operations }: ReadDependencies,
+  { cursors, turns }: ReadDependencies,
 ): Promise<Reply> {
   const members = membersOf(command);
   if (members.document("cursor") === undefined)
@@ -161,8 +171,11 @@ export async function aggregate(
     return cursors.start(command, scope, { namespace }, () => batchesOf([]));
   };
   if (firstStage(command, "$collStats")) return run(await statsRequest(command, scope, turns));
-  if (firstStage(command, "$currentOp")) return run(await operations.request(command, scope));
-  return withPipeline(command, scope, await aggregationOf(command, turns), run);
+  if (firstStage(command, "$currentOp")) return run(await currentOpRequest(command, scope));
+  if (firstStage(command, "$indexStats")) return run(await indexStatsRequest(command, scope));
+  const aggregation = await aggregationOf(command, turns);
+  if (named === PROFILE_COLLECTION) return run(await profileRequest(command, scope, aggregation));
+  return withPipeline(command, scope, aggregation, run);
 }
 
 async function writeResults(
@@ -230,10 +243,4 @@ export async function aggregationOf(command: Command, turns: Turns): Promise<Agg
   if (typeof named === "string" || numberIn(named) === 1) return given;
   const codeName = numberIn(named) === undefined ? "InvalidNamespace" : "BadValue";
   throw mongoError(codeName, "aggregate takes the name of a collection, or 1");
-}
-
-/** The `cursor.batchSize` of a command. */
-export function batchSizeOf(members: Members): number | undefined {
-  const cursor = members.document("cursor");
-  return cursor && Members.within(cursor, "cursor").integer("batchSize");
 }

@@ -19,6 +19,7 @@ import { SESSION_IDLE_MINUTES } from "../commands/cursor-lifetimes.ts";
 import { mongoError, unsupported } from "../commands/errors.ts";
 import type { HandlerEntry, Handlers } from "../commands/handlers.ts";
 import { membersOf } from "../commands/members.ts";
+import { asKilled } from "../commands/operations.ts";
 import { type ReadConcern, consistencyOf, readConcernOf, writeConcernError } from "./concerns.ts";
 import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts";
 import { Snapshots } from "./snapshots.ts";
@@ -68,7 +69,7 @@ export class Sessions {
       reply = { ...(await this.#dispatch(command)), writeConcernError: unmet, ok: 1 };
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      reply = failure(command, error);
+      reply = failure(command, asKilled(command, error));
     }
     const { times } = this.#handlers;
     return command.body.names.includes("lsid") ? Object.assign(reply, times.now()) : reply;
@@ -125,7 +126,7 @@ export class Sessions {
     const mayWrite = access === "write" || access === "admin" || command.name === "aggregate";
     const scope: Scope = {
       executor: mayWrite ? retryingLockTimeouts(use.executor) : use.executor,
-      context: { signal: command.signal, consistency, retryable },
+      context: { signal: command.signal, kill: command.kill, consistency, retryable },
       isInTransaction: false,
       isClosing: this.#isClosing,
       within: async (database, work) => {
@@ -166,7 +167,7 @@ export class Sessions {
       throw mongoError("InvalidOptions", "only the end of a transaction has a writeConcern");
     readConcernOf(command, numbering);
     return this.#transactions.run(command, numbering, async (scope) =>
-      entry.handler(command, { ...scope, context: { signal: command.signal } }),
+      entry.handler(command, { ...scope, context: { signal: command.signal, kill: command.kill } }),
     );
   }
 

@@ -55,7 +55,7 @@ export class Snapshots {
         if (this.#open.get(snapshot.name) !== snapshot) throw tooOld();
         return snapshot.deps.in(command, command.database);
       });
-      const context = { signal: command.signal };
+      const context = { signal: command.signal, kill: command.kill };
       const reply = await handler(command, { executor, context, isInTransaction: true, keep });
       const [{ cursor }, atClusterTime] = [reply, snapshot.time];
       return {

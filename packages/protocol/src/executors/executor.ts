@@ -42,6 +42,11 @@ export interface RequestContext {
   readonly memoryBytes?: number | undefined;
   /** Cancels a read whose answer is no longer awaited. */
   readonly signal?: CancelSignal | undefined;
+  /**
+   * Set when somebody stops the request. Unlike `signal`, it also ends a write that is not proposed yet, and drops an index
+   * whose build is awaited. The request fails with its reason: a `KvsError` with the outcome `none` that is not retryable.
+   */
+  readonly kill?: CancelSignal | undefined;
   /** Whether the caller decodes the results. If so, the executor passes on documents that it has already decoded. */
   readonly decodes?: boolean;
   /**

@@ -7,6 +7,7 @@
  * 1. A connection has one command at a time.
  * 2. Data are reached only through `open`, whose executors stand behind all guards.
  */
+import type { DocumentObject } from "@kvs/codec";
 import type { CancelSignal, KvsError } from "@kvs/env";
 import type { AggregateIntoRequest } from "../requests/aggregate.ts";
 import type { MemberRole, NodeLocation } from "../wire/cluster-status.ts";
@@ -108,6 +109,8 @@ export interface GatewayClient {
   readonly signal: CancelSignal;
   /** What the client calls its software, for the audit log. */
   software: string;
+  /** What it calls its application, for the list of operations. Both are read at the login. */
+  appName: string | undefined;
   /** Whether it must log in, and has not. */
   readonly isStranger: boolean;
   /** `undefined` before a login, or before the first command that needs none. */
@@ -142,6 +145,8 @@ export interface GatewayClient {
    *   `SHUTTING_DOWN`, `CANCELED`: the command must not be executed.
    */
   begin(kind: GatewayCommandKind): Promise<void> | undefined;
+  /** Lists a command that has begun among the node's operations. Requests with the result as `kill` count as its parts. */
+  track(command: GatewayCommand): GatewayOperation;
   /** @throws {KvsError} `BAD_DATABASE_NAME`, `FORBIDDEN`, `UNAUTHENTICATED`, `TOO_MANY_DATABASES`; as `DatabaseProvider.open`. */
   open(database: string): GatewayUse | Promise<GatewayUse>;
   /**
@@ -166,6 +171,23 @@ export interface GatewayClient {
   /** Logs in as the user of the certificate's common name. @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`. */
   logInByCertificate(): Promise<void>;
   logOut(): void;
+}
+
+export interface GatewayCommand {
+  readonly name: string;
+  readonly database: string;
+  /** Called only for a list of operations. `members` has a few kilobytes at most; `query` is those that have a shape. */
+  describe(): {
+    readonly collection: string | undefined;
+    readonly members: DocumentObject;
+    readonly query: object;
+  };
+}
+
+/** The signal that somebody has killed a command. */
+export interface GatewayOperation extends CancelSignal {
+  /** Takes the command off the list. */
+  end(): void;
 }
 
 export interface GatewayScram {

@@ -1,4 +1,6 @@
 import type { DocumentObject } from "@kvs/codec";
+import type { KvsError } from "@kvs/env";
+import type { RequestContext } from "./executor.ts";
 import type { Collection } from "../api/collection.ts";
 import type { Database, TransactionFigures } from "../api/database.ts";
 import type { Freshness, NumberedWrite } from "../requests/numbered-write.ts";
@@ -172,8 +174,26 @@ export interface DatabaseProvider {
   open(name: string): Promise<HostedDatabase>;
   /** Statistics of the transactions of all its databases, if available. */
   transactionFigures?(): TransactionFigures;
+  /** The waits for locks in all its databases. Without it, the list of operations shows none. */
+  lockWaits?(): readonly HostedLockWait[];
   /** Without it, the times of a gateway are those of the wall clock. */
   readonly replica?: LocalReplica | undefined;
+}
+
+/** A wait for a lock. Each side is a transaction with its id, or a write with the context of its request. */
+export interface HostedLockWait {
+  readonly waiter: HostedLockParty;
+  readonly holder: HostedLockParty;
+  /** When it began, on the monotonic clock. */
+  readonly sinceMs: number;
+  describeKey(): string;
+  /** Fails the wait with this error, unless it is over. */
+  end(error: KvsError): void;
+}
+
+interface HostedLockParty {
+  readonly id: string;
+  readonly requester?: Pick<RequestContext, "kill" | "principal"> | undefined;
 }
 
 /** A node's copy of all databases, as far as a gateway may know it without any right. */

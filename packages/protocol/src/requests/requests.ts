@@ -29,6 +29,11 @@ import { FOLLOW_ROWS, type FollowAnswers, type FollowRequest } from "./follow-re
 import { INDEX_ROWS, type IndexAnswers, type IndexRequest } from "./index-requests.ts";
 import { KEY_ROWS, type KeyAnswers, type KeyRequest } from "./key-requests.ts";
 import { MODIFY_ROWS, type ModifyAnswers, type ModifyRequest } from "./modify.ts";
+import {
+  OPERATION_ROWS,
+  type OperationAnswers,
+  type OperationRequest,
+} from "./operation-requests.ts";
 import { QUERY_ROWS, type QueryAnswers, type QueryRequest } from "./query-requests.ts";
 import { CONNECTION_KINDS, type ConnectionCodes, type RequestKind } from "./request-kind.ts";
 import type { AuditRow, RequestRow } from "./request-row.ts";
@@ -60,6 +65,7 @@ export type DataRequest =
   | TransactionRequest
   | FollowRequest
   | StoreRequest
+  | OperationRequest
   | ClusterRequest
   | StandbyRequest
   | AccountRequest;
@@ -79,6 +85,7 @@ export interface Answers
     TransactionAnswers,
     FollowAnswers,
     StoreAnswers,
+    OperationAnswers,
     ClusterAnswers,
     StandbyAnswers,
     AccountAnswers {}
@@ -95,6 +102,7 @@ type Rows = typeof KEY_ROWS &
   typeof TRANSACTION_ROWS &
   typeof FOLLOW_ROWS &
   typeof STORE_ROWS &
+  typeof OPERATION_ROWS &
   typeof CLUSTER_ROWS &
   typeof STANDBY_ROWS &
   typeof ACCOUNT_ROWS;
@@ -112,6 +120,7 @@ const ROWS: Rows = {
   ...TRANSACTION_ROWS,
   ...FOLLOW_ROWS,
   ...STORE_ROWS,
+  ...OPERATION_ROWS,
   ...CLUSTER_ROWS,
   ...STANDBY_ROWS,
   ...ACCOUNT_ROWS,

@@ -10,7 +10,7 @@
  * atomicity only for each document takes the second or third, unless it reads its target and is short.
  */
 import { COLLECTIONS } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
+import { KvsError, isKvsError, eitherSignal, throwIfCanceled } from "@kvs/env";
 import {
   type AggregateIntoRequest,
   Encoded,
@@ -157,11 +157,12 @@ export class AggregateInto {
   async #mergeInParts(): Promise<boolean> {
     const documents = this.#documents;
     const { rows } = documents;
+    const { kill } = this.#context;
     let writtenCount = 0;
     const write = async (results: Results, part: readonly StoredDocument[]): Promise<void> => {
       const space = (await documents.space(this.#request.into, true))!;
       const isPart = part.length > 1;
-      const count = await rows.atomically({ space, isPart }, {}, async (transaction) => {
+      const count = await rows.atomically({ space, isPart }, { kill }, async (transaction) => {
         const within = documents.within(transaction);
         const target = this.#targetIn(isPart ? within.asPart() : within, results);
         await results.writer.write(part, target);
@@ -203,7 +204,8 @@ export class AggregateInto {
 
   /** Runs the pipeline on these documents for as long as its caller waits. */
   async #withResults<T>(sources: DocumentRows, use: (results: Results) => Promise<T>): Promise<T> {
-    const { signal, memoryBytes } = this.#context;
+    const { signal: lost, kill, memoryBytes } = this.#context;
+    const signal = kill === undefined ? lost : eitherSignal(kill, lost);
     const run = new PipelineRun(sources, memoryBytes);
     const cancel = (): void => run.cancel();
     if (signal?.aborted === true) cancel();
@@ -219,6 +221,7 @@ export class AggregateInto {
       return await use({ stream: pipeline.stage(NO_INPUT), writer, makesObjectIds });
     } catch (error) {
       if (!isKvsError(error, "CANCELED")) throw error;
+      throwIfCanceled(kill);
       // Retryable, or a cluster would take it as the final answer of a write whose client sends it again.
       const options = { outcome: "none", retryable: true } as const;
       throw new KvsError("CANCELED", "the pipeline was canceled", options);

@@ -1,5 +1,14 @@
-import { compareBytes } from "@kvs/codec";
-import { type Snapshot, type Store } from "@kvs/txn";
+import {
+  SHORT_DOCUMENT_BYTES,
+  checkDocument,
+  checkDocumentInTurns,
+  compareBytes,
+} from "@kvs/codec";
+import { type CancelSignal, isKvsError, throwIfCanceled } from "@kvs/env";
+import { type Answers, protocolError } from "@kvs/protocol";
+import { type Entry, type Store } from "@kvs/txn";
+import { type DocumentSource } from "../plans/collection-view.ts";
+import { type RowView } from "../rows/row-access.ts";
 import { describeIdOf } from "../rows/document-id.ts";
 import { SPACE_CATALOG, keyOfRow, rowRange, spaceOfRow, storedDocument } from "../rows/rows.ts";
 import { showValue } from "../language/show-value.ts";
@@ -21,13 +30,17 @@ import { indexedMembers } from "../indexes/indexed-members.ts";
  */
 export async function checkIndexes(store: Store): Promise<string[]> {
   const snapshot = store.snapshot();
+  const rows: CheckedRows["rows"] = {
+    read: (key) => store.getEntry(key, { snapshot }),
+    scan: (range) => store.scanBatches({ ...range, snapshot }),
+  };
   try {
     const problems: string[] = [];
     const catalogs = rowRange(SPACE_CATALOG, undefined, undefined);
     for await (const row of store.scan({ ...catalogs, snapshot })) {
       const { ready, space } = new Catalog(spaceOfRow(keyOfRow(row.key)), row);
       for (const index of ready) {
-        const problem = await firstProblem(store, snapshot, space, index);
+        const { problem } = await checkIndex({ rows, pause: () => undefined }, space, index);
         if (problem !== undefined) problems.push(`the index ${showValue(index.name)} ${problem}`);
       }
     }
@@ -37,35 +50,105 @@ export async function checkIndexes(store: Store): Promise<string[]> {
   }
 }
 
-/** An entry names its document, so no two documents count the same one: equal counts leave no room for others. */
-async function firstProblem(
-  store: Store,
-  snapshot: Snapshot,
+/**
+ * Decodes each document of a collection, and compares each index that is ready with them, as of one moment.
+ *
+ * @throws {KvsError} `COLLECTION_NOT_FOUND`; the reason of the signal; errors of reading.
+ */
+export async function validateCollection(
+  source: DocumentSource,
+  signal: CancelSignal | undefined,
+): Promise<Answers["validate"]> {
+  const view = await source.open();
+  if (view === undefined) {
+    const message = `there is no collection ${showValue(source.collection)} to validate; collections() lists them`;
+    throw protocolError("COLLECTION_NOT_FOUND", message, { details: { mongoCode: 26 } });
+  }
+  const pause = (): Promise<void> | undefined => {
+    throwIfCanceled(signal);
+    return source.turns.wait();
+  };
+  try {
+    const { rows, space } = view;
+    let [documentCount, damagedCount] = [0, 0];
+    for await (const some of rows.walk(rowRange(space, undefined, undefined))) {
+      throwIfCanceled(signal);
+      documentCount += some.length;
+      for (const row of some) if (await isDamaged(row, source)) damagedCount++;
+    }
+    const indexes: Answers["validate"]["indexes"][number][] = [];
+    for (const index of damagedCount > 0 ? [] : (await view.catalog()).ready)
+      indexes.push({ name: index.name, ...(await checkIndex({ rows, pause }, space, index)) });
+    return { documentCount, damagedCount, indexes };
+  } finally {
+    view.close();
+  }
+}
+
+async function isDamaged({ key, value }: Entry, { turns }: DocumentSource): Promise<boolean> {
+  try {
+    const { data } = storedDocument(key, value);
+    if (data.length <= SHORT_DOCUMENT_BYTES) checkDocument(data);
+    else await checkDocumentInTurns(data, turns);
+    return false;
+  } catch (error) {
+    if (!isKvsError(error)) throw error;
+    return true;
+  }
+}
+
+/** Rows as of one moment, and what is called between two steps of the work. */
+interface CheckedRows {
+  readonly rows: Pick<RowView, "read" | "scan">;
+  readonly pause: () => Promise<void> | undefined;
+}
+
+async function checkIndex(
+  checked: CheckedRows,
   space: number,
   index: Index,
+): Promise<{ readonly entryCount: number; readonly problem: string | undefined }> {
+  let entryCount = 0;
+  for await (const { count } of checked.rows.scan(rowRange(index.space, FIRST_ENTRY, undefined))) {
+    entryCount += count;
+    await checked.pause();
+  }
+  return { entryCount, problem: await firstProblem(checked, space, index, entryCount) };
+}
+
+/** An entry names its document, so no two documents count the same one: equal counts leave no room for others. */
+async function firstProblem(
+  { rows, pause }: CheckedRows,
+  space: number,
+  index: Index,
+  entryCount: number,
 ): Promise<string | undefined> {
   const [keys, names] = [new IndexKeys(), namesOf([index])];
   const flags = { arrays: 0, isCut: false };
-  let surplus = 0;
-  for await (const row of store.scan({ ...rowRange(space, undefined, undefined), snapshot })) {
-    const document = storedDocument(row.key, row.value);
-    const members = indexedMembers(document, names);
-    const distinct = new Set<string>();
-    for (const { key, value } of keys.entries(index, members, keyOfRow(row.key), flags)) {
-      if (key === PAUSE.key) continue;
-      const stored = await store.getEntry(key, { snapshot });
-      if (stored === undefined || compareBytes(stored.value, value) !== 0) {
-        return `lacks an entry of the document ${describeIdOf(document)}`;
+  let surplus = entryCount;
+  for await (const batch of rows.scan(rowRange(space, undefined, undefined))) {
+    for (let at = 0; at < batch.count; at++) {
+      const row = batch.key(at);
+      const document = storedDocument(row, batch.value(at));
+      const members = indexedMembers(document, names);
+      const distinct = new Set<string>();
+      for (const { key, value } of keys.entries(index, members, keyOfRow(row), flags)) {
+        await pause();
+        if (key === PAUSE.key) continue;
+        const reading = rows.read(key); // a view of its page, unless it is a promise
+        const stored = reading instanceof Promise ? await reading : reading;
+        if (stored === undefined || compareBytes(stored.value, value) !== 0) {
+          return `lacks an entry of the document ${describeIdOf(document)}`;
+        }
+        distinct.add(key.join());
       }
-      distinct.add(key.join());
+      surplus -= distinct.size;
     }
-    surplus -= distinct.size;
+    await pause();
   }
-  const entries = rowRange(index.space, FIRST_ENTRY, undefined);
-  for await (const { count } of store.scanBatches({ ...entries, snapshot })) surplus += count;
   if (surplus > 0) return `has ${surplus} entries of no document`;
   for (const key of flagKeys(index, flags)) {
-    if ((await store.getEntry(key, { snapshot })) === undefined) return "lacks a flag";
+    if ((await rows.read(key)) === undefined) return "lacks a flag";
   }
   return undefined;
 }

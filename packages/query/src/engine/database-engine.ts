@@ -5,6 +5,7 @@ import {
   type DatabaseProvider,
   type HostedDatabase,
   type LocalReplica,
+  type HostedLockWait,
   type TransactionFigures,
   checkDatabaseName,
   protocolError,
@@ -15,6 +16,7 @@ import { ChangeLog } from "./changes/change-log.ts";
 import { LogRetention } from "./changes/log-retention.ts";
 import { Watchers } from "./changes/watchers.ts";
 import { DecodingMemory } from "../language/decoding-memory.ts";
+import { SlowQueryTable } from "../plans/slow-query-table.ts";
 import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
 import { IndexService } from "./index-service.ts";
 import { Expiry } from "../rows/expiry.ts";
@@ -90,7 +92,8 @@ export class DatabaseEngine implements DatabaseProvider {
     const sortSpace = { memory, decoding, temporaryFile: deps.temporaryFile, whenLost };
     const enable = (feature: Feature): Promise<void> => this.enable(feature);
     const { trace, slowQueryMs: thresholdMs } = environment;
-    const slowQueries = thresholdMs === undefined ? undefined : { trace, thresholdMs };
+    const slowQueries =
+      thresholdMs === undefined ? undefined : { trace, thresholdMs, table: new SlowQueryTable() };
     const rowParts = {
       clock,
       random,
@@ -202,6 +205,11 @@ export class DatabaseEngine implements DatabaseProvider {
 
   transactionFigures(): TransactionFigures {
     return this.#transactions.stats();
+  }
+
+  /** As `DatabaseProvider.lockWaits`. */
+  lockWaits(): readonly HostedLockWait[] {
+    return this.#transactions.lockWaits();
   }
 
   /** The transactions of all databases. */

@@ -8,7 +8,7 @@ import {
   isEncodedObject,
   toPlain,
 } from "@kvs/codec";
-import { KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
+import { type CancelSignal, KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
 import {
   type Answers,
   type CollectionChanges,
@@ -129,8 +129,15 @@ export class IndexService {
     return { name, id: index.state === "ready" ? undefined : index.space };
   }
 
-  /** @throws {KvsError} why the build has failed, or cannot go on for now; `INDEX_DROPPED`. */
-  async await(database: string, { collection, id }: RequestOf<"awaitIndex">): Promise<boolean> {
+  /**
+   * @param kill Drops the index, unless it is ready.
+   * @throws {KvsError} why the build has failed, or cannot go on for now; `INDEX_DROPPED`; the reason of `kill`.
+   */
+  async await(
+    database: string,
+    { collection, id }: RequestOf<"awaitIndex">,
+    kill?: CancelSignal,
+  ): Promise<boolean> {
     checkCollectionName(collection);
     const space = await this.#spaces.find(database, "collection", collection);
     if (this.#isStopped) {
@@ -141,14 +148,21 @@ export class IndexService {
     const { promise: changed, resolve } = Promise.withResolvers<void>();
     this.#waiting.add(resolve);
     const timer = this.#rows.clock.schedule(AWAIT_MS, resolve);
+    kill?.addEventListener("abort", resolve);
     try {
       if (await this.#isReady(space, id)) return true;
-      await changed;
+      if (kill?.aborted !== true) await changed;
+      if (kill?.aborted === true && (await this.#dropUnbuilt(space, id))) throw kill.reason;
       return !this.#isStopped && (await this.#isReady(space, id));
     } finally {
       timer.cancel();
       this.#waiting.delete(resolve);
+      kill?.removeEventListener("abort", resolve);
     }
+  }
+
+  #dropUnbuilt(space: number, id: number): Promise<boolean> {
+    return this.#catalogs.change(space, (entry) => withState(entry, id, "building", "dropping"));
   }
 
   async drop(

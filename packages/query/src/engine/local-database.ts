@@ -22,6 +22,8 @@ import { type LogRetention } from "./changes/log-retention.ts";
 import { type Watchers } from "./changes/watchers.ts";
 import { type IndexService } from "./index-service.ts";
 import { setSchema } from "./schema-requests.ts";
+import { ID_INDEX } from "../indexes/index-definition.ts";
+import { validateCollection } from "./check-indexes.ts";
 import { CollectionService } from "./collection-service.ts";
 import { CompactionSteps } from "./compaction.ts";
 import { type EngineDependencies } from "./database-engine.ts";
@@ -74,6 +76,9 @@ type OwnRequests =
   | "inDoubt"
   | "decidePrepared"
   | "stats"
+  | "slowQueries"
+  | "indexUsage"
+  | "validate"
   | "checkpoint"
   | "compact"
   | "copy";
@@ -115,8 +120,8 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     return this.#deps.indexes.create(this.#name, request, context);
   }
 
-  awaitIndex(request: RequestOf<"awaitIndex">): Promise<boolean> {
-    return this.#deps.indexes.await(this.#name, request);
+  awaitIndex(request: RequestOf<"awaitIndex">, { kill }: RequestContext): Promise<boolean> {
+    return this.#deps.indexes.await(this.#name, request, kill);
   }
 
   dropIndex(request: RequestOf<"dropIndex">, context: RequestContext): Promise<boolean> {
@@ -226,6 +231,36 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   copy(): Answers["copy"] {
     const { clock, engine } = this.#deps;
     return new CopiedChunks(clock, engine.copy());
+  }
+
+  slowQueries(): Answers["slowQueries"] {
+    const log = this.#deps.rows.slowQueries;
+    return { thresholdMs: log?.thresholdMs, queries: log?.table?.list() ?? [] };
+  }
+
+  async indexUsage({ collection }: RequestOf<"indexUsage">): Promise<Answers["indexUsage"]> {
+    const { reads } = this.#deps.spaces.catalogs;
+    const view = await this.#sourceOf(collection).open();
+    if (view === undefined) return { sinceMs: reads.sinceMs, indexes: [] };
+    try {
+      const all = [{ name: ID_INDEX.name, space: view.space }, ...(await view.catalog()).ready];
+      const indexes = all.map(({ name, space }) => ({ name, count: reads.countOf(space) }));
+      return { sinceMs: reads.sinceMs, indexes };
+    } finally {
+      view.close();
+    }
+  }
+
+  validate(
+    { collection }: RequestOf<"validate">,
+    { signal }: RequestContext,
+  ): Promise<Answers["validate"]> {
+    return validateCollection(this.#sourceOf(collection), signal);
+  }
+
+  #sourceOf(collection: string): ReturnType<DocumentRows["source"]> {
+    const { rows, spaces } = this.#deps;
+    return new DocumentRows({ database: this.#name, rows, spaces }).source(collection);
   }
 
   async stats(): Promise<DatabaseStats> {

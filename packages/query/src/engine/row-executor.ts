@@ -106,7 +106,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   /** What is long is checked over several turns, unless the caller cannot hold what it asks for next: then order counts. */
   put(request: PutRequest, context: RequestContext): number | Promise<number> {
     const { value, ifVersion, ttlMs } = request;
-    const options = { ifVersion, ttlMs, write: context.write };
+    const options = { ifVersion, ttlMs, write: context.write, principal: context.principal };
     if (!(value instanceof Encoded)) {
       const encoded = encodeDocument(value as DocumentValue);
       return this.keys.put(keyBytes(request.key), encoded, options);
@@ -124,8 +124,11 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return this.keys.put(key, value.bytes, options);
   }
 
-  delete({ key, ifVersion }: RequestOf<"delete">, { write }: RequestContext): Promise<boolean> {
-    return this.keys.delete(keyBytes(key), { ifVersion, write });
+  delete(
+    { key, ifVersion }: RequestOf<"delete">,
+    { write, kill }: RequestContext,
+  ): Promise<boolean> {
+    return this.keys.delete(keyBytes(key), { ifVersion, write, kill });
   }
 
   batch({ operations }: RequestOf<"batch">, context: RequestContext): Promise<number> {
@@ -133,18 +136,16 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     if (!isLongBatch(operations) || context.hold === undefined) {
       return this.keys.batch(
         operations.map((each) => encodeOperation(each)),
-        context.write,
+        context,
       );
     }
     const encoded: RawOperation[] = [];
     const checked = this.#checkInTurns(operations, encoded);
     if (operations.length > KEYS_AT_ONCE_MAX) {
       const release = context.hold();
-      return checked
-        .then(() => this.keys.batchInTurns(encoded, context.write, release))
-        .finally(release);
+      return checked.then(() => this.keys.batchInTurns(encoded, context, release)).finally(release);
     }
-    return this.#whenChecked(context, checked, () => this.keys.batch(encoded, context.write));
+    return this.#whenChecked(context, checked, () => this.keys.batch(encoded, context));
   }
 
   scan({ range }: RequestOf<"scan">): Answers["scan"] {

@@ -15,7 +15,6 @@ import {
   type FoundDocument,
   type IndexDescription,
   type InsertRequest,
-  type NumberedWrite,
   type RemoveRequest,
   type RequestContext,
   type RequestOf,
@@ -52,7 +51,7 @@ import {
 import { isoTime } from "../rows/iso-time.ts";
 import { type CollectionRows, mutationsFor } from "./mutations-for.ts";
 import { objectWith } from "./queries.ts";
-import { KEYS_AT_ONCE_MAX, type RowAccess } from "../rows/row-access.ts";
+import { KEYS_AT_ONCE_MAX, type RowAccess, type WriteOrigin } from "../rows/row-access.ts";
 import { decodeDocumentRow, rowKey, storedDocument } from "../rows/rows.ts";
 import { type SessionRow } from "../rows/session-rows.ts";
 import { type SpaceList, whileMoved } from "../indexes/space-list.ts";
@@ -183,7 +182,7 @@ export class DocumentRows {
         ids,
         rows,
         call,
-        number: context.write,
+        origin: context,
         session,
       });
     };
@@ -237,7 +236,7 @@ export class DocumentRows {
         rows,
         call: named,
         hasOnlyOldTypes: insertion.hasOnlyOldTypes,
-        number: context.write,
+        origin: context,
         session,
       });
       release?.();
@@ -287,7 +286,7 @@ export class DocumentRows {
   async update(request: UpdateRequest, context: RequestContext): Promise<boolean> {
     const { collection, id, replacement, upsert = false } = request;
     checkCollectionName(collection);
-    const target = { collection, idKey: checkedIdKey(id), makes: upsert, number: context.write };
+    const target = { collection, idKey: checkedIdKey(id), makes: upsert, origin: context };
     if (!(replacement instanceof Encoded)) {
       const document = splitChecked(encodeDocument(replacement as DocumentObject));
       return this.#writeOne(target, replacing(request, document, this.memory));
@@ -315,7 +314,7 @@ export class DocumentRows {
   async remove(request: RemoveRequest, context: RequestContext): Promise<boolean> {
     const { collection, id, ifVersion } = request;
     checkCollectionName(collection);
-    const target = { collection, idKey: checkedIdKey(id), makes: false, number: context.write };
+    const target = { collection, idKey: checkedIdKey(id), makes: false, origin: context };
     return this.#writeOne(target, (key, before) => {
       requireVersion(id, ifVersion, before);
       return before === undefined ? [] : [{ type: "delete", key, before }];
@@ -337,13 +336,14 @@ export class DocumentRows {
    * @param memoryBytes What the query may take, if its caller has a limit.
    * @throws {KvsError} `QUERY_BAD_NAME`.
    */
-  source(collection: string, memoryBytes?: number): DocumentSource {
+  source(collection: string, memoryBytes?: number, kill?: RequestContext["kill"]): DocumentSource {
     checkCollectionName(collection);
     const { budget: turns, sortSpace, clock, slowQueries } = this.rows;
     return {
       database: this.#database,
       collection,
       slowQueries,
+      kill,
       clock,
       turns,
       sortSpace: limitedSpace(sortSpace, memoryBytes),
@@ -406,7 +406,7 @@ export class DocumentRows {
   }
 
   #writeOnce(target: WriteTarget, evaluate: RowEvaluator): Promise<boolean> {
-    const { collection, idKey, makes, number } = target;
+    const { collection, idKey, makes, origin } = target;
     const { rows } = this;
     const write = async (space: number | undefined, call = target.call): Promise<boolean> => {
       if (space === undefined) return evaluate(idKey, undefined).length > 0;
@@ -418,7 +418,7 @@ export class DocumentRows {
         if (target.isLong === true) return this.#afterPause(reading).then(evaluateFound);
         return reading instanceof Promise ? reading.then(evaluateFound) : evaluateFound(reading);
       };
-      const version = await rows.write([key], evaluateRow, number, call);
+      const version = await rows.write([key], evaluateRow, origin.write, call, origin);
       return version !== undefined;
     };
     const space = this.space(collection, makes);
@@ -459,7 +459,7 @@ export class DocumentRows {
     ids,
     rows,
     call,
-    number,
+    origin,
     session,
     hasOnlyOldTypes,
   }: NewDocuments): Promise<unknown> {
@@ -490,9 +490,9 @@ export class DocumentRows {
       }
       return changes.length === keys.length ? mutationsFor(target, changes) : addRest();
     };
-    if (session === undefined) return this.rows.write(keys, evaluate, number, call);
+    if (session === undefined) return this.rows.write(keys, evaluate, origin.write, call, origin);
     const withRow = session.around(evaluate, () => ({ inserted: [...ids.entries()] }));
-    return this.rows.write([...keys, session.key], withRow, number, call);
+    return this.rows.write([...keys, session.key], withRow, origin.write, call, origin);
   }
 }
 
@@ -531,7 +531,7 @@ interface WriteTarget {
   /** The caller's write, if it began earlier. */
   readonly call?: WriteCall | undefined;
   /** That a client gave the write. */
-  readonly number: NumberedWrite | undefined;
+  readonly origin: WriteOrigin;
 }
 
 /** @param before The row of the document; `undefined` if it is absent. */
@@ -579,7 +579,7 @@ interface NewDocuments {
   readonly ids: readonly DocumentValue[];
   readonly rows: readonly Uint8Array[];
   readonly call: WriteCall | undefined;
-  readonly number: NumberedWrite | undefined;
+  readonly origin: WriteOrigin;
   readonly session: SessionRow | undefined;
   readonly hasOnlyOldTypes?: boolean;
 }

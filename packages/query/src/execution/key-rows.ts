@@ -6,7 +6,6 @@ import {
   usesNewTypesInTurns,
 } from "@kvs/codec";
 import {
-  type NumberedWrite,
   type RawCondition,
   type RawEntry,
   type RawOperation,
@@ -15,7 +14,7 @@ import {
 } from "@kvs/protocol";
 import { KEY_BYTES_MAX, type Mutation, type VersionedValue, type WriteCall } from "@kvs/txn";
 import { type Expiry } from "../rows/expiry.ts";
-import { KEYS_AT_ONCE_MAX, type RowAccess } from "../rows/row-access.ts";
+import { KEYS_AT_ONCE_MAX, type RowAccess, type WriteOrigin } from "../rows/row-access.ts";
 import {
   SPACE_BYTES,
   decodeValueRow,
@@ -106,7 +105,11 @@ export class KeyRows {
     return this.visible(await rows.readForUpdate(rowKey(await this.#ensureSpace(), key)));
   }
 
-  put(key: Uint8Array, value: Uint8Array, options: RawPutOptions): number | Promise<number> {
+  put(
+    key: Uint8Array,
+    value: Uint8Array,
+    options: RawPutOptions & WriteOrigin,
+  ): number | Promise<number> {
     const space = this.#ensureSpace();
     if (typeof space !== "number") return this.#putLater(space, key, value, options);
     const row = rowKey(space, key);
@@ -142,7 +145,7 @@ export class KeyRows {
     );
   }
 
-  delete(key: Uint8Array, condition: RawCondition): Promise<boolean> {
+  delete(key: Uint8Array, condition: RawCondition & WriteOrigin): Promise<boolean> {
     const space = this.space();
     if (typeof space === "number") return this.#delete(rowKey(space, key), condition);
     return this.#whenFound(space, async (found, call) => {
@@ -153,13 +156,13 @@ export class KeyRows {
     });
   }
 
-  batch(operations: readonly RawOperation[], number?: NumberedWrite): Promise<number> {
+  batch(operations: readonly RawOperation[], origin: WriteOrigin = {}): Promise<number> {
     if (operations.length === 0) return Promise.resolve(this.#rows.publishedTs);
     const space = this.#ensureSpace();
     if (typeof space === "number")
-      return this.#batch(rowKeys(space, operations), operations, number);
+      return this.#batch(rowKeys(space, operations), operations, origin);
     return this.#whenFound(space, (found, call) =>
-      this.#batch(rowKeys(found!, operations), operations, number, call),
+      this.#batch(rowKeys(found!, operations), operations, origin, call),
     );
   }
 
@@ -170,7 +173,7 @@ export class KeyRows {
    */
   batchInTurns(
     operations: readonly RawOperation[],
-    number: NumberedWrite | undefined,
+    origin: WriteOrigin,
     onAsked: () => void,
   ): Promise<number> {
     return this.#whenFound(Promise.resolve(this.#ensureSpace()), async (space, call) => {
@@ -180,7 +183,7 @@ export class KeyRows {
         keys.push(rowKey(space!, key));
       }
       const named = await this.#rows.withLockKeys?.(call, keys);
-      const written = this.#batch(keys, operations, number, named ?? call);
+      const written = this.#batch(keys, operations, origin, named ?? call);
       onAsked();
       return written;
     });
@@ -228,14 +231,15 @@ export class KeyRows {
   #put(
     row: Uint8Array,
     value: Uint8Array,
-    { ifVersion, ttlMs, write: number }: RawPutOptions,
+    options: RawPutOptions,
     call?: WriteCall,
   ): Promise<number> {
+    const { ifVersion, ttlMs, write: number } = options;
     const evaluate = (): readonly Mutation[] | Promise<readonly Mutation[]> =>
       ifVersion === undefined
         ? this.#evaluatePut(row, value, ttlMs)
         : this.#evaluateIf(row, ifVersion, () => this.#evaluatePut(row, value, ttlMs));
-    const written = this.#rows.write([row], evaluate, number, call) as Promise<number>; // of one mutation at least
+    const written = this.#rows.write([row], evaluate, number, call, options) as Promise<number>; // of one mutation at least
     if (ttlMs === undefined) return written;
     return written.then((version) => {
       this.#expiry.noteTtl(ttlMs);
@@ -243,23 +247,20 @@ export class KeyRows {
     });
   }
 
-  #delete(
-    row: Uint8Array,
-    { ifVersion, write: number }: RawCondition,
-    call?: WriteCall,
-  ): Promise<boolean> {
+  #delete(row: Uint8Array, condition: RawCondition, call?: WriteCall): Promise<boolean> {
+    const { ifVersion, write: number } = condition;
     const evaluate = (): readonly Mutation[] | Promise<readonly Mutation[]> =>
       this.#evaluateIf(row, ifVersion, (found) =>
         found === undefined ? [] : [{ type: "delete", key: row }],
       );
-    return this.#rows.write([row], evaluate, number, call).then(isSomething);
+    return this.#rows.write([row], evaluate, number, call, condition).then(isSomething);
   }
 
   // oxlint-disable-next-line eslint/max-params -- the last one is rare
   #batch(
     keys: readonly Uint8Array[],
     operations: readonly RawOperation[],
-    number: NumberedWrite | undefined,
+    origin: WriteOrigin,
     call?: WriteCall,
   ): Promise<number> {
     const mutationsOf = (operation: RawOperation, at: number): readonly Mutation[] =>
@@ -286,7 +287,7 @@ export class KeyRows {
       operations.reduce((sum, each) => sum + valueOf(each).length, 0) <= SHORT_BYTES;
     const isReady = isShort && (this.#rows.isEnabled(NEW_VALUES) || !operations.some(hasNewTypes));
     const evaluate = isReady ? () => operations.flatMap(mutationsOf) : evaluateInTurns;
-    const written = this.#rows.write(keys, evaluate, number, call) as Promise<number>; // of one mutation at least
+    const written = this.#rows.write(keys, evaluate, origin.write, call, origin) as Promise<number>; // of one mutation at least
     if (!operations.some(isExpiring)) return written;
     return written.then((version) => {
       for (const operation of operations) {

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, type DocumentValue, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
+import { KvsError, isKvsError, throwIfCanceled } from "@kvs/env";
 import {
   Encoded,
   type FindQuery,
@@ -276,7 +276,7 @@ export class ModifyDocuments {
     try {
       const request = { type: "insert", collection, documents } as const;
       const target = this.#isPart ? this.#documents.asPart() : this.#documents;
-      const ids = await target.insert(request, {}, this.#session);
+      const ids = await target.insert(request, { kill: this.#context.kill }, this.#session);
       return { inserted: [...ids.entries()] };
     } catch (error) {
       const isAlone = operations.length === 1 && onError === "undo";
@@ -296,6 +296,7 @@ export class ModifyDocuments {
       for (const [index, given] of operations.entries()) {
         doneCount = index;
         await documents.rows.budget.wait();
+        throwIfCanceled(this.#context.kill);
         try {
           total.add(await this.#runListed(documents, space, given), index);
         } catch (error) {
@@ -414,7 +415,8 @@ export class ModifyDocuments {
   }
 
   #source(documents: DocumentRows): DocumentSource {
-    return documents.source(this.#request.collection, this.#context.memoryBytes);
+    const { memoryBytes, kill } = this.#context;
+    return documents.source(this.#request.collection, memoryBytes, kill);
   }
 
   /** @throws {KvsError} `TXN_TOO_LARGE` beyond the memory of a query, which makes a write in parts halve its part. */
@@ -455,7 +457,7 @@ export class ModifyDocuments {
     const session = isWithin ? undefined : this.#session;
     const locked = session === undefined ? keys : [...keys, session.key];
     const withSession = session?.around(evaluate, () => answer) ?? evaluate;
-    return rows.write(locked, withSession, this.#context.write, call).then(
+    return rows.write(locked, withSession, this.#context.write, call, this.#context).then(
       () => {
         this.#giveGrown();
         if (isCounted) this.#hold(changedBytes);
@@ -491,6 +493,7 @@ export class ModifyDocuments {
     let returned: StoredDocument | undefined;
     for (const key of keys) {
       if (matched > 0) yield documents.rows.budget.wait();
+      throwIfCanceled(this.#context.kill);
       const row = yield* settled(documents.rows.readForWrite(key));
       if (row === undefined || !(yield* settled(matches(key, row.value)))) {
         if (isLast)

@@ -12,7 +12,7 @@ import {
   decodeObjectInto,
   decodedSizeInTurns,
 } from "@kvs/codec";
-import { KvsError, ManyFields, assert } from "@kvs/env";
+import { KvsError, ManyFields, assert, throwIfCanceled } from "@kvs/env";
 import { Encoded, type Explanation, type FindQuery, decodeQueryInTurns } from "@kvs/protocol";
 import { PAUSE_WORK } from "../language/element-stack.ts";
 import { isChangedByPlain } from "../language/filter/filter-node.ts";
@@ -128,6 +128,7 @@ export class QueryExecution extends ManyFields implements Turns {
 
   #check(): void {
     if (this.#isCanceled) throw canceled();
+    throwIfCanceled(this.#source.kill);
     if (!(this.#plan instanceof Encoded)) this.#meter.check(this.#plan.maxTimeMS);
   }
 

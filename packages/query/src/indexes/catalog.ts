@@ -30,6 +30,7 @@ import { CollectionSchema } from "./collection-schema.ts";
 import { ID_INDEX, compileIndex, namesOf } from "./index-definition.ts";
 import type { Index, IndexPlanner, NamedDefinition } from "./index-kind.ts";
 import { kindOf } from "./index-kinds.ts";
+import { IndexReads } from "./index-reads.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
 export interface CatalogEntry {
@@ -146,6 +147,7 @@ const PREPARED_LOOK_MS = 20;
  * 4. A query reads the catalog at its own moment, on whatever node.
  */
 export class Catalogs {
+  readonly reads: IndexReads;
   readonly #rows: RowStore;
   readonly #current = new Map<number, Catalog>();
   /** What queries have seen last. */
@@ -160,6 +162,7 @@ export class Catalogs {
 
   constructor(rows: RowStore) {
     this.#rows = rows;
+    this.reads = new IndexReads(() => rows.clock.wallMs());
   }
 
   /** Gets the warnings of schemas. */

@@ -1,7 +1,7 @@
 import type { Explanation, PlanDescription } from "@kvs/protocol";
 import { describePlan, summaryOf } from "./describe-plan.ts";
 import { FallbackReader } from "./fallback-reader.ts";
-import { isScan } from "./index-plan.ts";
+import { type Plans, isScan } from "./index-plan.ts";
 import { PlanReader, type PlanReaderDependencies, type Step } from "./plan-reader.ts";
 import type { Choice, Planner } from "./planner.ts";
 
@@ -11,6 +11,8 @@ export interface AccessPath {
   readonly isSorted: boolean;
   /** Whether it reads all documents in the order of their ids, or its reverse. */
   readonly isScan: boolean;
+  /** The indexes that it reads, and how. */
+  readonly plans: Plans;
   /** Begins to read. Close the reader. */
   open(deps: PlanReaderDependencies): DocumentReader;
   /** For the log of slow queries. It estimates nothing. */
@@ -48,6 +50,10 @@ export class PlannedPath implements AccessPath {
   get isScan(): boolean {
     const { plans } = this.#choice;
     return plans.length === 1 && isScan(plans[0]!);
+  }
+
+  get plans(): Plans {
+    return this.#choice.plans;
   }
 
   open(deps: PlanReaderDependencies): DocumentReader {

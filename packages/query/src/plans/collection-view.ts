@@ -1,9 +1,10 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { type Clock } from "@kvs/env";
+import { type CancelSignal, type Clock } from "@kvs/env";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
+import { type Plans, isScan } from "./index-plan.ts";
 import type { QueryPlan } from "./query-plan.ts";
 import { type RowView, type SlowQueryLog } from "../rows/row-access.ts";
 import { rowFilterOf } from "./row-filter.ts";
@@ -15,6 +16,8 @@ export interface DocumentSource {
   readonly database: string;
   readonly collection: string;
   readonly slowQueries: SlowQueryLog | undefined;
+  /** As `RequestContext.kill`: the query fails with its reason at the next pause. */
+  readonly kill?: CancelSignal | undefined;
   readonly clock: Clock;
   readonly turns: Turns;
   readonly sortSpace: SortSpace;
@@ -65,6 +68,15 @@ export class CollectionView {
   catalog(): Catalog | Promise<Catalog> {
     const own = newCatalogsOf(this.rows)?.catalogOf(this.space);
     return own ?? this.#catalogs.seenBy(this.#unfiltered, this.space);
+  }
+
+  /** Counts a query for the indexes that it reads. Plans on one index follow each other as a rule. */
+  noteReads(plans: Plans): void {
+    let last: number | undefined;
+    for (const plan of plans) {
+      if (plan.index.space !== last && !isScan(plan)) this.#catalogs.reads.add(plan.index.space);
+      last = plan.index.space;
+    }
   }
 
   /** @param key That of its row. */

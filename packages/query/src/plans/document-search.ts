@@ -19,6 +19,7 @@ import { type PlannedQuery } from "./plan-search.ts";
 import { Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
 import { shapeOf } from "./query-shape.ts";
+import { suggestIndex } from "./slow-query-table.ts";
 
 /**
  * What the caller of a query reads of each document: all, what the projection leaves, nothing, the different values at a
@@ -119,7 +120,7 @@ export class DocumentSearch {
     this.#path = path;
     this.isSorted = path.isSorted;
     this.#reader = path.open({ view, query, examined: meter, sortSpace: source.sortSpace, sink });
-    if (!explains) return;
+    if (!explains) return view.noteReads(path.plans);
     meter.stop();
     this.explained = await path.explain();
     meter.start();
@@ -164,19 +165,29 @@ export class DocumentSearch {
     return closing;
   }
 
+  /** Of the values of users, the log gets only the comment, and the table none. */
   logIfSlow(): void {
     const { source, meter } = this.#deps;
-    const { database, collection, slowQueries } = source;
-    if (slowQueries === undefined) return;
-    meter.logIfSlow(slowQueries, () => {
-      const { filter, sort, comment } = this.#query;
-      const text =
-        typeof comment === "string" || comment === undefined
-          ? comment
-          : showValue(comment as DocumentValue);
-      const [plan, shape] = [summaryOf(this.#described()), shapeOf(filter, sort)];
-      return { database, collection, plan, shape, comment: text?.slice(0, COMMENT_CHARACTERS_MAX) };
-    });
+    const { database, collection, slowQueries, clock } = source;
+    if (slowQueries === undefined || meter.timeMs < slowQueries.thresholdMs) return;
+    const { filter, sort, comment, indexSearch } = this.#query;
+    const { keysExamined, documentsExamined, documentsReturned } = meter;
+    const timeMs = Math.round(meter.timeMs);
+    const figures = { keysExamined, documentsExamined, documentsReturned, timeMs };
+    const described = this.#described();
+    const shape = shapeOf(filter, sort).toWellFormed();
+    const query = { database, collection, plan: summaryOf(described), shape };
+    // Rows that a count has taken from the pages were wanted, although none is returned.
+    const useful = { ...figures, documentsReturned: Math.max(documentsReturned, this.counted) };
+    const suggestedIndex = indexSearch ? undefined : suggestIndex(this.#query, described, useful);
+    slowQueries.table?.add({ ...query, ...figures, lastAtMs: clock.wallMs(), suggestedIndex });
+    if (!slowQueries.trace.isEnabled("info")) return;
+    const text =
+      typeof comment === "string" || comment === undefined
+        ? comment
+        : showValue(comment as DocumentValue);
+    const fields = { ...query, comment: text?.slice(0, COMMENT_CHARACTERS_MAX), ...figures };
+    slowQueries.trace.event("info", "query.plan", "a query was slow", fields);
   }
 
   #described(): PlanDescription {

@@ -1,7 +1,6 @@
-import { type Clock, type TraceFields } from "@kvs/env";
+import { type Clock } from "@kvs/env";
 import { queryError } from "../language/query-error.ts";
 import { type Examined } from "./plan-reader.ts";
-import { type SlowQueryLog } from "../rows/row-access.ts";
 
 /** What one query has looked at, and how long it has worked. The time that a cursor waits for its reader does not count. */
 export class QueryMeter implements Examined {
@@ -37,18 +36,5 @@ export class QueryMeter implements Examined {
     if (maxTimeMS === 0 || this.timeMs <= maxTimeMS) return;
     const message = `the query took more than its maxTimeMS of ${maxTimeMS}; add an index, or raise the limit`;
     throw queryError("QUERY_TIME_LIMIT", message, { maxTimeMS, mongoCode: 50 });
-  }
-
-  /** @param describe Gives no values of users. */
-  logIfSlow(log: SlowQueryLog, describe: () => TraceFields): void {
-    const { timeMs, keysExamined, documentsExamined, documentsReturned } = this;
-    if (timeMs < log.thresholdMs || !log.trace.isEnabled("info")) return;
-    const figures = {
-      keysExamined,
-      documentsExamined,
-      documentsReturned,
-      timeMs: Math.round(timeMs),
-    };
-    log.trace.event("info", "query.plan", "a query was slow", { ...describe(), ...figures });
   }
 }

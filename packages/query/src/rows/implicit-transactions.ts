@@ -11,8 +11,9 @@
  *    collection. Repeating alone would not do: an update of many documents of a busy collection would conflict every time.
  * 3. Such a try soon stops waiting for a lock of a caller's transaction, or all writers would wait for that caller, too.
  * 4. A part of a longer write keeps no plain writer out. It fails instead, and its caller cuts it into shorter parts.
+ * 5. A request that is killed leaves its queue, or is rolled back, unless its commit has begun.
  */
-import { KvsError, Mutex, isKvsError, sleep, withoutCode } from "@kvs/env";
+import { KvsError, Mutex, isKvsError, sleep, throwIfCanceled, withoutCode } from "@kvs/env";
 import { type RequestContext, protocolError } from "@kvs/protocol";
 import { UNORDERED } from "@kvs/txn";
 import { type RowAccess, type WriteScope } from "./row-access.ts";
@@ -132,7 +133,7 @@ export class ImplicitTransactions {
       shared.add(result);
       return { result };
     };
-    const { result } = mutex.isHeld ? await mutex.run(start) : start();
+    const { result } = mutex.isHeld ? await inTurn(request, start) : start();
     try {
       return await result;
     } finally {
@@ -141,8 +142,8 @@ export class ImplicitTransactions {
   }
 
   #runAlone<T>(request: Request<T>, lockWaitMs: number): Promise<T> {
-    const { mutex, shared } = request.writers;
-    return mutex.run(async () => {
+    const { shared } = request.writers;
+    return inTurn(request, async () => {
       const { promise: waited, resolve } = Promise.withResolvers<void>();
       const timer = this.#rows.clock.schedule(SHARED_WAIT_MS, resolve);
       await Promise.race([Promise.allSettled(shared), waited]);
@@ -158,6 +159,8 @@ export class ImplicitTransactions {
   ): Promise<T> {
     const { scope, context, body, lastTry: retryOf } = request;
     const rows = this.#rows;
+    const { kill } = context;
+    throwIfCanceled(kill);
     const transaction = rows.transactions.begin({
       lockTimeoutMs,
       timeoutMs: Infinity, // a pipeline may compute for minutes between two writes
@@ -167,15 +170,42 @@ export class ImplicitTransactions {
     request.lastTry = transaction.id;
     transaction.isAutocommit = true;
     transaction.isCommitDue = true; // closing the database waits for it, as for every write that has begun
+    transaction.requester = context;
+    const abort = (): void => {
+      if (transaction.isOpen) transaction.abort(kill!.reason as KvsError);
+    };
+    kill?.addEventListener("abort", abort);
     try {
       if (keepsWritersOut) await rows.transactions.prioritize(transaction, ...rangesOf(scope));
       const result = await body(new TransactionRows(rows, transaction));
       await transaction.commit(context.write);
       return result;
+    } catch (error) {
+      // A scan may first notice that its snapshot is closed.
+      const isKilled = kill?.aborted === true && transaction.abortReason === kill.reason;
+      throw isKilled && isKvsError(error) ? kill.reason : error;
     } finally {
+      kill?.removeEventListener("abort", abort);
       await transaction.rollback();
     }
   }
+}
+
+/** Runs `start` under the mutex of the request's collection. A request that is killed before then fails at once. */
+function inTurn<T, R>({ writers, context }: Request<T>, start: () => R | Promise<R>): Promise<R> {
+  const { kill } = context;
+  if (kill === undefined) return writers.mutex.run(start);
+  return new Promise((resolve, reject) => {
+    throwIfCanceled(kill);
+    const leave = (): void => reject(kill.reason);
+    kill.addEventListener("abort", leave);
+    const turn = writers.mutex.run(() => {
+      kill.removeEventListener("abort", leave);
+      throwIfCanceled(kill);
+      return start();
+    });
+    turn.then(resolve, reject);
+  });
 }
 
 function rangesOf({ space, sources = [] }: WriteScope): ReturnType<typeof rowRange>[] {

@@ -7,7 +7,12 @@ import {
   type TurnBudget,
   type ValueSource,
 } from "@kvs/env";
-import { type NumberedWrite, type RequestContext, type UuidSource } from "@kvs/protocol";
+import {
+  type NumberedWrite,
+  type RequestContext,
+  type SlowQuery,
+  type UuidSource,
+} from "@kvs/protocol";
 import {
   type Entry,
   type EntryBatch,
@@ -73,13 +78,16 @@ export interface RowAccess {
    * @param evaluate Reads what it needs, and returns the mutations; none: nothing is written.
    * @param number That a client gave the write.
    * @param call What `begin` returned; `UNORDERED`: nobody waits for this write but for its rows.
+   * @param origin The request that it belongs to.
    * @returns The commit timestamp, 0 if it is still to come, `undefined` if there was nothing to write.
    */
+  // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each write
   write(
     keys: readonly Uint8Array[],
     evaluate: Evaluator,
     number?: NumberedWrite,
     call?: WriteCall,
+    origin?: WriteOrigin,
   ): Promise<Timestamp | undefined>;
   /**
    * As `write` of one row that reads nothing. It answers within the call unless it waits for the lock, and fails through
@@ -128,6 +136,9 @@ export interface RowAccess {
   ): Promise<number | undefined>;
 }
 
+/** What a write takes of the context of its request. */
+export type WriteOrigin = Pick<RequestContext, "write" | "kill" | "principal">;
+
 /** What a request writes within `RowAccess.atomically`. */
 export interface WriteScope {
   /** That of its collection. */
@@ -174,4 +185,9 @@ export const KEYS_AT_ONCE_MAX = 4096;
 export interface SlowQueryLog {
   readonly trace: Trace;
   readonly thresholdMs: number;
+  /** Sums them up by their shape. */
+  readonly table?: {
+    add(query: Omit<SlowQuery, "count" | "timeMsMax">): void;
+    list(): SlowQuery[];
+  };
 }

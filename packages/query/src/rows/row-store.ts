@@ -28,7 +28,13 @@ import {
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
 import { ImplicitTransactions } from "./implicit-transactions.ts";
-import { type RowAccess, type RowView, type SlowQueryLog, type WriteScope } from "./row-access.ts";
+import {
+  type RowAccess,
+  type RowView,
+  type SlowQueryLog,
+  type WriteOrigin,
+  type WriteScope,
+} from "./row-access.ts";
 
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
@@ -194,11 +200,13 @@ export class RowStore extends ManyFields implements RowAccess {
     if (number !== undefined) this.#log.requireNew(number);
   }
 
+  // oxlint-disable-next-line eslint/max-params -- an object of options would be made for each write
   write(
     keys: readonly Uint8Array[],
     evaluate: Evaluator,
     number?: NumberedWrite,
     call?: WriteCall,
+    origin?: WriteOrigin,
   ): Promise<Timestamp | undefined> {
     return this.transactions.write(
       keys.map((key) => ({ key })),
@@ -208,6 +216,7 @@ export class RowStore extends ManyFields implements RowAccess {
       },
       number,
       call,
+      origin,
     );
   }
 

@@ -9,7 +9,7 @@
  * Committing the items that fit would save work, but an older leader would take the session's row for the whole part and lose
  * the rest. Parts are serializable because at `read-committed` two racing upserts would both insert.
  */
-import { KvsError, isKvsError } from "@kvs/env";
+import { KvsError, isKvsError, throwIfCanceled } from "@kvs/env";
 import { type RequestContext, cutsAfter } from "@kvs/protocol";
 import type { Mutation } from "@kvs/txn";
 import type { RowAccess } from "./row-access.ts";
@@ -88,6 +88,7 @@ export async function writeInParts<T>(
   const waiting = [items];
   for (let part = waiting.pop(); part !== undefined; part = waiting.pop()) {
     requireOpen(rows);
+    throwIfCanceled(context.kill);
     try {
       await write(part);
     } catch (error) {

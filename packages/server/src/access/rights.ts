@@ -90,7 +90,21 @@ export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<str
   ["backup", [{ access: "admin", operations: ["copy", "checkpoint", "follow", "standbyStatus"] }]],
   [
     "monitor",
-    [{ access: "admin", operations: ["health", "metrics", "cluster", "stats", "standbyStatus"] }],
+    [
+      {
+        access: "admin",
+        operations: [
+          "health",
+          "metrics",
+          "cluster",
+          "stats",
+          "standbyStatus",
+          "operations",
+          "top",
+          "slowQueries",
+        ],
+      },
+    ],
   ],
   ["read", [{ access: "read" }]],
   [

@@ -55,6 +55,7 @@ import { type Logins } from "../login/logins.ts";
 import { type Limiter } from "../limits/limiter.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type DatabaseLease, type OpenDatabases } from "../open-databases.ts";
+import { type OperationRegistry } from "../operations/operation-registry.ts";
 import { type ServerLimits } from "../server-options.ts";
 import { type Admission } from "./admission.ts";
 import { AnswerCompression } from "./answer-compression.ts";
@@ -81,6 +82,7 @@ export interface ConnectionHost {
   readonly admission: Admission;
   /** Absent where callers have no limits. */
   readonly limiter?: Limiter;
+  readonly operations: OperationRegistry;
   readonly metrics: ServerMetrics;
   readonly flusher: AnswerFlusher;
   readonly budget: TurnBudget;
@@ -486,6 +488,7 @@ export class ClientConnection extends ManyFields {
       return;
     }
     this.#lease = lease;
+    this.#host.operations.connect(caller);
     const { cluster, guards, access } = this.#host;
     const { replica: own } = lease.database;
     const replica = access === undefined ? own : access.replicaFor(principal, own);
@@ -531,6 +534,7 @@ export class ClientConnection extends ManyFields {
       principal,
       database,
       client,
+      origin: { protocol: "kvs", port: this.#connection.remote.port },
       end: (error) => this.end(error),
       onEnd: (release) => (this.#isOver ? release() : void this.#releases.push(release)),
     };

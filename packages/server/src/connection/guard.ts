@@ -13,10 +13,21 @@ export interface Caller {
   readonly database: string;
   /** What the client calls its software. Any text. */
   readonly client: string;
+  readonly origin?: CallerOrigin | undefined;
   /** Sends the reason and closes the connection, which ends its cursors and transactions. */
   end(error: KvsError): void;
   /** Calls `release` once, when the connection is closed and has no request in flight, even if the handshake failed. */
   onEnd(release: () => void): void;
+}
+
+/** How a caller has come, for the lists of operations and connections. */
+export interface CallerOrigin {
+  readonly protocol: string;
+  /** Of the other side, if the caller is one connection. */
+  readonly port?: number | undefined;
+  readonly appName?: string | undefined;
+  /** Whether its gateway lists commands, of which its requests are parts. */
+  readonly hasCommands?: boolean;
 }
 
 /** @param guards From the wire inwards, which is the order in which they see a request. They are made in reverse. */

@@ -24,6 +24,7 @@ import {
 import { Logins } from "../login/logins.ts";
 import { ServerMetrics } from "../observe/server-metrics.ts";
 import { SoleNode } from "../cluster-control.ts";
+import { OperationRegistry } from "../operations/operation-registry.ts";
 import { OpenDatabases } from "../open-databases.ts";
 import { DEFAULT_LIMITS } from "../server-options.ts";
 import { Admission } from "./admission.ts";
@@ -63,6 +64,7 @@ export async function warmUp(
       cluster,
       logins: new Logins(environment, { options: {}, status: () => cluster.status() }),
       guards: [],
+      operations: new OperationRegistry(clock, "warm-up", databases),
       limits: DEFAULT_LIMITS,
       databases: new OpenDatabases(databases, 1),
       admission: new Admission(DEFAULT_LIMITS.requestsMax, DEFAULT_LIMITS.bytesMax),

@@ -218,7 +218,8 @@ export class ForwardedWrites {
     let login: GatewayLogin | undefined;
     try {
       checkDatabaseName(database);
-      login = new GatewayLogin(this.#host, { ...order, end: () => cancel.cancel() });
+      const origin = { protocol: order.client.split(" ")[0]! }; // a gateway puts its name first
+      login = new GatewayLogin(this.#host, { ...order, origin, end: () => cancel.cancel() });
       await login.admit(database);
       const use = login.open(database, await this.#host.databases.acquire(database));
       try {

@@ -5,11 +5,19 @@
  * 2. Over a rate a command waits, because clients of other protocols do not repeat it.
  * 3. A connection ends when its account does, whether or not it has a database open.
  */
-import { type ByteStream, type CancelSignal, type KvsError, isKvsError } from "@kvs/env";
+import {
+  type ByteStream,
+  type CancelSignal,
+  type KvsError,
+  ManyFields,
+  isKvsError,
+} from "@kvs/env";
 import {
   type AggregateIntoRequest,
   type GatewayClient,
+  type GatewayCommand,
   type GatewayCommandKind,
+  type GatewayOperation,
   type GatewayScram,
   type GatewayUse,
   type Principal,
@@ -44,11 +52,12 @@ export interface PortDependencies {
   readonly releaseDatabases: () => void;
 }
 
-export class GatewayConnection implements GatewayClient {
+export class GatewayConnection extends ManyFields implements GatewayClient {
   readonly id: number;
   readonly remote: ByteStream["remote"];
   readonly stream: MeteredStream;
   software = "";
+  appName: string | undefined = undefined;
   /** When it last began a step of a cursor. */
   steppedMs: number = -Infinity;
   readonly #port: PortDependencies;
@@ -65,6 +74,7 @@ export class GatewayConnection implements GatewayClient {
   #admittedBytes: number | undefined;
 
   constructor(port: PortDependencies, stream: ByteStream, refusal: KvsError | undefined) {
+    super();
     const { environment } = port.host;
     this.id = stream.id;
     this.remote = stream.remote;
@@ -189,9 +199,17 @@ export class GatewayConnection implements GatewayClient {
     return forwardToLeader(this.#host, order, { refusal, signal: this.signal });
   }
 
+  track(command: GatewayCommand): GatewayOperation {
+    return this.#requireLogin().track(command, this.#beganMs);
+  }
+
+  #requireLogin(): GatewayLogin {
+    if (this.#login === undefined) throw loggedOut({ ...NOBODY, connection: this.id, address: "" });
+    return this.#login;
+  }
+
   open(database: string): GatewayUse | Promise<GatewayUse> {
-    const login = this.#login;
-    if (login === undefined) throw loggedOut({ ...NOBODY, connection: this.id, address: "" });
+    const login = this.#requireLogin();
     return login.find(database) ?? this.#open(login, database);
   }
 
@@ -332,8 +350,10 @@ export class GatewayConnection implements GatewayClient {
     const end = (error: KvsError): void => {
       if (this.#login?.principal === principal) this.end(error);
     };
+    const { appName, remote } = this;
+    const origin = { protocol: this.#port.name, port: remote.port, appName, hasCommands: true };
     try {
-      this.#login = new GatewayLogin(this.#host, { principal, client, end });
+      this.#login = new GatewayLogin(this.#host, { principal, client, origin, end });
     } catch (error) {
       this.#note(principal, toKvsError(error, "none").code);
       throw error;

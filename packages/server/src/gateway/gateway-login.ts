@@ -9,6 +9,8 @@ import { type KvsError } from "@kvs/env";
 import {
   type DatabaseExecutor,
   type Executor,
+  type GatewayCommand,
+  type GatewayOperation,
   type GatewayUse,
   PassedTransaction,
   type Principal,
@@ -37,7 +39,10 @@ export class GatewayLogin {
   readonly #kept = new Map<string, KeptDatabase>();
 
   /** @throws {KvsError} `RATE_LIMITED` if the account or the address has all the connections that it may. */
-  constructor(host: GatewayDependencies, who: Pick<Caller, "principal" | "client" | "end">) {
+  constructor(
+    host: GatewayDependencies,
+    who: Pick<Caller, "principal" | "client" | "origin" | "end">,
+  ) {
     this.#host = host;
     this.principal = who.principal;
     this.owner = String(host.access.ownerOf(who.principal) ?? 0);
@@ -48,6 +53,20 @@ export class GatewayLogin {
       this.#own.release();
       throw error;
     }
+    host.operations.connect(this.#own);
+  }
+
+  /** As `GatewayClient.track`. */
+  track(command: GatewayCommand, beganMs: number): GatewayOperation {
+    const subject = { type: "command", command } as const;
+    const { database } = command;
+    return this.#host.operations.begin({
+      type: "request",
+      asker: this.#own,
+      database,
+      subject,
+      beganMs,
+    });
   }
 
   /** A database that the connection has used lately. */
@@ -140,14 +159,16 @@ function useOf({ caller, executor }: KeptDatabase): GatewayUse {
 class HeldCaller implements Caller {
   readonly principal: Principal;
   readonly client: string;
+  readonly origin: Caller["origin"];
   readonly database: string;
   readonly end: (error: KvsError) => void;
   readonly #releases: (() => void)[] = [];
   #holders = 1;
 
-  constructor(who: Pick<Caller, "principal" | "client" | "end">, database: string) {
+  constructor(who: Pick<Caller, "principal" | "client" | "origin" | "end">, database: string) {
     this.principal = who.principal;
     this.client = who.client;
+    this.origin = who.origin;
     this.database = database;
     this.end = who.end;
   }

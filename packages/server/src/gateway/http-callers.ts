@@ -119,7 +119,12 @@ export class SharedCaller implements HttpCaller {
     this.#origin = origin;
     this.principal = principal;
     const end = (error: KvsError): void => this.end(error);
-    this.#login = new GatewayLogin(host, { principal, client: CLIENT, end });
+    this.#login = new GatewayLogin(host, {
+      principal,
+      client: CLIENT,
+      origin: { protocol: CLIENT },
+      end,
+    });
     this.owner = this.#login.owner;
     this.throttle = this.#login.throttle;
   }

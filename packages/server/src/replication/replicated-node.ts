@@ -17,6 +17,7 @@ import {
   type LocalReplica,
   type NodeRecord,
   type NodeLocation,
+  type HostedLockWait,
   type TransactionFigures,
   checkDatabaseName,
   notLeader,
@@ -308,6 +309,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   transactionFigures(): TransactionFigures {
     return this.#deps.replica.engine.transactionFigures();
+  }
+
+  lockWaits(): readonly HostedLockWait[] {
+    return this.#deps.replica.engine.lockWaits();
   }
 
   status(): ClusterStatus {

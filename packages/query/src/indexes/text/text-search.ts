@@ -63,6 +63,7 @@ export class TextSearch implements IndexSearch {
     return {
       isSorted: path.isSorted,
       isScan: false,
+      plans,
       open: (deps) => this.#matchesOf(path.open(deps), turns, deps.sortSpace),
       describe: () => path.describe(),
       explain: () => path.explain(),

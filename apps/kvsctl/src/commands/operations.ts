@@ -1,0 +1,170 @@
+import type { ConnectedDatabase } from "@kvs/client";
+import type { CallerDescription, OperationDescription, SlowQuery, Usage } from "@kvs/protocol";
+import { CommandFailure, type Invocation, withDatabase } from "../invocation.ts";
+import type { Output } from "../output.ts";
+
+/** Prints a few lines for each operation. A table would cut the query, which is what tells two of them apart. */
+export function listOperations(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withNode(invocation, async (database) => {
+    const { node, operations, omittedCount } = await database.operations().list();
+    for (const operation of operations) {
+      if (output.isJson) await output.value({ node, ...operation });
+      else await output.line(linesOf(operation).join("\n    "));
+    }
+    await output.say(`${counted(operations.length, "operation")} on node ${node}`);
+    noteOmitted(omittedCount);
+  });
+}
+
+export function killOperation(invocation: Invocation, id: number): Promise<void> {
+  const { output } = invocation;
+  return withNode(invocation, async (database) => {
+    if (!(await database.operations().kill(id))) {
+      const { nodeName } = await database.cluster().getClusterStatus();
+      throw new CommandFailure(
+        `node ${nodeName} has no operation ${id}: it has ended, or runs on another node, which --url must name`,
+      );
+    }
+    if (output.isJson) await output.value({ id, isKilled: true });
+    else await output.say(`operation ${id} is killed; a write that was being committed goes on`);
+  });
+}
+
+export function listConnections(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withNode(invocation, async (database) => {
+    const { node, connections, omittedCount } = await database.operations().connections();
+    const headings = ["address", "protocol", "account", "client", "age", "operations"];
+    await print(output, connections, headings, (each) => [
+      each.address,
+      each.protocol,
+      each.account,
+      each.appName ?? each.client,
+      duration(each.ageMs),
+      each.operationCount,
+    ]);
+    await output.say(`${counted(connections.length, "connection")} to node ${node}`);
+    noteOmitted(omittedCount);
+  });
+}
+
+export function showTop(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withNode(invocation, async (database) => {
+    const { node, collections } = await database.operations().top();
+    const headings = ["collection", "time", "reads", "read time", "writes", "write time"];
+    await print(output, collections, headings, (each) => [
+      `${each.database}.${each.collection}`,
+      duration(each.total.timeMs),
+      ...cellsOf(each.queries, each.steps),
+      ...cellsOf(each.inserts, each.updates, each.deletes),
+    ]);
+    await output.say(
+      `${counted(collections.length, "collection")} used since node ${node} started`,
+    );
+  });
+}
+
+export function listSlowQueries(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withNode(invocation, async (database) => {
+    const { thresholdMs, queries } = await database.operations().slowQueries();
+    for (const query of queries) {
+      if (output.isJson) await output.value(query);
+      else await output.line(linesOfSlow(query).join("\n    "));
+    }
+    await output.say(
+      thresholdMs === undefined
+        ? "the server notes no slow queries; start it with --log-slow-query 100ms"
+        : `${counted(queries.length, "shape")} of queries that took ${duration(thresholdMs)} or more`,
+    );
+  });
+}
+
+/** Connects to the node that the URL names, also if another one leads. */
+function withNode(
+  invocation: Invocation,
+  body: (database: ConnectedDatabase) => Promise<void>,
+): Promise<void> {
+  return withDatabase(invocation, body, { directConnection: true });
+}
+
+function linesOf(operation: OperationDescription): string[] {
+  const { id, type, name, database, collection, ageMs, transaction, waitsFor } = operation;
+  const place = [database, collection].filter((part) => part !== undefined).join(".");
+  const what =
+    type === "request" || type === "indexBuild" ? name : `${type} ${name ?? transaction}`;
+  const lines = [
+    `${id}  ${duration(ageMs)}  ${stateOf(operation)}  ${what}  ${place}`,
+    callerOf(operation),
+  ];
+  const text = operation.query ?? operation.shape;
+  if (text !== undefined) lines.push(text);
+  if (transaction !== undefined && type !== "transaction")
+    lines.push(`in transaction ${transaction}`);
+  if (waitsFor !== undefined) {
+    const holder =
+      waitsFor.operation === undefined ? waitsFor.holder : `operation ${waitsFor.operation}`;
+    lines.push(
+      `has waited ${duration(waitsFor.waitedMs)} for ${waitsFor.key ?? "a lock"}, which ${holder} holds`,
+    );
+  }
+  return lines.map(oneLine);
+}
+
+function stateOf({ isKilled, waitsFor, isActive }: OperationDescription): string {
+  if (isKilled) return "killed";
+  if (waitsFor !== undefined) return "waiting";
+  return isActive ? "running" : "idle";
+}
+
+function callerOf({ account, address, protocol, appName, client }: CallerDescription): string {
+  return `${account === "" ? "anonymous" : account} at ${address}, ${appName ?? client} over ${protocol}`;
+}
+
+function linesOfSlow(query: SlowQuery): string[] {
+  const { database, collection, shape, count, timeMs, timeMsMax, plan, suggestedIndex } = query;
+  const lines = [
+    `${database}.${collection}  ${shape}`,
+    `${counted(count, "time")}, ${duration(timeMs)} in all, ${duration(timeMsMax)} at most; plan: ${plan}`,
+    `examined ${query.keysExamined} keys and ${query.documentsExamined} documents, returned ${query.documentsReturned}`,
+  ];
+  if (suggestedIndex !== undefined)
+    lines.push(`an index would help: ${JSON.stringify(suggestedIndex)}`);
+  return lines.map(oneLine);
+}
+
+/** Clients choose their own names, and one with a line break could pass for another operation. */
+function oneLine(text: string): string {
+  return text.replaceAll(/[\n\r]/g, " ");
+}
+
+async function print<T>(
+  output: Output,
+  items: readonly T[],
+  headings: readonly string[],
+  rowOf: (item: T) => readonly unknown[],
+): Promise<void> {
+  if (output.isJson) for (const item of items) await output.value(item);
+  else if (items.length > 0) await output.table(headings, items.map(rowOf));
+}
+
+function cellsOf(...usages: readonly Usage[]): [count: number, time: string] {
+  const timeMs = usages.reduce((sum, usage) => sum + usage.timeMs, 0);
+  return [usages.reduce((sum, { count }) => sum + count, 0), duration(timeMs)];
+}
+
+function noteOmitted(count: number): void {
+  if (count > 0) process.stderr.write(`kvsctl: ${count} younger ones are left out\n`);
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+function duration(ms: number): string {
+  if (ms < 1000) return `${Math.round(ms)} ms`;
+  if (ms < 120_000) return `${(ms / 1000).toFixed(1)} s`;
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
+}

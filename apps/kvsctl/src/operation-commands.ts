@@ -1,0 +1,44 @@
+import { type Command } from "commander";
+import type * as Commands from "./commands/operations.ts";
+import type { Invocation } from "./invocation.ts";
+
+const load = (): Promise<typeof Commands> => import("./commands/operations.ts");
+
+/** `kvsctl operations`, `connections`, `top` and `slow-queries`. Each is about the node that the URL names. */
+export function addOperationCommands(
+  program: Command,
+  invocationOf: (command: Command) => Invocation,
+  count: (text: string) => number,
+): void {
+  const operations = program
+    .command("operations")
+    .description(
+      "the running requests, open cursors and transactions of a node, and who waits for whom",
+    )
+    .action(async (_flags, command: Command) =>
+      (await load()).listOperations(invocationOf(command)),
+    );
+  operations
+    .command("kill")
+    .description("stop an operation; a write that is being committed goes on")
+    .argument("<id>", "as operations prints it", count)
+    .action(async (id: number, _flags, command: Command) =>
+      (await load()).killOperation(invocationOf(command), id),
+    );
+  program
+    .command("connections")
+    .description("the connections to a node")
+    .action(async (_flags, command: Command) =>
+      (await load()).listConnections(invocationOf(command)),
+    );
+  program
+    .command("top")
+    .description("the time and count of a node's requests, by collection")
+    .action(async (_flags, command: Command) => (await load()).showTop(invocationOf(command)));
+  program
+    .command("slow-queries")
+    .description("a node's slow queries by shape, with the index that would help")
+    .action(async (_flags, command: Command) =>
+      (await load()).listSlowQueries(invocationOf(command)),
+    );
+}

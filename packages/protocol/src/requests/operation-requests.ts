@@ -1,0 +1,171 @@
+/** The requests about the work and the indexes of the node that is asked: docs/operating/operations.md. */
+import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/codec";
+import type { ConnectionList, OperationList, SlowQueryList, TopList } from "../api/operations.ts";
+import { type AnswerFormat, FLAG } from "../wire/answer-formats.ts";
+import type { FrameReader } from "../wire/frame-reader.ts";
+import type { FrameWriter } from "../wire/frame-writer.ts";
+import type { RequestRows } from "./request-row.ts";
+import { SHOWS_DOCUMENTS, WITHOUT_ROLES } from "./targets.ts";
+
+/** Whose entries a list has. `all` needs the right `operations`; `allowed` is `all` with that right, and else `own`. */
+export type Whose = "own" | "all" | "allowed";
+
+export type OperationRequest =
+  | { readonly type: "operations"; readonly of: Whose }
+  | { readonly type: "killOperation"; readonly id: number }
+  | { readonly type: "connections"; readonly of: Whose }
+  | { readonly type: "top" }
+  | { readonly type: "slowQueries" }
+  | { readonly type: "indexUsage"; readonly collection: string }
+  | { readonly type: "validate"; readonly collection: string };
+
+export interface OperationAnswers {
+  readonly operations: OperationList;
+  /** Whether the node had that operation. */
+  readonly killOperation: boolean;
+  readonly connections: ConnectionList;
+  readonly top: TopList;
+  readonly slowQueries: SlowQueryList;
+  readonly indexUsage: IndexUsage;
+  readonly validate: Validation;
+}
+
+/** How many queries have read each index of a collection. A look-up of one `_id` is not counted. */
+interface IndexUsage {
+  /** When counting began, in milliseconds since 1970. */
+  readonly sinceMs: number;
+  readonly indexes: readonly { readonly name: string; readonly count: number }[];
+}
+
+/** The documents of a collection as of one moment, compared with its indexes that are ready. */
+interface Validation {
+  readonly documentCount: number;
+  /** Documents that cannot be decoded. If there are any, no index is checked. */
+  readonly damagedCount: number;
+  readonly indexes: readonly {
+    readonly name: string;
+    readonly entryCount: number;
+    /** The first way in which it disagrees with the documents. */
+    readonly problem?: string | undefined;
+  }[];
+}
+
+const WHOSE = ["own", "all", "allowed"] as const;
+const LIST_LIMITS = { maxBytes: DOCUMENT_MAX_BYTES, depthMax: 64 };
+
+const LIST = {
+  access: "admin",
+  scope: "cluster",
+  targets: [
+    { scope: "server", checkedBy: WITHOUT_ROLES },
+    { scope: "server", operation: "operations", when: isOfAll, checkedBy: ["roles"] },
+  ],
+  audit: { facts: ({ of }: { readonly of: Whose }): { readonly list: Whose } => ({ list: of }) },
+  fields: 1,
+  write: (frame: FrameWriter, { of }: { readonly of: Whose }): void =>
+    frame.uint(WHOSE.indexOf(of)),
+} as const;
+
+export const OPERATION_ROWS: RequestRows<{
+  operations: 120;
+  killOperation: 121;
+  connections: 122;
+  top: 123;
+  slowQueries: 124;
+  indexUsage: 125;
+  validate: 126;
+}> = {
+  operations: {
+    code: 120,
+    ...LIST,
+    read: (reader) => ({ type: "operations", of: readWhose(reader) }),
+    answer: documentAnswer(),
+  },
+  killOperation: {
+    code: 121,
+    access: "admin",
+    scope: "cluster",
+    targets: [
+      { scope: "server", checkedBy: WITHOUT_ROLES },
+      // Only the node knows whose operation it is. It demands this right for that of another account.
+      { scope: "server", when: () => false, checkedBy: ["roles"] },
+    ],
+    audit: { facts: ({ id }) => ({ killed: id }), result: (isFound) => ({ found: isFound }) },
+    fields: 1,
+    write: (frame, { id }) => frame.uint(id),
+    read: (reader) => ({ type: "killOperation", id: reader.uint() }),
+    answer: FLAG,
+  },
+  connections: {
+    code: 122,
+    ...LIST,
+    read: (reader) => ({ type: "connections", of: readWhose(reader) }),
+    answer: documentAnswer(),
+  },
+  top: {
+    code: 123,
+    access: "admin",
+    scope: "cluster",
+    targets: [{ scope: "server" }],
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "top" }),
+    answer: documentAnswer(),
+  },
+  slowQueries: {
+    code: 124,
+    access: "admin",
+    scope: "database",
+    targets: [{ scope: "server" }],
+    isOfNode: true,
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "slowQueries" }),
+    answer: documentAnswer(),
+  },
+  indexUsage: {
+    code: 125,
+    access: "read",
+    scope: "database",
+    targets: [{ scope: "collection", operation: "indexes" }],
+    isOfNode: true,
+    fields: 1,
+    write: (frame, { collection }) => frame.text(collection),
+    read: (reader) => ({ type: "indexUsage", collection: reader.text() }),
+    answer: documentAnswer(),
+  },
+  validate: {
+    code: 126,
+    access: "admin",
+    scope: "database",
+    // A problem names a document.
+    targets: [{ scope: "collection" }, SHOWS_DOCUMENTS],
+    isOfNode: true,
+    isLong: true,
+    fields: 1,
+    write: (frame, { collection }) => frame.text(collection),
+    read: (reader) => ({ type: "validate", collection: reader.text() }),
+    answer: documentAnswer(),
+  },
+};
+
+function isOfAll({ of }: { readonly of: Whose }): boolean {
+  return of === "all";
+}
+
+function readWhose(reader: FrameReader): Whose {
+  const of = WHOSE[reader.uint()];
+  if (of === undefined)
+    throw reader.badField("a list is of own (0), all (1) or allowed (2) entries");
+  return of;
+}
+
+/** One document, so that a later server can add members. */
+function documentAnswer<A>(): AnswerFormat<A> {
+  return {
+    type: "value",
+    fields: 1,
+    write: (frame, answer) => frame.document(answer as DocumentValue, LIST_LIMITS),
+    read: (reader) => decodeDocument(reader.bytes().slice(), LIST_LIMITS) as A,
+  };
+}
