@@ -49,7 +49,10 @@ export function standbyLag(load: KeyLoad): Measure {
 }
 
 async function openSites(context: RunContext): Promise<Sites> {
-  const primary = await openKvs({ ...context, folder: mkdtempSync(join(context.folder, "primary-")) });
+  const primary = await openKvs({
+    ...context,
+    folder: mkdtempSync(join(context.folder, "primary-")),
+  });
   await primary.database.kv.put(COUNTER, 0);
   const link = await DelayingProxy.open({ targetPort: () => primary.port, delayMs: LINK_DELAY_MS });
   const folder = join(context.folder, "kvs-standby");
@@ -66,7 +69,10 @@ async function openSites(context: RunContext): Promise<Sites> {
   return { primary, standby, link, close };
 }
 
-async function lagsDuring({ primary, standby }: Sites, work: () => Promise<unknown>): Promise<number[]> {
+async function lagsDuring(
+  { primary, standby }: Sites,
+  work: () => Promise<unknown>,
+): Promise<number[]> {
   const first = Number(await primary.database.kv.get(COUNTER)) + 1;
   const [answeredMs, seenMs]: [number[], number[]] = [[], []];
   const state = { isWorking: true, isCounting: true };

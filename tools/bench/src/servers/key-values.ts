@@ -62,13 +62,18 @@ export function keyAt(index: number, count: number): string {
 }
 
 /** One server with its defaults. */
-export async function openKvs(context: RunContext): Promise<KvsKeyValues & { readonly port: number }> {
+export async function openKvs(
+  context: RunContext,
+): Promise<KvsKeyValues & { readonly port: number }> {
   const folder = join(context.folder, "kvs-keys");
   const isLoaded = existsSync(folder);
   const server = await KvsServer.start(folder);
   const database = await connect(server.url("app"));
   if (!isLoaded) await loadKvs(database, keyCountOf(context));
-  return { ...kvsKeyValues(database, server.pid, keyCountOf(context), () => server.stop()), port: server.port };
+  return {
+    ...kvsKeyValues(database, server.pid, keyCountOf(context), () => server.stop()),
+    port: server.port,
+  };
 }
 
 /**

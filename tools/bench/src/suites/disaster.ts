@@ -13,8 +13,7 @@ const LOOK_MS = 20;
 /** What a continuous backup costs a server, and how far it is behind. */
 export const disasterSuite: Suite = {
   name: "disaster",
-  description:
-    "a continuous backup into a folder: writes, lag and restore; the lag of a standby",
+  description: "a continuous backup into a folder: writes, lag and restore; the lag of a standby",
   measures: [
     keyValueLoad({
       ...PUTS,
