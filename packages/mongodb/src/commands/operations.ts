@@ -220,7 +220,7 @@ function describe(operation: OperationDescription, node: string): DocumentObject
     microsecs_running: BigInt(ageMs * 1000),
     op: isActive ? (OPS.get(name) ?? "command") : "none",
     ...(type !== "transaction" && { ns: `${database}.${collection ?? "$cmd"}` }),
-    command: operation.command ?? commandOf(operation),
+    command: (operation.command as DocumentObject | undefined) ?? commandOf(operation),
     waitingForLock: waitsFor !== undefined,
     ...(waitsFor && {
       waitingFor: withoutUndefined({

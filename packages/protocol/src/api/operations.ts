@@ -1,4 +1,3 @@
-import type { DocumentObject } from "@kvs/codec";
 import { type Executor, PLAIN } from "../executors/executor.ts";
 import type { Principal } from "../security/principal.ts";
 import { checkInteger } from "./arguments.ts";
@@ -78,7 +77,7 @@ export interface OperationDescription extends CallerDescription {
   /** The same with the values, for the operation's own account and for those who may read the collection. */
   readonly query?: string | undefined;
   /** The short members of MongoDB's command, for the same readers. */
-  readonly command?: DocumentObject | undefined;
+  readonly command?: object | undefined;
   readonly waitsFor?: LockWaitDescription | undefined;
 }
 
