@@ -423,7 +423,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     };
     this.#inFlight.add(request);
     this.#inFlightBytes += request.bytes;
-    this.#deps.admission.enter(shortBytes(request));
+    if (isAdmitted(request)) this.#deps.admission.enter(shortBytes(request));
     return request;
   }
 
@@ -578,7 +578,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     const { admission, metrics, clock } = this.#deps;
     this.#inFlight.delete(request);
     this.#inFlightBytes -= request.bytes;
-    admission.leave(shortBytes(request));
+    if (isAdmitted(request)) admission.leave(shortBytes(request));
     request.reservation?.release();
     metrics.took(request.kind, clock.monotonicMs() - request.arrivedMs, 1);
   }
@@ -652,6 +652,14 @@ const ENDS_SOON: ReadonlySet<RequestCode> = new Set([
 /** The bytes that count against the limit of short requests. A long frame has its own reservation. */
 function shortBytes({ reservation, bytes }: InFlight): number {
   return reservation === undefined ? bytes : 0;
+}
+
+/**
+ * Whether a request counts as one that waits for a database. A follower always has steps open, which wait for the next commit.
+ * With them a server would never seem idle, and would send no answer before the end of its turn.
+ */
+function isAdmitted({ kind }: InFlight): boolean {
+  return kind.code !== RequestCode.FOLLOW_NEXT;
 }
 
 const NO_COUNTS: readonly number[] = Array.from({ length: 128 }, () => 0);
