@@ -17,6 +17,8 @@ export interface LeadershipDependencies {
   readonly machine: StoreMachine;
   readonly diskSpace: DiskSpace;
   readonly fence: Fence;
+  /** The length of the cluster's history. */
+  readonly timelineCount: () => number;
   /** The parts of an engine on the current store. */
   readonly engineParts: () => Promise<EngineDependencies>;
   /** Makes the first writes of a term, before anybody else gets the engine. */
@@ -148,11 +150,20 @@ export class Leadership {
   }
 
   async #openLog(term: Term): Promise<RaftCommitLog> {
-    const { environment, node, machine, diskSpace, fence, leader } = this.#deps;
+    const { environment, node, machine, diskSpace, fence, timelineCount, leader } = this.#deps;
     // Raft grants a read index only after an entry of the leader's term is committed and applied.
     await node.readIndex();
     const { clock } = environment;
-    return new RaftCommitLog({ clock, node, machine, diskSpace, fence, term, leader });
+    return new RaftCommitLog({
+      clock,
+      node,
+      machine,
+      diskSpace,
+      fence,
+      timelineCount,
+      term,
+      leader,
+    });
   }
 
   async #openEngine(log: RaftCommitLog): Promise<DatabaseEngine> {

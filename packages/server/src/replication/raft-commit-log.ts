@@ -16,12 +16,17 @@ import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";
 import { WriteClaims } from "./write-claims.ts";
 
+/** Clusters whose histories differ in length by less than this never give out the same session id. */
+const SESSION_ID_STRIDE = 8;
+
 export interface RaftCommitLogDependencies {
   readonly clock: Clock;
   readonly node: RaftNode;
   readonly machine: StoreMachine;
   readonly diskSpace: DiskSpace;
   readonly fence: Pick<Fence, "isRaised" | "admits">;
+  /** The length of the cluster's history. */
+  readonly timelineCount: () => number;
   /** The term that this node leads, and whose first entry it has applied. */
   readonly term: Term;
   readonly leader: () => LeaderHint | undefined;
@@ -110,9 +115,17 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     if (dependency?.refusal === undefined) listener.onProposed(timestamp);
   }
 
-  /** Begins a session. Returns its id. @param owner As `NumberedWrite.owner`. */
+  /**
+   * Begins a session. Returns its id, which is a timestamp. An old primary and the standby that replaces it may open
+   * sessions in the same millisecond, and clients then move from one to the other. With equal ids, one client's write would be
+   * taken for a copy of another's. So the length of the history decides which timestamps a cluster uses.
+   *
+   * @param owner As `NumberedWrite.owner`.
+   */
   async openSession(owner?: number): Promise<number> {
-    const timestamp = this.#next();
+    const count = this.#deps.timelineCount();
+    let timestamp = this.#next();
+    if (count > 0) while ((timestamp - count) % SESSION_ID_STRIDE !== 0) timestamp = this.#next();
     const number = { session: owner ?? timestamp, sequence: 0, floor: 0 };
     await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, number));
     return timestamp;

@@ -88,6 +88,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
       machine,
       diskSpace,
       fence: deps.fence,
+      timelineCount: () => timelines.history.length,
       engineParts: async () => {
         await timelines.noteFork();
         return {

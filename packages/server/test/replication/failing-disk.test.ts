@@ -94,6 +94,7 @@ async function failuresOfLeader(error: KvsError): Promise<readonly unknown[]> {
       machine: {} as StoreMachine,
       diskSpace: {} as DiskSpace,
       fence: {} as Fence,
+      timelineCount: () => 0,
       engineParts: () => Promise.reject(error),
       prepare: () => Promise.resolve(),
       leader: () => undefined,

@@ -47,6 +47,7 @@ async function proposeOnFullDisk(isFreed: boolean) {
       machine,
       diskSpace,
       fence: { isRaised: false, admits: () => false },
+      timelineCount: () => 0,
       term: 1,
       leader: () => undefined,
     });

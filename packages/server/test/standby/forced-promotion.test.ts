@@ -190,3 +190,20 @@ test("an old primary that has yet to copy the new one keeps its data if that one
     await sites.untilFollowing("a", "b");
   });
 });
+
+test("two primaries never give out the same session id, which would mix the writes of two clients", async () => {
+  await withSites({ a: 1, b: 1 }, async (sites) => {
+    sites.cut();
+    await sites.promote("b1", true);
+    await sites.leader("b");
+    const apps = await Promise.all(["a1", "b1"].map((host) => sites.app(host)));
+    const opening: Promise<number>[] = [];
+
+    for (let round = 0; round < 20; round++) {
+      opening.push(...apps.map((app) => app.replica!.openSession()));
+      await sites.sleep(round % 2);
+    }
+
+    expect(new Set(await Promise.all(opening)).size).toBe(40);
+  });
+});
