@@ -15,8 +15,8 @@ export interface Switch {
    * - `forced`: the promotion is forced, whatever state the primary is in.
    */
   readonly kind: "planned" | "contested" | "forced";
-  /** What happens to the primary shortly before the command. */
-  readonly disaster: "none" | "cut" | "power";
+  /** What happens to the primary shortly before the command. With `split`, a minority of the standby stays on its side. */
+  readonly disaster: "none" | "cut" | "split" | "power";
   readonly operators: number;
   /** When the command is given, and how long the faults go on after that. */
   readonly afterMs: number;
@@ -62,7 +62,7 @@ export function drawStandbyKnobs(random: Random): StandbyKnobs {
 function drawSwitch(random: Random, isForced: boolean): Switch {
   return {
     kind: isForced ? "forced" : pick(random, ["planned", "planned", "contested"]),
-    disaster: isForced ? pick(random, ["none", "cut", "cut", "power"]) : "none",
+    disaster: isForced ? pick(random, ["none", "cut", "split", "power"]) : "none",
     operators: pick(random, [1, 1, 2]),
     afterMs: random.below(4000),
     faultsMs: pick(random, [1000, 4000, 12_000]),

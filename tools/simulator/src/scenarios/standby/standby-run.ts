@@ -214,7 +214,11 @@ export class StandbyRun {
 
   async #strikePrimary({ disaster }: Switch): Promise<void> {
     if (disaster === "none") return;
-    this.#simulation.network.cutRegion(this.#primary);
+    const { network } = this.#simulation;
+    const [ahead, ...others] = shuffle(this.#random, this.#sites.hosts(otherThan(this.#primary)));
+    if (disaster === "split" && others.length > 0)
+      network.partition([[...this.#sites.hosts(this.#primary), ahead!], others]);
+    else network.cutRegion(this.#primary);
     await this.#driver.forMs(this.#random.below(DISASTER_MS_MAX));
     for (const name of disaster === "power" ? this.#sites.hosts(this.#primary) : []) {
       this.#sites.dark.add(name);
