@@ -15,8 +15,8 @@ export interface GlobalOptions {
   readonly json: boolean;
   /** Milliseconds. */
   readonly timeout: number;
-  /** Of reads. */
-  readonly consistency: Consistency;
+  /** Of reads. Without it they are linearizable, except on a standby, which then answers from its own data. */
+  readonly consistency: Consistency | undefined;
 }
 
 /** What a command works with. */
@@ -45,7 +45,7 @@ export async function withDatabase<T>(
     timeoutMs: timeout,
     name: "kvsctl",
     tls: invocation.options.tls?.(url),
-    consistency,
+    ...(consistency !== undefined && { consistency }),
     ...more,
   });
   try {

@@ -587,7 +587,7 @@ function invocationOf(command: Command): Invocation {
     credentials: credentialsOf(command),
     json: globalOption(command, "json") ?? false,
     timeout: globalOption(command, "timeout") ?? 10_000,
-    consistency: globalOption(command, "consistency") ?? "linearizable",
+    consistency: globalOption(command, "consistency"),
   });
 }
 
