@@ -10,6 +10,7 @@
  *    after the caller was told that none did.
  * 3. A failure that may pass stores nothing, and neither does a missing right.
  * 4. The answer is stored with a hash of its request, and is given to no other request.
+ * 5. A kept answer passes no guard, and may show stored data. If its caller could read them, it needs that right again.
  */
 import { decodeDocument, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
 import { KvsError, hashesOf, isKvsError, sleep, withoutCode } from "@kvs/env";
@@ -17,6 +18,7 @@ import {
   type DatabaseExecutor,
   type RetryableWrite,
   type TransactionExecutor,
+  protocolError,
 } from "@kvs/protocol";
 import type { Asked } from "./call.ts";
 import { badRequest, httpError, statusOf } from "./errors.ts";
@@ -35,6 +37,8 @@ const LAST_ATTEMPT_MS = 5000;
 interface Kept {
   readonly fingerprint: string;
   readonly reply: Reply;
+  /** Whether the caller could read what the request has written to. */
+  readonly isOfReader: boolean;
 }
 
 /** The work of a write, in a transaction that it does not commit. */
@@ -65,6 +69,7 @@ class KeyedRequest {
   readonly #database: DatabaseExecutor;
   readonly #row: RetryableWrite;
   readonly #fingerprint: string;
+  readonly #wasReader: boolean;
 
   constructor(asked: Asked, database: DatabaseExecutor, name: string) {
     const hashes = hashesOf(asked.services.environment);
@@ -75,6 +80,7 @@ class KeyedRequest {
     this.#database = database;
     this.#row = { session: hashes.sha256(encodeUtf8(name)), number: 1 };
     this.#fingerprint = encodeBase64(hashes.sha256(encodeUtf8(JSON.stringify(head)), body));
+    this.#wasReader = this.#mayRead();
   }
 
   async answer(write: KeyedWrite): Promise<Reply> {
@@ -130,17 +136,27 @@ class KeyedRequest {
     };
     const version = await this.#database.execute({ type: "commit" }, { retryable });
     if (found.bytes === undefined) return own;
-    const { fingerprint, reply } = decodeDocument(found.bytes, KEPT_LIMITS) as unknown as Kept;
-    if (fingerprint !== this.#fingerprint) {
+    const kept = decodeDocument(found.bytes, KEPT_LIMITS) as unknown as Kept;
+    if (kept.fingerprint !== this.#fingerprint) {
       const message =
         "this Idempotency-Key was used for another request; make a new key for each write";
       throw httpError("HTTP_KEY_REUSED", message);
     }
-    return reply.isCommit === true ? committed(version) : reply;
+    if (kept.reply.isCommit === true) return committed(version);
+    if (!kept.isOfReader || this.#mayRead()) return kept.reply;
+    const message =
+      "the request with this Idempotency-Key was executed, but the caller has lost the right to read its answer";
+    throw protocolError("FORBIDDEN", message, { outcome: "unknown" });
+  }
+
+  #mayRead(): boolean {
+    const { caller, parameters } = this.#asked;
+    return caller.mayRead(parameters.get("database")!, parameters.get("collection"));
   }
 
   #encode(reply: Reply): Uint8Array {
-    const kept: Kept = { fingerprint: this.#fingerprint, reply };
+    const isOfReader = this.#wasReader || this.#mayRead();
+    const kept: Kept = { fingerprint: this.#fingerprint, reply, isOfReader };
     return encodeDocument(kept as never, KEPT_LIMITS);
   }
 }

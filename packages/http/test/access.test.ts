@@ -208,6 +208,24 @@ describe("roles", () => {
     expect(await outcome("GET /me", app)).toBe("401 UNAUTHENTICATED");
   });
 
+  test("the kept answer of an idempotency key is not repeated after the right to read is revoked", async () => {
+    await world.ask("PUT /roles/till", { grants: [{ access: "write", database: "shop" }] }, ROOT);
+    const cashier = await keyFor("cashier", { roles: ["till", "read@shop"] });
+    const keyed = { ...cashier, "idempotency-key": "1" };
+    const update = { filter: {}, update: { $set: { isSeen: true } } };
+    const ask = () => world.ask(`POST ${SHOP}/collections/c/findOneAndUpdate`, update, keyed);
+    const insert = () =>
+      outcome(`POST ${SHOP}/collections/e/documents`, { ...cashier, "idempotency-key": "2" }, {});
+    const first = await ask();
+
+    await world.ask("PATCH /apiKeys/cashier", { revoke: ["read@shop"] }, ROOT);
+
+    expect((await ask()).body).toMatchObject({ error: { code: "FORBIDDEN", outcome: "unknown" } });
+    expect([await insert(), await insert()]).toEqual(["201", "201"]);
+    await world.ask("PATCH /apiKeys/cashier", { grant: ["read@shop"] }, ROOT);
+    expect((await ask()).text).toBe(first.text);
+  });
+
   test("an idempotency key of one account means nothing to another", async () => {
     const [first, second] = [
       jwtFor({ sub: "a", roles: ["admin"] }),

@@ -62,4 +62,6 @@ export interface HttpCaller {
   readonly refusal: KvsError | undefined;
   /** As `GatewayClient.open`. */
   open(database: string): GatewayUse | Promise<GatewayUse>;
+  /** Whether it may read the documents of a collection now, or without one the keys of the database. */
+  mayRead(database: string, collection: string | undefined): boolean;
 }

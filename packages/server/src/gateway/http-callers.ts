@@ -151,6 +151,11 @@ export class SharedCaller implements HttpCaller {
     return use === undefined ? this.#open(database) : this.#holding(use);
   }
 
+  mayRead(database: string, collection: string | undefined): boolean {
+    const operation = collection === undefined ? "get" : "find";
+    return this.#host.access.authorise(this.principal, { database, collection, operation });
+  }
+
   async #open(database: string): Promise<GatewayUse> {
     checkDatabaseName(database); // rights are remembered by this name
     try {
