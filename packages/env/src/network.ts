@@ -94,7 +94,7 @@ export interface ListenOptions {
    * Whether a handshake with these HTTP headers is accepted; if not, it gets status 403. Names are in
    * lower case. A simulated network has none, and does not ask. Default: all are accepted.
    */
-  readonly acceptsHeaders?: (headers: ReadonlyMap<string, string>) => boolean;
+  readonly acceptsHeaders?: (headers: ReadonlyMap<string, string>, path: string) => boolean;
   /**
    * Why a request, or a request for a connection, is refused; `undefined` if it is not. The peer gets status 403 and
    * this text, in `details.reason` or as the body. Asked before a body is read.

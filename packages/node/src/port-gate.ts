@@ -35,7 +35,8 @@ export function gateOf(options: GateOptions): PortGate {
       const reason = options.refusalOf?.(arrival);
       if (reason !== undefined) return { status: "403 Forbidden", reason };
       if (headers === undefined) return undefined;
-      if (options.acceptsHeaders?.(headers) === false) return { status: "403 Forbidden" };
+      if (options.acceptsHeaders?.(headers, arrival.path) === false)
+        return { status: "403 Forbidden" };
       if (options.acceptsPath?.(arrival.path) === false) return { status: "404 Not Found" };
       return undefined;
     },

@@ -370,11 +370,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       connectionsMax: limits.connectionsMax,
       handshakeTimeoutMs: limits.handshakeTimeoutMs,
       admitSocket: (from) => this.#gate.admit(from),
-      acceptsHeaders: (headers) => {
-        const isAccepted = this.#origins.mayConnect(headers);
-        if (!isAccepted) this.#tellOfPage(headers);
-        return isAccepted;
-      },
+      acceptsHeaders: (headers, path) => this.#acceptsHandshake(headers, path),
       acceptsPath: (path) => {
         const isKnown = path === WIRE_PATH || this.#peers?.isPeerPath(path) === true;
         return isKnown && this.#closing === undefined;
@@ -400,6 +396,15 @@ export class Server extends ManyFields implements AsyncDisposable {
     trace.event("info", "server", "the server listens", { host, port: this.port });
     const open = this.#openParts().join("; ");
     if (open !== "") trace.event("warn", "server", "the server is insecure", { host, open });
+  }
+
+  /** Without TLS, the paths of nodes need no login. So no web page may open them, whatever its origin. */
+  #acceptsHandshake(headers: ReadonlyMap<string, string>, path: string): boolean {
+    if (this.#origins.mayConnect(headers)) {
+      return originIn(headers) === undefined || this.#peers?.isPeerPath(path) !== true;
+    }
+    this.#tellOfPage(headers);
+    return false;
   }
 
   async #answerHttp(request: HttpRequest): Promise<HttpResponse> {

@@ -1,3 +1,4 @@
+import { type Connection } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
@@ -94,6 +95,21 @@ test("pages of allowed origins may connect, and read what they ask for", async (
     /^HTTP\/1\.1 200 .*^access-control-allow-origin: https:\/\/app\.example/ms,
   );
 });
+
+test("no page may open the connection of a node, even if its origin is allowed", async () => {
+  const peers = { isPeerPath: (path: string) => path === "/peer", acceptPeer: closeAtOnce };
+  const port = await serve({ allowedOrigins: ["*"], peers });
+  const program = [`Host: 127.0.0.1:${port}`, ...HANDSHAKE];
+  const page = [...program, "Origin: https://app.example.com"];
+
+  expect(await statusOf(port, "GET /peer HTTP/1.1", program)).toBe(101);
+  expect(await statusOf(port, "GET /peer HTTP/1.1", page)).toBe(403);
+});
+
+function closeAtOnce(connection: Connection): void {
+  connection.start({ frame: () => undefined, closed: () => undefined });
+  connection.close();
+}
 
 const LOCAL = { host: "127.0.0.1", port: 1 };
 

@@ -130,10 +130,13 @@ export class MemberOrigin implements FeedOrigin {
     };
   }
 
-  /** Members have the data already, and only ask the leader to write. Without TLS they show what Raft's peers show. */
+  /**
+   * Other members have the data already, and only ask the leader to write. Without TLS they show what Raft's peers show, which
+   * anybody can learn. A single server has no other member, so no stranger can make it raise its format.
+   */
   admits(name: string, secret: string | undefined, request: FollowRequest["type"]): boolean {
     const { roster, admitsFollower } = this.#deps;
-    const isMember = roster.members.some((member) => member.name === name);
+    const isMember = name !== roster.name && roster.members.some((member) => member.name === name);
     const isShown = secret === undefined || secret === String(roster.clusterId);
     return (request === "followHead" && isMember && isShown) || admitsFollower(name, secret);
   }

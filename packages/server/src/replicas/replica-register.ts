@@ -5,7 +5,7 @@ import { parseAddress } from "../replication/cluster-options.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { checkLocation } from "../replication/location.ts";
 import { type MembershipStore } from "../replication/membership-store.ts";
-import { spendToken } from "../replication/membership.ts";
+import { findToken, spendToken } from "../replication/membership.ts";
 import {
   REPLICAS_KEY,
   type ReplicaEntry,
@@ -128,7 +128,12 @@ export class ReplicaRegister {
   async #admit(record: ReplicaRecord, token: string | undefined): Promise<void> {
     const { environment, book, history, beginHistory } = this.#deps;
     const { name, address, attempt } = record;
-    await beginHistory();
+    if (history().length === 0) {
+      // Without a history there is no permit. A stranger must not make the cluster begin one.
+      if (!token) throw tokenNeeded(name);
+      await book.change((change) => findToken(environment, change, token));
+      await beginHistory();
+    }
     await book.change(async (change) => {
       const { members } = await change.members();
       const member = members.find((each) => each.name === name || each.address === address);

@@ -195,7 +195,8 @@ export class ReplicaService {
           isAnswering = false;
           if (!this.#connections.has(connection)) return;
           const hasRoom = connection.send(encodeMessage(answer));
-          if (answer.type !== "registered") connection.close();
+          // Anybody may say that it leaves, and must not keep a connection by that.
+          if (answer.type !== "registered" || report.state === "leaving") connection.close();
           else if (!hasRoom && answer.cluster === undefined) connection.close("discard");
         });
       },

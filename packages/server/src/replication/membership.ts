@@ -187,9 +187,7 @@ export async function spendToken(
   change: BookChange,
   { token: text, attempt, name }: Pick<JoinRequest, "token" | "attempt" | "name">,
 ): Promise<void> {
-  const proof = proofOf(environment, text);
-  const token = proof === undefined ? undefined : await change.token(proof);
-  if (token === undefined) throw badToken();
+  const { proof, token } = await findToken(environment, change, text);
   if (token.attempt === attempt) {
     const message = `the cluster no longer knows ${name}, which has used this token; make another one: kvsctl cluster add`;
     throw protocolError("JOIN_TOKEN_USED", message);
@@ -201,7 +199,19 @@ export async function spendToken(
       `the token is for ${token.name}; say --node-id ${token.name}`,
     );
   }
-  await change.setToken(proof!, { ...token, attempt });
+  await change.setToken(proof, { ...token, attempt });
+}
+
+/** The record of a token that this cluster has made, be it used or expired. @throws {KvsError} `BAD_JOIN_TOKEN`. */
+export async function findToken(
+  environment: Environment,
+  change: BookChange,
+  text: string,
+): Promise<{ readonly proof: string; readonly token: TokenRecord }> {
+  const proof = proofOf(environment, text);
+  const token = proof === undefined ? undefined : await change.token(proof);
+  if (proof === undefined || token === undefined) throw badToken();
+  return { proof, token };
 }
 
 function checkToken(token: TokenRecord, nowMs: number): void {

@@ -2,7 +2,8 @@
  * What the nodes of one site say to each other about its role: `POST /cluster/site`, with JSON both ways. Every message
  * carries the state of its sender, so news spreads by asking as well as by being asked.
  *
- * A sender proves itself as in Raft: by a member's certificate where TLS is on, and otherwise by reaching the port.
+ * A sender proves itself as in Raft: by a member's certificate where TLS is on, and otherwise by reaching the port. A web page is
+ * never a node, even if its origin may use the server.
  */
 import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
 import { type Environment, type HttpRequest, type HttpResponse, isKvsError } from "@kvs/env";
@@ -12,6 +13,7 @@ import * as z from "zod/mini";
 import { HISTORY, type Position } from "../follow/history.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
+import { originIn } from "../web-origins.ts";
 import { COUNT, NEXT_ROLE, type NextRole, PROMOTION, type Promotion } from "./site-record.ts";
 
 const SITE_PATH = "/cluster/site";
@@ -102,6 +104,7 @@ export class SitePeers {
 
   async #answer(http: HttpRequest): Promise<HttpResponse> {
     const { tls, handle } = this.#deps;
+    if (originIn(http.headers) !== undefined) return { status: 403 };
     const message = MESSAGE.safeParse(parse(http.body)).data;
     if (message === undefined) return { status: 400 };
     const { from, request } = message;
