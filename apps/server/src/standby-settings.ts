@@ -55,8 +55,10 @@ export function checkStandby(
   if (standbyAuthorityFile && !standbyOf.startsWith("kvss:")) {
     refuse(["standbyAuthorityFile"], `it is for a ${path} that begins with kvss://`);
   }
-  // Both would be taken for the name of a folder.
-  if (/^[\w.-]+:\d+(?:[,/]|$)/.test(standbyOf)) {
+  // All of these would be taken for the name of a folder, which the log and the status show.
+  if (!/^(?:kvss?|s3|azblob|file):/.test(standbyOf) && /:[^/]*@/.test(standbyOf)) {
+    refuse(["standbyOf"], "a URL with a user begins with kvs:// or kvss://");
+  } else if (/^[\w.-]+:\d+(?:[,/]|$)/.test(standbyOf)) {
     refuse(["standbyOf"], `the address of a cluster needs its scheme: kvs://${standbyOf}`);
   } else if (/^(?:mongodb|https?|wss?):/.test(standbyOf)) {
     refuse(["standbyOf"], "the URL of a cluster begins with kvs:// or kvss://");

@@ -39,6 +39,23 @@ test.each([
   await expect(loading).rejects.toThrow(message);
 });
 
+test.each([
+  "ann:secret@db1:5000",
+  "kvs//ann:secret@db1",
+  "KVS://ann:secret@db1",
+  "kvs:/ann:secret@db1",
+  "kv://ann:secret@db1",
+  "kvs://ann:secret/x@db1",
+  "ann:1,secret@db1",
+])("the mistyped URL %s is refused without showing its password", async (standbyOf) => {
+  const loading = load({ standbyOf });
+
+  await expect(loading).rejects.toMatchObject({
+    code: "CONFIG_INVALID",
+    message: expect.not.stringContaining("secret"),
+  });
+});
+
 test("a standby of a target may have its key without a backup of its own", () => {
   const flags = { standbyOf: "target", backupKeyFile: "keys" };
 

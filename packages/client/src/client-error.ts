@@ -18,7 +18,7 @@ const URL_CHARACTERS_MAX = 200;
 /** `BAD_URL`, saying what is wrong with the URL. */
 export function badUrl(url: string, what: string): KvsError<ClientErrorCode> {
   // Messages end up in logs, so the password is removed.
-  const safe = url.replace(/\/\/.*@/s, "//…@");
+  const safe = url.replace(/^([^:@]*:?\/\/)?.*@/s, "$1…@");
   const isLong = safe.length > URL_CHARACTERS_MAX;
   const shown = JSON.stringify(isLong ? `${safe.slice(0, URL_CHARACTERS_MAX)}…` : safe);
   const message = `${shown}: ${what}; write kvs://host:port/database`;
