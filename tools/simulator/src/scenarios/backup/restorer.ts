@@ -17,7 +17,7 @@ import { type JournalContents, readJournal } from "../cluster/workloads/journal.
 import { auditIndexes } from "../documents/audit-indexes.ts";
 
 export const RESTORE_FAULTS: readonly string[] = ["restore.kill", "restore.crash"];
-export const SMALL_STORE = { memoryBytes: 1 << 20, segmentBytes: 1 << 16 } as const;
+export const SMALL_STORE = { memoryBytes: 1_048_576, segmentBytes: 65_536 } as const;
 
 const RETRY_MS = 50;
 /** The calls that order the steps of a restore are few, so each is more likely to be the last than a read or a write is. */

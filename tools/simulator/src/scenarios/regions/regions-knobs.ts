@@ -14,7 +14,7 @@ interface Layout {
   readonly voters: string;
 }
 
-export const LAYOUTS = {
+export const LAYOUTS: Readonly<Record<"spread" | "lopsided" | "relayed" | "twoSites", Layout>> = {
   /** A learner stands by, and the replicas are fed by a member of their region. */
   spread: {
     members: ["eu/a", "us/a", "ap/a", "eu/b"],
@@ -35,7 +35,7 @@ export const LAYOUTS = {
     replicas: ["ap/a", "ap/b"],
     voters: "eu,eu,us",
   },
-} as const satisfies Record<string, Layout>;
+};
 
 export const PREFERRED_REGION = "eu";
 
