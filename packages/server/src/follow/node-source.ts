@@ -53,7 +53,8 @@ const REFUSED_MS = 30_000;
 export type SourceLogin =
   | { readonly user: string; readonly password: string }
   | { readonly apiKey: string }
-  | { readonly node: string; readonly secret: string };
+  /** A function gives the secret for each request. */
+  | { readonly node: string; readonly secret: string | (() => string) };
 
 export interface NodeSourceOptions {
   /** Host and port. */
@@ -82,7 +83,6 @@ export class NodeSource implements CommitSource {
   readonly name: string;
   readonly #environment: Environment;
   readonly #options: NodeSourceOptions;
-  readonly #claim: NodeClaim | undefined;
   #link: NodeLink | undefined;
   #opening: Promise<NodeLink> | undefined;
   /** Grows with each `close`, so that a connection that was on its way is dropped. */
@@ -91,11 +91,16 @@ export class NodeSource implements CommitSource {
   #salted: { readonly salting: string; readonly password: Promise<Uint8Array> } | undefined;
 
   constructor(environment: Environment, options: NodeSourceOptions) {
-    const { address, login } = options;
-    this.name = address;
+    this.name = options.address;
     this.#environment = environment;
     this.#options = options;
-    this.#claim = login && "node" in login ? { name: login.node, secret: login.secret } : undefined;
+  }
+
+  get #claim(): NodeClaim | undefined {
+    const { login } = this.#options;
+    if (login === undefined || !("node" in login)) return undefined;
+    const { node: name, secret } = login;
+    return { name, secret: typeof secret === "string" ? secret : secret() };
   }
 
   head(): Promise<SourceHead> {

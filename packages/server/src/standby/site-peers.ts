@@ -61,6 +61,7 @@ const BALLOT = { epoch: COUNT, ballot: COUNT };
 const ANSWER = z.object({ ...STATE, isGranted: z.boolean() });
 const MESSAGE = z.object({
   from: z.object(STATE),
+  secret: z.optional(z.string()),
   request: z.union([
     z.object({ type: z.enum(["state", "discard"]) }),
     z.object({ ...BALLOT, type: z.literal("promise") }),
@@ -73,12 +74,15 @@ export interface SitePeersDependencies {
   /** That in which a node dials other nodes. */
   readonly environment: Environment;
   readonly tls: NetworkTls | undefined;
+  /** What a peer must show to follow this node. Only requests carry it, because they go to the members' addresses. */
+  readonly secret?: string;
   readonly state: () => PeerState;
   readonly handle: (request: PeerRequest, from: PeerState) => Promise<PeerAnswer>;
 }
 
 export class SitePeers {
   readonly #deps: SitePeersDependencies;
+  readonly #secrets = new Map<string, string>();
 
   constructor(deps: SitePeersDependencies) {
     this.#deps = deps;
@@ -90,8 +94,13 @@ export class SitePeers {
     return members.filter(({ id }) => id !== nodeId);
   }
 
+  /** The secret that a peer has sent; `undefined` before its first request. */
+  secretOf(name: string): string | undefined {
+    return this.#secrets.get(name);
+  }
+
   /** The answers of those that gave one in time. It does not throw. */
-  async ask(request: PeerRequest, nodes = this.others): Promise<PeerAnswer[]> {
+  async ask(request: PeerRequest, nodes: readonly NodeRecord[] = this.others): Promise<PeerAnswer[]> {
     const answers = await Promise.all(nodes.map((node) => this.#askOne(node, request)));
     return answers.filter((answer) => answer !== undefined);
   }
@@ -107,9 +116,10 @@ export class SitePeers {
     if (originIn(http.headers) !== undefined) return { status: 403 };
     const message = MESSAGE.safeParse(parse(http.body)).data;
     if (message === undefined) return { status: 400 };
-    const { from, request } = message;
+    const { from, secret, request } = message;
     const isKnown = this.others.some(({ name }) => name === from.name);
     if (!isKnown || tls?.isMember(http, from.name) === false) return { status: 403 };
+    if (secret !== undefined) this.#secrets.set(from.name, secret);
     try {
       return { status: 200, body: encodeUtf8(JSON.stringify(await handle(request, from))) };
     } catch (error) {
@@ -119,13 +129,13 @@ export class SitePeers {
   }
 
   async #askOne(node: NodeRecord, request: PeerRequest): Promise<PeerAnswer | undefined> {
-    const { environment, state } = this.#deps;
+    const { environment, secret, state } = this.#deps;
     try {
       const { status, body, identity } = await environment.network.request(
         `http://${node.address}${SITE_PATH}`,
         {
           method: "POST",
-          body: encodeUtf8(JSON.stringify({ from: state(), request })),
+          body: encodeUtf8(JSON.stringify({ from: state(), secret, request })),
           timeoutMs: request.type === "state" ? TIMEOUT_MS.state : TIMEOUT_MS.other,
         },
       );

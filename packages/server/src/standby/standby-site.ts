@@ -66,6 +66,7 @@ export class StandbySite implements SiteRole {
     this.#peers = new SitePeers({
       environment,
       tls,
+      secret: secretOf(file),
       state: () => this.#state(),
       handle: (request, from) => this.#handle(request, from),
     });
@@ -225,7 +226,9 @@ export class StandbySite implements SiteRole {
   #chooseSources([own, ...peers]: readonly PeerState[]): void {
     const { follower } = this.#deps;
     const before = peers.filter(({ role }) => role.nodeId < own!.role.nodeId);
-    const relays = before.filter(({ feed }) => feed === "ready");
+    const relays = before.filter(
+      ({ name, feed }) => feed === "ready" && this.#peers.secretOf(name) !== undefined,
+    );
     const needsCopy = own!.position!.timestamp === 0 || this.#acceptor.record.mayDiscard;
     const isRemoteUsed = !(needsCopy && before.some(({ feed }) => feed !== "none"));
     const names = `${relays.map(({ name }) => name).join()} ${isRemoteUsed}`;
@@ -235,9 +238,11 @@ export class StandbySite implements SiteRole {
   }
 
   #sources(peers: readonly NodeRecord[], isRemoteUsed: boolean): CommitSource[] {
-    const { environment, otherSite, file } = this.#deps;
-    const login = { node: this.#name, secret: secretOf(file) };
-    const near = peers.map(({ address }) => new NodeSource(environment, { address, login }));
+    const { environment, otherSite } = this.#deps;
+    const near = peers.map(({ name, address }) => {
+      const login = { node: this.#name, secret: () => this.#peers.secretOf(name) ?? "" };
+      return new NodeSource(environment, { address, login });
+    });
     return isRemoteUsed ? [...near, ...(otherSite?.sources() ?? [])] : near;
   }
 
@@ -415,7 +420,7 @@ export class StandbySite implements SiteRole {
   }
 }
 
-/** What a node of a standby shows to follow a peer without TLS. Raft's peers show no more. */
+/** What a peer shows to follow this node without TLS: a random number of the data directory that no status reports. */
 export function secretOf(file: NodeFile): string {
-  return String(file.identity!.clusterId);
+  return file.logId.join("-");
 }

@@ -1,6 +1,6 @@
 import { encodeUtf8 } from "@kvs/codec";
 import { describe, expect, test } from "vitest";
-import { ReplicatedNode, amongNodes } from "../../src/index.ts";
+import { NodeSource, ReplicatedNode, amongNodes } from "../../src/index.ts";
 import { type Sites, tlsOf, withSites } from "./sites-world.ts";
 
 const NOT_LEADER = { code: "NOT_LEADER", outcome: "none" };
@@ -321,5 +321,23 @@ test("a node believes news of its site only from the certificate of the member t
     expect(await statusAs("a1", { name: "b2", role })).toBe(403);
     expect(await statusAs("a1", { name: "a1", role })).toBe(403);
     expect(await statusAs("b2", { name: "b2" })).toBe(400);
+  });
+});
+
+test("without TLS, what a standby tells of itself does not let a stranger follow it", async () => {
+  await withSites({ a: 1, b: 2, hasAccounts: true }, async (sites) => {
+    const { environment } = sites;
+    const role = { clusterId: 1, nodeId: 2, members: [], site: { epoch: 0, departures: [] } };
+    const message = { from: { name: "b2", role }, request: { type: "state" }, secret: "mine" };
+    const post = { method: "POST", body: encodeUtf8(JSON.stringify(message)) };
+    const { body } = await environment.network.request("http://b1:5000/cluster/site", post);
+    const told = new TextDecoder().decode(body).match(/[\w-]+/g)!;
+
+    for (const secret of ["mine", String(sites.node("b1")!.status().clusterId), ...told]) {
+      const login = { node: "b2", secret };
+      const source = new NodeSource(environment, { address: "b1:5000", login });
+      await expect(source.head()).rejects.toMatchObject({ code: "FORBIDDEN" });
+      await source.close();
+    }
   });
 });
