@@ -33,3 +33,11 @@ export function bytesOfHex(hex: string): Uint8Array {
 function valueOf(code: number): number {
   return (code & 0xf) + 9 * (code >> 6);
 }
+
+/** The inverse of `toHex`; `undefined` for any other text. */
+export function fromHex(text: string): Uint8Array | undefined {
+  if (text.length % 2 !== 0 || !/^[0-9a-f]*$/.test(text)) return undefined;
+  return Uint8Array.from({ length: text.length / 2 }, (_, at) =>
+    Number.parseInt(text.slice(2 * at, 2 * at + 2), 16),
+  );
+}

@@ -81,7 +81,7 @@ export {
 } from "./document-value.ts";
 export { toExact, toPlain } from "./exact-value.ts";
 export { Type as ExtensionType } from "./extension.ts";
-export { toHex } from "./hex.ts";
+export { fromHex, toHex } from "./hex.ts";
 export { type HexdumpNote, type HexdumpOptions, hexdump } from "./hexdump.ts";
 export { type Key, type KeyPart, compareKeys } from "./key.ts";
 export { type KeyRange, keyPrefixRange } from "./key-prefix.ts";

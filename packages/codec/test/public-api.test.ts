@@ -99,6 +99,7 @@ test("the package exports these names", () => {
       "entriesIn",
       "entriesOf",
       "exactNumber",
+      "fromHex",
       "fromJson",
       "fromJsonOrText",
       "hasValuesAtMost",

@@ -6,7 +6,7 @@
  *    because the thing keeps the guards of the one that opened it.
  * 3. A thing is released when it is over, or when the login that has opened it ends.
  */
-import { decodeUtf8, encodeUtf8, isUtf8 } from "@kvs/codec";
+import { decodeUtf8, encodeUtf8, fromHex, isUtf8, toHex } from "@kvs/codec";
 import { type Random } from "@kvs/env";
 import { type HttpCaller } from "@kvs/protocol";
 
@@ -41,8 +41,7 @@ export class Holdings<T extends Held> {
 
   /** @returns Its new id. */
   add(held: T, nodeName: string): string {
-    const bytes = [...this.#random.fill(new Uint8Array(RANDOM_BYTES)), ...encodeUtf8(nodeName)];
-    const id = bytes.map((byte) => byte.toString(16).padStart(2, "0")).join("");
+    const id = toHex(this.#random.fill(new Uint8Array(RANDOM_BYTES))) + toHex(encodeUtf8(nodeName));
     if (this.#isClosed) {
       void held.release();
       return id;
@@ -93,8 +92,7 @@ export class Holdings<T extends Held> {
 /** The name of the node that has made an id; `undefined` if the text is no id. */
 export function nodeOf(id: string): string | undefined {
   if (!/^(?:[0-9a-f]{2}){17,300}$/.test(id)) return undefined;
-  const pairs = id.slice(2 * RANDOM_BYTES).match(/../g)!;
-  const name = Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16));
+  const name = fromHex(id.slice(2 * RANDOM_BYTES))!;
   return isUtf8(name) ? decodeUtf8(name) : undefined;
 }
 

@@ -1,3 +1,4 @@
+import { toHex } from "@kvs/codec";
 import { type Environment, type KvsError, hashesOf, quote } from "@kvs/env";
 import {
   type AccountChange,
@@ -9,7 +10,6 @@ import {
   protocolError,
   splitHeldRole,
 } from "@kvs/protocol";
-import { toHex } from "../hex.ts";
 import { type AccountRows, TOKEN_KEY, accountKey } from "./account-rows.ts";
 import { type KeyAccount, type UserAccount } from "./account-view.ts";
 import {

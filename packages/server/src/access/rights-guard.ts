@@ -10,6 +10,7 @@
  * 4. Writes that have begun are counted, so that the change that revokes their right can wait for their end.
  * 5. A node that does not lead catches up before it refuses: the right may have been granted just now.
  */
+import { toHex } from "@kvs/codec";
 import { type Clock, FreshSet, type KvsError, isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
@@ -27,7 +28,6 @@ import {
   type TransactionOptions,
 } from "@kvs/protocol";
 import { type Caller } from "../connection/guard.ts";
-import { toHex } from "../hex.ts";
 import { type Accounts } from "./account-view.ts";
 import {
   forbidden,

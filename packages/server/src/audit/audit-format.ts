@@ -14,9 +14,8 @@
  *
  * Source: Schneier and Kelsey, "Secure Audit Logs to Support Computer Forensics" (1999), without the changing key.
  */
-import { encodeUtf8, toDate } from "@kvs/codec";
+import { encodeUtf8, toDate, toHex } from "@kvs/codec";
 import { type Hashes } from "@kvs/env";
-import { toHex } from "../hex.ts";
 
 /** A record and its hash. It vouches for all records up to it. */
 export interface AuditPosition {

@@ -2,7 +2,7 @@
  * What a record says of a request and its answer, beside its type and collection: what the member `audit` of the request's
  * row names, and nothing else.
  */
-import { decodeDocument, decodeKey, entriesOf, isDate, isDocument } from "@kvs/codec";
+import { decodeDocument, decodeKey, entriesOf, isDate, isDocument, toHex } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import {
   type AuditMembers,
@@ -11,7 +11,6 @@ import {
   EncodedKey,
   type RequestFormat,
 } from "@kvs/protocol";
-import { toHex } from "../hex.ts";
 import { member, quote, scalar } from "./audit-format.ts";
 
 /** Of users' data in one record. With the escapes of its last text it stays far below the longest line. */

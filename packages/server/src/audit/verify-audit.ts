@@ -1,6 +1,5 @@
-import { encodeUtf8 } from "@kvs/codec";
+import { encodeUtf8, toHex } from "@kvs/codec";
 import { type Environment, type Hashes, hashesOf } from "@kvs/env";
-import { toHex } from "../hex.ts";
 import { auditError } from "./audit-error.ts";
 import {
   AUDIT_FORMAT,

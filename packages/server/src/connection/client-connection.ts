@@ -16,7 +16,7 @@
  * 4. The database is released when the connection is closed and no request is in flight.
  * 5. Before its login a client opens no database, and none of its long frames is read.
  */
-import { type DocumentObject } from "@kvs/codec";
+import { type DocumentObject, toHex } from "@kvs/codec";
 import {
   AssertionFailure,
   CancelSource,
@@ -63,7 +63,6 @@ import { Exchange, shuttingDown } from "./exchange.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "./frame-reservation.ts";
 import { type Caller, type Guard, guarded } from "./guard.ts";
 import { type AnswerFlusher, Outbox } from "./outbox.ts";
-import { toHex } from "../hex.ts";
 
 /** What all connections of a server share. */
 export interface ConnectionHost {

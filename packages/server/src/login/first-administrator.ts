@@ -4,11 +4,10 @@
  *
  * Only the leader acts. A follower could not create the account, and may only seem to have none because it lags.
  */
-import { decodeBase64, encodeUtf8 } from "@kvs/codec";
+import { decodeBase64, encodeUtf8, toHex } from "@kvs/codec";
 import { type Environment, hashesOf, isKvsError } from "@kvs/env";
 import { type ScramVerifier, type Setup, protocolError, scramVerifier } from "@kvs/protocol";
 import { type Accounts } from "../access/account-view.ts";
-import { toHex } from "../hex.ts";
 import { type LoginOptions } from "./login-options.ts";
 
 /** 96 bits: nobody guesses them over a network, however fast. */

@@ -1,4 +1,4 @@
-import { FIRST_FORMAT } from "@kvs/codec";
+import { FIRST_FORMAT, fromHex, toHex } from "@kvs/codec";
 import { type Environment, KEY_BYTES, NONCE_BYTES, TAG_BYTES, isKvsError } from "@kvs/env";
 import {
   CLUSTER_VERSION,
@@ -10,7 +10,6 @@ import {
 } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
 import { type AddNodeOptions } from "../cluster-control.ts";
-import { fromHex, toHex } from "../hex.ts";
 import {
   type BookChange,
   type MembershipStore,

@@ -100,7 +100,10 @@ export class SitePeers {
   }
 
   /** The answers of those that gave one in time. It does not throw. */
-  async ask(request: PeerRequest, nodes: readonly NodeRecord[] = this.others): Promise<PeerAnswer[]> {
+  async ask(
+    request: PeerRequest,
+    nodes: readonly NodeRecord[] = this.others,
+  ): Promise<PeerAnswer[]> {
     const answers = await Promise.all(nodes.map((node) => this.#askOne(node, request)));
     return answers.filter((answer) => answer !== undefined);
   }
