@@ -16,7 +16,7 @@ async function foundWith(afterStop: (fleet: Fleet, name: NodeName) => Promise<vo
   const stop = fleet.stop.bind(fleet);
   vi.spyOn(fleet, "stop").mockImplementation(async (name) => {
     await stop(name);
-    await afterStop(fleet, name);
+    await afterStop(fleet, name as NodeName); // this fleet has no read replica
   });
   return fleet;
 }
