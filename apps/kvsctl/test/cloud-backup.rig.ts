@@ -4,6 +4,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { newMasterKeyLine } from "@kvs/node";
 import { fileKeyProvider, open } from "@kvs/query";
+import { freePorts } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import {
   CREDENTIALS,
@@ -61,5 +62,30 @@ describe.each(SERVICES)("%s", (name) => {
     await using restored = await open(join(cwd, "restored"), { encryption });
     for (const [at, value] of stored.entries())
       expect((await restored.kv.get(at)) === value).toBe(true);
+  });
+
+  test("a standby follows the target alone, and is promoted with what it has", async () => {
+    const { folder: cwd, shells } = await openShells();
+    const [port] = await freePorts(1);
+    const backupTo = service.urlOf("backups/followed");
+    const kvsctl = async (...words: string[]): Promise<string> => {
+      const ending = await runKvsctl([...words, "--url", `kvs://127.0.0.1:${port}`], { cwd });
+      expect(ending.exitCode, ending.stderr).toBe(0);
+      return ending.stdout.trim();
+    };
+    await using source = await open(join(cwd, "source"), { backupTo });
+    await source.kv.put("early", 1);
+    await source.continuousBackup!.flush();
+    for (const [key, value] of Object.entries(variables))
+      shells.remember(`export ${key}='${value}'`);
+    await shells.start(`exec kvs-server --port ${port} --standby-of '${backupTo}'`, `:${port}`);
+    await vi.waitFor(() => kvsctl("get", "early"), { timeout: 120_000 });
+
+    await source.kv.put("late", 2);
+    await vi.waitFor(() => kvsctl("get", "late"), { timeout: 120_000 });
+    await kvsctl("standby", "promote", "--force");
+    await kvsctl("put", "own", "3");
+
+    expect([await kvsctl("get", "late"), await kvsctl("get", "own")]).toEqual(["2", "3"]);
   });
 });

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
@@ -117,4 +117,44 @@ test("a standby of a backup target is promoted under a MongoDB driver, and conti
   expect((await run("a", "cluster", "status")).stdout).toMatch(/takes no writes/);
   await untilHealth("a", { standby: { role: "fenced" } });
   await untilHealth("b", { backup: { state: "ok", timeline: 2 } });
+}, 300_000);
+
+test("sites with authorities of their own switch over TLS", async () => {
+  const { folder, ports, start } = await twoSites();
+  const kvsctl = async (site: string, ...words: string[]): Promise<string> => {
+    const ending = await runKvsctl(words, { cwd: join(folder, `${site}-tls`) });
+    expect(ending.exitCode, ending.stderr).toBe(0);
+    return ending.stdout;
+  };
+  const file = (site: string, name: string) => join(folder, `${site}-tls`, "certificates", name);
+  const url = (site: "a" | "b") => `kvss://127.0.0.1:${ports[site]}`;
+  const ask = (site: "a" | "b", ...words: string[]) =>
+    kvsctl(site, ...words, "--url", url(site), "--tls-authority", file(site, "authority.pem"));
+  const serve = (site: "a" | "b", ...flags: string[]) =>
+    start(
+      site,
+      ...`--node-id ${site} --network-encryption required`.split(" "),
+      `--tls-certificate-file=${file(site, `node-${site}.pem`)}`,
+      `--tls-key-file=${file(site, `node-${site}.key`)}`,
+      `--tls-authority-file=${file(site, "authority.pem")}`,
+      ...flags,
+    );
+  for (const site of ["a", "b"]) {
+    mkdirSync(join(folder, `${site}-tls`));
+    await kvsctl(site, "certificates", "authority");
+    await kvsctl(site, "certificates", "node", site, "--host", "127.0.0.1");
+  }
+  await serve("a");
+  await ask("a", "put", "greeting", "1");
+  await serve(
+    "b",
+    "--standby-of",
+    url("a"),
+    "--standby-authority-file",
+    file("a", "authority.pem"),
+  );
+  await vi.waitFor(() => ask("b", "get", "greeting"), PATIENCE);
+
+  expect(await ask("b", "standby", "promote", "--timeout", "60000")).toMatch(/No write was lost/);
+  expect(await ask("a", "standby", "status")).toMatch(/fenced/);
 }, 300_000);
