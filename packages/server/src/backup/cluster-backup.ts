@@ -11,7 +11,7 @@
  * 2. The position row is written after the log has grown by some bytes, never after some time. Its own commit is too short
  *    to cause the next one, so an idle cluster comes to rest.
  * 3. The cluster's id is the owner's identity. A restored or recovered cluster has a new one, and is refused by the old target.
- *    A promoted standby has a new one, too, and takes over the target of a primary from which its history descends.
+ *    A promoted standby has a new one, too, and takes over the target of the primary that it replaces.
  */
 import {
   type BackupSource,

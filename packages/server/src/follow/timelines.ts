@@ -50,10 +50,16 @@ export class Timelines {
     return historyOf(this.#deps.state, this.#deps.rows);
   }
 
-  /** Whether a promotion has founded this cluster, on a later timeline of that history. */
+  /**
+   * Whether a promotion has founded this cluster in the place of the one with that history: its primary, or a cluster that
+   * this site has left. Descent is not enough, for the standby of a restored copy descends from the original, too.
+   */
   wasPromotedFrom(earlier: History): boolean {
-    const history = this.#deps.file.site?.promotion?.history ?? [];
-    return earlier.length > 0 && history.length > earlier.length && startsWith(history, earlier);
+    const { promotion, departures = [] } = this.#deps.file.site ?? {};
+    const history = promotion?.history ?? [];
+    if (history.length <= earlier.length || !startsWith(history, earlier)) return false;
+    const replaced = [history.at(-2)?.id, ...departures.map(({ timeline }) => timeline)];
+    return earlier.length > 0 && replaced.includes(earlier.at(-1)!.id);
   }
 
   /** Begins a timeline if the data were restored or recovered. Call it when a new leader has applied its whole log. */

@@ -1,4 +1,4 @@
-import { readRestoreWindow } from "@kvs/archive/core";
+import { readRestoreWindow, restoreBackup } from "@kvs/archive/core";
 import { MemoryObjectStore } from "@kvs/archive/testing";
 import { type Environment } from "@kvs/env";
 import { expect, test } from "vitest";
@@ -71,6 +71,50 @@ test("after a forced promotion the old primary cannot write into the target, nor
 
     await sites.write("b");
     await untilArchived(sites, "b1", 2);
+  });
+});
+
+test("the promoted standby of a restored copy is refused by the original's target", async () => {
+  const options = sharedTarget();
+  await withSites(options, async (sites) => {
+    await untilArchived(sites, "a1", 1);
+    await sites.until(() => backupOf(sites, "a1")!.lastFullBackupMs !== undefined);
+    sites.loseDisk("b1");
+    sites.loseDisk("a1");
+    await sites.runOn("a1", (environment) =>
+      restoreBackup(environment, { target: options.open("restore", environment), path: "data" }),
+    );
+    sites.dropFlag("a1");
+    await sites.restart("a1");
+    await sites.write("a");
+    await sites.restart("b1");
+    await sites.untilFollowing("b", "a");
+
+    await sites.promote("b1", true);
+    await sites.leader("b");
+    await sites.until(
+      () => (backupOf(sites, "b1")?.error ?? backupOf(sites, "b1")?.timeline) !== undefined,
+    );
+
+    expect(sites.status("b1")!.history).toHaveLength(3);
+    expect(backupOf(sites, "b1")!.error?.code).toBe("ARCHIVE_TARGET_IN_USE");
+  });
+});
+
+test("a site takes its own target back after a switch to a site that makes no backups", async () => {
+  const options = sharedTarget();
+  const backup: SitesOptions["backup"] = (host, environment) =>
+    host === "a1" ? options.backup!(host, environment) : undefined;
+  await withSites({ ...options, backup }, async (sites) => {
+    await untilArchived(sites, "a1", 1);
+    await sites.promote("b1");
+    await sites.expectPrimary("b", "a");
+
+    await sites.promote("a1");
+
+    await sites.expectPrimary("a", "b");
+    await untilArchived(sites, "a1", 2);
+    expect(sites.status("a1")!.history).toHaveLength(3);
   });
 });
 
