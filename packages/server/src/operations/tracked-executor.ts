@@ -135,6 +135,8 @@ export class TrackedExecutor implements DatabaseExecutor {
       },
       (error: unknown) => {
         this.#leave(request, beganMs, isOwn ? operation : undefined);
+        // An error that only asks for another try says nothing of the earlier copies, and a kill is final.
+        if (context.write?.isRepeated === true) throw error;
         return fail(operation, error);
       },
     );
