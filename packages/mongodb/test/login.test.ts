@@ -133,6 +133,39 @@ test("a transaction whose connection has closed is rolled back when its user is 
   expect(await blocked).toMatchObject({ n: 1 });
 });
 
+test("an account that only reads finds its own operations, by a filter and by a pipeline", async () => {
+  await using world = await startWithAccounts();
+  await world.addUser("ada", ["read@shop"]);
+  const ada = await RawClient.at(world, "ada");
+  const session = { lsid: { id: new UUID() }, txnNumber: 1n, autocommit: false };
+  await ada.ask({ find: "orders", ...session, startTransaction: true, $db: "shop" });
+  const own = [{ type: "idleSession", effectiveUsers: [{ user: "ada" }] }];
+  const idle = [{ $currentOp: {} }, { $match: { active: false } }];
+
+  const filtered = await ada.ask({ currentOp: 1, $ownOps: true, active: false });
+  const piped = await ada.ask({ aggregate: 1, pipeline: idle, cursor: {} });
+
+  expect(filtered).toMatchObject({ inprog: own });
+  expect(piped).toMatchObject({ cursor: { firstBatch: own } });
+  for (const pipeline of [
+    [{ $currentOp: { allUsers: true } }],
+    [{ $currentOp: {} }, { $unionWith: "c" }],
+  ])
+    expect(await ada.ask({ aggregate: 1, pipeline, cursor: {} })).toMatchObject({ code: 13 });
+});
+
+test("a monitor reads system.profile, and an account that only reads does not", async () => {
+  await using world = await startWithAccounts();
+  const codes: unknown[] = [];
+  for (const role of ["monitor", "read"]) {
+    await world.addUser(role, [role]);
+    const client = await RawClient.at(world, role);
+    codes.push((await client.ask({ find: "system.profile", $db: "shop" }))["code"]);
+  }
+
+  expect(codes).toEqual([undefined, 13]);
+});
+
 test("the first account ends the connections that needed none", async () => {
   await using world = await startGateway({ isReplicated: true });
   const client = await RawClient.at(world);

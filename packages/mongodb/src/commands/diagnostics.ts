@@ -97,7 +97,7 @@ export async function profileRequest(
   const { hint: _hint, pipeline, ...options } = aggregation;
   const stages = [{ $documents: { $literal: entries } }, ...pipeline];
   const request = aggregateRequest("", { ...options, pipeline: stages });
-  if (request.type === "aggregate") return request;
+  if (request.type === "aggregate") return { ...request, isOverAnswer: true };
   throw mongoError(
     "CommandNotSupported",
     `${PROFILE_COLLECTION} cannot be written by $out or $merge`,

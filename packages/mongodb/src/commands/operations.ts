@@ -113,7 +113,8 @@ export async function currentOp(
   if (conditions.length === 0) return { inprog: all };
   const $match = new Map(conditions.map((name) => [name, members.value(name) ?? null]));
   const pipeline = [{ $documents: { $literal: all } }, { $match }];
-  const request = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
+  const plain = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
+  const request = { ...plain, isOverAnswer: true };
   const found = await readWhole(await scope.executor.execute(request, scope.context), command);
   return { inprog: found.map(({ data }) => new Encoded(data)) };
 }
@@ -132,7 +133,7 @@ export async function currentOpRequest(
     idleCursors: options.flag("idleCursors") === true,
     idleSessions: options.flag("idleSessions") !== false,
   });
-  return requestOver(command, all);
+  return { ...requestOver(command, all), isOverAnswer: true };
 }
 
 /** As in MongoDB, the answer does not say whether there was such an operation. */

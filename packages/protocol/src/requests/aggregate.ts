@@ -52,6 +52,8 @@ interface PipelineFields {
 
 export interface AggregateRequest extends PipelineFields {
   readonly type: "aggregate";
+  /** Set by a gateway whose `$documents` are an answer that the caller was allowed. They need no right. The wire lacks it. */
+  readonly isOverAnswer?: boolean | undefined;
 }
 
 export interface AggregateIntoRequest extends PipelineFields {
@@ -125,10 +127,11 @@ function at(value: unknown, name: string): DocumentValue | undefined {
 }
 
 /** All that a pipeline reads, its own collection first. */
-const READS: TargetRow<PipelineFields> = {
+const READS: TargetRow<PipelineFields & Pick<AggregateRequest, "isOverAnswer">> = {
   scope: "collection",
   operation: "find",
-  collections: ({ collection, reads }) => [collection, ...reads],
+  collections: ({ collection, reads, isOverAnswer }) =>
+    isOverAnswer === true && collection === "" ? reads : [collection, ...reads],
 };
 
 export const AGGREGATE_ROWS: RequestRows<{ aggregate: 67; aggregateInto: 68 }> = {
