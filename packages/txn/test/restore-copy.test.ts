@@ -1,5 +1,7 @@
+import { crc32 } from "@kvs/codec";
 import { type Environment, createRandom, pick } from "@kvs/env";
-import { InstantWorld } from "@kvs/sim";
+import { PAGE_BYTES } from "@kvs/pager";
+import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import {
@@ -127,6 +129,55 @@ test("random frames are refused or restore, and never end in a bug", async () =>
     );
     expect(["restored", "TXN_DAMAGED_COPY"]).toContain(code);
   }
+});
+
+/** A copy with 65 MiB of pages: its last page is repeated under the following numbers. */
+async function longCopy(): Promise<Uint8Array> {
+  const frames = await framesOfCopy();
+  const lastAt = frames.findLastIndex(({ kind }) => kind === FRAME_PAGES);
+  const model = frames[lastAt]!.payload.subarray(-PAGE_BYTES);
+  const end = decodeEnd(frames.at(-1)!.payload);
+  const added = Array.from({ length: 65 }, (_, at): Frame => {
+    const [position, payload] = [end.pageCount + 256 * at, new Uint8Array(256 * PAGE_BYTES)];
+    const view = new DataView(payload.buffer);
+    for (let from = 0; from < payload.length; from += PAGE_BYTES) {
+      payload.set(model, from);
+      view.setUint32(from + 16, position + from / PAGE_BYTES, true);
+      view.setUint32(from, crc32(payload.subarray(from + 4, from + PAGE_BYTES)), true);
+    }
+    return { kind: FRAME_PAGES, position, payload };
+  });
+  const [pageCount, copiedPages] = [end.pageCount + 65 * 256, end.copiedPages + 65 * 256];
+  const last = { ...frames.at(-1)!, payload: encodeEnd({ ...end, pageCount, copiedPages }) };
+  return sealed([...frames.slice(0, -1), last].toSpliced(lastAt + 1, 0, ...added));
+}
+
+test("a long restore syncs beside its writes, and fails if that sync does", async () => {
+  const copy = await longCopy();
+  /** The verdict is for the second sync of the page file; the first is that of the empty file. */
+  const restore = async (verdict: DiskVerdict): Promise<[unknown, string[], string[]]> => {
+    const [storage, calls] = [newStorage(2), [] as string[]];
+    let syncCount = 0;
+    const onCall = ({ operation, path }: DiskCall): DiskVerdict | undefined => {
+      if (!path.endsWith(".restoring")) return undefined;
+      if (calls.at(-1) !== operation) calls.push(operation);
+      return operation === "datasync" && ++syncCount === 2 ? verdict : undefined;
+    };
+    const code = await restoreInto(storage, copy, { disk: { onCall } }).then(
+      () => "restored",
+      (error: unknown) => (error as { readonly code?: string }).code,
+    );
+    const kept = calls.filter((call) => ["writeAt", "datasync", "rename"].includes(call));
+    return [code, kept, storage.files().filter((name) => name.includes("pages"))];
+  };
+
+  const slow = await restore({ type: "delay", micros: 1_000_000 });
+  const failed = await restore({ type: "error", code: "DISK_SYNC_FAILED" });
+
+  const begun = ["datasync", "writeAt", "datasync"];
+  const whole = [...begun, "writeAt", "datasync", "rename"];
+  expect(slow).toEqual(["restored", whole, ["store/pages.kvs"]]);
+  expect(failed).toEqual(["DISK_SYNC_FAILED", begun, ["store/pages.kvs.restoring"]]);
 });
 
 test("the keys of a store that is not open are given to who has the master key", async () => {
