@@ -148,6 +148,59 @@ test("an index build keeps its id while it is awaited, and a kill drops the inde
     expect((await c.indexes()).map(({ name }) => name)).toEqual(["_id_"]);
   }));
 
+test("an account that waits for another's index build kills only its own wait", () =>
+  withAccess({}, async (world) => {
+    await world.users.setRole("indexer", [
+      { access: "read" },
+      { access: "admin", operations: ["createIndex"] },
+    ]);
+    const bob = await world.user("bob", "indexer");
+    const c = world.root.collection<Item>("c");
+    await c.insertMany(items(3));
+    const holder = await world.root.begin();
+    await holder.collection<Item>("c").delete("00001");
+    const built = c.createIndex({ n: 1 }, { unique: true });
+    await listed(world, ({ type }) => type === "indexBuild");
+    const failure = failureOf(bob.collection<Item>("c").createIndex({ n: 1 }, { unique: true }));
+    await sleep(world.environment.clock, 1500);
+
+    const { operations } = await bob.operations().list();
+    expect(operations).toMatchObject([{ type: "indexBuild", account: "bob" }]);
+    await bob.operations().kill(operations[0]!.id);
+
+    expect(await failure).toMatchObject({ ...KILLED, outcome: "applied" });
+    await holder.rollback();
+    expect(await built).toBe("n_1");
+  }));
+
+test("the right to find in one collection shows no key and no value of another", () =>
+  withAccess({}, async (world) => {
+    await world.users.setRole("some", [{ access: "read", database: "app", collection: "open" }]);
+    const viewer = await world.user("mo", "monitor", "some");
+    const reader = await world.user("rita", "monitor", "read@app");
+    const [open, closed] = ["open", "closed"].map((name) => world.root.collection<Item>(name));
+    await open!.insertMany(items(3000));
+    await closed!.insert({ _id: "secret-id", n: 1 });
+    const [holder, waiter] = [await world.root.begin(), await world.root.begin()];
+    await holder.collection<Item>("closed").delete("secret-id");
+    const union = { $unionWith: { coll: "closed", pipeline: [{ $match: { n: "secret-value" } }] } };
+    await open!.aggregate([union])[Symbol.asyncIterator]().next();
+    const inTransaction = waiter.collection<Item>("open").find({ filter: { n: { $ne: 4711 } } });
+    await inTransaction[Symbol.asyncIterator]().next();
+    const deleted = waiter.collection<Item>("closed").delete("secret-id");
+    await listed(world, isWaiting);
+
+    const [seen, all] = [await viewer.operations().list(), await reader.operations().list()];
+
+    expect(JSON.stringify(seen)).toContain("{$ne: 4711}");
+    expect(JSON.stringify(seen)).not.toContain("secret-id");
+    expect(JSON.stringify(seen)).not.toContain("secret-value");
+    expect(JSON.stringify(all)).toContain("secret-id");
+    expect(JSON.stringify(all)).toContain("secret-value");
+    await holder.rollback();
+    await deleted;
+  }));
+
 test("an account sees and kills its own operations; a monitor sees shapes, and no value", () =>
   withAccess({}, async (world) => {
     const ann = await world.user("ann", "write@app");

@@ -8,7 +8,7 @@ import {
   isEncodedObject,
   toPlain,
 } from "@kvs/codec";
-import { type CancelSignal, KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
+import { KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
 import {
   type Answers,
   type CollectionChanges,
@@ -39,6 +39,8 @@ import { indexError } from "../indexes/index-error.ts";
 const INDEXES_MAX = 64;
 /** How long `awaitIndex` waits: well below the timeout of a request. */
 const AWAIT_MS = 1000;
+/** Builds whose creator is remembered. A kill lets an older one go on, as it does one from before a restart. */
+const CREATORS_MAX = 1000;
 /** The pause between two looks of `untilDropsEnd`. */
 const DROP_LOOK_MS = 20;
 
@@ -52,6 +54,8 @@ export class IndexService {
   readonly #tasks = new Map<number, BackgroundTask>();
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
+  /** The accounts that have begun the latest builds, by the space of the index. */
+  readonly #creators = new Map<number, string>();
   #isStopped = false;
 
   constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks) {
@@ -100,7 +104,7 @@ export class IndexService {
   async #create(
     database: string,
     request: RequestOf<"createIndex">,
-    { write, executedAt }: RequestContext,
+    { write, executedAt, principal }: RequestContext,
   ): Promise<Answers["createIndex"]> {
     const { collection } = request;
     const asked = askedIndex(request);
@@ -123,20 +127,26 @@ export class IndexService {
         index = sameAs(found, definition);
         return index === undefined ? withIndex(found, fresh) : undefined;
       };
-      await this.#catalogs.change(space, add, write);
+      if (await this.#catalogs.change(space, add, write)) this.#noteCreator(fresh.space, principal);
       index ??= fresh;
     }
     return { name, id: index.state === "ready" ? undefined : index.space };
   }
 
+  #noteCreator(id: number, principal: RequestContext["principal"]): void {
+    const creators = this.#creators.set(id, accountOf(principal));
+    if (creators.size > CREATORS_MAX) creators.delete(creators.keys().next().value!);
+  }
+
   /**
-   * @param kill Drops the index, unless it is ready.
-   * @throws {KvsError} why the build has failed, or cannot go on for now; `INDEX_DROPPED`; the reason of `kill`.
+   * A kill drops the index, unless it is ready or the caller's account has not begun it.
+   *
+   * @throws {KvsError} why the build has failed, or cannot go on for now; `INDEX_DROPPED`; `OPERATION_KILLED`.
    */
   async await(
     database: string,
     { collection, id }: RequestOf<"awaitIndex">,
-    kill?: CancelSignal,
+    { kill, principal }: RequestContext,
   ): Promise<boolean> {
     checkCollectionName(collection);
     const space = await this.#spaces.find(database, "collection", collection);
@@ -152,7 +162,8 @@ export class IndexService {
     try {
       if (await this.#isReady(space, id)) return true;
       if (kill?.aborted !== true) await changed;
-      if (kill?.aborted === true && (await this.#dropUnbuilt(space, id))) throw kill.reason;
+      if (kill?.aborted === true && (await this.#dropUnbuilt(space, id, principal)))
+        throw kill.reason;
       return !this.#isStopped && (await this.#isReady(space, id));
     } finally {
       timer.cancel();
@@ -161,7 +172,13 @@ export class IndexService {
     }
   }
 
-  #dropUnbuilt(space: number, id: number): Promise<boolean> {
+  /** Whoever asks for an index that is being built waits for it, and may lack the right to drop it. */
+  #dropUnbuilt(space: number, id: number, asker: RequestContext["principal"]): Promise<boolean> {
+    if (this.#creators.get(id) !== accountOf(asker)) {
+      const message =
+        "the wait for the index was killed; its build goes on, and dropIndex stops it";
+      throw protocolError("OPERATION_KILLED", message, { outcome: "applied" });
+    }
     return this.#catalogs.change(space, (entry) => withState(entry, id, "building", "dropping"));
   }
 
@@ -253,6 +270,10 @@ export function askedIndex(
   if (isOfId(asked)) return undefined;
   const hasCollation = (given as DocumentObject)["collation"] !== undefined;
   return (entry) => (hasCollation ? asked : withOwnCollation(entry, asked));
+}
+
+function accountOf(principal: RequestContext["principal"]): string {
+  return JSON.stringify([principal?.type, principal?.name, principal?.keyId]);
 }
 
 /** Of the index that an earlier copy of a request has made; 0 if it is gone. */

@@ -120,8 +120,8 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     return this.#deps.indexes.create(this.#name, request, context);
   }
 
-  awaitIndex(request: RequestOf<"awaitIndex">, { kill }: RequestContext): Promise<boolean> {
-    return this.#deps.indexes.await(this.#name, request, kill);
+  awaitIndex(request: RequestOf<"awaitIndex">, context: RequestContext): Promise<boolean> {
+    return this.#deps.indexes.await(this.#name, request, context);
   }
 
   dropIndex(request: RequestOf<"dropIndex">, context: RequestContext): Promise<boolean> {

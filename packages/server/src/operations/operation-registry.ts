@@ -39,7 +39,7 @@ export interface Blockage {
 export class OperationRegistry {
   readonly clock: Clock;
   readonly usage: UsageTable = new UsageTable();
-  /** The index builds among the operations, by database and the id of the index. */
+  /** The index builds among the operations, by database, the id of the index and the account that waits. */
   readonly builds: Map<string, Operation> = new Map();
   readonly #provider: Pick<DatabaseProvider, "lockWaits">;
   readonly #listed = new FreshSet<Operation>();

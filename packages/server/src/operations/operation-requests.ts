@@ -76,11 +76,10 @@ export class OperationRequests {
     viewer: Principal,
   ): Omit<OperationDescription, "isActive"> {
     const { id, type, asker, database, beganMs } = operation;
-    const { name, collection, shape, query, command } = describeSubject(operation.subject!);
+    const text = describeSubject(operation.subject!);
+    const { name, collection, shape, query, command } = text;
     const nowMs = this.#registry.clock.monotonicMs();
-    const showsData =
-      isSameAccount(asker.principal, viewer) ||
-      this.#access.authorise(viewer, { operation: "find", database, collection });
+    const { showsValues, showsKey } = this.#shownOf(operation, text, viewer);
     return {
       id,
       type,
@@ -92,9 +91,32 @@ export class OperationRequests {
       ...describeCaller(asker),
       transaction: operation.transactionId,
       shape,
-      ...(showsData && { query, command }),
-      waitsFor: blockage && describeWait(blockage, nowMs, showsData),
+      ...(showsValues && { query, command }),
+      waitsFor: blockage && describeWait(blockage, nowMs, showsKey),
     };
+  }
+
+  /** Another account's values and locked key are shown to a viewer who may read every place that they can be of. */
+  #shownOf(
+    { asker, database, transactionId }: Operation,
+    { name, collection, isPipeline }: Partial<RequestText>,
+    viewer: Principal,
+  ): { readonly showsValues: boolean; readonly showsKey: boolean } {
+    if (isSameAccount(asker.principal, viewer)) return { showsValues: true, showsKey: true };
+    const place = { database, collection: isPipeline === true ? undefined : collection };
+    const showsValues = this.#access.authorise(viewer, { operation: "find", ...place });
+    // A pipeline that is too long to be shown has no `isPipeline`, and still writes another collection.
+    const isOfCollection = place.collection !== undefined && name !== "aggregate";
+    if (isOfCollection && transactionId === undefined)
+      return { showsValues, showsKey: showsValues };
+    // The requests of a transaction share its wait. A gateway's transaction, or its list of writes, spans databases.
+    const spans =
+      asker.origin?.hasCommands === true && (transactionId !== undefined || !collection);
+    const whole = { database: spans ? undefined : database };
+    const showsKey = (["find", "scan"] as const).every((operation) =>
+      this.#access.authorise(viewer, { operation, ...whole }),
+    );
+    return { showsValues, showsKey };
   }
 
   /** @throws {KvsError} `FORBIDDEN`. */
@@ -170,12 +192,12 @@ function describeCaller({ principal, client, origin }: Asker): CallerDescription
 function describeWait(
   { wait, holder }: Blockage,
   nowMs: number,
-  showsData: boolean,
+  showsKey: boolean,
 ): LockWaitDescription {
   return {
     holder: wait.holder.id,
     operation: holder?.id,
     waitedMs: Math.floor(nowMs - wait.sinceMs),
-    key: showsData ? shortName(wait.describeKey()) : undefined,
+    key: showsKey ? shortName(wait.describeKey()) : undefined,
   };
 }

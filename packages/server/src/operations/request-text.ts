@@ -16,6 +16,8 @@ export interface RequestText {
   readonly collection?: string | undefined;
   readonly shape?: string | undefined;
   readonly query?: string | undefined;
+  /** Whether the query is a pipeline, which may name other collections. */
+  readonly isPipeline?: boolean;
 }
 
 /** Call it only while the bytes of the request are valid. The result holds none of them. */
@@ -34,7 +36,9 @@ export function textOf(
     const text = parts === undefined ? "{}" : new TextWriter(hasValues).write(parts);
     return text === "{}" ? undefined : text;
   });
-  return { name: shortName(name), collection: collection && shortName(collection), shape, query };
+  const isPipeline = parts !== undefined && "pipeline" in parts;
+  const named = { name: shortName(name), collection: collection && shortName(collection) };
+  return { ...named, shape, query, isPipeline };
 }
 
 export function shortName(name: string): string {

@@ -154,10 +154,12 @@ export class TrackedExecutor implements DatabaseExecutor {
     usage.add(this.#caller.database, collection, kind, clock.monotonicMs() - beganMs);
   }
 
-  /** A client asks about a build once a second. All those requests are one operation, so that its id lasts. */
+  /** A client asks about a build once a second. All those requests of one account are one operation, so that its id lasts. */
   async #awaitBuild(passing: Passing, request: RequestOf<"awaitIndex">): Promise<unknown> {
     const { builds, clock } = this.#registry;
-    const key = `${this.#caller.database} ${request.id} ${request.collection}`;
+    const { database, principal } = this.#caller;
+    const { type, name, keyId } = principal;
+    const key = JSON.stringify([database, request.id, request.collection, type, name, keyId]);
     const known = builds.get(key);
     const text = { ...textOfRequest(request), name: "createIndex" };
     const build =
