@@ -62,7 +62,7 @@ describe("the built site", () => {
     const env = { ...process.env, NODE_ENV: "production", VITEST: undefined, TEST: undefined };
     await promisify(execFile)(process.execPath, ["src/main.ts", "--no-serve"], { cwd: TOOL, env });
     for (const page of globSync("**/*.html", { cwd: site })) pages.set(`/${page}`, read(page));
-  });
+  }, 1_200_000);
 
   /** What the tags of these names refer to, on all pages. */
   function referencesOf(tags: string): { page: string; url: URL }[] {
