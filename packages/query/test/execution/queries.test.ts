@@ -46,13 +46,13 @@ function source(count: number, chunk = 7): Source {
       isReleased = true;
     }
   }
+  const { clock } = new InstantWorld(new SimStorage({ random: createRandom(1) })).environment;
   const read = (): undefined => undefined;
   const rows = { scan, read, close: read } as unknown as RowView;
   const open = async (): Promise<CollectionView> =>
-    new CollectionView(FIRST_SPACE, rows, new Catalogs(undefined as never));
+    new CollectionView(FIRST_SPACE, rows, new Catalogs({ clock } as never));
   const byId = async (asked: unknown): Promise<StoredDocument | undefined> =>
     stored.find(({ id }) => id === asked);
-  const { clock } = new InstantWorld(new SimStorage({ random: createRandom(1) })).environment;
   const names = {
     database: "test",
     collection: "things",
