@@ -11,7 +11,8 @@ import { BackupTail, type ReadOptions, type TailView } from "@kvs/archive/core";
 import { encodeUtf8 } from "@kvs/codec";
 import { type CancelSignal, CancelSource, type Environment } from "@kvs/env";
 import { type CommitSource, type SourceAnswer, type SourceHead } from "./commit-source.ts";
-import { HISTORY, type History, type Position, isAncestor, startsWith } from "./history.ts";
+import { HISTORY } from "./history-schema.ts";
+import { type History, type Position, isAncestor, startsWith } from "./history.ts";
 
 /**
  * It needs the rights to read and to list in the target. The target stays open when the source closes.

@@ -9,7 +9,8 @@ import { type Environment, readFullyAt } from "@kvs/env";
 import { replaceFile } from "@kvs/txn";
 import * as z from "zod/mini";
 import { serverError } from "../server-error.ts";
-import { HISTORY, type History } from "./history.ts";
+import { HISTORY } from "./history-schema.ts";
+import { type History } from "./history.ts";
 
 export const HISTORY_FILE = "history";
 

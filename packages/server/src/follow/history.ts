@@ -13,7 +13,6 @@
  */
 import { type Random } from "@kvs/env";
 import { type Timestamp } from "@kvs/txn";
-import * as z from "zod/mini";
 
 export type Timeline = {
   /** 32 random hexadecimal digits. */
@@ -32,10 +31,6 @@ export interface Position {
   /** Of the newest commit; 0 for a store that has none. */
   readonly timestamp: Timestamp;
 }
-
-export const HISTORY: z.ZodMiniType<History> = z.array(
-  z.object({ id: z.string(), forkTs: z.int().check(z.nonnegative()) }),
-);
 
 /** The timestamp up to which two histories have the same commits: `Infinity` if they are equal, `undefined` if they are unrelated. */
 export function forkOf(one: History, other: History): Timestamp | undefined {

@@ -4,7 +4,8 @@ import { type Founder, type NodeRecord } from "@kvs/protocol";
 import { type StoreOptions, makeDirectory, replaceFile } from "@kvs/txn";
 import * as z from "zod/mini";
 import { serverError } from "../server-error.ts";
-import { NEXT_ROLE, type NextRole, SITE_RECORD, type SiteRecord } from "../standby/site-record.ts";
+import { type NextRole, type SiteRecord } from "../standby/site-record.ts";
+import { NEXT_ROLE, SITE_RECORD } from "../standby/site-schemas.ts";
 
 /** A node's identity, which lasts as long as its data directory. */
 export interface NodeIdentity {

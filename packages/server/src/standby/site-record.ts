@@ -1,8 +1,7 @@
 /** What `node.json` says about the role of a node's site. promotion.ts has the protocol. Format: docs/formats/standby.md. */
 import { type Founder, type NodeRecord } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
-import * as z from "zod/mini";
-import { HISTORY, type History } from "../follow/history.ts";
+import { type History } from "../follow/history.ts";
 
 /** Everything on which the nodes of a standby must agree before they found a cluster. */
 export interface Promotion {
@@ -68,43 +67,6 @@ export interface NextRole {
 
 /** The record of a node that has never changed its role. */
 export const FIRST_EPOCH: SiteRecord = { epoch: 0, departures: [] };
-
-export const COUNT: z.ZodMiniType<number> = z.int().check(z.nonnegative());
-const MEMBERS = z.array(z.object({ id: COUNT, name: z.string(), address: z.string() }));
-const DISCARD = { mayDiscard: z.boolean(), discardsFor: z.optional(z.string()) };
-const DISKS = z.array(z.object({ id: COUNT, diskId: z.string() }));
-
-export const PROMOTION: z.ZodMiniType<Promotion> = z.object({
-  clusterId: COUNT,
-  history: HISTORY,
-  forkTs: COUNT,
-  isPlanned: z.boolean(),
-  members: MEMBERS,
-  founders: DISKS,
-});
-
-export const SITE_RECORD: z.ZodMiniType<SiteRecord> = z.object({
-  epoch: COUNT,
-  departures: z.array(z.object({ clusterId: COUNT, timeline: z.string(), ...DISCARD })),
-  standby: z.optional(
-    z.object({
-      disks: DISKS,
-      promised: COUNT,
-      accepted: z.optional(z.object({ ballot: COUNT, promotion: PROMOTION })),
-      canceledTs: COUNT,
-      ...DISCARD,
-    }),
-  ),
-  promotion: z.optional(PROMOTION),
-});
-
-export const NEXT_ROLE: z.ZodMiniType<NextRole> = z.object({
-  clusterId: COUNT,
-  nodeId: COUNT,
-  members: MEMBERS,
-  site: SITE_RECORD,
-  dropsStore: z.optional(z.boolean()),
-});
 
 /** The record of a node that begins an epoch as a standby. */
 export function asStandby(
