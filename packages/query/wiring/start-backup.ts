@@ -47,6 +47,7 @@ export function planBackup(
   const target = openTarget(url);
   const start = async (opened: Store): Promise<RunningBackup> => {
     const names = new DeletionNames(opened);
+    await names.load();
     const source = await openStoreSource(environment, opened, {
       path,
       identity: path,

@@ -63,6 +63,19 @@ export class DeletionNames {
     this.#rows = rows;
   }
 
+  /**
+   * Reads the names that the collections have now. Call it when the backup starts: by the time that a deletion is described, its
+   * collection may have been dropped. @throws {KvsError} of the store; `describe` then tries again.
+   */
+  async load(): Promise<void> {
+    if (this.#isLoaded) return;
+    const rows: ListRow[] = [];
+    for await (const { key, value } of this.#rows.scan(rowRange(SPACE_LIST, undefined, undefined)))
+      rows.push(...readListRow(key, value));
+    if (!this.#isLoaded) for (const row of rows) this.#follow([row]);
+    this.#isLoaded = true;
+  }
+
   /** Call it for the batches in their order. It answers `undefined` at once for nearly all of them. */
   describe(batch: Uint8Array): Promise<NamedDeletion[]> | undefined {
     const reader = this.#reader.reset(batch);
@@ -91,14 +104,7 @@ export class DeletionNames {
   }
 
   async #name({ listed, deleted, emptied, hasDropped }: Findings): Promise<NamedDeletion[]> {
-    if (!this.#isLoaded) {
-      for await (const { key, value } of this.#rows.scan(
-        rowRange(SPACE_LIST, undefined, undefined),
-      )) {
-        this.#follow(readListRow(key, value));
-      }
-      this.#isLoaded = true;
-    }
+    await this.load();
     this.#follow(listed);
     const found: NamedDeletion[] = [];
     for (const space of new Set([...deleted.keys(), ...emptied])) {

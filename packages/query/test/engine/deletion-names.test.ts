@@ -54,3 +54,27 @@ test("drops, replacements and deletions are named, and other commits are not", (
       { kind: "drop", name: "shop.small", count: 0 },
     ]);
   }));
+
+test("a deletion keeps its name if the collection is dropped before it is described", () =>
+  new InstantWorld(newStorage()).run(async (environment) => {
+    const options = { ...SMALL, path: "data", commitStream: { holdBytes: 1 << 30 } };
+    const { store, engine } = await openEngine(environment, options);
+    await store.commitStream!.start();
+    const orders = engine.database("shop").collection("orders");
+    await orders.insertMany(Array.from({ length: 40 }, (_, n) => ({ n })));
+    const names = new DeletionNames(store);
+    await names.load();
+    const lastTs = store.publishedTs;
+
+    await orders.deleteMany({});
+    await orders.drop();
+
+    const found = await store.commitStream!.after(lastTs, Infinity);
+    if (found.type !== "commits") throw new Error("the stream has a gap");
+    const notes: NamedDeletion[] = [];
+    for (const { batch } of found.commits) notes.push(...((await names.describe(batch)) ?? []));
+    expect(notes.map(({ kind, name }) => `${kind} ${name}`)).toEqual([
+      "delete shop.orders",
+      "drop shop.orders",
+    ]);
+  }));

@@ -27,6 +27,7 @@ import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine";
 import { type LogIndex } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { historyIn } from "../follow/archive-source.ts";
+import { ignoreFailure } from "../follow/ignore.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import {
   type StreamPosition,
@@ -187,6 +188,7 @@ class TermSource {
     const { environment, state, clusterId, timelines } = this.#deps;
     const { store, path } = state;
     const names = new DeletionNames(store);
+    names.load().catch(ignoreFailure);
     return {
       ...storeContents(environment, () => store, { path, holdBytes: this.#limits.holdBytes }),
       identity: `cluster ${clusterId}`,
