@@ -1,7 +1,4 @@
-// oxlint-disable-next-line typescript/triple-slash-reference -- As in crc32.ts.
-/// <reference path="./node-functions.d.ts" />
-// oxlint-disable-next-line eslint/no-restricted-imports -- Pure functions of their input, as in crc32.ts.
-import nodeBuffer from "node:buffer";
+import { platformEquals } from "#platform";
 
 /**
  * Orders byte strings as `memcmp` does: by the first byte that differs, else the shorter first.
@@ -22,5 +19,5 @@ export function compareBytes(left: Uint8Array, right: Uint8Array): number {
 /** Whether all bytes are 0. For long arrays: it is one `memcmp`, of each byte with the next. */
 export function isAllZero(bytes: Uint8Array): boolean {
   if ((bytes[0] ?? 0) !== 0) return false;
-  return nodeBuffer.Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0;
+  return platformEquals(bytes.subarray(1), bytes.subarray(0, -1));
 }

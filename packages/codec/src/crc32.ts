@@ -1,7 +1,4 @@
-// oxlint-disable-next-line typescript/triple-slash-reference -- Nothing to import: the file declares a module that TypeScript cannot find by itself.
-/// <reference path="./node-functions.d.ts" />
-// oxlint-disable-next-line eslint/no-restricted-imports -- A pure function of its input; node-functions.d.ts keeps the rest of Node out.
-import { crc32 as zlibCrc32 } from "node:zlib";
+import { platformCrc32 } from "#platform";
 import { Crc32Folder, FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, TAIL_SEED } from "./crc32-fold.ts";
 
 /** Up to this many bytes a loop over tables beats the view and the call that zlib costs. */
@@ -20,7 +17,7 @@ const SLICES = 8;
  * Source: ISO 3309, polynomial 0xEDB88320 reflected, as in zlib and PNG.
  */
 export function crc32(bytes: Uint8Array, seed = 0): number {
-  return bytes.length < FOLDED_BYTES_MIN ? zlibCrc32(bytes, seed) : crc32OfLong(bytes, seed);
+  return bytes.length < FOLDED_BYTES_MIN ? platformCrc32(bytes, seed) : crc32OfLong(bytes, seed);
 }
 
 /** Made for the first long input. */
@@ -28,8 +25,8 @@ let folding: { readonly folder: Crc32Folder | undefined } | undefined;
 
 function crc32OfLong(bytes: Uint8Array, seed: number): number {
   const { folder } = (folding ??= { folder: Crc32Folder.create() });
-  if (folder === undefined) return zlibCrc32(bytes, seed);
-  if (bytes.length <= FOLDED_BYTES_MAX) return zlibCrc32(folder.fold(bytes, seed), TAIL_SEED);
+  if (folder === undefined) return platformCrc32(bytes, seed);
+  if (bytes.length <= FOLDED_BYTES_MAX) return platformCrc32(folder.fold(bytes, seed), TAIL_SEED);
   let crc = seed;
   for (let at = 0; at < bytes.length; at += FOLDED_BYTES_MAX) {
     crc = crc32(bytes.subarray(at, at + FOLDED_BYTES_MAX), crc);

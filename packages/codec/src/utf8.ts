@@ -1,8 +1,5 @@
-// oxlint-disable-next-line typescript/triple-slash-reference -- As in crc32.ts.
-/// <reference path="./node-functions.d.ts" />
 import { assert } from "@kvs/env";
-// oxlint-disable-next-line eslint/no-restricted-imports -- Pure functions of their input, as in crc32.ts.
-import nodeBuffer from "node:buffer";
+import { platformIsUtf8, platformUtf8Length } from "#platform";
 import { codeUnitAt } from "./code-unit.ts";
 import { codecError } from "./codec-error.ts";
 
@@ -10,7 +7,7 @@ import { codecError } from "./codec-error.ts";
  * UTF-8, strictly: what is not well-formed is an error in both directions, never a U+FFFD in its
  * place. So text → bytes → text gives the same text, and two different texts never share bytes.
  *
- * The only file that knows the platform's encoder. Short texts take a loop: below some twenty
+ * Long texts go to the platform's encoder. Short texts take a loop: below some twenty
  * units a call out of JavaScript costs more.
  *
  * Source: RFC 3629.
@@ -111,7 +108,7 @@ export function writeCodePoint(point: number, target: Uint8Array, offset: number
  */
 export function utf8Length(text: string): number {
   const { length } = text;
-  if (length > COUNTED_UNITS) return nodeBuffer.Buffer.byteLength(text);
+  if (length > COUNTED_UNITS) return platformUtf8Length(text);
   let bytes = length;
   for (let unit = 0; unit < length; unit++) {
     const code = codeUnitAt(text, unit);
@@ -162,7 +159,7 @@ function decodeShortAscii(bytes: Uint8Array, from: number, to: number): string |
 /** Whether the bytes in [from, to) are well-formed UTF-8. Copies nothing; a range of more than 256 bytes allocates one view. */
 export function isUtf8(bytes: Uint8Array, from = 0, to: number = bytes.length): boolean {
   assert(from >= 0 && from <= to && to <= bytes.length, "the range lies within the bytes");
-  if (to - from > LOOP_MAX) return nodeBuffer.isUtf8(bytes.subarray(from, to));
+  if (to - from > LOOP_MAX) return platformIsUtf8(bytes.subarray(from, to));
   let at = from;
   while (at + 8 <= to && (orOfFour(bytes, at) | orOfFour(bytes, at + 4)) < 0x80) at += 8;
   while (at < to) {

@@ -42,7 +42,7 @@ function pure(imports: readonly string[], more: Partial<Layer> = {}): Layer {
 
 export const LAYERS: Readonly<Record<string, Layer>> = {
   env: pure([], { testImports: [] }),
-  codec: pure(["env"], { testImports: [], externals: ["node:buffer", "node:zlib"] }),
+  codec: pure(["env"], { testImports: [], externals: ["#platform", "node:buffer", "node:zlib"] }),
   // Its tests run the simulator's conformance suites against the real thing.
   node: { imports: ["env"], testImports: ["sim"], externals: ["ws", "node:*"], isPure: false },
   sim: pure(["env", "codec"], { testImports: [] }),
