@@ -187,13 +187,14 @@ class Gateway implements HttpGateway {
   async #run(route: CompleteRoute, asked: Asked, isKeyed: boolean): Promise<Reply> {
     const opening = asked.caller.open(asked.parameters.get("database") ?? DEFAULT_DATABASE);
     const use = opening instanceof Promise ? await opening : opening;
+    const { transactions } = this.#services;
+    const id = transactionOf(asked);
     try {
       if (isKeyed) return await this.#runOnce(route, asked, use.executor);
-      const id = transactionOf(asked);
-      const within =
-        id === undefined ? id : this.#services.transactions.find(asked, id, outcomeIfGone(route));
+      const within = id === undefined ? id : transactions.find(asked, id, outcomeIfGone(route));
       return await route.run(new Call(asked, use.executor, within));
     } finally {
+      if (id !== undefined) transactions.forgetIfEnded(asked.caller, id);
       use.release();
     }
   }

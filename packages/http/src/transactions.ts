@@ -11,6 +11,8 @@ import { type Held, Holdings } from "./holdings.ts";
 
 /** Of one account. The database bounds those of all together. */
 const TRANSACTIONS_MAX = 100;
+/** How long a transaction that has ended between two requests can still tell its caller why. */
+const ENDED_MS = 60_000;
 
 interface OpenTransaction extends Held {
   readonly database: string;
@@ -38,7 +40,9 @@ export class Transactions {
       await end(executor, use);
       throw error;
     }
-    const isOver = (): boolean => !executor.isOpen;
+    let endedAtMs: number | undefined;
+    const isOver = (nowMs: number): boolean =>
+      !executor.isOpen && nowMs >= (endedAtMs ??= nowMs) + ENDED_MS;
     const release = (): Promise<void> => end(executor, use);
     return this.held.add({ caller, database, executor, isOver, release }, exchange.nodeName);
   }
@@ -52,9 +56,17 @@ export class Transactions {
     return found.executor;
   }
 
+  /** After a request of a transaction. If that has ended, the answer has said so. */
+  forgetIfEnded(caller: HttpCaller, id: string): void {
+    if (this.held.find(caller, id)?.executor.isOpen !== false) return;
+    void this.held.take(caller, id)!.release();
+  }
+
   #requireRoom(caller: HttpCaller): void {
-    const isOpen = (id: string): boolean => this.held.find(caller, id)?.executor.isOpen === true;
-    if (this.held.idsOf(caller).filter(isOpen).length <= TRANSACTIONS_MAX - 1) return;
+    const hasRoom = (): boolean => this.held.idsOf(caller).length < TRANSACTIONS_MAX;
+    if (hasRoom()) return;
+    for (const id of this.held.idsOf(caller)) this.forgetIfEnded(caller, id);
+    if (hasRoom()) return;
     const message = `the caller has ${TRANSACTIONS_MAX} open transactions; commit or roll back some`;
     throw protocolError("TOO_MANY_TRANSACTIONS", message);
   }

@@ -1,5 +1,6 @@
 /** Each answer is also checked against the OpenAPI document, by `ask`. */
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { createHttpGateway } from "../src/index.ts";
 import { ROUTES } from "../src/routes/routes.ts";
 import type { Schema } from "../src/schema.ts";
 import {
@@ -445,6 +446,25 @@ test("an open transaction is listed and killed, and the node says what its colle
   expect((await ask(`GET ${orders}/indexUsage`)).body.indexes).toEqual([
     { name: "_id_", count: 0 },
   ]);
+});
+
+test("a killed transaction says why for a minute, and once", async () => {
+  const gateway = createHttpGateway(world.environment);
+  await using own = await startWorld({ httpGateway: () => gateway });
+  const beginAndKill = async (): Promise<() => Promise<string>> => {
+    const { transaction } = (await own.ask("POST /databases/a/transactions")).body;
+    const { operations } = (await own.ask("GET /operations")).body;
+    const { id } = operations.find(({ type }: { type: string }) => type === "transaction");
+    await own.ask(`DELETE /operations/${id}`);
+    return () => own.ask(`PUT /databases/a/keys/b?transaction=${transaction}`, 1).then(outcomeOf);
+  };
+  const [soon, late] = [await beginAndKill(), await beginAndKill()];
+  const { clock } = world.environment;
+
+  gateway.sweep(clock.monotonicMs());
+  expect([await soon(), await soon()]).toEqual(["409 OPERATION_KILLED", "410 TXN_ENDED"]);
+  gateway.sweep(clock.monotonicMs() + 61_000);
+  expect(await late()).toBe("410 TXN_ENDED");
 });
 
 test("the tests above have used every route that needs no accounts and no other node", () => {
