@@ -14,6 +14,7 @@ import {
 import { openEngine } from "@kvs/query";
 import {
   type CheckStatus,
+  type MetricFamily,
   ReadReplica,
   ReplicatedNode,
   type RoleNode,
@@ -56,6 +57,8 @@ export interface RunningServer {
   readonly mongodbPort?: number | undefined;
   /** Reads the files of TLS now. They are also read when they change. */
   reload?(): Promise<void>;
+  /** All that `GET /metrics` answers, as plain data. The server's counters start anew when a standby changes its role. */
+  collectMetrics(): Promise<MetricFamily[]>;
   /** Finishes what is under way, makes a checkpoint, closes files. A second call waits for the first. */
   close(): Promise<void>;
 }
@@ -109,6 +112,7 @@ export async function runServer(
       port: server.port,
       mongodbPort,
       reload: async () => secure?.files.reload(),
+      collectMetrics: () => served!.server.collectMetrics(),
       close: () =>
         (closing ??= site.close().finally(() => {
           secure?.files.close();

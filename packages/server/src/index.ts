@@ -40,6 +40,7 @@ export {
   type HealthProbes,
   type HealthReport,
 } from "./observe/health.ts";
+export { type HistogramSeries, type MetricFamily, type ValueSeries } from "./observe/metrics.ts";
 export {
   type ClusterNode,
   type ClusterOptions,

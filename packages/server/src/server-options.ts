@@ -19,6 +19,7 @@ import { type LoginOptions, checkLoginOptions } from "./login/login-options.ts";
 import { type NetworkRules } from "./limits/address-gate.ts";
 import { type AddressLimits } from "./limits/limiter.ts";
 import { type HealthProbes } from "./observe/health.ts";
+import { type MetricFamily } from "./observe/metrics.ts";
 import { serverError } from "./server-error.ts";
 import { type NetworkTls } from "./tls/network-tls.ts";
 
@@ -59,6 +60,8 @@ export interface ServerOptions {
   readonly peers?: PeerListener;
   /** Health checks that only the hosting program can make. */
   readonly probes?: HealthProbes;
+  /** Metrics that only the hosting program can read, such as those of its process. It is called at each scrape. */
+  readonly systemMetrics?: (() => Promise<readonly MetricFamily[]>) | undefined;
   readonly limits?: Partial<ServerLimits>;
   /**
    * Of each user, key or subject of a JWT, where its account sets none. The memory of a query also holds for anonymous
@@ -172,6 +175,7 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   clusterControl: true,
   peers: true,
   probes: true,
+  systemMetrics: true,
   limits: true,
   callerLimits: true,
   addressLimits: true,

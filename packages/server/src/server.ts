@@ -19,6 +19,7 @@ import { addBackupMetrics, reportBackup } from "./observe/backup-health.ts";
 import { addFollowerMetrics, reportFollower } from "./observe/follower-health.ts";
 import { type HealthReport, reportHealth } from "./observe/health.ts";
 import { answerHttp, refusePage } from "./observe/http-routes.ts";
+import { type MetricFamily, formatMetrics } from "./observe/metrics.ts";
 import { addStandbyMetrics, reportStandby } from "./observe/standby-health.ts";
 import { auditGuard } from "./audit/audit-guard.ts";
 import { AuditLog } from "./audit/audit-log.ts";
@@ -85,6 +86,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   readonly #admission: Admission;
   readonly #audit: AuditLog | undefined;
   readonly #metrics = new ServerMetrics();
+  readonly #systemMetrics: ServerOptions["systemMetrics"];
   readonly #host: ConnectionHost;
   /** By connection id. */
   readonly #clients = new Map<string, ClientConnection>();
@@ -113,6 +115,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#environment = environment;
     this.#settings = resolveOptions(options, environment.memory);
     this.#peers = options.peers;
+    this.#systemMetrics = options.systemMetrics;
     this.#origins = new WebOrigins(options.allowedOrigins ?? []);
     const { limits, nodeId } = this.#settings;
     const audit = options.audit && new AuditLog(environment, options.audit, nodeId);
@@ -323,9 +326,15 @@ export class Server extends ManyFields implements AsyncDisposable {
     );
   }
 
-  /** What `GET /metrics` answers. */
+  /** What `GET /metrics` answers, without the metrics of the option `systemMetrics`. */
   metrics(): string {
     return this.#metrics.registry.render();
+  }
+
+  /** All that `GET /metrics` answers, as plain data. */
+  async collectMetrics(): Promise<MetricFamily[]> {
+    const system = (await this.#systemMetrics?.()) ?? [];
+    return [...this.#metrics.registry.collect(), ...system];
   }
 
   /**
@@ -424,7 +433,7 @@ export class Server extends ManyFields implements AsyncDisposable {
         return { ...this.#host.cluster.status(), ...this.#gateways.status(request.query) };
       },
       notReady: () => this.#notReady(),
-      metrics: () => this.metrics(),
+      metrics: async () => formatMetrics(await this.collectMetrics()),
     });
     const forPage = this.#origins.headersFor(headers);
     return { ...answer, headers: new Map([...(answer.headers ?? []), ...forPage]) };

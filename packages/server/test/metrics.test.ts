@@ -43,6 +43,26 @@ test("buckets of a histogram are cumulative, their bounds inclusive", () => {
   ]);
 });
 
+test("metrics are read as plain data, which later observations leave unchanged", () => {
+  const metrics = new Metrics();
+  metrics.counter("things_total", "Things.", { kind: "ok" }).add(2);
+  metrics.gauges("absent", "Without a series.", () => []);
+  const histogram = metrics.histogram({ name: "took", help: "Time.", bounds: [1, 2] });
+  histogram.observe(1.5, 3);
+
+  const families = metrics.collect();
+  histogram.observe(9);
+
+  const things = { labels: { kind: "ok" }, value: 2 };
+  const took = { labels: {}, bounds: [1, 2], counts: [0, 3, 0], sum: 4.5 };
+  expect(families).toEqual([
+    { name: "things_total", help: "Things.", type: "counter", series: [things] },
+    { name: "took", help: "Time.", type: "histogram", series: [took] },
+  ]);
+  expect(metrics.read("took")?.series).toEqual([{ ...took, counts: [0, 3, 1], sum: 13.5 }]);
+  expect(metrics.read("absent")).toBeUndefined();
+});
+
 test("bugs of the caller are assertions", () => {
   const metrics = new Metrics();
   const counter = metrics.counter("a_total", "A.");

@@ -13,7 +13,7 @@ export interface RouteSources {
   /** Why no new requests are taken; `undefined` if they are. */
   readonly notReady: () => string | undefined;
   /** All metrics, as text. */
-  readonly metrics: () => string;
+  readonly metrics: () => Promise<string>;
 }
 
 /**
@@ -45,7 +45,7 @@ export async function answerHttp(
   }
   if (refusal !== undefined) return refuse(refusal);
   if (operation === "cluster") return json(200, clusterStatusDocument(sources.cluster()));
-  return text(200, sources.metrics(), {
+  return text(200, await sources.metrics(), {
     "content-type": "text/plain; version=0.0.4; charset=utf-8",
   });
 }

@@ -1,79 +1,107 @@
 import { assert } from "@kvs/env";
 
 /**
- * Counters, gauges and histograms, and their text in Prometheus' format.
+ * The counters, gauges and histograms of a server, which `collect` reads as plain data.
  *
- * Every series is made when its owner is: adding to one is an addition to a field.
+ * Every series is made when its owner is, so counting is an addition to a field. Prometheus's own library cannot do this
+ * job: it needs Node.js, looks up the labels at each addition, and has no synchronous way to read.
  *
- * Source: "Exposition formats", prometheus.io, text format 0.0.4.
+ * A label never holds a key, or the name of a collection, a database or a user. The number of series has a ceiling.
  */
 export class Metrics {
   readonly #families = new Map<string, Family>();
 
   /** A number that only grows. Its name ends in `_total`. */
   counter(name: string, help: string, labels: Labels = {}): Counter {
-    assert(name.endsWith("_total"), "the name of a counter ends in _total");
     const counter = new Counter();
-    this.#add({ name, help, type: "counter" }, () => [
-      `${name}${formatLabels(labels)} ${counter.value}`,
-    ]);
+    this.totals(name, help, () => [[labels, counter.value]]);
     return counter;
   }
 
   /** A counter whose value `read` returns. Its name ends in `_total`. */
   total(name: string, help: string, read: () => number): void {
+    this.totals(name, help, () => [[{}, read()]]);
+  }
+
+  /** A counter whose series `read` returns. It is left out while it has none. */
+  totals(name: string, help: string, read: () => readonly Series[]): void {
     assert(name.endsWith("_total"), "the name of a counter ends in _total");
-    this.#add({ name, help, type: "counter" }, () => [`${name} ${read()}`]);
+    this.#add({ name, help, type: "counter" }, () => read().map(valueSeriesOf));
   }
 
   /** A value that `read` returns at each scrape. */
   gauge(name: string, help: string, read: () => number): void {
-    this.#add({ name, help, type: "gauge" }, () => [`${name} ${read()}`]);
+    this.gauges(name, help, () => [[{}, read()]]);
   }
 
   /** A gauge whose series `read` returns at each scrape. It is left out while it has none. */
   gauges(name: string, help: string, read: () => readonly Series[]): void {
-    this.#add({ name, help, type: "gauge" }, () =>
-      read().map(([labels, value]) => `${name}${formatLabels(labels)} ${value}`),
-    );
+    this.#add({ name, help, type: "gauge" }, () => read().map(valueSeriesOf));
   }
 
   /** How often a value was at most each bound. */
   histogram(options: HistogramOptions): Histogram {
     const { name, help, labels = {} } = options;
     const histogram = new Histogram(options.bounds);
-    this.#add({ name, help, type: "histogram" }, () => histogram.lines(name, labels));
+    this.#add({ name, help, type: "histogram" }, () => [histogram.read(labels)]);
     return histogram;
+  }
+
+  /** The current values of all metrics that have a series, in the order in which they were added. */
+  collect(): MetricFamily[] {
+    return [...this.#families.keys()].flatMap((name) => this.read(name) ?? []);
+  }
+
+  /** The current values of one metric; `undefined` if it is unknown or has no series. */
+  read(name: string): MetricFamily | undefined {
+    const family = this.#families.get(name);
+    const series = family?.readers.flatMap((read) => read()) ?? [];
+    if (family === undefined || series.length === 0) return undefined;
+    return { name, help: family.help, type: family.type, series } as MetricFamily;
   }
 
   /** All series as text. */
   render(): string {
-    const lines: string[] = [];
-    for (const { name, help, type, series } of this.#families.values()) {
-      const samples = series.flatMap((each) => each());
-      if (samples.length === 0) continue;
-      lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`, ...samples);
-    }
-    return `${lines.join("\n")}\n`;
+    return formatMetrics(this.collect());
   }
 
-  #add(kind: Omit<Family, "series">, lines: () => readonly string[]): void {
-    const family = this.#families.get(kind.name) ?? { ...kind, series: [] };
+  #add(kind: Omit<MetricFamily, "series">, read: Family["readers"][number]): void {
+    const family = this.#families.get(kind.name) ?? { ...kind, readers: [] };
     assert(family.type === kind.type, "a name stands for one type of metric");
-    family.series.push(lines);
+    family.readers.push(read);
     this.#families.set(kind.name, family);
   }
+}
+
+/** One metric with the values that its series had when it was read. Its name and help are those of `GET /metrics`. */
+export type MetricFamily = { readonly name: string; readonly help: string } & (
+  | { readonly type: "counter" | "gauge"; readonly series: readonly ValueSeries[] }
+  | { readonly type: "histogram"; readonly series: readonly HistogramSeries[] }
+);
+
+/** A series of a counter or a gauge. */
+export interface ValueSeries {
+  readonly labels: Labels;
+  /** A counter counts from the start of the server. A gauge is `NaN` while its value is unknown. */
+  readonly value: number;
+}
+
+/** A series of a histogram, with all observations since the start of the server. */
+export interface HistogramSeries {
+  readonly labels: Labels;
+  /** The upper bounds of the buckets, ascending and inclusive. */
+  readonly bounds: readonly number[];
+  /** The observations in each bucket alone. There is one more count than bounds: the last bucket has no bound. */
+  readonly counts: readonly number[];
+  readonly sum: number;
 }
 
 export type Labels = Readonly<Record<string, string>>;
 
 export type Series = readonly [labels: Labels, value: number];
 
-interface Family {
-  readonly name: string;
-  readonly help: string;
-  readonly type: "counter" | "gauge" | "histogram";
-  readonly series: (() => readonly string[])[];
+interface Family extends Omit<MetricFamily, "series"> {
+  readonly readers: (() => readonly (ValueSeries | HistogramSeries)[])[];
 }
 
 export interface HistogramOptions {
@@ -116,24 +144,46 @@ export class Histogram {
     this.#sum += value * times;
   }
 
-  /** The series of this histogram: a cumulative count for each bound, the sum and the count. */
-  lines(name: string, labels: Labels): string[] {
-    const lines: string[] = [];
-    let total = 0;
-    for (const [bucket, count] of this.#counts.entries()) {
-      total += count;
-      const le = String(this.#bounds[bucket] ?? "+Inf");
-      lines.push(`${name}_bucket${formatLabels({ ...labels, le })} ${total}`);
-    }
-    const suffix = formatLabels(labels);
-    lines.push(`${name}_sum${suffix} ${this.#sum}`, `${name}_count${suffix} ${total}`);
-    return lines;
+  /** A copy of the observations so far. */
+  read(labels: Labels): HistogramSeries {
+    return { labels, bounds: this.#bounds, counts: [...this.#counts], sum: this.#sum };
   }
 }
 
-function formatLabels(labels: Labels): string {
-  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escape(value)}"`);
-  return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
+function valueSeriesOf([labels, value]: Series): ValueSeries {
+  return { labels, value };
+}
+
+/** Writes metrics in Prometheus's text format 0.0.4 ("Exposition formats", prometheus.io). */
+export function formatMetrics(families: readonly MetricFamily[]): string {
+  let text = "";
+  for (const family of families) {
+    const { name } = family;
+    text += `# HELP ${name} ${family.help}\n# TYPE ${name} ${family.type}\n`;
+    if (family.type === "histogram") {
+      for (const series of family.series) text += formatHistogram(name, series);
+    } else {
+      for (const { labels, value } of family.series) text += formatLine(name, labels, value);
+    }
+  }
+  return text;
+}
+
+/** A cumulative count for each bound, then the sum and the count. */
+function formatHistogram(name: string, { labels, bounds, counts, sum }: HistogramSeries): string {
+  let text = "";
+  let total = 0;
+  for (const [bucket, count] of counts.entries()) {
+    total += count;
+    const le = String(bounds[bucket] ?? "+Inf");
+    text += formatLine(`${name}_bucket`, { ...labels, le }, total);
+  }
+  return text + formatLine(`${name}_sum`, labels, sum) + formatLine(`${name}_count`, labels, total);
+}
+
+function formatLine(name: string, labels: Labels, value: number): string {
+  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escape(text)}"`);
+  return `${name}${pairs.length === 0 ? "" : `{${pairs.join(",")}}`} ${value}\n`;
 }
 
 function escape(value: string): string {
