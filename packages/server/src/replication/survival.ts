@@ -37,7 +37,7 @@ export function survivalOf(layout: Layout, active: ReadonlySet<NodeId>): Surviva
     return Math.min(...spares);
   };
   const survived = (unitOf: UnitOf): { readonly names: string[]; readonly isAny: boolean } => {
-    const units = [...groupBy(members, unitOf)];
+    const units = [...Map.groupBy(members, unitOf)];
     const names = units.filter(([, lost]) => spareWithout(lost) >= 0).map(([name]) => name);
     return { names: names.toSorted(), isAny: names.length === units.length };
   };
@@ -69,7 +69,7 @@ export function voterCounts({ members, configuration, replicationFactor }: Layou
 export function bestRank({ members }: Layout, voterCount: number): number {
   const spare = spareOf(voterCount);
   const canSpread = (unitOf: UnitOf): boolean => {
-    const sizes = [...groupBy(members, unitOf).values()].map(({ length }) => length);
+    const sizes = [...Map.groupBy(members, unitOf).values()].map(({ length }) => length);
     return sizes.reduce((sum, size) => sum + Math.min(size, spare), 0) >= voterCount;
   };
   return Number(spare > 0) + Number(canSpread(zoneOf)) + Number(canSpread(regionOf));
@@ -88,16 +88,4 @@ export function regionOf({ region = "" }: NodeLocation): string {
 
 export function zoneOf({ region = "", zone = "" }: NodeLocation): string {
   return `${region}/${zone}`;
-}
-
-export function groupBy<T extends NodeLocation>(
-  members: readonly T[],
-  unitOf: UnitOf,
-): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>();
-  for (const member of members) {
-    const name = unitOf(member);
-    if (groups.get(name)?.push(member) === undefined) groups.set(name, [member]);
-  }
-  return groups;
 }

@@ -19,7 +19,6 @@ import {
   type LocatedMember,
   type UnitOf,
   bestRank,
-  groupBy,
   regionOf,
   spareOf,
   voterCounts,
@@ -126,7 +125,10 @@ function costAfter(placement: Placement, { promoted, demoted }: VoterChange): Co
     ({ id }) => id === promoted || (id !== demoted && incoming.includes(id)),
   );
   const sum = (unitOf: UnitOf, costOf: (count: number) => number): number =>
-    [...groupBy(voters, unitOf).values()].reduce((total, { length }) => total + costOf(length), 0);
+    [...Map.groupBy(voters, unitOf).values()].reduce(
+      (total, { length }) => total + costOf(length),
+      0,
+    );
   const excess = (count: number): number => Math.max(0, count - spareOf(voters.length));
   const preferred = voters.filter(({ id, region }) => {
     return region !== undefined && region === preferredRegion && !witnesses.includes(id);
