@@ -1,4 +1,4 @@
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import type { ViteUserConfig } from "vitest/config";
 
 /** How many times as many seeds as usual are tried. */
@@ -34,6 +34,11 @@ const SLOW_TESTS = [
   "sessions/{cursor-lifetimes,forwarded-writes,sessions}.*",
   "{client-login,compression,connect,exactly-once,hot-key,login-handshake,read-consistency,remote-database,write-order}.*",
 ];
+
+/** The projects whose tests turbo starts late and that run longest. With one worker they would end alone, beside an idle core. */
+const LONG_PROJECTS = ["simulator", "kvsctl"];
+const sharesCores =
+  process.env["TURBO_HASH"] !== undefined && !LONG_PROJECTS.includes(basename(process.cwd()));
 
 /**
  * The tests of one package: `vitest run --config ../../vitest.config.ts`, started in its folder.
@@ -71,7 +76,7 @@ export default {
     // No package has module-level mutable state, so files may share a process: half the start-up.
     isolate: false,
     // Turbo runs several packages at a time. A second worker would load and optimize the same code again.
-    maxWorkers: process.env["TURBO_HASH"] === undefined ? 2 : 1,
+    maxWorkers: sharesCores ? 1 : 2,
     allowOnly: false,
     // A missing snapshot is a failure; `-u` writes it.
     update: "none",
