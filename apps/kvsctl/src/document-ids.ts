@@ -4,11 +4,13 @@ import {
   UnfitValue,
   isDocument,
   fromJsonOrText,
-  toJson,
   toPlain,
 } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import type { Collection, Database } from "@kvs/protocol";
+import type { ImportTarget } from "@kvs/transfer";
+
+export { idAsText } from "@kvs/transfer";
 
 /** A collection whose ids may be of any type. */
 export type Documents = Collection<object, DocumentValue>;
@@ -84,8 +86,12 @@ export async function deleteById(documents: Documents, id: DocumentValue): Promi
   return (await documents.deleteOne(filterOf(id))).deletedCount > 0;
 }
 
-/** An id as a command takes it, and as `--type _id=text` stores it. */
-export function idAsText(id: DocumentValue): string {
-  const plain = toPlain(id);
-  return typeof plain === "object" && !(plain instanceof ObjectId) ? toJson(plain) : String(plain);
+/** A collection as an import writes to it. */
+export function importTargetOf(documents: Documents): ImportTarget {
+  return {
+    insertMany: (batch) => documents.insertMany(batch),
+    has: (id) => hasId(documents, id),
+    get: (id) => getById(documents, id),
+    put: (id, document) => replaceById(documents, id, document, true),
+  };
 }

@@ -1,10 +1,12 @@
 import { UnfitValue } from "@kvs/codec";
 import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { TransferFailure } from "@kvs/transfer";
 import { CommandFailure } from "./invocation.ts";
 
 /** What a person is told when a command fails: what happened, and what to do. */
 export function explain(error: unknown): string {
-  if (error instanceof CommandFailure || error instanceof UnfitValue) return error.message;
+  if (error instanceof CommandFailure || error instanceof TransferFailure) return error.message;
+  if (error instanceof UnfitValue) return error.message;
   if (isKvsError(error)) return explainKvsError(error);
   const shown = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return `this is a bug, please report it: ${shown}`;

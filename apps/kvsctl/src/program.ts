@@ -15,7 +15,7 @@ import type { ScanFlags } from "./commands/key-value.ts";
 import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
 import type { SchemaFlags } from "./commands/schema.ts";
 import type { DemoOptions } from "./demo/demo-cluster.ts";
-import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "./import/source-format.ts";
+import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer";
 import type { Consistency } from "@kvs/protocol";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";

@@ -80,6 +80,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   }),
   mongodb: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
   http: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
+  // It needs `TextDecoder`, which Node.js and browsers both have, and takes no part in simulations.
+  transfer: { imports: ["env", "codec"], testImports: [], externals: [], isPure: false },
   level: pure(["env", "codec", "txn"], {
     externals: ["abstract-level"],
     areas: [wiring("env", "codec", "txn")],

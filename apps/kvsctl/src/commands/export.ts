@@ -5,9 +5,7 @@ import { dirname } from "node:path";
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import { type ReadNotes, toJson } from "@kvs/codec";
-import { formatOf } from "../import/record-source.ts";
-import { RECORD_BYTES_MAX } from "../import/record-text.ts";
-import type { SourceFormat } from "../import/source-format.ts";
+import { CsvWriter, RECORD_BYTES_MAX, type SourceFormat, columnsOf, formatOf } from "@kvs/transfer";
 import {
   CommandFailure,
   type Invocation,
@@ -16,7 +14,6 @@ import {
   missingCollection,
   withDatabase,
 } from "../invocation.ts";
-import { CsvWriter, columnsOf } from "./export-csv.ts";
 import type { JsonFlags } from "../output.ts";
 
 /** Characters gathered before they are written. */
@@ -55,6 +52,7 @@ export async function exportCollection(
     throw new CommandFailure("--extended-json is for .jsonl and .json; CSV has no types");
   }
   const losses = new Losses();
+  const onLoss = (text: string): void => losses.push(`kvsctl: ${text}`);
   const count = await withDatabase(invocation, async (database) => {
     const problem = await missingCollection(database, collection);
     if (problem !== undefined) throw new CommandFailure(`${problem}; nothing was exported`);
@@ -62,7 +60,7 @@ export async function exportCollection(
       database.collection(collection).find({}, { exact: format !== "csv" });
     const layout =
       format === "csv"
-        ? csvLayout(new CsvWriter(await columnsOf(documents()), flags.verbatim === true, losses))
+        ? csvLayout(new CsvWriter(await columnsOf(documents()), flags.verbatim === true, onLoss))
         : jsonLayout(format, flags, losses);
     const fill = (stream: Writable): Promise<number> => writeDocuments(documents(), layout, stream);
     return await (file === "-" ? fill(process.stdout) : intoFile(file, fill));

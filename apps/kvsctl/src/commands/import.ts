@@ -1,19 +1,22 @@
 import { existsSync, statSync } from "node:fs";
-import { documentsOf } from "../document-ids.ts";
-import { explain } from "../explain.ts";
-import { dateTypesOf } from "../import/field-dates.ts";
-import { ImportProgress } from "../import/import-progress.ts";
-import { type Column, type DecimalMark, isNumberLike } from "../import/csv-columns.ts";
 import {
+  COLUMN_TYPES,
+  type Column,
+  type ColumnType,
+  type DecimalMark,
   type ExistingPolicy,
   type IdPolicy,
   Importer,
+  KnownMembers,
+  type SourceFormat,
+  type SourceWishes,
   TakenId,
   type Tally,
-} from "../import/importer.ts";
-import { KnownMembers } from "../import/known-members.ts";
-import { type OpenSource, type SourceWishes, openSource } from "../import/record-source.ts";
-import { COLUMN_TYPES, type ColumnType, type SourceFormat } from "../import/source-format.ts";
+} from "@kvs/transfer";
+import { documentsOf, importTargetOf } from "../document-ids.ts";
+import { explain } from "../explain.ts";
+import { ImportProgress } from "../import/import-progress.ts";
+import { type OpenSource, openSource } from "../import/open-source.ts";
 import type { Output } from "../output.ts";
 import {
   CommandFailure,
@@ -80,9 +83,9 @@ export async function importFile(
       const losses = new Losses();
       const progress = new ImportProgress({ totalBytes, bytesRead, isWanted });
       const into = documentsOf(database, collection);
-      const known = await KnownMembers.of(into);
+      const known = await KnownMembers.of((limit) => into.find({ limit }));
       const importer = new Importer({
-        collection: into,
+        collection: importTargetOf(into),
         name: flags.name ?? source.name,
         onExisting: policyOf(flags, isNamed),
         ids: idPolicyOf(flags),
@@ -211,8 +214,7 @@ async function report(
       readonly hints: readonly string[];
     },
 ): Promise<void> {
-  const { seconds, isStopped, isNamed, columns } = ending;
-  const hints = [...(hasNames(columns) ? [] : [NAMELESS]), ...ending.hints];
+  const { seconds, isStopped, isNamed, columns, hints } = ending;
   const documentsPerSecond = Math.round(storedOf(tally) / seconds);
   if (output.isJson) {
     const types = Object.fromEntries(columns.map(({ name, type }) => [name, type]));
@@ -246,18 +248,6 @@ const PLURALS = {
   mdy: "dates, month first",
   excel: "dates, as Excel counts days",
 } as const;
-
-const NAMELESS = "the first line was taken for names; if it is a record, say --header 0";
-
-/** An e-mail address, a URL or a UUID. */
-const VALUE = /^\S+@[^\s.@]+\.\S+$|^[a-z]+:\/\/|^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
-
-/** Whether names of columns look like names. */
-function hasNames(columns: readonly Column[]): boolean {
-  return !columns.some(
-    ({ name }) => isNumberLike(name) || VALUE.test(name) || dateTypesOf(name).length > 0,
-  );
-}
 
 async function sayHints(output: Output, hints: readonly string[]): Promise<void> {
   for (const hint of hints.slice(0, HINTS_SHOWN)) await output.say(`  ${hint}`);

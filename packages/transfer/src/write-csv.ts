@@ -1,21 +1,28 @@
 /** Documents as CSV (RFC 4180): a column for each path that leads to a value, as `kvsctl import` reads them. */
-import { type AnyDocument, type DocumentValue, entriesOf, isDocument, toJson } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  entriesOf,
+  isDate,
+  isDocument,
+  toJson,
+} from "@kvs/codec";
 import { quote } from "@kvs/env";
-import { CommandFailure, type Losses } from "../invocation.ts";
+import { TransferFailure } from "./transfer-failure.ts";
 
 /** As many as a sheet of Excel has. Documents that use names as keys would have a column for each key. */
 const COLUMNS_MAX = 16_384;
 /** What makes a spreadsheet take a text for a formula (OWASP, "CSV Injection"). */
 const FORMULA = /^[=+\-@\t\r\n]/;
 
-/** The paths of all values, in the order in which they first appear. @throws {CommandFailure} if there are too many. */
+/** The paths of all values, in the order in which they first appear. @throws {TransferFailure} if there are too many. */
 export async function columnsOf(documents: AsyncIterable<object>): Promise<string[]> {
   const columns = new Set(["_id"]);
   for await (const document of documents) {
     for (const [path] of valuesOf(document as AnyDocument)) columns.add(path);
     if (columns.size > COLUMNS_MAX) {
       const reason = `the documents have more than ${COLUMNS_MAX} different members`;
-      throw new CommandFailure(`${reason}; export to .jsonl or .json`);
+      throw new TransferFailure(`${reason}; export to .jsonl or .json`);
     }
   }
   return [...columns];
@@ -25,13 +32,13 @@ export async function columnsOf(documents: AsyncIterable<object>): Promise<strin
 export class CsvWriter {
   readonly #columns: ReadonlyMap<string, number>;
   readonly #isVerbatim: boolean;
-  readonly #losses: Losses;
+  readonly #onLoss: (text: string) => void;
 
   /** @param isVerbatim Whether texts that look like formulas are written as they are. */
-  constructor(columns: readonly string[], isVerbatim: boolean, losses: Losses) {
+  constructor(columns: readonly string[], isVerbatim: boolean, onLoss: (text: string) => void) {
     this.#columns = new Map(columns.map((name, at) => [name, at]));
     this.#isVerbatim = isVerbatim;
-    this.#losses = losses;
+    this.#onLoss = onLoss;
   }
 
   header(): string {
@@ -43,12 +50,9 @@ export class CsvWriter {
     for (const [path, value] of valuesOf(document as AnyDocument)) {
       const at = this.#columns.get(path);
       if (at === undefined) {
-        this.#losses.push(
-          `kvsctl: ${quote(path)} was written during the export, and has no column`,
-        );
+        this.#onLoss(`${quote(path)} was written during the export, and has no column`);
       } else if (fields[at] === "") fields[at] = this.#field(value);
-      else
-        this.#losses.push(`kvsctl: a document has two values for ${quote(path)}; one is left out`);
+      else this.#onLoss(`a document has two values for ${quote(path)}; one is left out`);
     }
     return fields.join(",");
   }
@@ -56,7 +60,7 @@ export class CsvWriter {
   #field(value: DocumentValue): string {
     if (value === null) return "";
     if (typeof value === "string") return this.#text(value);
-    if (value instanceof Date) return value.toISOString();
+    if (isDate(value)) return value.toISOString();
     const json = toJson(value);
     // Numbers and ids are written without the wrapper that tells their type in JSON.
     const [, number] = /^\{"\$(?:oid|bigint|number\w*)":"([^"]*)"\}$/.exec(json) ?? [];
@@ -66,8 +70,8 @@ export class CsvWriter {
   #text(text: string): string {
     if (this.#isVerbatim || !FORMULA.test(text)) return quoted(text);
     const shown = JSON.stringify(text.slice(0, 20));
-    this.#losses.push(
-      `kvsctl: ${shown} got a ' in front, so that no spreadsheet runs it as a formula (--verbatim leaves it out)`,
+    this.#onLoss(
+      `${shown} got a ' in front, so that no spreadsheet runs it as a formula (--verbatim leaves it out)`,
     );
     return quoted(`'${text}`);
   }

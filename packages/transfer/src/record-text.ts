@@ -1,4 +1,4 @@
-import { Buffer } from "node:buffer";
+import { concatBytes } from "@kvs/codec";
 
 /** The text of one record of a file, or why there is none. */
 export interface RecordText {
@@ -30,7 +30,7 @@ export class RecordBytes {
     this.#length = 0;
     if (isTooLong) return { text: "", line, problem: "it is longer than any document" };
     try {
-      const text = new TextDecoder("utf-8", { fatal: true }).decode(Buffer.concat(parts));
+      const text = new TextDecoder("utf-8", { fatal: true }).decode(concatBytes(parts));
       return { text, line, problem: undefined };
     } catch {
       return { text: "", line, problem: NOT_UTF8 };
@@ -46,7 +46,7 @@ export async function* withoutMark(
   for await (const chunk of chunks) {
     if (head === undefined) yield chunk;
     else {
-      head = Buffer.concat([head, chunk]);
+      head = concatBytes([head, chunk]);
       if (head.length < MARK.length) continue;
       yield MARK.every((byte, at) => head![at] === byte) ? head.subarray(MARK.length) : head;
       head = undefined;
@@ -78,7 +78,7 @@ export async function peek(chunks: AsyncIterable<Uint8Array>, length: number): P
     if (value !== undefined) parts.push(value);
     size += value?.length ?? 0;
   }
-  const head = Buffer.concat(parts);
+  const head = concatBytes(parts);
   return { head, isWhole, chunks: goOn(head, iterator) };
 }
 

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { type SourceRecord, type SourceWishes } from "@kvs/transfer";
 import { afterAll, expect, test } from "vitest";
-import { type SourceWishes, openSource } from "../../src/import/record-source.ts";
-import { collect } from "./chunks.ts";
+import { openSource } from "../../src/import/open-source.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "kvsctl-source-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -14,6 +14,12 @@ const ADA_AND_EVE = [
 ];
 const LINES = ADA_AND_EVE.map((each) => JSON.stringify(each));
 const CSV = "name,born\nAda,1815\nZoë,1990\n";
+
+async function collect(records: AsyncIterable<SourceRecord>): Promise<SourceRecord[]> {
+  const all: SourceRecord[] = [];
+  for await (const record of records) all.push(record);
+  return all;
+}
 
 /** The documents of a file, read as a file and as a pipe, which must be the same. */
 async function documents(

@@ -32,7 +32,7 @@ export interface CsvTable extends CsvLayout, Pick<CsvWishes, "footerLine" | "tri
  * fields that do not fit are problems of their records.
  *
  * @param onTable Gets what was found before the first record.
- * @throws {CommandFailure} as `surveyCsv`.
+ * @throws {TransferFailure} as `surveyCsv`.
  */
 export async function* readCsvStream(
   chunks: AsyncIterable<Uint8Array>,
@@ -68,7 +68,7 @@ export async function* readCsv(
  * 16 MiB settle the types, and a later field that does not fit makes its record a bad one.
  *
  * @returns `undefined` if there is nothing in it.
- * @throws {CommandFailure} if the names cannot be read, or numbers may be read in two ways.
+ * @throws {TransferFailure} if the names cannot be read, or numbers may be read in two ways.
  */
 export async function surveyCsv(
   chunks: AsyncIterable<Uint8Array>,
@@ -97,9 +97,12 @@ async function layoutOf(
   headerLine: number | undefined,
 ): Promise<CsvLayout | undefined> {
   const records: RecordText[] = [];
-  const isDelimiter = (byte: number): boolean => ",;\t|".includes(String.fromCodePoint(byte));
   for await (const record of splitCsv(oneChunk(head), isDelimiter)) records.push(record);
   return findLayout(isWhole || records.length === 1 ? records : records.slice(0, -1), headerLine);
+}
+
+function isDelimiter(byte: number): boolean {
+  return ",;\t|".includes(String.fromCodePoint(byte));
 }
 
 /** The records below the names, without those that are empty. */

@@ -1,14 +1,17 @@
-import { isDeepStrictEqual } from "node:util";
 import {
   type AnyDocument,
   type DocumentValue,
+  ObjectId,
   encodeValueKey,
+  entriesOf,
+  isDocument,
   memberOf,
+  toHex,
+  toJson,
   toPlain,
 } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import { type Documents, getById, hasId, idAsText, replaceById } from "../document-ids.ts";
-import { CommandFailure } from "../invocation.ts";
+import { TransferFailure } from "./transfer-failure.ts";
 import type { SourceRecord } from "./source-record.ts";
 
 /** Documents and characters of one request, and requests under way: enough to keep the log busy. */
@@ -50,7 +53,7 @@ export type ExistingPolicy = "same" | "new" | "replace" | "skip";
 export type IdPolicy = "as-given" | "text" | "as-stored";
 
 /** An id is taken: what is there and what the file has may both be wanted, so the caller has to choose. */
-export class TakenId extends CommandFailure {
+export class TakenId extends TransferFailure {
   /** Whether the id was made of the file's name. */
   readonly isMade: boolean;
   /** Whether the document there is the record itself, or one like it. */
@@ -63,8 +66,19 @@ export class TakenId extends CommandFailure {
   }
 }
 
+/** The collection that an import fills. Its methods fail with a `KvsError`. */
+export interface ImportTarget {
+  /** Stores all documents or none. */
+  insertMany(documents: readonly object[]): Promise<unknown>;
+  has(id: DocumentValue): Promise<boolean>;
+  /** The exact document. */
+  get(id: DocumentValue): Promise<object | undefined>;
+  /** Replaces a document, or inserts it. */
+  put(id: DocumentValue, document: object): Promise<unknown>;
+}
+
 export interface ImporterOptions {
-  readonly collection: Documents;
+  readonly collection: ImportTarget;
   /** Of the file: what ids begin with. */
   readonly name: string;
   readonly onExisting: ExistingPolicy;
@@ -135,7 +149,7 @@ export class Importer {
   /**
    * Stores what `records` gives, until its end, a failure, or `stop`.
    *
-   * @throws {CommandFailure} at a bad record, if that was asked for; what stood before it is stored.
+   * @throws {TransferFailure} at a bad record, if that was asked for; what stood before it is stored.
    * @throws what the database throws.
    */
   async run(records: AsyncIterable<SourceRecord>): Promise<void> {
@@ -159,7 +173,7 @@ export class Importer {
     const id = memberOf(first as AnyDocument, "_id");
     if (id === undefined || typeof id === "string") return "as-given";
     const { collection } = this.#options;
-    return (await hasId(collection, idAsText(id))) && !(await hasId(collection, id))
+    return (await collection.has(idAsText(id))) && !(await collection.has(id))
       ? "text"
       : "as-given";
   }
@@ -225,7 +239,7 @@ export class Importer {
 
   /** Some of the ids are taken: stores the others. */
   async #storeMissing(batch: readonly Candidate[], mayBeOurs: boolean): Promise<void> {
-    const found = await Promise.all(batch.map(({ id }) => getById(this.#options.collection, id)));
+    const found = await Promise.all(batch.map(({ id }) => this.#options.collection.get(id)));
     const missing = new Map<string, Candidate>();
     const changed = new Map<string, Candidate>();
     for (const [at, candidate] of batch.entries()) {
@@ -252,8 +266,8 @@ export class Importer {
     // The first release stored 5.0 as an int: a repeated import finds that equal, unless it is to correct what is there.
     const isEqual =
       onExisting === "replace"
-        ? isDeepStrictEqual(there, document)
-        : isDeepStrictEqual(toPlain(there as AnyDocument), toPlain(document as AnyDocument));
+        ? areEqual(there, document)
+        : areEqual(toPlain(there as AnyDocument), toPlain(document as AnyDocument));
     if (isEqual && (onExisting !== "new" || !isMade || mayBeOurs)) return false;
     if (onExisting === "replace") return true;
     const what = isEqual ? "an equal document" : "another document";
@@ -266,7 +280,7 @@ export class Importer {
 
   async #replace(candidate: Candidate): Promise<void> {
     try {
-      await replaceById(this.#options.collection, candidate.id, candidate.document, true);
+      await this.#options.collection.put(candidate.id, candidate.document);
       this.tally.replaced++;
     } catch (error) {
       if (isBadDocument(error)) this.#noteUnfit(candidate, error);
@@ -293,7 +307,7 @@ export class Importer {
   #noteBad({ number, line }: SourceRecord, problem: string): void {
     const text = `record ${number}, line ${line}: ${problem}`;
     this.tally.bad++;
-    if (this.#options.stopsOnError) throw new CommandFailure(text);
+    if (this.#options.stopsOnError) throw new TransferFailure(text);
     this.#options.onProblem(text);
   }
 }
@@ -307,9 +321,28 @@ function withId(document: object, _id: DocumentValue): object {
   return document instanceof Map ? new Map(document).set("_id", _id) : { ...document, _id };
 }
 
+/** An id as a command takes it, and as `--type _id=text` stores it. */
+export function idAsText(id: DocumentValue): string {
+  const plain = toPlain(id);
+  return typeof plain === "object" && !(plain instanceof ObjectId) ? toJson(plain) : String(plain);
+}
+
+/** Whether values have the same types and contents. The order of members does not count, since a stored `_id` comes first. */
+function areEqual(first: unknown, second: unknown): boolean {
+  if (typeof first !== "object" || typeof second !== "object") return Object.is(first, second);
+  if (Array.isArray(first) && Array.isArray(second))
+    return first.length === second.length && first.every((each, at) => areEqual(each, second[at]));
+  if (!isDocument(first) || !isDocument(second)) return toJson(first) === toJson(second);
+  const members = entriesOf(first);
+  return (
+    members.length === entriesOf(second).length &&
+    members.every(([name, member]) => areEqual(member, memberOf(second, name)))
+  );
+}
+
 /** The same for ids that the database takes for equal, such as 1 and 1.0. */
 function keyOf(id: DocumentValue): string {
-  return typeof id === "string" ? `"${id}` : Buffer.from(encodeValueKey(id)).toString("hex");
+  return typeof id === "string" ? `"${id}` : toHex(encodeValueKey(id));
 }
 
 /** Whether the document itself is at fault, so that others may still be stored. */
@@ -321,6 +354,7 @@ function isBadDocument(error: unknown): boolean {
 const BAD_DOCUMENT_CODES: ReadonlySet<string> = new Set([
   "QUERY_BAD_ID",
   "BATCH_TOO_LARGE",
+  "HTTP_TOO_LARGE",
   "DUPLICATE_KEY",
   "INDEX_BAD_DOCUMENT",
   "SCHEMA_VIOLATION",

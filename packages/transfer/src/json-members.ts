@@ -7,7 +7,7 @@ import {
   entriesOf,
 } from "@kvs/codec";
 import { closestName } from "@kvs/env";
-import { CommandFailure } from "../invocation.ts";
+import { TransferFailure } from "./transfer-failure.ts";
 import { ColumnNotes, type ColumnWishes, valueOf } from "./csv-columns.ts";
 
 /** Records whose texts are looked at: what they hold shows early, and JSON is read once. */
@@ -29,7 +29,7 @@ export class JsonMembers {
   readonly #missing: Set<string>;
   #recordsLeft = RECORDS_SEEN;
 
-  /** @throws {CommandFailure} if other values are to become texts: their spelling in the file is lost by then. */
+  /** @throws {TransferFailure} if other values are to become texts: their spelling in the file is lost by then. */
   constructor(given: ColumnWishes & { readonly isStrict?: boolean }) {
     // The importer makes texts of ids, once members have their new names.
     const types = new Map(
@@ -40,7 +40,7 @@ export class JsonMembers {
     const [asText] = [...wishes.types].find(([, type]) => type === "text") ?? [];
     if (asText !== undefined) {
       const reason = "JSON tells texts and numbers apart, and they stay what they are";
-      throw new CommandFailure(`--type ${asText}=text is for CSV; ${reason}`);
+      throw new TransferFailure(`--type ${asText}=text is for CSV; ${reason}`);
     }
     this.#wishes = wishes;
     this.#missing = new Set([...wishes.types.keys(), ...wishes.renames.keys()]);

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { type CsvTable, type CsvWishes, readCsvStream } from "../../src/import/read-csv.ts";
-import { type SourceRecord } from "../../src/import/source-record.ts";
-import { CommandFailure } from "../../src/invocation.ts";
+import { type CsvTable, type CsvWishes, readCsvStream } from "../src/read-csv.ts";
+import { type SourceRecord } from "../src/source-record.ts";
+import { TransferFailure } from "../src/transfer-failure.ts";
 import { bytesOf, collect, inChunks } from "./chunks.ts";
 
 const NO_WISHES: CsvWishes = {
@@ -335,7 +335,7 @@ test("a column without a name is called by its place", async () => {
 });
 
 test("two columns of one name are refused", async () => {
-  await expect(read("a,b,a\n1,2,3\n")).rejects.toThrow(CommandFailure);
+  await expect(read("a,b,a\n1,2,3\n")).rejects.toThrow(TransferFailure);
   await expect(read("a,b,a\n")).rejects.toThrow('two columns are called "a"; rename one of them');
 });
 

@@ -1,6 +1,6 @@
 import { type ReadNotes, UnfitValue, exactNumber, parseIsoDate } from "@kvs/codec";
 import { closestName } from "@kvs/env";
-import { CommandFailure } from "../invocation.ts";
+import { TransferFailure } from "./transfer-failure.ts";
 import {
   DATE_EXAMPLES,
   type DateType,
@@ -67,6 +67,16 @@ const TOTAL =
 const SUM_TOLERANCE = 1e-4;
 /** So many digits are kept exactly without a closer look. */
 const SHORT = 15;
+
+/** An e-mail address, a URL or a UUID. */
+const VALUE = /^\S+@[^\s.@]+\.\S+$|^[a-z]+:\/\/|^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
+
+/** Whether names of columns look like names. */
+export function hasNames(columns: readonly Column[]): boolean {
+  return !columns.some(
+    ({ name }) => isNumberLike(name) || VALUE.test(name) || dateTypesOf(name).length > 0,
+  );
+}
 
 /** Whether a field is written as a number, with one of both marks. */
 export function isNumberLike(field: string): boolean {
@@ -173,7 +183,7 @@ export class ColumnSurvey {
   readonly #wishes: ColumnWishes;
   #last: { readonly fields: readonly string[]; readonly line: number } | undefined;
 
-  /** @throws {CommandFailure} if the caller named a column that is not there. */
+  /** @throws {TransferFailure} if the caller named a column that is not there. */
   constructor(names: readonly string[], wishes: ColumnWishes) {
     const named = [...wishes.types.keys(), ...wishes.renames.keys()];
     const unknown = named.find((name) => name !== "*" && !names.includes(name));
@@ -181,7 +191,7 @@ export class ColumnSurvey {
       const closest = closestName(unknown, names);
       const hint =
         closest === undefined ? `there are ${names.join(", ")}` : `did you mean ${closest}?`;
-      throw new CommandFailure(`there is no column ${unknown}; ${hint}`);
+      throw new TransferFailure(`there is no column ${unknown}; ${hint}`);
     }
     this.#wishes = wishes;
     this.#columns = names.map((name) => new ColumnNotes(name));
@@ -203,7 +213,7 @@ export class ColumnSurvey {
    * The columns with their types: numbers if every field is one that is kept exactly.
    *
    * @param isWhole Whether the last record was seen.
-   * @throws {CommandFailure} if numbers may be read in two ways.
+   * @throws {TransferFailure} if numbers may be read in two ways.
    */
   columns(delimiter: string, isWhole: boolean): Column[] {
     const marks = new Set(this.#columns.flatMap(({ onlyMark }) => onlyMark ?? []));
@@ -224,13 +234,13 @@ export class ColumnSurvey {
     });
   }
 
-  /** Call it after the last record. @throws {CommandFailure} if that is called a total, and has the sum of a column. */
+  /** Call it after the last record. @throws {TransferFailure} if that is called a total, and has the sum of a column. */
   refuseTotal(): void {
     const line = this.#total()?.line;
     if (line === undefined) return;
     const summed = this.#columns.find((column) => column.hasSumIn(line));
     if (summed === undefined) return;
-    throw new CommandFailure(
+    throw new TransferFailure(
       `line ${line} adds up the column ${summed.name}, so it seems to be no record\n` +
         `  say --footer ${line} to leave it out, or --footer ${line + 1} to store it`,
     );
@@ -400,7 +410,7 @@ export class ColumnNotes {
     // Programs write points. Spreadsheets separate fields by semicolons where the comma is the decimal mark.
     if (field.includes(".") && delimiter !== ";") return ".";
     const [whole, part] = field.split(/[.,]/);
-    throw new CommandFailure(
+    throw new TransferFailure(
       `line ${line}: ${field} in column ${this.name} may be ${whole}${part} or ${whole}.${part}\n` +
         `  say --decimal . or --decimal , for the mark before decimals, or --type ${this.name}=text`,
     );

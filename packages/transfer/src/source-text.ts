@@ -1,4 +1,4 @@
-import { CommandFailure } from "../invocation.ts";
+import { TransferFailure } from "./transfer-failure.ts";
 import { peek } from "./record-text.ts";
 
 /** Enough to know a file by. */
@@ -20,7 +20,7 @@ const OTHER_FILES: readonly (readonly [bytes: readonly number[], advice: string]
  *
  * @param encoding As the Encoding Standard calls it. Default: UTF-16 if it begins so, as files that Windows
  *   calls Unicode do, else UTF-8.
- * @throws {CommandFailure} if there is no such encoding, or the file is no text.
+ * @throws {TransferFailure} if there is no such encoding, or the file is no text.
  */
 export async function* asUtf8(
   chunks: AsyncIterable<Uint8Array>,
@@ -30,7 +30,7 @@ export async function* asUtf8(
   const begun = await peek(chunks, HEAD_BYTES);
   for (const [bytes, advice] of OTHER_FILES) {
     const isIt = bytes.every((byte, at) => begun.head[at] === byte);
-    if (isIt) throw new CommandFailure(`${path} is no text: ${advice}`);
+    if (isIt) throw new TransferFailure(`${path} is no text: ${advice}`);
   }
   const decoder = decoderOf(encoding ?? encodingOf(begun.head));
   if (decoder.encoding === "utf-8") {
@@ -46,7 +46,7 @@ export async function* asUtf8(
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
     const message = `${path} is not text in ${decoder.encoding}; --encoding names another`;
-    throw new CommandFailure(message, { cause: error });
+    throw new TransferFailure(message, { cause: error });
   }
 }
 
@@ -61,6 +61,6 @@ function decoderOf(encoding: string): InstanceType<typeof TextDecoder> {
     return new TextDecoder(encoding, { fatal: true });
   } catch (error) {
     const message = `there is no encoding ${encoding}; files of Excel are often windows-1252`;
-    throw new CommandFailure(message, { cause: error });
+    throw new TransferFailure(message, { cause: error });
   }
 }

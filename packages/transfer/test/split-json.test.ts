@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { splitJson, splitLines } from "../../src/import/split-json.ts";
-import { type RecordText } from "../../src/import/record-text.ts";
+import { splitJson, splitLines } from "../src/split-json.ts";
+import { type RecordText } from "../src/record-text.ts";
 import { bytesOf, collect, inChunks } from "./chunks.ts";
 
 /** The pieces of a text, by whole and byte by byte, which must be the same. */

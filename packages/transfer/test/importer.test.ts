@@ -1,12 +1,16 @@
 import { KvsError } from "@kvs/env";
-import { type Collection } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { type Documents } from "../../src/document-ids.ts";
-import { type ExistingPolicy, Importer, TakenId, type Tally } from "../../src/import/importer.ts";
-import { type SourceRecord } from "../../src/import/source-record.ts";
+import {
+  type ExistingPolicy,
+  type ImportTarget,
+  Importer,
+  TakenId,
+  type Tally,
+} from "../src/importer.ts";
+import { type SourceRecord } from "../src/source-record.ts";
 
 /** Stores documents, and may fail after a batch, whether it stored it or not. */
-class FailingCollection implements Pick<Collection<object>, "insertMany" | "get" | "update"> {
+class FailingCollection implements ImportTarget {
   readonly documents = new Map<string, object>();
   readonly #fails: (call: number) => "before" | "after" | "late" | undefined;
   #calls = 0;
@@ -33,10 +37,14 @@ class FailingCollection implements Pick<Collection<object>, "insertMany" | "get"
     return ids;
   }
 
-  async update(id: string, replacement: object): Promise<boolean> {
+  async put(id: string, replacement: object): Promise<boolean> {
     await Promise.resolve();
     this.documents.set(id, replacement);
     return true;
+  }
+
+  async has(id: string): Promise<boolean> {
+    return (await this.get(id)) !== undefined;
   }
 
   async get(id: string): Promise<never> {
@@ -60,7 +68,7 @@ async function importInto(
   onExisting: ExistingPolicy = "same",
 ): Promise<Tally> {
   const importer = new Importer({
-    collection: collection as unknown as Documents,
+    collection,
     name: "f",
     onExisting,
     ids: "as-stored",

@@ -1,4 +1,4 @@
-import { type ReadNotes, UnfitValue, parseIsoDate } from "@kvs/codec";
+import { type ReadNotes, UnfitValue, parseIsoDate, toDate } from "@kvs/codec";
 import type { ColumnType } from "./source-format.ts";
 
 /**
@@ -89,7 +89,7 @@ export function dateTypesOf(text: string): DateType[] {
 /** The moment that spreadsheets keep as this number, to the millisecond; `undefined` if they keep none so. */
 export function dateOfSerial(serial: number): Date | undefined {
   if (!(serial >= EXCEL_FIRST && serial < EXCEL_LAST + 1)) return undefined;
-  return new Date(Math.round((serial - EXCEL_DAY_OF_1970) * DAY_MS));
+  return toDate(Math.round((serial - EXCEL_DAY_OF_1970) * DAY_MS));
 }
 
 interface DateParts {

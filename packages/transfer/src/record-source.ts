@@ -1,9 +1,6 @@
-import { createReadStream } from "node:fs";
-import { basename } from "node:path";
-import type { Readable } from "node:stream";
 import { type ReadNotes, UnfitValue, fromJson, isDocument } from "@kvs/codec";
-import { CommandFailure, callersPath, unreadable } from "../invocation.ts";
-import type { Column } from "./csv-columns.ts";
+import { TransferFailure } from "./transfer-failure.ts";
+import { type Column, hasNames } from "./csv-columns.ts";
 import { JsonMembers, renameMembers } from "./json-members.ts";
 import { isPath, nestMembers } from "./nested-members.ts";
 import { type CsvTable, type CsvWishes, readCsv, readCsvStream, surveyCsv } from "./read-csv.ts";
@@ -16,22 +13,25 @@ import { type RecordText, peek } from "./record-text.ts";
 /** Where a format is known by. */
 const HEAD_BYTES: number = 64 << 10;
 
-/** A file or standard input, and how far it was read. */
-export interface OpenSource {
-  /** For ids: the file's name, without its folder. */
-  readonly name: string;
-  /** Whether the name tells which records these are: every pipe has the same. */
-  readonly isNamed: boolean;
-  /** Of all that will be read; `undefined` if nobody knows. */
-  readonly totalBytes: number | undefined;
-  readonly bytesRead: () => number;
+/** Where bytes come from. */
+export interface SourceFile {
+  /** For messages, and for the format. "-" is standard input. */
+  readonly path: string;
+  /** Whether `open` may be called a second time. */
+  readonly isRepeatable: boolean;
+  /** The result is read at once: a stream of Node.js that fails before anyone listens ends the process. */
+  readonly open: () => AsyncIterable<Uint8Array>;
+}
+
+/** The records of a file, and what was found out about them. */
+export interface RecordSource {
   readonly records: AsyncIterable<SourceRecord>;
+  /** How often the file is read from its beginning. */
+  readonly passCount: number;
   /** Of CSV, once there is a record. */
   readonly columns: () => readonly Column[] | undefined;
   /** What the caller may not expect of its values, and the options that change it; once all were read. */
   readonly hints: () => readonly string[];
-  /** Ends `records` early. */
-  readonly stop: () => void;
 }
 
 /** What the caller says about a file. */
@@ -43,32 +43,34 @@ export interface SourceWishes extends CsvWishes {
   readonly isStrict?: boolean;
 }
 
+const NO_WISHES: SourceWishes = {
+  format: undefined,
+  encoding: undefined,
+  headerLine: undefined,
+  footerLine: undefined,
+  renames: new Map(),
+  types: new Map(),
+  decimal: undefined,
+  trims: false,
+  nullText: undefined,
+};
+
+const NAMELESS = "the first line was taken for names; if it is a record, say --header 0";
+
 /**
- * Opens a file of JSON (a list of documents, or one after the other), JSON Lines or CSV, or standard
- * input. A file of CSV is read twice: first for the types of its columns.
+ * Reads JSON (a list of documents, or one after the other), JSON Lines or CSV. CSV is read twice if the file allows it: first for
+ * the types of its columns.
  *
- * @param path "-" is standard input.
- * @param size Bytes of the file; `undefined` for what can be read once only.
+ * @throws {TransferFailure} if the format is not known. Reading the records may throw it too.
  */
-export function openSource(
-  path: string,
-  wishes: SourceWishes,
-  size: number | undefined,
-): OpenSource {
+export function readSource(file: SourceFile, options: Partial<SourceWishes> = {}): RecordSource {
+  const { path } = file;
+  const wishes = { ...NO_WISHES, ...options };
   const format = wishes.format ?? formatOf(path) ?? askForFormat(path);
-  const isTwice = format === "csv" && size !== undefined;
-  let stream: Readable | undefined;
-  let isStopped = false;
-  let bytes = 0;
+  const isTwice = format === "csv" && file.isRepeatable;
   let table: CsvTable | undefined;
   const members = format === "csv" ? undefined : new JsonMembers(wishes);
-  // Called by who reads at once: a stream that fails before anyone listens ends the process.
-  const open = (): AsyncIterable<Uint8Array> => {
-    stream = path === "-" ? process.stdin : createReadStream(callersPath(path));
-    if (isStopped) stream.destroy();
-    const counted = readBytes(stream, path, (length) => (bytes += length));
-    return asUtf8(counted, path, wishes.encoding);
-  };
+  const open = (): AsyncIterable<Uint8Array> => asUtf8(file.open(), path, wishes.encoding);
   const readTable = async function* (): AsyncGenerator<SourceRecord> {
     if (!isTwice)
       yield* readCsvStream(await checkCsv(open(), path), wishes, (found) => (table = found));
@@ -83,18 +85,19 @@ export function openSource(
       ? readTable()
       : readJson(open, format, members, wishes.format === undefined ? path : undefined);
   return {
-    name: path === "-" ? "stdin" : basename(path),
-    isNamed: size !== undefined,
-    totalBytes: isTwice ? 2 * size : size,
-    bytesRead: () => bytes,
     records: reshaped(records, renames, format === "csv"),
+    passCount: isTwice ? 2 : 1,
     columns: () => table?.columns,
-    hints: () => members?.hints() ?? table?.columns.flatMap((each) => hintsOn(each, renames)) ?? [],
-    stop: () => {
-      isStopped = true;
-      stream?.destroy();
-    },
+    hints: () => members?.hints() ?? hintsOnColumns(table?.columns ?? [], renames),
   };
+}
+
+function hintsOnColumns(
+  columns: readonly Column[],
+  renames: ReadonlyMap<string, string>,
+): string[] {
+  const hints = columns.flatMap((each) => hintsOn(each, renames));
+  return hasNames(columns) ? hints : [NAMELESS, ...hints];
 }
 
 function hintsOn({ name, hints }: Column, renames: ReadonlyMap<string, string>): readonly string[] {
@@ -154,14 +157,14 @@ async function* readJson(
         .split(/[\r\n]/, 1)[0]!
         .slice(0, 40),
     );
-    throw new CommandFailure(
+    throw new TransferFailure(
       `${titleOf(guessedFor)} is no JSON, for it begins with ${first}; is it --format csv?`,
     );
   }
   const comment = format === "json" ? /^\s*(\/[/*][^\r\n]{0,40})/.exec(head)?.[1] : undefined;
   if (comment !== undefined) {
     const what = `a comment, ${JSON.stringify(comment)}, which JSON has not`;
-    throw new CommandFailure(`the file begins with ${what}; import it without`);
+    throw new TransferFailure(`the file begins with ${what}; import it without`);
   }
   const areLines = format === "jsonl" && !spansLines(head);
   yield* parseRecords(areLines ? splitLines(begun.chunks) : splitJson(begun.chunks), members);
@@ -174,7 +177,7 @@ function spansLines(head: string): boolean {
   return others.length === 0 && /\r\s*\{/.test(line); // lines that end with CR alone
 }
 
-/** @throws {CommandFailure} if a file that is called CSV holds something else. */
+/** @throws {TransferFailure} if a file that is called CSV holds something else. */
 async function checkCsv(
   chunks: AsyncIterable<Uint8Array>,
   path: string,
@@ -182,9 +185,9 @@ async function checkCsv(
   const begun = await peek(chunks, HEAD_BYTES);
   const head = new TextDecoder().decode(begun.head);
   if (/^\s*(?:\[\s*)?\{\s*["}]/.test(head))
-    throw new CommandFailure(`${titleOf(path)} is no CSV but JSON; say --format json`);
+    throw new TransferFailure(`${titleOf(path)} is no CSV but JSON; say --format json`);
   if (/^\s*<(?:!doctype|html|\?xml)/i.test(head))
-    throw new CommandFailure(`${titleOf(path)} is no CSV but a web page or XML`);
+    throw new TransferFailure(`${titleOf(path)} is no CSV but a web page or XML`);
   return begun.chunks;
 }
 
@@ -209,28 +212,11 @@ export function formatOf(path: string): SourceFormat | undefined {
 
 function askForFormat(path: string): never {
   const isWorkbook = /\.(?:xlsx?|xlsm|ods|numbers)$/i.test(path);
-  throw new CommandFailure(
+  throw new TransferFailure(
     isWorkbook
       ? `${path} is a workbook; save its sheet as CSV, and import that`
       : `the name ${path} has no known extension; say --format json, jsonl or csv`,
   );
-}
-
-async function* readBytes(
-  stream: Readable,
-  path: string,
-  note: (length: number) => void,
-): AsyncGenerator<Uint8Array, void, undefined> {
-  try {
-    for await (const chunk of stream as AsyncIterable<Uint8Array>) {
-      note(chunk.length);
-      yield chunk;
-    }
-  } catch (error) {
-    const { code } = error as { readonly code?: unknown };
-    if (code === "ERR_STREAM_PREMATURE_CLOSE") return; // `stop` was called
-    throw unreadable(path, error);
-  }
 }
 
 async function* parseRecords(

@@ -8,7 +8,6 @@ import {
   isDocument,
   toJson,
 } from "@kvs/codec";
-import type { Documents } from "../document-ids.ts";
 import type { SourceRecord } from "./source-record.ts";
 
 /** Documents of the collection, and records of the file, that are compared. */
@@ -44,11 +43,11 @@ export class KnownMembers {
   }
 
   /** Looks at the first documents of a collection. */
-  static async of(collection: Documents): Promise<KnownMembers> {
+  static async of(first: (limit: number) => AsyncIterable<object>): Promise<KnownMembers> {
     const known = new Map<string, Value[]>();
     const endMs = performance.now() + LOOK_MS;
-    for await (const document of collection.find({ limit: DOCUMENTS_SEEN })) {
-      for (const [name, member] of entriesOf(document)) {
+    for await (const document of first(DOCUMENTS_SEEN)) {
+      for (const [name, member] of entriesOf(document as AnyDocument)) {
         const type = typeOf(member);
         const values = known.get(name) ?? [];
         if (values.some((each) => each.type === type) || known.size >= NAMES_MAX) continue;

@@ -1,4 +1,4 @@
-import { CommandFailure } from "../invocation.ts";
+import { TransferFailure } from "./transfer-failure.ts";
 import { readFields } from "./csv-fields.ts";
 import { isNumberLike } from "./csv-columns.ts";
 import type { RecordText } from "./record-text.ts";
@@ -36,7 +36,7 @@ interface Row {
  *
  * @param headerLine The line of that record, if the caller was told; 0: none does.
  * @returns `undefined` if there is no record.
- * @throws {CommandFailure} if the names cannot be read, two columns have the same, or the first record
+ * @throws {TransferFailure} if the names cannot be read, two columns have the same, or the first record
  *   seems to stand above those that name the columns, or the second to hold units.
  */
 export function findLayout(
@@ -56,7 +56,7 @@ export function findLayout(
     headerLine === undefined ? !isEmptyRecord(text, delimiter) : line === headerLine,
   );
   if (header === undefined && headerLine !== undefined) {
-    throw new CommandFailure(`--header ${headerLine}: no record begins on that line`);
+    throw new TransferFailure(`--header ${headerLine}: no record begins on that line`);
   }
   if (header === undefined) return undefined;
   if (headerLine === undefined) {
@@ -130,7 +130,7 @@ function checkFirst([first, ...others]: readonly Row[], line: number): void {
   const names = tables.find((row) => areNames(row.fields.slice(0, width)));
   if (names === undefined) return;
   const named = `it names ${width - unnamed.length} of ${width} columns`;
-  throw new CommandFailure(
+  throw new TransferFailure(
     `line ${line} seems to stand above the names of the columns: ${named}\n` +
       `  say --header ${names.line} if line ${names.line} names them, or --header ${line}`,
   );
@@ -145,7 +145,7 @@ function checkSecond(rows: readonly Row[], headerLine: number): void {
     return UNIT.test(field) && below.length > 1 && below.every(isNumberLike);
   });
   if (unit === undefined) return;
-  throw new CommandFailure(
+  throw new TransferFailure(
     `line ${second.line} seems to hold units: it has ${JSON.stringify(unit)} above a column of numbers\n` +
       `  delete that line, or say --header ${headerLine} to store it as a record`,
   );
@@ -160,10 +160,10 @@ function areNames(fields: readonly string[]): boolean {
 function readNames({ text, problem }: RecordText, delimiter: string): string[] {
   const read = problem === undefined ? readFields(text, delimiter) : { fields: undefined, problem };
   if (read.fields === undefined) {
-    throw new CommandFailure(`the first line names the columns: ${read.problem}`);
+    throw new TransferFailure(`the first line names the columns: ${read.problem}`);
   }
   const names = read.fields.map((name, at) => name.trim() || placeName(at));
   const twice = names.find((name, at) => names.indexOf(name) !== at);
   if (twice === undefined) return names;
-  throw new CommandFailure(`two columns are called "${twice}"; rename one of them`);
+  throw new TransferFailure(`two columns are called "${twice}"; rename one of them`);
 }

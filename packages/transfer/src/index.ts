@@ -1,0 +1,28 @@
+export { type Column, type DecimalMark } from "./csv-columns.ts";
+export {
+  type ExistingPolicy,
+  type IdPolicy,
+  type ImportTarget,
+  Importer,
+  TakenId,
+  type Tally,
+  idAsText,
+} from "./importer.ts";
+export { KnownMembers } from "./known-members.ts";
+export {
+  type RecordSource,
+  type SourceFile,
+  type SourceWishes,
+  formatOf,
+  readSource,
+} from "./record-source.ts";
+export { RECORD_BYTES_MAX } from "./record-text.ts";
+export {
+  COLUMN_TYPES,
+  type ColumnType,
+  SOURCE_FORMATS,
+  type SourceFormat,
+} from "./source-format.ts";
+export { type SourceRecord } from "./source-record.ts";
+export { TransferFailure } from "./transfer-failure.ts";
+export { CsvWriter, columnsOf } from "./write-csv.ts";
