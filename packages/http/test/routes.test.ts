@@ -308,6 +308,12 @@ test("collections, indexes and schemas are made, listed and removed", async () =
   await ask(`POST ${at}/rename`, { to: "b" });
   expect(await read(`GET ${db}/collections`)).toMatchObject([{ name: "b" }]);
   expect(await read(`GET ${db}`)).toMatchObject({ collections: ["b"] });
+  const { count: documentCount } = (await read(`POST ${db}/collections/b/count`)) as {
+    count: number;
+  };
+  const sizes = { documentCount, indexBytes: { _id_: expect.any(Number) as number } };
+  expect(await read(`GET ${db}/collections?sizes=estimated`)).toMatchObject([{ sizes }]);
+  expect(await read(`GET ${db}/collections/b?sizes=counted`)).toMatchObject({ sizes });
   expect(await read("GET /databases")).toContain("catalog");
   expect(await outcome(`DELETE ${db}/`)).toBe("404 HTTP_NOT_FOUND");
   expect(await outcome(`DELETE ${db}/collections/b/documents/`)).toBe("404 HTTP_NOT_FOUND");

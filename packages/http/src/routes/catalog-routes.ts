@@ -1,5 +1,6 @@
 import { type DocumentValue, entriesOf, toPlain } from "@kvs/codec";
 import {
+  type CollectionDescription,
   type DataRequest,
   type Executor,
   type IndexFields,
@@ -41,7 +42,16 @@ const VALIDATOR: Fields = {
 };
 const DESCRIPTION: Schema = {
   title: "Collection",
-  ...output({ name: TEXT, id: COUNT, options: OBJECT }),
+  ...output(
+    { name: TEXT, id: COUNT, options: OBJECT },
+    { sizes: output({ documentCount: COUNT, documentBytes: COUNT, indexBytes: OBJECT }) },
+  ),
+};
+const SIZES: Fields = {
+  sizes: described(
+    choice("counted", "estimated"),
+    "Adds the sizes that the caller may learn. Beyond 1,000 documents, an estimate can be off by a factor of two.",
+  ),
 };
 const INDEX_KEY = described(
   OBJECT,
@@ -113,17 +123,19 @@ export const CATALOG_ROUTES: readonly Route[] = [
     at: `GET ${DATABASE}/collections`,
     summary: "Lists the collections that the caller may see.",
     requests: ["collections"],
+    query: SIZES,
     answers: { 200: listOf(DESCRIPTION) },
-    run: async (call) => json(await call.db.collections()),
+    run: async (call) => json(await describe(call, undefined)),
   },
   {
     name: "getCollection",
     at: `GET ${COLLECTION}`,
     summary: "Describes a collection.",
     requests: ["collections"],
+    query: SIZES,
     answers: { 200: DESCRIPTION },
     async run(call) {
-      const [found] = await call.db.collections(call.collectionName);
+      const [found] = await describe(call, call.collectionName);
       if (found === undefined) throw notFound("collection");
       return json(found);
     },
@@ -260,6 +272,16 @@ export const CATALOG_ROUTES: readonly Route[] = [
     },
   },
 ];
+
+/** The library has no option for sizes, which have no form on the wire. */
+async function describe(
+  call: Call,
+  name: string | undefined,
+): Promise<readonly CollectionDescription[]> {
+  const sizes = call.asked.query["sizes"] as "counted" | "estimated" | undefined;
+  if (sizes === undefined) return call.db.collections(name);
+  return call.execute({ type: "collections", name, sizes }, {});
+}
 
 async function removed(removal: Promise<boolean>, what: string): Promise<Reply> {
   if (await removal) return NO_CONTENT;
