@@ -17,6 +17,7 @@ import {
   type MetricFamily,
   ReadReplica,
   ReplicatedNode,
+  type ResourceUsage,
   type RoleNode,
   Server,
   SiteNode,
@@ -153,6 +154,7 @@ async function serveNode(
     nodeId: node.name,
     audit: await auditOptionsOf(config),
     ...limitOptions(config),
+    resourceUsage: () => resourceUsageOf(node.store),
     probes: {
       storage: () => (node.store.isPoisoned ? "fail" : "ok"),
       memory: () => memoryStatus(config),
@@ -196,6 +198,18 @@ async function compileCode(environment: Environment, isIdle: () => boolean): Pro
 /** @param text Absent from a configuration that a program wrote before the setting existed. */
 function listOf(text: string = ""): string[] {
   return text === "" ? [] : text.split(",").map((item) => item.trim());
+}
+
+function resourceUsageOf(store: RoleNode["store"]): ResourceUsage {
+  const { user, system } = process.cpuUsage();
+  const { fileBytes, pager } = store.stats();
+  return {
+    processorMs: (user + system) / 1000,
+    memoryBytes: process.memoryUsage.rss(),
+    diskBytes: fileBytes,
+    cacheHits: pager.hits,
+    cacheMisses: pager.misses,
+  };
 }
 
 function memoryStatus(config: ServerConfig): CheckStatus {

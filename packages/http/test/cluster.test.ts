@@ -329,3 +329,51 @@ test("any node answers for the operations of the member that is named", () =>
     expect((await ask(follower!, line)).status).toBe(404);
     expect((await ask(follower!, `${line}?node=${leader}`)).status).toBe(204);
   }));
+
+test("the history of any node counts its reads, writes and errors, and continues after an answer", () =>
+  withCluster({}, async ({ ask, roles, wait }) => {
+    const [leader, follower] = await roles();
+    await wait(10_000);
+    const first = (await ask(follower!, `GET /history?node=${leader}`)).body;
+    for (const key of ["a", "b", "c"]) await ask(leader, `PUT ${SHOP}/keys/${key}`, "1");
+    await ask(leader, `POST ${COUNTER}`, INCREMENT);
+    await ask(leader, `GET ${SHOP}/keys/a`);
+    await ask(leader, `POST ${SHOP}/collections/c/find`, { filter: { $wrong: 1 } });
+    await ask(leader, "GET /history?node=n9");
+    await wait(10_000);
+
+    const { body } = await ask(follower!, `GET /history?node=${leader}&after=${first.next}`);
+    const total = (name: string): number =>
+      Math.round(body.samples.reduce((sum: number, each: never) => sum + 5 * each[name], 0));
+
+    expect(body).toMatchObject({ node: leader, events: [] });
+    expect(body.samples[0].atMs).toBe(first.samples.at(-1).atMs + 5000);
+    expect(["readsPerSecond", "writesPerSecond", "errorsPerSecond"].map(total)).toEqual([2, 4, 1]);
+  }));
+
+test("a node tells of a failover, and goes on answering with a login when no leader is left", () =>
+  withCluster(WITH_ROOT, async ({ ask, roles, crash, wait }) => {
+    const [first] = await roles();
+    await wait(3000);
+    crash(first);
+    await wait(5000);
+    const [second, last] = await roles();
+    const events = async (node: string): Promise<string[]> => {
+      const { body } = await ask(node, "GET /history", undefined, ROOT);
+      return body.events.map((each: Answer["body"]) => `${each.type} ${each.member}`);
+    };
+    const ofLeader = await events(second);
+    crash(second);
+    await wait(30_000);
+
+    expect(ofLeader.slice(-2)).toEqual([`leaderElected ${second}`, `memberSilent ${first}`]);
+    expect((await events(last!)).slice(-3)).toEqual([
+      `leaderElected ${second}`,
+      `leaderLost ${second}`,
+      `electionStarted ${last}`,
+    ]);
+    expect((await ask(last!, "GET /health", undefined, ROOT)).body).toMatchObject({
+      replication_status: "broken",
+    });
+    expect(outcomeOf(await ask(last!, "GET /history"))).toBe("401 UNAUTHENTICATED");
+  }));

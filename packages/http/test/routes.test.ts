@@ -473,6 +473,12 @@ test("a killed transaction says why for a minute, and once", async () => {
   expect(await late()).toBe("410 TXN_ENDED");
 });
 
+test("a node describes its health, its history and its lack of a backup", async () => {
+  expect((await ask("GET /health")).body).toMatchObject({ status: "healthy", node_id: "n1" });
+  expect((await ask("GET /history?after=nonsense")).body).toMatchObject({ intervalMs: 5000 });
+  expect((await ask("GET /backups")).body).toEqual({ node: "n1", state: "off" });
+});
+
 test("the tests above have used every route that needs no accounts and no other node", () => {
   const elsewhere = /changes$|^\/(?:me|users|roles|apiKeys|cluster\/)/;
 

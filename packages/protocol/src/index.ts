@@ -124,6 +124,12 @@ export {
 } from "./requests/requests.ts";
 export { type AuditMembers } from "./requests/request-row.ts";
 export { type Access, type Operation, type Target } from "./requests/targets.ts";
+export {
+  type BackupOverview,
+  type NodeEvent,
+  type NodeHistory,
+  type NodeSample,
+} from "./requests/monitoring-requests.ts";
 export { type BatchOperation, type PutRequest } from "./requests/key-requests.ts";
 export {
   type InsertRequest,

@@ -1,4 +1,5 @@
 import {
+  type BackupOverview,
   type ClusterStatus,
   type DataRequest,
   type DatabaseExecutor,
@@ -43,6 +44,8 @@ export interface ClusterControl {
   followerStatus?(): FollowerStatus;
   /** For health and metrics; absent or `undefined` without a continuous backup. */
   backupStatus?(): NodeBackupStatus | undefined;
+  /** For the request `backups`; absent or `undefined` without a continuous backup. */
+  backupOverview?(): Promise<Omit<BackupOverview, "node">> | undefined;
   /** The role of the node's site. Absent unless a `SiteNode` has opened the node. */
   readonly site?: SiteControl | undefined;
   /** Calls `listener` soon after `isLeading` has changed, until the returned function is called. */

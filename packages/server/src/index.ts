@@ -41,6 +41,7 @@ export {
   type HealthReport,
 } from "./observe/health.ts";
 export { type HistogramSeries, type MetricFamily, type ValueSeries } from "./observe/metrics.ts";
+export { type ResourceUsage } from "./observe/node-sample.ts";
 export {
   type ClusterNode,
   type ClusterOptions,

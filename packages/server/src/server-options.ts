@@ -20,6 +20,7 @@ import { type NetworkRules } from "./limits/address-gate.ts";
 import { type AddressLimits } from "./limits/limiter.ts";
 import { type HealthProbes } from "./observe/health.ts";
 import { type MetricFamily } from "./observe/metrics.ts";
+import { type ResourceUsage } from "./observe/node-sample.ts";
 import { serverError } from "./server-error.ts";
 import { type NetworkTls } from "./tls/network-tls.ts";
 
@@ -62,6 +63,11 @@ export interface ServerOptions {
   readonly probes?: HealthProbes;
   /** Metrics that only the hosting program can read, such as those of its process. It is called at each scrape. */
   readonly systemMetrics?: (() => Promise<readonly MetricFamily[]>) | undefined;
+  /**
+   * What the process and its store use. It is called every five seconds, for the history of the last hour. A server keeps
+   * that history if it has this option or an HTTP API.
+   */
+  readonly resourceUsage?: (() => ResourceUsage) | undefined;
   readonly limits?: Partial<ServerLimits>;
   /**
    * Of each user, key or subject of a JWT, where its account sets none. The memory of a query also holds for anonymous
@@ -175,6 +181,7 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   clusterControl: true,
   peers: true,
   probes: true,
+  resourceUsage: true,
   systemMetrics: true,
   limits: true,
   callerLimits: true,

@@ -20,6 +20,7 @@ import { addFollowerMetrics, reportFollower } from "./observe/follower-health.ts
 import { type HealthReport, reportHealth } from "./observe/health.ts";
 import { answerHttp, refusePage } from "./observe/http-routes.ts";
 import { type MetricFamily, formatMetrics } from "./observe/metrics.ts";
+import { NodeMonitor } from "./observe/node-monitor.ts";
 import { addStandbyMetrics, reportStandby } from "./observe/standby-health.ts";
 import { auditGuard } from "./audit/audit-guard.ts";
 import { AuditLog } from "./audit/audit-log.ts";
@@ -87,6 +88,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   readonly #audit: AuditLog | undefined;
   readonly #metrics = new ServerMetrics();
   readonly #systemMetrics: ServerOptions["systemMetrics"];
+  readonly #monitor: NodeMonitor;
   readonly #host: ConnectionHost;
   /** By connection id. */
   readonly #clients = new Map<string, ClientConnection>();
@@ -176,6 +178,18 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#gateways = new Gateways(shared);
     this.#makeHttpApi = this.#httpApiMaker(shared, options);
     this.#addMetrics(options);
+    this.#monitor = this.#makeMonitor(options);
+  }
+
+  #makeMonitor({ resourceUsage, httpGateway }: ServerOptions): NodeMonitor {
+    return new NodeMonitor({
+      clock: this.#environment.clock,
+      registry: this.#metrics.registry,
+      cluster: this.#host.cluster,
+      health: () => this.health(),
+      resourceUsage,
+      keepsHistory: (resourceUsage ?? httpGateway) !== undefined,
+    });
   }
 
   /** From the wire inwards. */
@@ -190,7 +204,12 @@ export class Server extends ManyFields implements AsyncDisposable {
       access.guard,
       authorize && ((inner, { database }) => authorized(inner, database, authorize)),
       new AccountRequests(environment.clock, access, accounts).guard,
-      new OperationRequests(operations, access, () => this.#host.cluster.status().nodeName).guard,
+      new OperationRequests(
+        operations,
+        access,
+        () => this.#host.cluster.status().nodeName,
+        (request) => this.#monitor.answer(request),
+      ).guard,
     ];
   }
 
@@ -471,6 +490,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       if (!stoodStill) this.#httpApi?.sweep(nowMs);
       this.#tlsListener?.sweep(nowMs);
       if (this.#closing === undefined) this.#logins.sweep();
+      if (this.#closing === undefined) this.#monitor.sweep(nowMs);
       this.#limiter.sweep();
       this.#host.operations.sweep(nowMs);
       this.#gate.sweep(nowMs);

@@ -117,6 +117,9 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   operations: [{ of: "all" }, "server", "admin operations"],
   killOperation: [{ id: 0 }, "nowhere"], // operations.test.ts has that of another account
   connections: [{ of: "all" }, "server", "admin operations"],
+  health: [{}, "server", "admin health"],
+  history: [{ after: undefined }, "server", "admin metrics"],
+  backups: [{}, "server", "admin backups"],
   top: [{}, "server", "admin top"],
   slowQueries: [{}, "server", "admin slowQueries"],
   indexUsage: [{ collection }, "collection", "read indexes"],

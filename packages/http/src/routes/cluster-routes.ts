@@ -19,7 +19,7 @@ const MEMBER: Schema = {
   title: "Member",
   ...output(
     { id: COUNT, name: TEXT, address: TEXT, role: TEXT, isLeader: FLAG },
-    { hasJoined: FLAG, matchIndex: COUNT, isActive: FLAG },
+    { hasJoined: FLAG, matchIndex: COUNT, isActive: FLAG, region: TEXT, zone: TEXT },
   ),
 };
 
@@ -39,9 +39,15 @@ export const CLUSTER_ROUTES: readonly Route[] = [
           appliedIndex: COUNT,
           members: listOf(MEMBER),
         },
-        { leaderName: TEXT },
+        {
+          leaderName: TEXT,
+          replicas: listOf(output({ name: TEXT, address: TEXT, source: TEXT }, { lagMs: COUNT })),
+          survival: output({ largest: TEXT, possible: TEXT, nodes: COUNT }),
+          isStandby: FLAG,
+        },
       ),
     },
+    takesNode: true,
     run: async (call) =>
       json(clusterStatusDocument(await call.execute({ type: "clusterStatus" }, {}))),
   },
@@ -99,6 +105,7 @@ export const CLUSTER_ROUTES: readonly Route[] = [
         { otherSite: TEXT, lagMs: COUNT, forkVersion: COUNT, cause: TEXT },
       ),
     },
+    takesNode: true,
     run: async (call) => json(await call.execute({ type: "standbyStatus" }, {})),
   },
   {

@@ -7,6 +7,7 @@ import { CHANGE_ROUTES } from "./change-routes.ts";
 import { CLUSTER_ROUTES } from "./cluster-routes.ts";
 import { DOCUMENT_ROUTES } from "./document-routes.ts";
 import { KEY_ROUTES } from "./key-routes.ts";
+import { MONITORING_ROUTES } from "./monitoring-routes.ts";
 import { OPERATION_ROUTES } from "./operation-routes.ts";
 import { QUERY_ROUTES } from "./query-routes.ts";
 import { TRANSACTION_ROUTES } from "./transaction-routes.ts";
@@ -21,6 +22,7 @@ export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
   accounts: ACCOUNT_ROUTES,
   cluster: CLUSTER_ROUTES,
   operations: OPERATION_ROUTES,
+  monitoring: MONITORING_ROUTES,
 };
 
 export const ROUTES: readonly CompleteRoute[] = Object.values(ROUTES_BY_TAG)

@@ -161,7 +161,7 @@ function readWhose(reader: FrameReader): Whose {
 }
 
 /** One document, so that a later server can add members. */
-function documentAnswer<A>(): AnswerFormat<A> {
+export function documentAnswer<A>(): AnswerFormat<A> {
   return {
     type: "value",
     fields: 1,

@@ -30,6 +30,11 @@ import { INDEX_ROWS, type IndexAnswers, type IndexRequest } from "./index-reques
 import { KEY_ROWS, type KeyAnswers, type KeyRequest } from "./key-requests.ts";
 import { MODIFY_ROWS, type ModifyAnswers, type ModifyRequest } from "./modify.ts";
 import {
+  MONITORING_ROWS,
+  type MonitoringAnswers,
+  type MonitoringRequest,
+} from "./monitoring-requests.ts";
+import {
   OPERATION_ROWS,
   type OperationAnswers,
   type OperationRequest,
@@ -67,6 +72,7 @@ export type DataRequest =
   | StoreRequest
   | OperationRequest
   | ClusterRequest
+  | MonitoringRequest
   | StandbyRequest
   | AccountRequest;
 
@@ -87,6 +93,7 @@ export interface Answers
     StoreAnswers,
     OperationAnswers,
     ClusterAnswers,
+    MonitoringAnswers,
     StandbyAnswers,
     AccountAnswers {}
 
@@ -104,6 +111,7 @@ type Rows = typeof KEY_ROWS &
   typeof STORE_ROWS &
   typeof OPERATION_ROWS &
   typeof CLUSTER_ROWS &
+  typeof MONITORING_ROWS &
   typeof STANDBY_ROWS &
   typeof ACCOUNT_ROWS;
 
@@ -122,6 +130,7 @@ const ROWS: Rows = {
   ...STORE_ROWS,
   ...OPERATION_ROWS,
   ...CLUSTER_ROWS,
+  ...MONITORING_ROWS,
   ...STANDBY_ROWS,
   ...ACCOUNT_ROWS,
 };
@@ -155,7 +164,7 @@ function completeRow(type: RequestType): RequestFormat {
   const kind = { code, name, isWrite: row.isWrite === true, isBound: scope === "transaction" };
   const targets = row.targets.map((target) => {
     const { operation = type } = target;
-    const granted = operation === "createWithOptions" ? "admin" : ROWS[operation].access;
+    const granted = operation in ROWS ? ROWS[operation as RequestType].access : "admin";
     return completeTarget(target, { operation, access: granted });
   });
   return {

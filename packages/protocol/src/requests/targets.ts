@@ -10,7 +10,7 @@ import type { DataRequest, RequestType } from "./requests.ts";
 export type Access = "read" | "write" | "admin";
 
 /** A name among the `operations` of a grant. */
-export type Operation = RequestType | "createWithOptions";
+export type Operation = RequestType | "createWithOptions" | "metrics";
 
 type Check = "authorize" | "roles" | "audit";
 

@@ -15,7 +15,7 @@ import {
   splitHeldRole,
 } from "@kvs/protocol";
 
-const ROUTES = ["health", "metrics", "cluster"] as const;
+const ROUTES = ["cluster"] as const;
 
 export type Operation = RequestOperation | (typeof ROUTES)[number];
 
@@ -87,7 +87,10 @@ const OF_READ_WRITE: readonly Operation[] = [
 
 export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<string, Grant[]>([
   ["admin", [{ access: "admin" }]],
-  ["backup", [{ access: "admin", operations: ["copy", "checkpoint", "follow", "standbyStatus"] }]],
+  [
+    "backup",
+    [{ access: "admin", operations: ["copy", "checkpoint", "follow", "standbyStatus", "backups"] }],
+  ],
   [
     "monitor",
     [
@@ -99,6 +102,7 @@ export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<str
           "cluster",
           "stats",
           "standbyStatus",
+          "backups",
           "operations",
           "top",
           "slowQueries",

@@ -21,8 +21,8 @@ import {
   storeContents,
 } from "@kvs/archive/core";
 import { CLUSTER_BACKUPS } from "@kvs/codec";
-import { type Timer, isKvsError } from "@kvs/env";
-import { type HostedDatabase } from "@kvs/protocol";
+import { type Timer, isKvsError, withoutCode } from "@kvs/env";
+import { type BackupOverview, type HostedDatabase } from "@kvs/protocol";
 import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine";
 import { type LogIndex } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
@@ -44,6 +44,7 @@ import {
   type StartBackup,
 } from "./node-backup.ts";
 import { RaftCommitStream } from "./raft-commit-stream.ts";
+import { WindowCache } from "./window-cache.ts";
 
 /** The position is saved when the archived log before it has this length, or this share of the hold's limit if that is less. */
 const SAVE = { bytesMax: 1 << 20, share: 1 / 16, bytesMin: 4096 } as const;
@@ -83,6 +84,7 @@ class ClusterBackup implements NodeBackup {
   readonly #options: ClusterBackupOptions;
   readonly #limits: Limits;
   readonly #hold: LogHold;
+  readonly #window: WindowCache;
   readonly #unsubscribe: () => void;
   #leading: Leading | undefined;
   /** Resolves when the writers of earlier terms have stopped. */
@@ -96,6 +98,7 @@ class ClusterBackup implements NodeBackup {
     this.#options = options;
     this.#limits = { holdBytes, saveBytes };
     this.#hold = new LogHold(deps, holdBytes);
+    this.#window = new WindowCache(deps.environment, options);
     this.#unsubscribe = deps.replica.leadership.onChange(() => this.#followLeadership());
     this.#followLeadership();
   }
@@ -118,6 +121,22 @@ class ClusterBackup implements NodeBackup {
     return { ...status, state: status.state, heldBytes };
   }
 
+  async overview(): Promise<Omit<BackupOverview, "node">> {
+    const { target, keyProvider } = this.#options;
+    const writer = this.#leading?.writer;
+    const listed = writer && (await this.#window.read(() => writer.status()));
+    const { state, lagMs, lastProofMs, error } = this.status();
+    return {
+      state,
+      target: target.url,
+      isEncrypted: keyProvider !== undefined,
+      lagMs: lagMs && Math.round(lagMs),
+      lastProofMs,
+      error: error && { code: error.code, message: withoutCode(error) },
+      ...listed,
+    };
+  }
+
   async catchUp(): Promise<void> {
     const writer = this.#leading?.writer;
     if (writer === undefined) return;
@@ -134,6 +153,7 @@ class ClusterBackup implements NodeBackup {
     await this.#leading?.writer.close(CLOSE_MS);
     this.#unsubscribe();
     this.#hold.close();
+    await this.#window.close();
     await this.#stopped;
   }
 

@@ -1,5 +1,6 @@
 /** What the rest of the server knows of backups. The code behind it is `@kvs/server/backup`, which is loaded on demand. */
 import type { Environment, KvsError } from "@kvs/env";
+import type { BackupOverview } from "@kvs/protocol";
 import type { LogIndex, RaftNode } from "@kvs/raft";
 import type { WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import type { Timelines } from "../follow/timelines.ts";
@@ -30,6 +31,8 @@ export interface NodeBackup {
   /** Whether a long part of the log waits for the target, so that shrinking the log would gain little. */
   holdsLongLog(): boolean;
   status(): NodeBackupStatus;
+  /** The status with the target, and on the leader with the restore window. It waits briefly for the target at most. */
+  overview(): Promise<Omit<BackupOverview, "node">>;
   /** On the leader: waits for a short time until all commits are in the target. It does not throw. */
   catchUp(): Promise<void>;
   /** On the leader, uploads what is left, for a bounded time. Call it while the node can still commit. It does not throw. */

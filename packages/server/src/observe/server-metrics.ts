@@ -133,7 +133,8 @@ export function addClusterMetrics(registry: Metrics, cluster: ClusterControl): v
   addSurvivalMetrics(registry, () => cluster.status());
 }
 
-function lagOf({ members, commitIndex }: ClusterStatus): number {
+/** The entries that the member furthest behind lacks, as the leader knows; 0 on other nodes. */
+export function lagOf({ members, commitIndex }: ClusterStatus): number {
   const lags = members.map(({ matchIndex = commitIndex }) => commitIndex - matchIndex);
   return Math.max(0, ...lags);
 }

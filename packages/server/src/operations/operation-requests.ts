@@ -16,7 +16,7 @@ import { type Caller, type Guard } from "../connection/guard.ts";
 import { type Asker, type Operation, type Subject } from "./operation.ts";
 import { type Blockage, type OperationRegistry } from "./operation-registry.ts";
 import { type RequestText, shortName, textOf, textOfRequest } from "./request-text.ts";
-import { TrackedExecutor } from "./tracked-executor.ts";
+import { type OwnRequests, TrackedExecutor } from "./tracked-executor.ts";
 
 /** An operation takes up to 10 KB of an answer, and a connection 1 KB. */
 const OPERATIONS_MAX = 1000;
@@ -26,8 +26,16 @@ export class OperationRequests {
   readonly #registry: OperationRegistry;
   readonly #access: Access;
   readonly #nodeName: () => string;
+  readonly #others: OwnRequests;
 
-  constructor(registry: OperationRegistry, access: Access, nodeName: () => string) {
+  /** @param others Answers further requests about this node. */
+  constructor(
+    registry: OperationRegistry,
+    access: Access,
+    nodeName: () => string,
+    others: OwnRequests,
+  ) {
+    this.#others = others;
     this.#registry = registry;
     this.#access = access;
     this.#nodeName = nodeName;
@@ -41,7 +49,7 @@ export class OperationRequests {
     if (request.type === "operations") return this.#list(request, caller.principal);
     if (request.type === "killOperation") return this.#kill(request.id, caller);
     if (request.type === "connections") return this.#connections(request, caller.principal);
-    if (request.type !== "top") return undefined;
+    if (request.type !== "top") return this.#others(request, caller);
     return { node: this.#nodeName(), collections: this.#registry.usage.list() };
   };
 

@@ -267,6 +267,11 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return this.#deps.backup?.status();
   }
 
+  /** The answer to the request `backups`; `undefined` if this node takes no part in a continuous backup. */
+  backupOverview(): ReturnType<NodeBackup["overview"]> | undefined {
+    return this.#deps.backup?.overview();
+  }
+
   /** Whether a leader of this cluster has ever begun a continuous backup. False if the data cannot be read at the moment. */
   async wasBackedUp(): Promise<boolean> {
     const { replica, roster } = this.#deps;

@@ -1,0 +1,99 @@
+import { json } from "../reply.ts";
+import { type Route } from "../route.ts";
+import { COUNT, FLAG, NUMBER, OBJECT, TEXT, choice, described, listOf, output } from "../schema.ts";
+
+const SAMPLE = output(
+  {
+    atMs: NUMBER,
+    readsPerSecond: NUMBER,
+    writesPerSecond: NUMBER,
+    errorsPerSecond: NUMBER,
+    connections: COUNT,
+  },
+  {
+    latencyP50Ms: NUMBER,
+    latencyP99Ms: NUMBER,
+    lagEntries: COUNT,
+    lagMs: NUMBER,
+    processorPercent: NUMBER,
+    memoryBytes: COUNT,
+    diskBytes: COUNT,
+    cacheHitPercent: NUMBER,
+  },
+);
+
+const EVENT = output({ atMs: NUMBER, type: TEXT, member: TEXT, term: COUNT }, { role: TEXT });
+const FAILURE = output({ code: TEXT, message: TEXT });
+
+const WINDOW = output({
+  listedMs: NUMBER,
+  ranges: listOf(output({ timeline: COUNT, fromMs: NUMBER, toMs: NUMBER, isNewest: FLAG })),
+  fullBackups: listOf(
+    output({ timeline: COUNT, completedMs: NUMBER, bytes: COUNT, storedBytes: COUNT }),
+  ),
+  problems: listOf(FAILURE),
+});
+
+export const MONITORING_ROUTES: readonly Route[] = [
+  {
+    name: "getHealth",
+    at: "GET /health",
+    summary: "Gives a node's health checks. The status is 200 even if one fails.",
+    requests: ["health"],
+    answers: {
+      200: output({
+        status: choice("healthy", "degraded", "unhealthy"),
+        node_id: TEXT,
+        role: TEXT,
+        replication_status: TEXT,
+        checks: OBJECT,
+      }),
+    },
+    takesNode: true,
+    run: async (call) => json(await call.execute({ type: "health" }, {})),
+  },
+  {
+    name: "getHistory",
+    at: "GET /history",
+    summary: "Gives a node's load in the last hour, and the elections that it has seen.",
+    requests: ["history"],
+    query: { after: described(TEXT, "The `next` of an earlier answer. Default: everything.") },
+    answers: {
+      200: output({
+        node: TEXT,
+        nowMs: NUMBER,
+        intervalMs: COUNT,
+        samples: listOf(SAMPLE),
+        events: listOf(EVENT),
+        next: TEXT,
+      }),
+    },
+    takesNode: true,
+    async run(call) {
+      const after = call.asked.query["after"] as string | undefined;
+      return json(await call.execute({ type: "history", after }, {}));
+    },
+  },
+  {
+    name: "getBackups",
+    at: "GET /backups",
+    summary: "Describes the continuous backup, and the times to which it can restore.",
+    requests: ["backups"],
+    answers: {
+      200: output(
+        { node: TEXT, state: choice("off", "following", "starting", "ok", "failing") },
+        {
+          target: TEXT,
+          isEncrypted: FLAG,
+          lagMs: COUNT,
+          lastProofMs: NUMBER,
+          error: FAILURE,
+          window: WINDOW,
+          windowError: FAILURE,
+        },
+      ),
+    },
+    isOfLeader: true,
+    run: async (call) => json(await call.execute({ type: "backups" }, {})),
+  },
+];

@@ -1,0 +1,112 @@
+import { type Clock } from "@kvs/env";
+import { type ClusterMember, type ClusterStatus, requestKind } from "@kvs/protocol";
+import { expect, test } from "vitest";
+import { SoleNode } from "../src/cluster-control.ts";
+import { NodeMonitor } from "../src/observe/node-monitor.ts";
+import { type ResourceUsage } from "../src/observe/node-sample.ts";
+import { ServerMetrics } from "../src/observe/server-metrics.ts";
+
+const [GET, PUT, WATCH] = [10, 11, 90].map((code) => requestKind(code)!);
+
+function makeNode(startMs = 1_000_000) {
+  const cluster = new SoleNode("n1", () => "n1:5000");
+  const node = { status: cluster.status(), usage: {} as ResourceUsage, nowMs: startMs };
+  cluster.status = (): ClusterStatus => node.status;
+  const metrics = new ServerMetrics();
+  const monitor = new NodeMonitor({
+    clock: { wallMs: () => node.nowMs } as Clock,
+    registry: metrics.registry,
+    cluster,
+    health: () => Promise.reject(new Error("nobody asks")),
+    resourceUsage: () => node.usage,
+    keepsHistory: true,
+  });
+  const pass = (ms: number, stepMs = 250): void => {
+    for (let left = ms; left > 0; left -= stepMs) monitor.sweep((node.nowMs += stepMs));
+  };
+  return Object.assign(node, { metrics, monitor, pass });
+}
+
+test("a sample has the rates and quantiles of its own interval, without requests that wait for changes", () => {
+  const node = makeNode();
+  node.usage = { processorMs: 100, cacheHits: 50, cacheMisses: 50 };
+  node.metrics.took(GET!, 5000, 1000);
+  node.pass(5000);
+  node.metrics.took(GET!, 0.7, 90);
+  node.metrics.took(PUT!, 7, 10);
+  node.metrics.took(WATCH!, 1000, 50);
+  node.metrics.error("CONFLICT");
+  node.usage = { processorMs: 2600, cacheHits: 140, cacheMisses: 60, memoryBytes: 7 };
+
+  node.pass(5000);
+
+  expect(node.monitor.history().samples.at(-1)).toEqual({
+    atMs: 1_010_000,
+    readsPerSecond: 18,
+    writesPerSecond: 2,
+    errorsPerSecond: 0.2,
+    latencyP50Ms: 0.778,
+    latencyP99Ms: 9.5,
+    connections: 0,
+    lagEntries: 0,
+    processorPercent: 50,
+    memoryBytes: 7,
+    cacheHitPercent: 90,
+  });
+});
+
+test("an idle interval has no latency, and counters that start anew give no figure", () => {
+  const node = makeNode();
+  node.usage = { cacheHits: 50, cacheMisses: 50 };
+  node.pass(5000);
+  node.usage = { cacheHits: 5, cacheMisses: 60 };
+
+  node.pass(5000);
+
+  const { latencyP99Ms, cacheHitPercent } = node.monitor.history().samples.at(-1)!;
+  expect([latencyP99Ms, cacheHitPercent]).toEqual([undefined, undefined]);
+});
+
+test("a node keeps one hour, and gives what is newer than an answer of the same run", () => {
+  const node = makeNode();
+  node.pass(7_200_000, 5000);
+  const all = node.monitor.history();
+  node.pass(10_000);
+  const restarted = makeNode(node.nowMs);
+  restarted.pass(15_000);
+
+  expect(all.samples).toHaveLength(720);
+  expect(node.monitor.history(all.next)).toMatchObject({ samples: { length: 2 }, events: [] });
+  expect(restarted.monitor.history(all.next).samples).toHaveLength(3);
+  for (const after of ["", "x", "1000000-x-x", "1000000-99999-99999"]) {
+    expect(node.monitor.history(after).samples).toHaveLength(720);
+  }
+});
+
+test("members that come, change, fall silent and go are events, and a short silence is none", () => {
+  const node = makeNode();
+  const [self] = node.status.members;
+  const show = (ms: number, other?: Partial<ClusterMember>): void => {
+    const others = other === undefined ? [] : [{ ...self!, name: "n2", ...other }];
+    node.status = { ...node.status, members: [self!, ...others] };
+    node.pass(ms);
+  };
+
+  show(250);
+  show(2000, { role: "joining", isActive: false });
+  show(500, { isActive: false });
+  show(250, {});
+  show(5000, { isActive: false });
+  show(250, {});
+  show(250);
+
+  expect(node.monitor.history().events.map(({ type, member }) => `${type} ${member}`)).toEqual([
+    "started n1",
+    "leaderElected n1",
+    "memberAdded n2",
+    "memberChanged n2",
+    "memberSilent n2",
+    "memberAnswers n2",
+    "memberRemoved n2",
+  ]);
+});
