@@ -97,6 +97,18 @@ catalog:
   # The tests of the HTTP API check its OpenAPI document, and its answers against that.
   "@seriousme/openapi-schema-validator": 2.11.0
   ajv: 8.21.0
+  # The web console, and the tests that drive it in a browser.
+  "@codemirror/autocomplete": 6.20.4
+  "@codemirror/commands": 6.11.2
+  "@codemirror/lang-javascript": 6.2.5
+  "@codemirror/language": 6.13.1
+  "@codemirror/state": 6.7.6
+  "@codemirror/view": 6.44.5
+  "@lezer/highlight": 1.2.5
+  preact: 11.3.0
+  uplot: 1.6.32
+  axe-core: 4.14.1
+  playwright-core: 1.66.1
   # For examples/.
   "@hono/node-server": 2.2.0
   "@hono/zod-validator": 0.9.1

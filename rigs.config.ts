@@ -23,6 +23,7 @@ interface Program {
 
 /** By the names of their files. A new rig adds its programs here. */
 const PROGRAMS = {
+  chromium: { variable: "CHROMIUM_PROGRAM", debian: "chromium" },
   debootstrap: { variable: "DEBOOTSTRAP_PROGRAM", debian: "debootstrap" },
   "docker-compose": { variable: "COMPOSE_PROGRAM", conda: ["docker-compose"] },
   minio: { variable: "MINIO_PROGRAM", conda: ["minio-server"] },

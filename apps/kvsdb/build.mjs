@@ -7,6 +7,7 @@
  *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
  *     dist/*-worker.js                    the threads that it may start, for its sockets and for compression
  *     dist/worker.js, worker.cjs          the thread of a `MongoMemoryServer`, which runs the same script
+ *     dist/console/                       the files of the web console
  *     dist/types/                         declarations of what the entries name, and of nothing else
  *     dist/THIRD-PARTY-LICENSES.txt       of the libraries that are in the files
  *
@@ -25,6 +26,7 @@ import {
   sources,
   withStaticImports,
 } from "./bundling.mjs";
+import { buildConsole } from "../../packages/console/build.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 /** What users import, by the name of its file. */
@@ -41,6 +43,7 @@ const dist = resolve(process.argv[2] ?? root, "dist");
 
 rmSync(dist, { recursive: true, force: true });
 const bundled = [...(await bundle()), ...(await bundleServer())];
+bundled.push(...(await buildConsole(join(dist, "console"), bundleOptions.plugins)));
 cpSync(join(here, "programs"), dist, { recursive: true });
 await bundleLibrary();
 for (const name of ENTRIES) writeFileSync(join(dist, `${name}.cjs`), commonJsEntry(name));

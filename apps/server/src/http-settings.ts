@@ -6,9 +6,11 @@ import type { Setting } from "./settings.ts";
 export interface HttpConfig {
   /** Absent: on. */
   readonly httpApi?: "on" | "off";
+  /** Absent: on. */
+  readonly console?: "on" | "off";
 }
 
-export const HTTP_SETTINGS: { readonly httpApi: Setting<"on" | "off"> } = {
+export const HTTP_SETTINGS: Readonly<Record<keyof HttpConfig, Setting<"on" | "off">>> = {
   httpApi: {
     path: "network.http_api",
     variable: "KVS_HTTP_API",
@@ -17,7 +19,24 @@ export const HTTP_SETTINGS: { readonly httpApi: Setting<"on" | "off"> } = {
     schema: withSynonyms(choice("on", "off"), { true: "on", false: "off" }),
     fallback: "on",
   },
+  console: {
+    path: "network.console",
+    variable: "KVS_CONSOLE",
+    flag: "--console <when>",
+    description: "the web console at /, on the same port: on or off; it needs the HTTP API",
+    schema: withSynonyms(choice("on", "off"), { true: "on", false: "off" }),
+    fallback: "on",
+  },
 };
+
+export function hasConsole(config: HttpConfig): boolean {
+  return config.httpApi !== "off" && config.console !== "off";
+}
+
+export function consoleFilesOf(config: HttpConfig): ServerOptions["consoleFiles"] {
+  if (!hasConsole(config)) return undefined;
+  return async () => (await import("@kvs/console")).readConsoleFiles();
+}
 
 /** The code of the API is loaded at its first request, so that no start waits for it. */
 export function httpGatewayOf(

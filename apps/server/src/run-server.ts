@@ -26,7 +26,7 @@ import {
 } from "@kvs/server";
 import { auditOptionsOf } from "./audit-settings.ts";
 import { isEverywhere } from "./contradictions.ts";
-import { httpGatewayOf } from "./http-settings.ts";
+import { consoleFilesOf, httpGatewayOf } from "./http-settings.ts";
 import { limitOptions } from "./limit-settings.ts";
 import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
 import { type LoadedSite, loadOtherSite } from "./load-other-site.ts";
@@ -151,6 +151,7 @@ async function serveNode(
     login: await loginOptionsOf(config, node.accounts.hasAccounts),
     allowedOrigins: listOf(config.allowedOrigins),
     httpGateway: httpGatewayOf(environment, config),
+    consoleFiles: consoleFilesOf(config),
     nodeId: node.name,
     audit: await auditOptionsOf(config),
     ...limitOptions(config),

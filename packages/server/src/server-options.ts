@@ -51,6 +51,8 @@ export interface ServerOptions {
   readonly authorize?: Authorize;
   /** Makes the gateway that answers HTTP under `/v1`, at the first such request. Default: there is no HTTP API. */
   readonly httpGateway?: (() => HttpGateway | Promise<HttpGateway>) | undefined;
+  /** Reads the files of the web console, at its first visit. The console needs the HTTP API. Default: there is no console. */
+  readonly consoleFiles?: (() => Promise<ReadonlyMap<string, Uint8Array>>) | undefined;
   /** Where and what to audit. Default: there is no audit log. */
   readonly audit?: AuditOptions | undefined;
   /** Name of this node in health and handshakes. Default: `node-1`. */
@@ -176,6 +178,7 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   allowedOrigins: true,
   authorize: true,
   httpGateway: true,
+  consoleFiles: true,
   audit: true,
   nodeId: true,
   clusterControl: true,

@@ -27,6 +27,7 @@ import { AuditLog } from "./audit/audit-log.ts";
 import { Access, accountsOf } from "./access/access.ts";
 import { AccountRequests } from "./access/account-requests.ts";
 import { SoleNode } from "./cluster-control.ts";
+import { ConsoleSite, isConsoleRequest } from "./console-site.ts";
 import { HttpLogin } from "./login/http-login.ts";
 import { Logins } from "./login/logins.ts";
 import { OperationRegistry } from "./operations/operation-registry.ts";
@@ -104,6 +105,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   /** Absent if the server has no HTTP API. It makes one at the first request. */
   readonly #makeHttpApi: (() => HttpApi) | undefined;
   #httpApi: HttpApi | undefined;
+  readonly #console: ConsoleSite | undefined;
   /** Refused web pages that were logged. */
   readonly #refusedPages = new Set<string>();
   #listener: Listener | undefined;
@@ -177,6 +179,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     const shared = this.#sharedWithGateways(options);
     this.#gateways = new Gateways(shared);
     this.#makeHttpApi = this.#httpApiMaker(shared, options);
+    this.#console = options.consoleFiles && new ConsoleSite(environment, options.consoleFiles);
     this.#addMetrics(options);
     this.#monitor = this.#makeMonitor(options);
   }
@@ -437,6 +440,7 @@ export class Server extends ManyFields implements AsyncDisposable {
 
   async #answerHttp(request: HttpRequest): Promise<HttpResponse> {
     const { headers } = request;
+    if (this.#console && isConsoleRequest(request)) return this.#console.answer(request);
     if (!this.#origins.mayAsk(request)) {
       this.#tellOfPage(headers);
       return refusePage();

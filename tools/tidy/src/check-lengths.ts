@@ -44,7 +44,7 @@ function checkRatchet(tree: SourceTree, ratchet: ReadonlyMap<string, number>): F
 }
 
 function measureLengths(tree: SourceTree): Map<string, number> {
-  const sources = tree.files.filter((file) => /\.(?:ts|mts|cts|mjs|js)$/.test(file));
+  const sources = tree.files.filter((file) => /\.(?:ts|tsx|css|mts|cts|mjs|js)$/.test(file));
   return new Map(sources.map((file) => [file, countLines(tree.read(file))]));
 }
 

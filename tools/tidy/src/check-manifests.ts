@@ -1,5 +1,6 @@
 import { allowedPackages } from "./check-layers.ts";
 import { type Finding } from "./finding.ts";
+import { LAYERS } from "./layers.ts";
 import { type Manifest, listProjects, type Project } from "./project.ts";
 import { type SourceTree } from "./source-tree.ts";
 
@@ -186,11 +187,13 @@ function checkBundled(
   }
 }
 
-/** Libraries that packages and apps need. */
+/** Libraries that packages and apps need. The console's are bundled when it is built, so it has no `dependencies`. */
 function listBundled(projects: readonly Project[]): string[] {
   const names = projects
     .filter(({ kind }) => kind !== "tool")
-    .flatMap(({ manifest }) => Object.keys(manifest.dependencies ?? {}));
+    .flatMap(({ name, manifest }) =>
+      name === "console" ? LAYERS[name]!.externals : Object.keys(manifest.dependencies ?? {}),
+    );
   return [...new Set(names)].filter((name) => !name.startsWith("@kvs/"));
 }
 

@@ -17,7 +17,7 @@ interface WordList {
 
 /** These hold the words in order to ban or to test them; licences are not our words. */
 const EXEMPT = [WORDS_FILE, "tools/tidy/test/", "LICENSE"];
-const TEXT_FILE = /\.(?:ts|mts|cts|mjs|js|json|md|yaml|yml|txt)$|(?:^|\/)run$/;
+const TEXT_FILE = /\.(?:ts|tsx|css|mts|cts|mjs|js|json|md|yaml|yml|txt)$|(?:^|\/)run$/;
 
 /** No file uses a banned word, and no file or folder has a banned name. */
 export function checkWords(tree: SourceTree): Finding[] {

@@ -82,6 +82,24 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   http: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
   // It needs `TextDecoder`, which Node.js and browsers both have, and takes no part in simulations.
   transfer: { imports: ["env", "codec"], testImports: [], externals: [], isPure: false },
+  // Its sources run in browsers, and reach the server only over HTTP.
+  console: {
+    imports: ["env", "codec", "transfer"],
+    testImports: [],
+    externals: [
+      "preact",
+      "uplot",
+      "@codemirror/autocomplete",
+      "@codemirror/commands",
+      "@codemirror/lang-javascript",
+      "@codemirror/language",
+      "@codemirror/state",
+      "@codemirror/view",
+      "@lezer/highlight",
+    ],
+    areas: [{ folder: "wiring/", imports: [], externals: ["node:*"] }],
+    isPure: false,
+  },
   level: pure(["env", "codec", "txn"], {
     externals: ["abstract-level"],
     areas: [wiring("env", "codec", "txn")],
@@ -139,6 +157,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   ],
   "tools/chaos": ["bson", "commander", "node:*"],
   "tools/conformance": ["commander", "kvsdb", "node:*", "zod", "zod/mini"],
+  "tools/console": ["axe-core", "playwright-core", "node:*"],
   "tools/devtools": ["esbuild", "node:*"],
   "tools/mutants": ["@stryker-mutator/instrumenter", "commander", "node:*", "vitest"],
   "tools/oracle": ["bson", "commander", "mongodb", "node:*"],

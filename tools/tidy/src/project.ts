@@ -55,7 +55,7 @@ export function listProjects(tree: SourceTree): Project[] {
 /** Source and test files of a project, TypeScript only. */
 export function listSources(tree: SourceTree, project: Project): string[] {
   return tree.files.filter(
-    (file) => file.startsWith(`${project.folder}/`) && /\.(ts|mts|cts)$/.test(file),
+    (file) => file.startsWith(`${project.folder}/`) && /\.(ts|tsx|mts|cts)$/.test(file),
   );
 }
 

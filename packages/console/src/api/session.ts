@@ -1,0 +1,27 @@
+import { createContext } from "preact";
+import { useContext } from "preact/hooks";
+import { type Api } from "./api.ts";
+
+/** The answer of `GET /v1/me`. */
+export interface Caller {
+  readonly type: "anonymous" | "user" | "key" | "jwt" | "node";
+  readonly name: string;
+  readonly roles: readonly string[];
+}
+
+export interface Session {
+  readonly api: Api;
+  readonly caller: Caller;
+  readonly logOut: () => void;
+}
+
+export const SessionContext = createContext<Session | undefined>(undefined);
+
+export function useSession(): Session {
+  return useContext(SessionContext)!;
+}
+
+/** The client, with the credentials of the user. */
+export function useApi(): Api {
+  return useSession().api;
+}

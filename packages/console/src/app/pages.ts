@@ -1,0 +1,34 @@
+/** The pages of the console, in the order of the sidebar. The first one is where it opens. */
+import { type ComponentType } from "preact";
+import { type IconName } from "../ui/icon.tsx";
+
+export interface PageEntry {
+  /** The first segment of its routes. The page reads the others with `useRoute`. */
+  readonly name: string;
+  readonly title: string;
+  readonly icon: IconName;
+  /** The code of a page is loaded at its first visit. */
+  readonly load: () => Promise<ComponentType>;
+}
+
+const DATA: readonly PageEntry[] = [];
+
+const QUERIES: readonly PageEntry[] = [];
+
+const CLUSTER: readonly PageEntry[] = [];
+
+const ACCESS: readonly PageEntry[] = [
+  {
+    name: "users",
+    title: "Users",
+    icon: "user",
+    load: async () => (await import("../pages/access/users-page.tsx")).UsersPage,
+  },
+];
+
+export const PAGE_GROUPS: Readonly<Record<string, readonly PageEntry[]>> = {
+  Data: DATA,
+  Queries: QUERIES,
+  Cluster: CLUSTER,
+  Access: ACCESS,
+};

@@ -1,0 +1,32 @@
+/** Numbers and times as every page shows them. The console is in English, so its numbers are, too. */
+const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+const SHORT = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
+const BYTE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
+
+/** 1,234,567 */
+export function formatCount(count: number | bigint): string {
+  return WHOLE.format(count);
+}
+
+/** 1.18 MiB */
+export function formatBytes(bytes: number): string {
+  let power = 0;
+  while (bytes >= 1000 * 1024 ** power && power < BYTE_UNITS.length - 1) power++;
+  return `${SHORT.format(bytes / 1024 ** power)} ${BYTE_UNITS[power]}`;
+}
+
+/** 0.25 ms, 1.5 s, 12 min, 3.5 h, 30 days */
+export function formatDuration(timeMs: number): string {
+  if (timeMs < 1000) return `${SHORT.format(timeMs)} ms`;
+  if (timeMs < 120_000) return `${SHORT.format(timeMs / 1000)} s`;
+  if (timeMs < 7_200_000) return `${WHOLE.format(timeMs / 60_000)} min`;
+  if (timeMs < 172_800_000) return `${SHORT.format(timeMs / 3_600_000)} h`;
+  return `${WHOLE.format(timeMs / 86_400_000)} days`;
+}
+
+/** 2026-03-14 09:26:53, in the browser's time zone. */
+export function formatTime(wallMs: number): string {
+  const local = new Date(wallMs - new Date(wallMs).getTimezoneOffset() * 60_000);
+  if (Number.isNaN(local.getTime())) return String(wallMs);
+  return local.toISOString().slice(0, -5).replace("T", " ");
+}

@@ -1,0 +1,1 @@
+export { readConsoleFiles } from "./console-files.ts";
