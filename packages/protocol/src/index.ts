@@ -123,6 +123,13 @@ export {
   requestKind,
 } from "./requests/requests.ts";
 export { type AuditMembers } from "./requests/request-row.ts";
+export {
+  locationAdvice,
+  locationText,
+  memberAdvice,
+  returnNotice,
+  survivalText,
+} from "./api/cluster-advice.ts";
 export { type Access, type Operation, type Target } from "./requests/targets.ts";
 export {
   type BackupOverview,

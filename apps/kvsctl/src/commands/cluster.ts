@@ -1,9 +1,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectedDatabase } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
-import type { ClusterMember, ClusterStatus, ReadReplicaStatus } from "@kvs/protocol";
+import {
+  type ClusterMember,
+  type ClusterStatus,
+  type ReadReplicaStatus,
+  locationAdvice,
+  locationText,
+  memberAdvice,
+  returnNotice,
+  survivalText,
+} from "@kvs/protocol";
 import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
-import { locationAdvice, locationText, returnNotice, survivalText } from "./cluster-survival.ts";
 
 /** Time for the leader to say what it knows. */
 const LEADER_MS = 1000;
@@ -38,7 +46,8 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
     const prefers = preferredRegion === undefined ? "" : `, preferred region ${preferredRegion}`;
     await output.line(`${leads}, term ${term}${prefers}`);
     if (survival !== undefined) await output.line(survivalText(survival));
-    for (const advice of [...locationAdvice(status), ...adviceOn(status)]) await output.say(advice);
+    for (const advice of [...locationAdvice(status), ...memberAdvice(status)])
+      await output.say(advice);
     if (role === "leader") return undefined;
     return output.line(`(as ${nodeName} knows it; how far each is, only the leader knows)`);
   });
@@ -47,31 +56,6 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
 function replicaRow(replica: ReadReplicaStatus): readonly string[] {
   const { name, address, source, lagMs } = replica;
   return [name, address, locationText(replica), source, lagMs === undefined ? "" : `${lagMs} ms`];
-}
-
-/** What to do about nodes that do not take part. */
-function adviceOn(status: ClusterStatus): readonly string[] {
-  const { founding, nodeName } = status;
-  if (founding?.isDone === false) {
-    const missing = status.members.filter(({ id }) =>
-      founding.founders.every((each) => each.id !== id),
-    );
-    const names = missing.map(({ name }) => name).join(", ");
-    return [
-      `${nodeName} holds no data and waits for the other founders${names === "" ? "" : `: start ${names}`}`,
-    ];
-  }
-  if (status.leaderName === undefined) {
-    return [
-      "a majority of the nodes must be up and reach each other; their logs say whom they miss",
-    ];
-  }
-  return status.members
-    .filter(({ isActive }) => isActive === false)
-    .map(
-      ({ name }) =>
-        `${name}: start it again; if its data are lost: kvsctl cluster add --name ${name}`,
-    );
 }
 
 /** What the leader knows, for only it knows how far the others are; else what the asked node knows. */

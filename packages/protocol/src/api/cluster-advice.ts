@@ -1,4 +1,5 @@
-import type { ClusterMember, ClusterStatus, Survival } from "@kvs/protocol";
+/** The status of a cluster in words, which kvsctl and the console share. */
+import type { ClusterMember, ClusterStatus, Survival } from "../wire/cluster-status.ts";
 
 /** A member's region and zone as `eu/a`, or the one that it has; "" if it has none. */
 export function locationText({ region, zone }: Pick<ClusterMember, "region" | "zone">): string {
@@ -22,8 +23,6 @@ export function survivalText({ largest, nodes, zones, regions }: Survival): stri
 /** What is wrong with the cluster's locations, and what to do about it. */
 export function locationAdvice(status: ClusterStatus): readonly string[] {
   const { members, survival, preferredRegion } = status;
-  const namesOf = (some: readonly ClusterMember[]): string =>
-    some.map(({ name }) => name).join(", ");
   const advice: string[] = [];
   if (survival !== undefined && survival.largest !== survival.possible) {
     const cure = members.some(({ isActive }) => isActive === false)
@@ -65,4 +64,33 @@ export function returnNotice(
     `${leaderName} is outside the preferred region ${preferredRegion}: leadership returns there after ten seconds or more. ` +
     "To move it for good, change --preferred-region."
   );
+}
+
+/** What to do about founders, a leader or members that are missing. */
+export function memberAdvice(status: ClusterStatus): readonly string[] {
+  const { founding, nodeName } = status;
+  if (founding?.isDone === false) {
+    const missing = status.members.filter(({ id }) =>
+      founding.founders.every((each) => each.id !== id),
+    );
+    const names = namesOf(missing);
+    return [
+      `${nodeName} holds no data and waits for the other founders${names === "" ? "" : `: start ${names}`}`,
+    ];
+  }
+  if (status.leaderName === undefined) {
+    return [
+      "a majority of the nodes must be up and reach each other; their logs say whom they miss",
+    ];
+  }
+  return status.members
+    .filter(({ isActive }) => isActive === false)
+    .map(
+      ({ name }) =>
+        `${name}: start it again; if its data are lost: kvsctl cluster add --name ${name}`,
+    );
+}
+
+function namesOf(members: readonly ClusterMember[]): string {
+  return members.map(({ name }) => name).join(", ");
 }
