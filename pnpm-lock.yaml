@@ -688,6 +688,9 @@ importers:
       '@kvs/codec':
         specifier: workspace:*
         version: link:../codec
+      '@kvs/env':
+        specifier: workspace:*
+        version: link:../env
       '@kvs/transfer':
         specifier: workspace:*
         version: link:../transfer
@@ -697,6 +700,9 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       preact:
         specifier: 'catalog:'
         version: 11.3.0
