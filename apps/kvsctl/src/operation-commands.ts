@@ -1,4 +1,5 @@
-import { type Command } from "commander";
+import { durationMsOf } from "@kvs/env";
+import { type Command, InvalidArgumentError } from "commander";
 import type * as Commands from "./commands/operations.ts";
 import type { Invocation } from "./invocation.ts";
 
@@ -38,7 +39,18 @@ export function addOperationCommands(
   program
     .command("slow-queries")
     .description("a node's slow queries by shape, with the index that would help")
-    .action(async (_flags, command: Command) =>
-      (await load()).listSlowQueries(invocationOf(command)),
+    .option(
+      "--threshold <time>",
+      "first set the time from which a query is slow, until the node restarts, such as 20ms; off: none is",
+      threshold,
+    )
+    .action(async (flags: { threshold?: number | "off" }, command: Command) =>
+      (await load()).listSlowQueries(invocationOf(command), flags.threshold),
     );
+}
+
+function threshold(text: string): number | "off" {
+  const ms = text === "off" ? text : durationMsOf(text);
+  if (ms !== undefined) return ms;
+  throw new InvalidArgumentError("Give a time such as 20ms or 2s, or off.");
 }

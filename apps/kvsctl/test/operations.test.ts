@@ -50,4 +50,6 @@ test("an operator finds the transaction that keeps a write waiting, and kills it
     inserts: { count: 1 },
   });
   expect(await run("slow-queries")).toContain("of queries that took 100 ms or more");
+  expect(await run("slow-queries --threshold 2s")).toContain("that took 2.0 s or more");
+  expect(await run("slow-queries --threshold off")).toContain("notes no slow queries");
 });

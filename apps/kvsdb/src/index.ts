@@ -184,6 +184,7 @@ export {
   type DeleteResult,
   type DocumentReadOptions,
   type FindOneOptions,
+  type IndexAdvice,
   type IndexDescription,
   type IndexFields,
   type IndexOptions,

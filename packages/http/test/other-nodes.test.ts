@@ -167,9 +167,22 @@ test("a request that waits beyond its deadline gets 504, and does not write late
     const copies = await Promise.all([send(), send()]);
     await ask("n1", `POST ${SHOP}/transactions/${transaction}/commit`);
 
-    expect(copies.map(outcomeOf).toSorted()).toEqual([
-      "409 TXN_LOCK_TIMEOUT",
-      "504 DEADLINE_EXCEEDED",
-    ]);
+    expect(copies.map(outcomeOf)).toEqual(["504 DEADLINE_EXCEEDED", "504 DEADLINE_EXCEEDED"]);
     expect((await ask("n1", `GET ${documents}/a`)).body).toEqual({ _id: "a", n: 1 });
+  }));
+
+test("a wait for a lock ends with the deadline, which comes before its own timeout", () =>
+  withNodes({ limits: { handshakeTimeoutMs: 400 } }, async ({ start, ask, until }) => {
+    const node = await start("n1", (own) => ReplicatedNode.open(own, member("n1")));
+    await until(() => node.isLeading);
+    const places = [`${SHOP}/keys/a`, `${SHOP}/collections/c/documents/a`];
+    const { transaction } = (await ask("n1", `POST ${SHOP}/transactions`)).body;
+    for (const place of places) await ask("n1", `PUT ${place}`, { n: 0 });
+    for (const place of places)
+      await ask("n1", `PUT ${place}?transaction=${transaction}`, { n: 1 });
+
+    const answers = await Promise.all(places.map((place) => ask("n1", `PUT ${place}`, { n: 2 })));
+
+    const late = { status: 504, body: { error: { code: "DEADLINE_EXCEEDED", outcome: "none" } } };
+    expect(answers).toMatchObject([late, late]);
   }));

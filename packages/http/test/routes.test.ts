@@ -450,8 +450,25 @@ test("an open transaction is listed and killed, and the node says what its colle
   ]);
   expect((await ask("GET /slowQueries")).body).toEqual({ queries: [] });
   expect((await ask(`GET ${orders}/indexUsage`)).body.indexes).toEqual([
-    { name: "_id_", count: 0 },
+    { name: "_id_", count: 0, bytes: expect.any(Number) },
   ]);
+});
+
+test("a slow query is listed with its index, and its example can be explained", async () => {
+  const visits = "/databases/slow/collections/visits";
+  const documents = Array.from({ length: 50 }, (_, n) => ({ n }));
+  await ask(`POST ${visits}/documents`, documents);
+  await ask("PUT /slowQueries/threshold", { thresholdMs: 0 });
+  await ask(`POST ${visits}/find`, { filter: { n: 7 }, limit: 5 });
+  await ask("PUT /slowQueries/threshold", {});
+
+  const { queries } = (await ask("GET /slowQueries")).body;
+  const example = await ask(`POST ${visits}/slowQueryExample`, { shape: queries[0].shape });
+
+  expect(queries).toMatchObject([{ collection: "visits", suggestedIndex: { n: 1 } }]);
+  expect(example.body).toEqual({ filter: { n: 7 }, limit: 5 });
+  expect((await ask(`POST ${visits}/explain`, example.body)).body.suggestedIndex).toEqual({ n: 1 });
+  expect((await ask(`POST ${visits}/slowQueryExample`, { shape: "other" })).status).toBe(404);
 });
 
 test("a killed transaction says why for a minute, and once", async () => {

@@ -16,7 +16,8 @@ export interface Command {
   /** The same text for all connections of one account. Cursors and sessions serve only the owner that opened them. */
   readonly owner: string;
   /** What the account may do beyond databases, whose executors check rights themselves. */
-  readonly caller: Pick<GatewayClient, "forward" | "isAdministrator" | "mayReadStats">;
+  readonly caller: Pick<GatewayClient, "forward" | "isAdministrator" | "mayReadStats"> &
+    Partial<Pick<GatewayClient, "mayFindIn" | "principal" | "remote" | "appName">>;
   /** Set when the connection has closed, or the command is killed. */
   readonly signal: CancelSignal;
   /** As `RequestContext.kill`. Absent for a command that reaches no data. */

@@ -104,6 +104,8 @@ export {
   type Executor,
   OpenBatches,
   type ReadConsistency,
+  type ObservedQuery,
+  type QueryObserver,
   type RequestContext,
   type RequestMethods,
   type TransactionExecutor,
@@ -181,6 +183,7 @@ export {
 export { readError, toKvsError, writeError, writeGoodbye } from "./wire/error-message.ts";
 export type {
   Explanation,
+  IndexAdvice,
   IndexRead,
   PipelineExplanation,
   PlanDescription,

@@ -163,6 +163,8 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   history: { "": [{ after: undefined }] },
   backups: { "": [{}] },
   slowQueries: { "": [{}] },
+  setSlowQueryThreshold: { "": [{ thresholdMs: 20 }] },
+  slowQueryExample: { "": [{ collection: "c", shape: "n $eq" }] },
   indexUsage: { "": [{ collection: "c" }] },
   validate: { "": [{ collection: "c" }] },
   accounts: { "": [{ of: "users" }], "for one's own password": [{ of: "password" }] },

@@ -66,9 +66,13 @@ export function showTop(invocation: Invocation): Promise<void> {
   });
 }
 
-export function listSlowQueries(invocation: Invocation): Promise<void> {
+export function listSlowQueries(invocation: Invocation, threshold?: number | "off"): Promise<void> {
   const { output } = invocation;
   return withNode(invocation, async (database) => {
+    if (threshold !== undefined)
+      await database
+        .operations()
+        .setSlowQueryThreshold(threshold === "off" ? undefined : threshold);
     const { thresholdMs, queries } = await database.operations().slowQueries();
     for (const query of queries) {
       if (output.isJson) await output.value(query);
@@ -76,7 +80,7 @@ export function listSlowQueries(invocation: Invocation): Promise<void> {
     }
     await output.say(
       thresholdMs === undefined
-        ? "the server notes no slow queries; start it with --log-slow-query 100ms"
+        ? "the server notes no slow queries; add --threshold 100ms"
         : `${counted(queries.length, "shape")} of queries that took ${duration(thresholdMs)} or more`,
     );
   });
@@ -130,8 +134,13 @@ function linesOfSlow(query: SlowQuery): string[] {
     `${counted(count, "time")}, ${duration(timeMs)} in all, ${duration(timeMsMax)} at most; plan: ${plan}`,
     `examined ${query.keysExamined} keys and ${query.documentsExamined} documents, returned ${query.documentsReturned}`,
   ];
-  if (suggestedIndex !== undefined)
-    lines.push(`an index would help: ${JSON.stringify(suggestedIndex)}`);
+  if (suggestedIndex !== undefined) {
+    const { furtherIndexes = [], suggestedCollation } = query;
+    const keys = [suggestedIndex, ...furtherIndexes].map((key) => JSON.stringify(key));
+    const what = keys.length === 1 ? "an index" : "these indexes together";
+    const how = suggestedCollation && `, with the collation ${JSON.stringify(suggestedCollation)}`;
+    lines.push(`${what} would help: ${keys.join(" and ")}${how ?? ""}`);
+  }
   return lines.map(oneLine);
 }
 

@@ -122,6 +122,8 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   backups: [{}, "server", "admin backups"],
   top: [{}, "server", "admin top"],
   slowQueries: [{}, "server", "admin slowQueries"],
+  setSlowQueryThreshold: [{ thresholdMs: undefined }, "server", "admin setSlowQueryThreshold"],
+  slowQueryExample: [{ collection, shape: "" }, "server", "admin slowQueries", "read find"],
   indexUsage: [{ collection }, "collection", "read indexes"],
   validate: [{ collection }, "collection", "admin validate", "read find"],
   accounts: [{ of: "users" }, "server", "admin accounts"],
@@ -190,7 +192,10 @@ function wrongFor(type: RequestType): Grant[][] {
     const others = OPERATIONS.filter((each) => each !== operations![0]);
     const isOfBoth = type === "indexes" || type === "indexUsage" || type === "schema";
     const lower = (["read", "write"] as const).filter((each) => each !== access && !isOfBoth);
-    return [{ access: "admin", operations: others }, ...elsewhere, ...lower.map(accessAlone)];
+    // Beside its right on the server, the example of a slow query needs one in its database.
+    const isInApp = type === "slowQueryExample" && access === "read";
+    const near = elsewhere.filter(({ database }) => !isInApp || database !== "app");
+    return [{ access: "admin", operations: others }, ...near, ...lower.map(accessAlone)];
   });
 }
 

@@ -1,7 +1,20 @@
+import { decodeExact } from "@kvs/codec";
 import { badRequest, notFound } from "../errors.ts";
 import { NO_CONTENT, json } from "../reply.ts";
 import { COLLECTION, type Route } from "../route.ts";
-import { COUNT, FLAG, NUMBER, OBJECT, TEXT, choice, listOf, output } from "../schema.ts";
+import {
+  COUNT,
+  FLAG,
+  NUMBER,
+  OBJECT,
+  TEXT,
+  choice,
+  described,
+  input,
+  listOf,
+  output,
+} from "../schema.ts";
+import { INDEX_ADVICE } from "./query-routes.ts";
 
 const CALLER = {
   connection: COUNT,
@@ -55,7 +68,7 @@ const SLOW_QUERY = output(
     lastAtMs: NUMBER,
     plan: TEXT,
   },
-  { suggestedIndex: OBJECT },
+  INDEX_ADVICE,
 );
 
 export const OPERATION_ROUTES: readonly Route[] = [
@@ -128,12 +141,45 @@ export const OPERATION_ROUTES: readonly Route[] = [
     run: async (call) => json(await call.execute({ type: "slowQueries" }, {})),
   },
   {
+    name: "setSlowQueryThreshold",
+    at: "PUT /slowQueries/threshold",
+    summary: "Sets the time from which a query is slow on a node, until the node restarts.",
+    requests: ["setSlowQueryThreshold"],
+    body: input({}, { thresholdMs: described(COUNT, "Without it, no query is slow.") }),
+    answers: { 204: undefined },
+    takesNode: true,
+    async run(call) {
+      const { thresholdMs } = call.body<{ thresholdMs?: number }>();
+      await call.execute({ type: "setSlowQueryThreshold", thresholdMs }, {});
+      return NO_CONTENT;
+    },
+  },
+  {
+    name: "getSlowQueryExample",
+    at: `POST ${COLLECTION}/slowQueryExample`,
+    summary: "Gives the latest slow query of a shape with its values, as a body for explain.",
+    requests: ["slowQueryExample"],
+    body: input({ shape: TEXT }),
+    answers: { 200: OBJECT },
+    takesNode: true,
+    async run(call) {
+      const { shape } = call.body<{ shape: string }>();
+      const collection = call.collectionName;
+      const found = await call.execute({ type: "slowQueryExample", collection, shape }, {});
+      if (found === undefined) throw notFound("example of that shape on this node");
+      return json(call.data(decodeExact(found.data)));
+    },
+  },
+  {
     name: "getIndexUsage",
     at: `GET ${COLLECTION}/indexUsage`,
-    summary: "Says how many queries have read each index on a node.",
+    summary: "Gives the size of each index, its progress, and its reads on a node.",
     requests: ["indexUsage"],
     answers: {
-      200: output({ sinceMs: NUMBER, indexes: listOf(output({ name: TEXT, count: COUNT })) }),
+      200: output({
+        sinceMs: NUMBER,
+        indexes: listOf(output({ name: TEXT, count: COUNT, bytes: COUNT }, { progress: NUMBER })),
+      }),
     },
     takesNode: true,
     run: async (call) =>

@@ -67,17 +67,25 @@ const RANGE: Fields = { filter: FILTER, sort: SORT, projection: OBJECT, skip: CO
 const QUERY: Fields = { ...RANGE, ...MATCHING };
 const PIPELINE: Fields = { pipeline: described(listOf(OBJECT), "Stages in MongoDB's syntax.") };
 const DOCUMENTS: Schema = { title: "DocumentPage", ...pageOf(DOCUMENT) };
+export const INDEX_ADVICE: Fields = {
+  suggestedIndex: described(OBJECT, "The key of an index that would help."),
+  furtherIndexes: described(listOf(OBJECT), "Those that the other branches of an $or need."),
+  suggestedCollation: OBJECT,
+};
 const EXPLANATION: Schema = {
   title: "Explanation",
-  ...output({
-    plan: OBJECT,
-    rejectedPlans: listOf(OBJECT),
-    isCached: FLAG,
-    keysExamined: COUNT,
-    documentsExamined: COUNT,
-    documentsReturned: COUNT,
-    timeMs: NUMBER,
-  }),
+  ...output(
+    {
+      plan: OBJECT,
+      rejectedPlans: listOf(OBJECT),
+      isCached: FLAG,
+      keysExamined: COUNT,
+      documentsExamined: COUNT,
+      documentsReturned: COUNT,
+      timeMs: NUMBER,
+    },
+    INDEX_ADVICE,
+  ),
 };
 
 export const QUERY_ROUTES: readonly Route[] = [

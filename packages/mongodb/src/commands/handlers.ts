@@ -12,12 +12,13 @@ import { StreamStarts } from "./stream-starts.ts";
 import { compact } from "./compact.ts";
 import { Cursors } from "./cursors.ts";
 import { type DifferenceListener, reportDifferences } from "./differences.ts";
-import { profile, validate } from "./diagnostics.ts";
+import { validate } from "./diagnostics.ts";
 import { explain, explainPipeline } from "./explain.ts";
 import { fileMd5 } from "./file-md5.ts";
 import { createIndexes, dropIndexes, listIndexes } from "./indexes.ts";
 import { firstStage, membersOf } from "./members.ts";
 import { currentOp, killOp, top } from "./operations.ts";
+import { PROFILE_COLLECTION, Profiler } from "./profiler.ts";
 import { aggregate, count, distinct, find } from "./reads.ts";
 import { replSetGetConfig, replSetGetStatus } from "./replica-set.ts";
 import { buildInfo, getLog, getParameter, listCommands, setParameter } from "./server-facts.ts";
@@ -86,7 +87,7 @@ const MEMBERS: Readonly<Record<string, string>> = {
   applyOps: "bypassDocumentValidation allowAtomic",
   filemd5: "root",
   validate: "full background metadata checkBSONConformance repair fixMultikey",
-  profile: "slowms",
+  profile: "slowms sampleRate filter",
   usersInfo: "showCredentials showCustomData showPrivileges showAuthenticationRestrictions filter",
   dbStats: "scale freeStorage",
   collStats: "scale verbose",
@@ -117,6 +118,7 @@ export class Handlers {
   readonly starts: StreamStarts;
   readonly parameters: ServerParameters;
   readonly #onDifference: DifferenceListener | undefined;
+  readonly #profiler: Profiler;
   readonly #entries = new Map<string, HandlerEntry>();
 
   constructor(environment: Environment, options: HandlerOptions = {}) {
@@ -132,6 +134,7 @@ export class Handlers {
     const noteStream = (isLogOff: boolean): void => options.port?.()?.noteStream(isLogOff);
     this.times = new ClusterTimes({ clock, replica, cluster: () => topology().cluster });
     this.starts = new StreamStarts(clock, replica);
+    const profiler = (this.#profiler = new Profiler(environment, replica));
     this.#add(WRITE, {
       insert: (command, scope) => writes.insert(command, scope),
       update: (command, scope) => writes.update(command, scope),
@@ -140,20 +143,20 @@ export class Handlers {
       bulkWrite: (command, scope) => bulkWrite(command, scope, { writes, cursors, turns }),
     });
     this.#add(READ, {
-      find: (command, scope) => find(command, scope, cursors),
+      find: (command, scope) => find(command, scope, cursors, profiler),
       distinct,
       aggregate: (command, scope) => {
         if (membersOf(command).flag("explain") === true)
           return explainPipeline(command, scope, turns);
         const stage = firstStage(command, "$changeStream");
-        if (stage === undefined) return aggregate(command, scope, { cursors, turns });
+        if (stage === undefined) return aggregate(command, scope, { cursors, turns, profiler });
         return changeStream(command, watchingNoView(scope), stage, { cursors, clock, noteStream });
       },
       getMore: (command, scope) => cursors.getMore(command, scope),
       killCursors: (command) => cursors.kill(command),
     });
     this.#add(LIST, {
-      count,
+      count: (command, scope) => count(command, scope, profiler),
       validate,
       explain: (command, scope) => explain(command, scope, turns),
       listCollections: (command, scope) => catalog.listCollections(command, scope, cursors),
@@ -163,15 +166,29 @@ export class Handlers {
       dbStats: (command, scope) => dbStats(command, scope, turns),
       collStats: (command, scope) => collStats(command, scope, turns),
     });
-    const { create, collMod, drop, renameCollection } = catalog;
-    const dropDatabase: Handler = (command, scope) =>
-      cursors.dropping(command.database, () => catalog.dropDatabase(command, scope));
+    this.#addCatalog();
+    this.#addFacts(topology, options);
+  }
+
+  #addCatalog(): void {
+    const { create, collMod, renameCollection } = catalog;
+    const drop: Handler = (command, scope) =>
+      membersOf(command).value(command.name) === PROFILE_COLLECTION
+        ? this.#profiler.drop(command, scope)
+        : catalog.drop(command, scope);
+    const dropDatabase: Handler = async (command, scope) => {
+      const { database } = command;
+      const reply = await this.cursors.dropping(database, () =>
+        catalog.dropDatabase(command, scope),
+      );
+      this.#profiler.forget(database);
+      return reply;
+    };
     this.#add(ADMIN, { collMod, drop, dropDatabase, renameCollection });
     this.#add(ADMIN, { dropIndexes, compact });
     this.#add(CREATE, { create, createIndexes });
     const ofCreate = new Set(["create", ...MEMBERS["create"]!.split(" ")]);
     this.#add(ADMIN, { applyOps: (command, scope) => applyOps(command, scope, ofCreate) });
-    this.#addFacts(topology, options);
   }
 
   #addFacts(topology: () => Topology, options: HandlerOptions): void {
@@ -189,7 +206,7 @@ export class Handlers {
       listCommands: () => listCommands([...this.names, ...otherNames]),
       currentOp: (command, scope) => currentOp(command, scope, general),
       killOp,
-      profile,
+      profile: (command, scope) => this.#profiler.command(command, scope),
       top,
       replSetGetStatus: (command, scope) => replSetGetStatus(command, scope, topology()),
       replSetGetConfig: (command, scope) => replSetGetConfig(command, scope, topology()),
@@ -234,7 +251,11 @@ export class Handlers {
           this.#onDifference && reportDifferences(command, scope, this.#onDifference);
         return reporting?.then(() => run(command, scope)) ?? run(command, scope);
       };
-      const entry = { ...kind, handler: own === undefined ? run : checked };
+      const handler = own === undefined ? run : checked;
+      const entry = {
+        ...kind,
+        handler: kind === FACT ? handler : this.#profiler.recording(handler),
+      };
       for (const spelling of spellings) this.#entries.set(spelling, entry);
     }
   }

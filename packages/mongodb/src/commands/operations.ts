@@ -58,7 +58,7 @@ export class TrackedCommand implements GatewayCommand {
 
   describe(): ReturnType<GatewayCommand["describe"]> {
     const { name, database } = this;
-    const members = this.#shortMembers([name, "collection", ...QUERY_MEMBERS]);
+    const members = shortMembers(this.#body, [name, "collection", ...QUERY_MEMBERS]);
     const collection = members[name === "getMore" ? "collection" : name];
     return {
       collection: typeof collection === "string" ? collection : undefined,
@@ -68,21 +68,26 @@ export class TrackedCommand implements GatewayCommand {
       ),
     };
   }
+}
 
-  /** A member that cannot be converted fails its own command, and must not fail the list. */
-  #shortMembers(names: readonly string[]): DocumentObject {
-    const members: [string, DocumentValue][] = [];
-    for (const name of names) {
-      try {
-        const bytes = this.#body.stored(name);
-        if (bytes === undefined || bytes.length > SHOWN_BYTES_MAX) continue;
-        members.push([name, decodeExact(bytes.slice(), { depthMax: SHOWN_DEPTH_MAX })]);
-      } catch (error) {
-        if (!isKvsError(error)) throw error;
-      }
+/** A member that cannot be converted fails its own command, and must not fail a list of commands. */
+export function shortMembers(body: CommandBody, names: readonly string[]): DocumentObject {
+  const members: [string, DocumentValue][] = [];
+  for (const name of names) {
+    try {
+      const bytes = body.stored(name);
+      if (bytes === undefined || bytes.length > SHOWN_BYTES_MAX) continue;
+      members.push([name, decodeExact(bytes.slice(), { depthMax: SHOWN_DEPTH_MAX })]);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
     }
-    return Object.fromEntries(members);
   }
+  return Object.fromEntries(members);
+}
+
+/** What MongoDB's lists call the kind of a command. */
+export function opOf(name: string | undefined): string {
+  return OPS.get(name) ?? "command";
 }
 
 /** The error of a command that was killed. Its cursor or its time limit may have noticed that first, and named another cause. */
@@ -112,11 +117,21 @@ export async function currentOp(
     .filter((name) => !general.includes(name) && name !== "$all" && name !== "$ownOps");
   if (conditions.length === 0) return { inprog: all };
   const $match = new Map(conditions.map((name) => [name, members.value(name) ?? null]));
-  const pipeline = [{ $documents: { $literal: all } }, { $match }];
+  return { inprog: await matching(command, scope, all, $match) };
+}
+
+/** Those documents of an answer that a filter matches. */
+export async function matching(
+  command: Command,
+  { executor, context }: Scope,
+  documents: readonly DocumentObject[],
+  $match: unknown,
+): Promise<Encoded[]> {
+  const pipeline = [{ $documents: { $literal: documents } }, { $match }];
   const plain = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
   const request = { ...plain, isOverAnswer: true };
-  const found = await readWhole(await scope.executor.execute(request, scope.context), command);
-  return { inprog: found.map(({ data }) => new Encoded(data)) };
+  const found = await readWhole(await executor.execute(request, context), command);
+  return found.map(({ data }) => new Encoded(data));
 }
 
 /** The request for a pipeline that begins with `$currentOp`. */
@@ -219,7 +234,7 @@ function describe(operation: OperationDescription, node: string): DocumentObject
     opid: id,
     secs_running: BigInt(Math.floor(ageMs / 1000)),
     microsecs_running: BigInt(ageMs * 1000),
-    op: isActive ? (OPS.get(name) ?? "command") : "none",
+    op: isActive ? opOf(name) : "none",
     ...(type !== "transaction" && { ns: `${database}.${collection ?? "$cmd"}` }),
     command: (operation.command as DocumentObject | undefined) ?? commandOf(operation),
     waitingForLock: waitsFor !== undefined,

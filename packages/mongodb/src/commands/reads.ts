@@ -15,7 +15,8 @@ import {
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
-import { PROFILE_COLLECTION, indexStatsRequest, profileRequest } from "./diagnostics.ts";
+import { indexStatsRequest } from "./diagnostics.ts";
+import { PROFILE_COLLECTION, type Profiler } from "./profiler.ts";
 import { NO_OPLOG, inNamespace, mongoError, unsupported } from "./errors.ts";
 import {
   Members,
@@ -35,11 +36,17 @@ type PipelineRequest = AggregateRequest | AggregateIntoRequest;
 
 /** What reads take of their gateway. */
 export interface ReadDependencies {
+  readonly profiler: Profiler;
   readonly cursors: Cursors;
   readonly turns: Turns;
 }
 
-export function find(command: Command, scope: Scope, cursors: Cursors): Promise<Reply> {
+export function find(
+  command: Command,
+  scope: Scope,
+  cursors: Cursors,
+  profiler: Profiler,
+): Promise<Reply> {
   const members = membersOf(command);
   const collection = collectionOf(command);
   const options = {
@@ -53,7 +60,7 @@ export function find(command: Command, scope: Scope, cursors: Cursors): Promise<
   const start = (request: RequestOf<"find" | "aggregate">): Promise<Reply> =>
     cursors.start(command, scope, options, (context) => scope.executor.execute(request, context));
   if (collection === PROFILE_COLLECTION)
-    return profileRequest(command, scope, pipelineOf(members, parts)).then(start);
+    return profiler.request(command, scope, pipelineOf(members, parts)).then(start);
   return start({ type: "find", collection, query: queryOf(members, members, parts) }).catch(
     async (error: unknown) => {
       if (!isViewError(error)) throw error;
@@ -73,22 +80,23 @@ export function findParts(members: Members): QueryParts {
   };
 }
 
-export async function count(command: Command, scope: Scope): Promise<Reply> {
+export async function count(command: Command, scope: Scope, profiler: Profiler): Promise<Reply> {
   const { executor, context } = scope;
   const members = membersOf(command);
   const [collection, parts] = [collectionOf(command), countParts(members)];
   const query = queryOf(members, members, parts);
+  const countBy = async (request: RequestOf<"aggregate">): Promise<Reply> => {
+    const [found] = await readWhole(await executor.execute(request, context), command);
+    return { n: found === undefined ? 0 : objectOf(found)["n"] };
+  };
+  const pipeline = (): Aggregation => pipelineOf(members, parts, [{ $count: "n" }]);
+  if (collection === PROFILE_COLLECTION)
+    return countBy(await profiler.request(command, scope, pipeline()));
   try {
     return { n: await executor.execute({ type: "count", collection, query }, context) };
   } catch (error) {
     if (!isViewError(error)) throw error;
-    const request = await viewRequest(
-      command,
-      scope,
-      pipelineOf(members, parts, [{ $count: "n" }]),
-    );
-    const [found] = await readWhole(await executor.execute(request, context), command);
-    return { n: found === undefined ? 0 : objectOf(found)["n"] };
+    return countBy(await viewRequest(command, scope, pipeline()));
   }
 }
 
@@ -152,7 +160,7 @@ export async function viewRequest(
 export async function aggregate(
   command: Command,
   scope: Scope,
-  { cursors, turns }: ReadDependencies,
+  { cursors, turns, profiler }: ReadDependencies,
 ): Promise<Reply> {
   const members = membersOf(command);
   if (members.document("cursor") === undefined)
@@ -174,7 +182,7 @@ export async function aggregate(
   if (firstStage(command, "$currentOp")) return run(await currentOpRequest(command, scope));
   if (firstStage(command, "$indexStats")) return run(await indexStatsRequest(command, scope));
   const aggregation = await aggregationOf(command, turns);
-  if (named === PROFILE_COLLECTION) return run(await profileRequest(command, scope, aggregation));
+  if (named === PROFILE_COLLECTION) return run(await profiler.request(command, scope, aggregation));
   return withPipeline(command, scope, aggregation, run);
 }
 
@@ -195,7 +203,7 @@ async function writeResults(
       await executor.execute({ ...request, atomicity: "document" }, context);
     } catch (error) {
       if (!isKvsError(error, "NOT_LEADER") || error.outcome !== "none") throw error;
-      await command.caller.forward(command.database, request, error);
+      await command.caller.forward(command.database, request, error, command.kill);
     }
   } catch (error) {
     throw inNamespace(error, `${command.database}.${request.into}`);

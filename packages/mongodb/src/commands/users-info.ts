@@ -1,18 +1,21 @@
 /** `usersInfo`, which the shell's `getUsers()` and `getUser()` send. */
-import { type DocumentValue, isDocument } from "@kvs/codec";
+import { type DocumentObject, type DocumentValue, isDocument } from "@kvs/codec";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT, splitHeldRole } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { mongoError } from "./errors.ts";
 import { membersOf, numberIn } from "./members.ts";
+import { matching } from "./operations.ts";
 
 /**
  * Users belong to the whole server and log in through any database, so each database lists all of them, as users of
  * `admin`. A role that is held everywhere is shown as one of `admin`, too. It needs the right to list the accounts.
  */
-export async function usersInfo(command: Command, { executor, context }: Scope): Promise<Reply> {
+export async function usersInfo(command: Command, scope: Scope): Promise<Reply> {
+  const { executor, context } = scope;
   const members = membersOf(command);
-  members.refuse("showCredentials", "showPrivileges", "showAuthenticationRestrictions", "filter");
+  members.refuse("showCredentials", "showPrivileges", "showAuthenticationRestrictions");
+  const filter = members.filled("filter") && members.value("filter");
   const wanted = namesIn(members.value(command.name) ?? members.missing(command.name));
   const listed = await executor.execute({ type: "accounts", of: "users" }, context);
   const users: Reply[] = [];
@@ -35,7 +38,8 @@ export async function usersInfo(command: Command, { executor, context }: Scope):
       }
       ({ isEnd } = step);
     }
-    return { users };
+    if (filter === undefined) return { users };
+    return { users: await matching(command, scope, users as DocumentObject[], filter) };
   } finally {
     await listed.close();
   }

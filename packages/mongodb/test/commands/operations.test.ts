@@ -1,4 +1,4 @@
-/** The commands by which an operator finds and stops work, and looks at indexes and slow queries. */
+/** The commands by which an operator finds and stops work, and looks at indexes. */
 import { type Db, type Document } from "mongodb";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { type GatewayWorld, memoryEnvironment, startGateway } from "../world.ts";
@@ -31,8 +31,7 @@ let db: Db;
 let admin: Db;
 
 beforeAll(async () => {
-  const environment = { ...memoryEnvironment(), slowQueryMs: 0 };
-  world = await startGateway({ environment, isReplicated: true });
+  world = await startGateway({ environment: memoryEnvironment(), isReplicated: true });
   db = (await world.connect({ appName: "report" })).db("shop");
   admin = (await world.connect()).db("admin");
   await db.collection("many").insertMany(Array.from({ length: 5000 }, (_, n) => ({ n })));
@@ -106,7 +105,7 @@ test("idle cursors and connections are listed on request", async () => {
   expect(await running({ $all: true, appName: "report", active: false })).not.toEqual([]);
 });
 
-test("top, validate, $indexStats and system.profile describe a collection", async () => {
+test("top, validate and $indexStats describe a collection", async () => {
   const c = db.collection("people");
   await c.insertMany(Array.from({ length: 20 }, (_, n) => ({ n, tags: [n, -1], city: n % 10 })));
   await c.createIndex({ tags: 1 });
@@ -115,7 +114,6 @@ test("top, validate, $indexStats and system.profile describe a collection", asyn
 
   const { totals } = await admin.command({ top: 1 });
   const stats = await c.aggregate([{ $indexStats: {} }]).toArray();
-  const profiled = db.collection("system.profile").find({ ns: "shop.people" }).sort({ count: -1 });
 
   expect(totals["shop.people"]).toMatchObject({ queries: { count: 3 }, insert: { count: 1 } });
   expect(await db.command({ validate: "people" })).toMatchObject({
@@ -127,14 +125,6 @@ test("top, validate, $indexStats and system.profile describe a collection", asyn
     { name: "_id_", accesses: { ops: 0 } },
     { name: "tags_1", key: { tags: 1 }, accesses: { ops: 1 } },
   ]);
-  const [scan, lookup] = await profiled.toArray();
-  expect(scan).toMatchObject({ count: 2, docsExamined: 20, nreturned: 2 });
-  expect(Object.entries(scan!["suggestedIndex"])).toEqual([
-    ["city", 1],
-    ["n", 1],
-  ]);
-  expect(lookup).not.toHaveProperty("suggestedIndex");
-  expect(await db.command({ profile: -1 })).toMatchObject({ was: 1, slowms: 0 });
 });
 
 test("mistakes are refused with MongoDB's numbers", async () => {
@@ -149,5 +139,4 @@ test("mistakes are refused with MongoDB's numbers", async () => {
 
   for (const [where, command, code] of refusals)
     await expect(where.command(command)).rejects.toMatchObject({ code });
-  await expect(db.command({ profile: 2 })).rejects.toThrow("--log-slow-query");
 });

@@ -119,6 +119,9 @@ test("usersInfo lists users with their roles, and no secret", async () => {
   expect(one["users"]).toEqual([
     { _id: "admin.ann", user: "ann", db: "admin", roles, mechanisms: ["SCRAM-SHA-256"] },
   ]);
+  expect(await db.command({ usersInfo: 1, filter: { "roles.role": "monitor" } })).toMatchObject({
+    users: [{ user: "ann" }],
+  });
   await expect(db.command({ usersInfo: 1, showCredentials: true })).rejects.toMatchObject({
     code: 115,
   });

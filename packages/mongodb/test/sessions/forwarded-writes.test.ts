@@ -71,3 +71,22 @@ test("if the follower is lost, the leader gives the write up", () =>
 
     expect(await documentsIn(cluster, "totals")).toEqual([{ _id: 1, note: "x" }]);
   }));
+
+test("killOp on the follower stops the write on the leader", () =>
+  withCluster({}, async (cluster) => {
+    const { follower, commit } = await withLockedTotal(cluster);
+    const merging = cluster.ask(follower, pipelineOf({ $merge: "totals" }));
+    await cluster.sleep(500);
+    const listed = await cluster.ask(follower, {
+      currentOp: 1,
+      ns: { $regex: "orders$" },
+      $db: "admin",
+    });
+
+    await cluster.ask(follower, { killOp: 1, op: listed!["inprog"][0].opid, $db: "admin" });
+
+    expect(await merging).toMatchObject({ codeName: "Interrupted" });
+    await commit();
+    await cluster.sleep(10_000);
+    expect(await documentsIn(cluster, "totals")).toEqual([{ _id: 1, note: "x" }]);
+  }));

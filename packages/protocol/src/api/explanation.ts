@@ -1,5 +1,5 @@
 /** How a query was answered: docs/plans.md. */
-export interface Explanation {
+export interface Explanation extends IndexAdvice {
   readonly plan: PlanDescription;
   /** The other ways that the query had. */
   readonly rejectedPlans: readonly PlanDescription[];
@@ -11,6 +11,16 @@ export interface Explanation {
   readonly documentsReturned: number;
   /** In the database, without the network. */
   readonly timeMs: number;
+}
+
+/** The index with which a query would have examined or sorted less. Empty if its collection has it, or no index can help. */
+export interface IndexAdvice {
+  /** Its fields, as `createIndex` takes them. */
+  readonly suggestedIndex?: Readonly<Record<string, 1 | -1>> | undefined;
+  /** Those that the other branches of an `$or` need as well. */
+  readonly furtherIndexes?: readonly Readonly<Record<string, 1 | -1>>[] | undefined;
+  /** The option `collation` that these indexes need. */
+  readonly suggestedCollation?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** How a pipeline was answered: docs/aggregation.md. */

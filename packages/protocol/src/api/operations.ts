@@ -2,6 +2,7 @@ import { type Executor, PLAIN } from "../executors/executor.ts";
 import type { Principal } from "../security/principal.ts";
 import { checkInteger } from "./arguments.ts";
 import { CallerStackExecutor } from "./caller-stack.ts";
+import type { IndexAdvice } from "./explanation.ts";
 
 /**
  * The work of the node to which the client is connected, over all protocols: docs/operating/operations.md. A server that is
@@ -31,6 +32,12 @@ export interface Operations {
   top(): Promise<TopList>;
   /** The queries that took longer than the server's `log.slow_query`, by shape. It needs the right `slowQueries`. */
   slowQueries(): Promise<SlowQueryList>;
+  /**
+   * Replaces `log.slow_query` until the node restarts. It needs the right `setSlowQueryThreshold`.
+   *
+   * @param thresholdMs With 0 every query is slow, and with `undefined` none.
+   */
+  setSlowQueryThreshold(thresholdMs: number | undefined): Promise<void>;
 }
 
 export interface OperationList {
@@ -134,7 +141,7 @@ export interface SlowQueryList {
 }
 
 /** The slow queries of one collection that differ only in their values. Figures are sums, unless their name says otherwise. */
-export interface SlowQuery {
+export interface SlowQuery extends IndexAdvice {
   readonly database: string;
   readonly collection: string;
   /** Paths and operators, as in the server's log: `$and(age $gt, city $eq) sort name 1`. */
@@ -149,8 +156,6 @@ export interface SlowQuery {
   readonly lastAtMs: number;
   /** Of the latest one, such as `scan, filter, sort`. */
   readonly plan: string;
-  /** The fields of an index with which the latest one would have examined or sorted less. */
-  readonly suggestedIndex?: Readonly<Record<string, 1 | -1>> | undefined;
 }
 
 /** Implements `Operations` over an executor. */
@@ -180,5 +185,10 @@ export class ExecutorOperations implements Operations {
 
   async slowQueries(): Promise<SlowQueryList> {
     return this.#calls.execute({ type: "slowQueries" }, PLAIN);
+  }
+
+  async setSlowQueryThreshold(thresholdMs: number | undefined): Promise<void> {
+    if (thresholdMs !== undefined) checkInteger("thresholdMs", thresholdMs, 0);
+    await this.#calls.execute({ type: "setSlowQueryThreshold", thresholdMs }, PLAIN);
   }
 }

@@ -1,3 +1,4 @@
+import type { PlanDescription } from "../api/explanation.ts";
 import type { CancelSignal } from "@kvs/env";
 import type { NumberedWrite, RetryableWrite } from "../requests/numbered-write.ts";
 import type { Principal } from "../security/principal.ts";
@@ -47,6 +48,8 @@ export interface RequestContext {
    * whose build is awaited. The request fails with its reason: a `KvsError` with the outcome `none` that is not retryable.
    */
   readonly kill?: CancelSignal | undefined;
+  /** Is told of the queries that the request runs, for a profiler. It has no form on the wire. */
+  readonly queries?: QueryObserver | undefined;
   /** Whether the caller decodes the results. If so, the executor passes on documents that it has already decoded. */
   readonly decodes?: boolean;
   /**
@@ -54,6 +57,19 @@ export interface RequestContext {
    * is called; further calls of it do nothing.
    */
   readonly hold?: (() => () => void) | undefined;
+}
+
+export interface QueryObserver {
+  /** A query has chosen its plan. */
+  begin(query: ObservedQuery): void;
+  /** It is also called for a query that has failed before it had a plan. */
+  end(query: ObservedQuery): void;
+}
+
+export interface ObservedQuery {
+  /** Its figures so far. */
+  readonly examined: { readonly keysExamined: number; readonly documentsExamined: number };
+  describePlan(): PlanDescription;
 }
 
 /** The context of a request that needs nothing special. */

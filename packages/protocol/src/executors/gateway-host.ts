@@ -120,6 +120,8 @@ export interface GatewayClient {
   readonly isAdministrator: boolean;
   /** Whether it has the right `stats` in some database, and so may read the counters of the whole server. */
   readonly mayReadStats: boolean;
+  /** Whether its roles let it read every collection of a database. */
+  mayFindIn(database: string): boolean;
   /** Stands for the account, on every node. It stays when the password changes, and not when the name is used anew. */
   readonly owner: string;
   /** The longest message that the server has the memory to execute; `Infinity` if it has no limit. */
@@ -152,9 +154,15 @@ export interface GatewayClient {
   /**
    * Has the leader execute, for this client, a pipeline that this node has refused with `NOT_LEADER`.
    *
+   * @param kill Has the leader cancel the pipeline.
    * @throws {KvsError} that refusal if no leader takes it; what the leader's execution throws.
    */
-  forward(database: string, request: AggregateIntoRequest, refusal: KvsError): Promise<boolean>;
+  forward(
+    database: string,
+    request: AggregateIntoRequest,
+    refusal: KvsError,
+    kill?: CancelSignal,
+  ): Promise<boolean>;
   /** Sends an answer. While the client does not keep up, it gives a promise, which never fails. */
   send(bytes: Uint8Array): Promise<void> | undefined;
   /** Ends a command, also one that was refused. @param name For metrics: one of a fixed list. */

@@ -202,6 +202,8 @@ export interface LocalReplica {
   readonly version: number;
   /** The last time of the wall clock at which it is known to have had all acknowledged writes. */
   readonly currentAtMs: number;
+  /** From this time on a query is slow. Absent if none is. */
+  readonly slowQueryMs?: number | undefined;
   /**
    * Waits until it has all writes that were acknowledged before the call. Absent: it always has.
    *

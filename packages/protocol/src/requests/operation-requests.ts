@@ -1,9 +1,10 @@
 /** The requests about the work and the indexes of the node that is asked: docs/operating/operations.md. */
 import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/codec";
 import type { ConnectionList, OperationList, SlowQueryList, TopList } from "../api/operations.ts";
-import { type AnswerFormat, FLAG } from "../wire/answer-formats.ts";
+import { type AnswerFormat, DOCUMENT, FLAG, NOTHING } from "../wire/answer-formats.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
+import type { FoundDocument } from "./encoded.ts";
 import type { RequestRows } from "./request-row.ts";
 import { SHOWS_DOCUMENTS, WITHOUT_ROLES } from "./targets.ts";
 
@@ -16,6 +17,8 @@ export type OperationRequest =
   | { readonly type: "connections"; readonly of: Whose }
   | { readonly type: "top" }
   | { readonly type: "slowQueries" }
+  | { readonly type: "setSlowQueryThreshold"; readonly thresholdMs: number | undefined }
+  | { readonly type: "slowQueryExample"; readonly collection: string; readonly shape: string }
   | { readonly type: "indexUsage"; readonly collection: string }
   | { readonly type: "validate"; readonly collection: string };
 
@@ -26,6 +29,9 @@ export interface OperationAnswers {
   readonly connections: ConnectionList;
   readonly top: TopList;
   readonly slowQueries: SlowQueryList;
+  readonly setSlowQueryThreshold: undefined;
+  /** The latest slow query of that shape with its values, as the options of `find`. Absent if the node has not kept it. */
+  readonly slowQueryExample: FoundDocument | undefined;
   readonly indexUsage: IndexUsage;
   readonly validate: Validation;
 }
@@ -34,7 +40,14 @@ export interface OperationAnswers {
 interface IndexUsage {
   /** When counting began, in milliseconds since 1970. */
   readonly sinceMs: number;
-  readonly indexes: readonly { readonly name: string; readonly count: number }[];
+  readonly indexes: readonly {
+    readonly name: string;
+    readonly count: number;
+    /** Estimated beyond 1,000 entries. */
+    readonly bytes: number;
+    /** Of an index that is being built: the estimated share of the documents that are done, from 0 to 1. */
+    readonly progress?: number;
+  }[];
 }
 
 /** The documents of a collection as of one moment, compared with its indexes that are ready. */
@@ -74,6 +87,8 @@ export const OPERATION_ROWS: RequestRows<{
   slowQueries: 124;
   indexUsage: 125;
   validate: 126;
+  setSlowQueryThreshold: 115;
+  slowQueryExample: 116;
 }> = {
   operations: {
     code: 120,
@@ -122,6 +137,40 @@ export const OPERATION_ROWS: RequestRows<{
     write: () => undefined,
     read: () => ({ type: "slowQueries" }),
     answer: documentAnswer(),
+  },
+  setSlowQueryThreshold: {
+    code: 115,
+    access: "admin",
+    scope: "database",
+    targets: [{ scope: "server" }],
+    audit: { facts: ({ thresholdMs }) => ({ threshold_ms: thresholdMs }) },
+    isOfNode: true,
+    fields: 1,
+    write: (frame, { thresholdMs }) => frame.uintIfAny(thresholdMs),
+    read: (reader) => ({ type: "setSlowQueryThreshold", thresholdMs: reader.uintIfAny() }),
+    answer: NOTHING,
+  },
+  slowQueryExample: {
+    code: 116,
+    access: "admin",
+    scope: "database",
+    // The query may be part of a pipeline, and then holds values of any collection of its database.
+    targets: [
+      { scope: "server", operation: "slowQueries" },
+      { scope: "collection", operation: "find", collections: () => [undefined] },
+    ],
+    isOfNode: true,
+    fields: 2,
+    write(frame, { collection, shape }) {
+      frame.text(collection);
+      frame.text(shape);
+    },
+    read: (reader) => ({
+      type: "slowQueryExample",
+      collection: reader.text(),
+      shape: reader.text(),
+    }),
+    answer: DOCUMENT,
   },
   indexUsage: {
     code: 125,

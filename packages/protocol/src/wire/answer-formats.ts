@@ -136,6 +136,11 @@ const PLAN = z.object({
   estimatedRows: z.number(),
 });
 
+const INDEX_KEY = z.record(
+  z.string(),
+  z.custom<1 | -1>((order) => order === 1 || order === -1),
+);
+
 const EXPLANATION_SCHEMA = new MessageSchema<Explanation>(
   "the answer to EXPLAIN",
   { maxBytes: DOCUMENT_MAX_BYTES },
@@ -147,6 +152,9 @@ const EXPLANATION_SCHEMA = new MessageSchema<Explanation>(
     documentsExamined: z.number(),
     documentsReturned: z.number(),
     timeMs: z.number(),
+    suggestedIndex: z.optional(INDEX_KEY),
+    furtherIndexes: z.optional(z.array(INDEX_KEY)),
+    suggestedCollation: z.optional(z.record(z.string(), z.unknown())),
   },
 );
 

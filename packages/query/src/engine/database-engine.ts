@@ -16,7 +16,7 @@ import { ChangeLog } from "./changes/change-log.ts";
 import { LogRetention } from "./changes/log-retention.ts";
 import { Watchers } from "./changes/watchers.ts";
 import { DecodingMemory } from "../language/decoding-memory.ts";
-import { SlowQueryTable } from "../plans/slow-query-table.ts";
+import { SlowQueryTable } from "../rows/slow-query-table.ts";
 import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
 import { IndexService } from "./index-service.ts";
 import { Expiry } from "../rows/expiry.ts";
@@ -91,9 +91,8 @@ export class DatabaseEngine implements DatabaseProvider {
     const decoding = environment.memory && new DecodingMemory(environment.memory);
     const sortSpace = { memory, decoding, temporaryFile: deps.temporaryFile, whenLost };
     const enable = (feature: Feature): Promise<void> => this.enable(feature);
-    const { trace, slowQueryMs: thresholdMs } = environment;
-    const slowQueries =
-      thresholdMs === undefined ? undefined : { trace, thresholdMs, table: new SlowQueryTable() };
+    const { trace } = environment;
+    const slowQueries = new SlowQueryTable(trace, environment.slowQueryMs);
     const rowParts = {
       clock,
       random,
@@ -121,6 +120,9 @@ export class DatabaseEngine implements DatabaseProvider {
       },
       get currentAtMs() {
         return clock.wallMs();
+      },
+      get slowQueryMs() {
+        return slowQueries.thresholdMs;
       },
       knowsCollection: (database, collection) => this.#spaces.knows(database, collection),
       expectWatch: () => this.#keeper.expectReader(),

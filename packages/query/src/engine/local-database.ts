@@ -22,7 +22,7 @@ import { type LogRetention } from "./changes/log-retention.ts";
 import { type Watchers } from "./changes/watchers.ts";
 import { type IndexService } from "./index-service.ts";
 import { setSchema } from "./schema-requests.ts";
-import { ID_INDEX } from "../indexes/index-definition.ts";
+import { describeIndexUsage, listSlowQueries } from "./query-statistics.ts";
 import { validateCollection } from "./check-indexes.ts";
 import { CollectionService } from "./collection-service.ts";
 import { CompactionSteps } from "./compaction.ts";
@@ -77,6 +77,8 @@ type OwnRequests =
   | "decidePrepared"
   | "stats"
   | "slowQueries"
+  | "setSlowQueryThreshold"
+  | "slowQueryExample"
   | "indexUsage"
   | "validate"
   | "checkpoint"
@@ -233,22 +235,25 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     return new CopiedChunks(clock, engine.copy());
   }
 
-  slowQueries(): Answers["slowQueries"] {
-    const log = this.#deps.rows.slowQueries;
-    return { thresholdMs: log?.thresholdMs, queries: log?.table?.list() ?? [] };
+  slowQueries(): Promise<Answers["slowQueries"]> {
+    return listSlowQueries(this.#deps);
   }
 
-  async indexUsage({ collection }: RequestOf<"indexUsage">): Promise<Answers["indexUsage"]> {
-    const { reads } = this.#deps.spaces.catalogs;
-    const view = await this.#sourceOf(collection).open();
-    if (view === undefined) return { sinceMs: reads.sinceMs, indexes: [] };
-    try {
-      const all = [{ name: ID_INDEX.name, space: view.space }, ...(await view.catalog()).ready];
-      const indexes = all.map(({ name, space }) => ({ name, count: reads.countOf(space) }));
-      return { sinceMs: reads.sinceMs, indexes };
-    } finally {
-      view.close();
-    }
+  setSlowQueryThreshold({ thresholdMs }: RequestOf<"setSlowQueryThreshold">): undefined {
+    const table = this.#deps.rows.slowQueries;
+    if (table !== undefined) table.thresholdMs = thresholdMs;
+  }
+
+  slowQueryExample({
+    collection,
+    shape,
+  }: RequestOf<"slowQueryExample">): Answers["slowQueryExample"] {
+    const found = this.#deps.rows.slowQueries?.find({ database: this.#name, collection, shape });
+    return found?.example && { id: undefined, data: found.example };
+  }
+
+  indexUsage({ collection }: RequestOf<"indexUsage">): Promise<Answers["indexUsage"]> {
+    return describeIndexUsage(this.#deps, { database: this.#name, collection });
   }
 
   validate(

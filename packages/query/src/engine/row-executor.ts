@@ -95,7 +95,8 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
       methods[request.type];
     if (method !== undefined) return method.call(this, request as never, context) as AnswerTo<R>;
     if (!("query" in request)) throw misplaced(request.type);
-    const source = this.#documents.source(request.collection, context.memoryBytes);
+    const { memoryBytes, queries } = context;
+    const source = this.#documents.source(request.collection, memoryBytes, undefined, queries);
     return QUERIES[request.type](request as never, source, context) as AnswerTo<R>;
   }
 

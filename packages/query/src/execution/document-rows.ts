@@ -336,13 +336,19 @@ export class DocumentRows {
    * @param memoryBytes What the query may take, if its caller has a limit.
    * @throws {KvsError} `QUERY_BAD_NAME`.
    */
-  source(collection: string, memoryBytes?: number, kill?: RequestContext["kill"]): DocumentSource {
+  source(
+    collection: string,
+    memoryBytes?: number,
+    kill?: RequestContext["kill"],
+    observer?: RequestContext["queries"],
+  ): DocumentSource {
     checkCollectionName(collection);
     const { budget: turns, sortSpace, clock, slowQueries } = this.rows;
     return {
       database: this.#database,
       collection,
       slowQueries,
+      observer,
       kill,
       clock,
       turns,

@@ -415,8 +415,8 @@ export class ModifyDocuments {
   }
 
   #source(documents: DocumentRows): DocumentSource {
-    const { memoryBytes, kill } = this.#context;
-    return documents.source(this.#request.collection, memoryBytes, kill);
+    const { memoryBytes, kill, queries } = this.#context;
+    return documents.source(this.#request.collection, memoryBytes, kill, queries);
   }
 
   /** @throws {KvsError} `TXN_TOO_LARGE` beyond the memory of a query, which makes a write in parts halve its part. */

@@ -220,6 +220,7 @@ export class QueryExecution extends ManyFields implements Turns {
       documentsExamined,
       documentsReturned,
       timeMs,
+      ...this.#search?.advice,
     };
   }
 

@@ -1,12 +1,14 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
 import { type CancelSignal, type Clock } from "@kvs/env";
+import { type QueryObserver } from "@kvs/protocol";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type Plans, isScan } from "./index-plan.ts";
 import type { QueryPlan } from "./query-plan.ts";
-import { type RowView, type SlowQueryLog } from "../rows/row-access.ts";
+import { type RowView } from "../rows/row-access.ts";
+import { type SlowQueryTable } from "../rows/slow-query-table.ts";
 import { rowFilterOf } from "./row-filter.ts";
 import { rowRange, storedDocument } from "../rows/rows.ts";
 
@@ -15,7 +17,9 @@ export interface DocumentSource {
   /** For the log of slow queries. */
   readonly database: string;
   readonly collection: string;
-  readonly slowQueries: SlowQueryLog | undefined;
+  readonly slowQueries: SlowQueryTable | undefined;
+  /** As `RequestContext.queries`. */
+  readonly observer?: QueryObserver | undefined;
   /** As `RequestContext.kill`: the query fails with its reason at the next pause. */
   readonly kill?: CancelSignal | undefined;
   readonly clock: Clock;

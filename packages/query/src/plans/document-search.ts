@@ -1,5 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { type PlanDescription } from "@kvs/protocol";
+import { type IndexAdvice, type ObservedQuery, type PlanDescription } from "@kvs/protocol";
 import {
   type AccessPath,
   type DocumentReader,
@@ -19,7 +19,9 @@ import { type PlannedQuery } from "./plan-search.ts";
 import { Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
 import { shapeOf } from "./query-shape.ts";
-import { suggestIndex } from "./slow-query-table.ts";
+import { type Index } from "../indexes/index-kind.ts";
+import { adviceAmong, wantedIndexes } from "./index-advice.ts";
+import { exampleOf } from "./query-example.ts";
 
 /**
  * What the caller of a query reads of each document: all, what the projection leaves, nothing, the different values at a
@@ -43,7 +45,7 @@ export interface DocumentSearchDependencies {
 const COMMENT_CHARACTERS_MAX = 200;
 
 /** The documents that may match one query, from the best plan. Call `open`, `choose`, `next` until the end, and `close`. */
-export class DocumentSearch {
+export class DocumentSearch implements ObservedQuery {
   /** Whether they come in the order of the query. */
   isSorted = true;
   /** Set by `choose` if it is asked to explain. */
@@ -53,6 +55,8 @@ export class DocumentSearch {
   readonly #deps: DocumentSearchDependencies;
   #view: CollectionView | undefined;
   #path: AccessPath | undefined;
+  /** The indexes of the collection, if the query is explained. */
+  #indexes: readonly Index[] = [];
   #reader: DocumentReader | undefined;
   /** Of a query that names one `_id`, until it is given out. */
   #only: StoredDocument | undefined;
@@ -81,6 +85,15 @@ export class DocumentSearch {
     return this.#path?.isScan === true;
   }
 
+  get examined(): ObservedQuery["examined"] {
+    return this.#deps.meter;
+  }
+
+  /** For an explained query, by what it has examined so far. */
+  get advice(): IndexAdvice {
+    return adviceAmong(this.#wantedIndexes(), this.#indexes);
+  }
+
   get #isById(): boolean {
     return this.#query.id !== undefined && this.#query.hint === undefined;
   }
@@ -105,9 +118,10 @@ export class DocumentSearch {
     const view = explains ? this.#view : this.#view?.filteredBy(this.#query);
     const { indexSearch, hint } = this.#query;
     if (view === undefined) {
+      this.#deps.source.observer?.begin(this);
       if (indexSearch !== undefined && !this.#isById) throw indexSearch.missingIndex();
       if (explains)
-        this.explained = { plan: this.#described(), rejectedPlans: [], isCached: false };
+        this.explained = { plan: this.describePlan(), rejectedPlans: [], isCached: false };
       return;
     }
     const { source, meter, turns, sink } = this.#deps;
@@ -118,11 +132,13 @@ export class DocumentSearch {
       path = new PlannedPath(await planner.choose(hint), planner, hint !== undefined);
     } else path = await indexSearch.accessPath(view, query, turns);
     this.#path = path;
+    source.observer?.begin(this);
     this.isSorted = path.isSorted;
     this.#reader = path.open({ view, query, examined: meter, sortSpace: source.sortSpace, sink });
     if (!explains) return view.noteReads(path.plans);
     meter.stop();
     this.explained = await path.explain();
+    this.#indexes = (await view.catalog()).maintained;
     meter.start();
   }
 
@@ -165,22 +181,20 @@ export class DocumentSearch {
     return closing;
   }
 
-  /** Of the values of users, the log gets only the comment, and the table none. */
+  /** Of the values of users, the log gets only the comment. */
   logIfSlow(): void {
     const { source, meter } = this.#deps;
     const { database, collection, slowQueries, clock } = source;
-    if (slowQueries === undefined || meter.timeMs < slowQueries.thresholdMs) return;
-    const { filter, sort, comment, indexSearch } = this.#query;
+    source.observer?.end(this);
+    if (slowQueries?.thresholdMs === undefined || meter.timeMs < slowQueries.thresholdMs) return;
+    const { filter, sort, comment } = this.#query;
     const { keysExamined, documentsExamined, documentsReturned } = meter;
     const timeMs = Math.round(meter.timeMs);
     const figures = { keysExamined, documentsExamined, documentsReturned, timeMs };
-    const described = this.#described();
     const shape = shapeOf(filter, sort).toWellFormed();
-    const query = { database, collection, plan: summaryOf(described), shape };
-    // Rows that a count has taken from the pages were wanted, although none is returned.
-    const useful = { ...figures, documentsReturned: Math.max(documentsReturned, this.counted) };
-    const suggestedIndex = indexSearch ? undefined : suggestIndex(this.#query, described, useful);
-    slowQueries.table?.add({ ...query, ...figures, lastAtMs: clock.wallMs(), suggestedIndex });
+    const query = { database, collection, plan: summaryOf(this.describePlan()), shape };
+    const latest = { wanted: this.#wantedIndexes(), example: exampleOf(this.#query) };
+    slowQueries.add({ ...query, ...figures, lastAtMs: clock.wallMs() }, latest);
     if (!slowQueries.trace.isEnabled("info")) return;
     const text =
       typeof comment === "string" || comment === undefined
@@ -190,7 +204,18 @@ export class DocumentSearch {
     slowQueries.trace.event("info", "query.plan", "a query was slow", fields);
   }
 
-  #described(): PlanDescription {
+  /** A hint or an operator such as `$text` leaves the planner no choice, so another index would not be used. */
+  #wantedIndexes(): ReturnType<typeof wantedIndexes> {
+    const { hint, indexSearch, skip } = this.#query;
+    if (this.#path === undefined || (hint ?? indexSearch) !== undefined) return [];
+    const { meter } = this.#deps;
+    // Rows that a count has taken from the pages were needed, although none is returned.
+    const neededCount = Math.max(skip + meter.documentsReturned, this.counted);
+    const query = plannedQuery(this.#query, this.#need);
+    return wantedIndexes(query, this.describePlan(), meter, neededCount);
+  }
+
+  describePlan(): PlanDescription {
     if (this.#path !== undefined) return this.#path.describe();
     return this.#isById ? BY_ID : NO_COLLECTION;
   }

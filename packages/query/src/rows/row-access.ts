@@ -3,16 +3,10 @@ import {
   type Clock,
   type Random,
   type TimeZones,
-  type Trace,
   type TurnBudget,
   type ValueSource,
 } from "@kvs/env";
-import {
-  type NumberedWrite,
-  type RequestContext,
-  type SlowQuery,
-  type UuidSource,
-} from "@kvs/protocol";
+import { type NumberedWrite, type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
   type Entry,
   type EntryBatch,
@@ -29,6 +23,7 @@ import {
   type CatalogDependency,
   type WriteCall,
 } from "@kvs/txn";
+import { type SlowQueryTable } from "./slow-query-table.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 
 /**
@@ -44,7 +39,7 @@ export interface RowAccess {
   /** What evaluation may take of one turn. */
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
-  readonly slowQueries: SlowQueryLog | undefined;
+  readonly slowQueries: SlowQueryTable | undefined;
   /** The newest timestamp that its reads see. */
   readonly publishedTs: Timestamp;
   /** Milliseconds since 1970, from which times to live are counted. */
@@ -180,14 +175,3 @@ type ViewRange = ScanRange & Pick<TransactionScan, "query">;
 
 /** A write of more keys calls `withLockKeys` first: so many take about 8 ms to name and lock. */
 export const KEYS_AT_ONCE_MAX = 4096;
-
-/** Where queries are logged that take at least `thresholdMs`. */
-export interface SlowQueryLog {
-  readonly trace: Trace;
-  readonly thresholdMs: number;
-  /** Sums them up by their shape. */
-  readonly table?: {
-    add(query: Omit<SlowQuery, "count" | "timeMsMax">): void;
-    list(): SlowQuery[];
-  };
-}

@@ -28,13 +28,8 @@ import {
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
 import { ImplicitTransactions } from "./implicit-transactions.ts";
-import {
-  type RowAccess,
-  type RowView,
-  type SlowQueryLog,
-  type WriteOrigin,
-  type WriteScope,
-} from "./row-access.ts";
+import { type RowAccess, type RowView, type WriteOrigin, type WriteScope } from "./row-access.ts";
+import { type SlowQueryTable } from "./slow-query-table.ts";
 
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
@@ -48,7 +43,7 @@ export interface RowStoreDependencies {
   readonly rows: RowSource;
   readonly transactions: Transactions;
   readonly sortSpace: SortSpace;
-  readonly slowQueries?: SlowQueryLog | undefined;
+  readonly slowQueries?: SlowQueryTable | undefined;
   readonly trace?: Trace;
   readonly log: CommitLog;
   readonly changes?: ChangeStage;
@@ -69,7 +64,7 @@ export class RowStore extends ManyFields implements RowAccess {
   /** What evaluation may take of one turn. */
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
-  readonly slowQueries: SlowQueryLog | undefined;
+  readonly slowQueries: SlowQueryTable | undefined;
   readonly trace: Trace;
   readonly transactions: Transactions;
   readonly #rows: RowSource;

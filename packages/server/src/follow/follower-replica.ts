@@ -73,6 +73,10 @@ export class FollowerReplica implements Replica, LocalReplica {
     return this.#follower.currentAtMs;
   }
 
+  get slowQueryMs(): number | undefined {
+    return this.engine.replica.slowQueryMs;
+  }
+
   knowsCollection(database: string, collection: string): boolean {
     return this.engine.replica.knowsCollection(database, collection);
   }

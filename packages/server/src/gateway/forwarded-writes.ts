@@ -11,6 +11,8 @@
  *    the caller's name. Where none is needed, the write is anonymous. Users are refused: their limits of rates do not apply here.
  * 2. The order is sent once. Where an answer is lost or the leader changes, the outcome is unknown.
  * 3. A write that nobody asks about any more is canceled.
+ * 4. Once its command is killed, the follower adds `isKilled` to its questions. It still waits for the result, which says
+ *    whether anything was written.
  */
 import { type DocumentValue, decodeDocument, encodeBase64, encodeDocument } from "@kvs/codec";
 import {
@@ -59,6 +61,7 @@ interface Order {
 
 const QUESTION = z.object({
   id: z.string().check(z.maxLength(64)),
+  isKilled: z.optional(z.boolean()),
   order: z.optional(
     z.object({
       principal: z.looseObject({ type: z.string(), name: z.string(), address: z.string() }),
@@ -87,7 +90,11 @@ type Result =
 export async function forwardToLeader(
   host: GatewayDependencies,
   { request, ...caller }: Order,
-  { refusal, signal }: { readonly refusal: KvsError; readonly signal: CancelSignal | undefined },
+  {
+    refusal,
+    signal,
+    kill,
+  }: { readonly refusal: KvsError } & Record<"signal" | "kill", CancelSignal | undefined>,
 ): Promise<boolean> {
   const { members, nodeName } = host.cluster.status();
   const leader = members.find(({ isLeader, name }) => isLeader && name !== nodeName);
@@ -106,7 +113,7 @@ export async function forwardToLeader(
   if (answer.status !== 200 && answer.status !== 202) throw refusal;
   while (answer.status === 202) {
     throwIfCanceled(signal);
-    answer = await ask(host, leader.address, { id });
+    answer = await ask(host, leader.address, { id, isKilled: kill?.aborted === true });
   }
   if (answer.status !== 200 || answer.body === undefined) throw lostTrack(undefined);
   const result = decodeDocument(answer.body) as unknown as Result;
@@ -137,9 +144,15 @@ function lostTrack(cause: unknown): KvsError {
   return protocolError("NOT_LEADER", message, { outcome: "unknown", retryable: false, cause });
 }
 
+function killed(): KvsError {
+  const message = "the operation was killed on the node that had forwarded it";
+  return protocolError("OPERATION_KILLED", message);
+}
+
 interface RunningWrite {
   readonly result: Promise<Result>;
   readonly cancel: CancelSource;
+  readonly kill: CancelSource;
   /** Cancels and forgets it. */
   silence: Timer | undefined;
 }
@@ -165,16 +178,16 @@ export class ForwardedWrites {
         logins.log.accepted(origin, sender, "FORBIDDEN");
         return { status: 403 };
       }
-      const { id, order } = QUESTION.safeParse(decodeDocument(body)).data ?? {};
+      const { id, order, isKilled } = QUESTION.safeParse(decodeDocument(body)).data ?? {};
       if (id === undefined) return { status: 400 };
       if (order !== undefined && !this.#running.has(id)) {
         if (this.#running.size >= WRITES_MAX || this.#host.isClosing()) return { status: 503 };
         if (sender.type === "node") logins.log.accepted(origin, sender);
-        const cancel = new CancelSource();
-        const result = this.#run(orderOf(order, sender), cancel);
-        this.#running.set(id, { result, cancel, silence: undefined });
+        const [cancel, kill] = [new CancelSource(), new CancelSource()];
+        const result = this.#run(orderOf(order, sender), cancel, kill.signal);
+        this.#running.set(id, { result, cancel, kill, silence: undefined });
       }
-      return await this.#hold(id);
+      return await this.#hold(id, isKilled);
     } catch (error) {
       if (!isKvsError(error)) throw error;
       return { status: error.code === "UNAUTHENTICATED" ? 401 : 400 };
@@ -191,9 +204,10 @@ export class ForwardedWrites {
     return nodesWithData(this.#host.cluster.status()).some((node) => node.name === name);
   }
 
-  async #hold(id: string): Promise<HttpResponse> {
+  async #hold(id: string, isKilled: boolean | undefined): Promise<HttpResponse> {
     const write = this.#running.get(id);
     if (write === undefined) return { status: 410 };
+    if (isKilled === true) write.kill.cancel(killed());
     const { clock } = this.#host.environment;
     write.silence?.cancel();
     write.silence = clock.schedule(SILENT_MS, () => this.#forget(id));
@@ -213,7 +227,7 @@ export class ForwardedWrites {
     write?.cancel.cancel();
   }
 
-  async #run(order: Order, cancel: CancelSource): Promise<Result> {
+  async #run(order: Order, cancel: CancelSource, kill: CancelSignal): Promise<Result> {
     const { database, request } = order;
     let login: GatewayLogin | undefined;
     try {
@@ -223,7 +237,7 @@ export class ForwardedWrites {
       await login.admit(database);
       const use = login.open(database, await this.#host.databases.acquire(database));
       try {
-        return { hasWritten: await use.executor.execute(request, { signal: cancel.signal }) };
+        return { hasWritten: await use.executor.execute(request, { signal: cancel.signal, kill }) };
       } finally {
         use.release();
       }

@@ -117,6 +117,12 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     return rights?.hasStatsAnywhere === true;
   }
 
+  mayFindIn(database: string): boolean {
+    const { principal } = this;
+    const need = { operation: "find", database } as const;
+    return principal !== undefined && this.#host.access.authorise(principal, need);
+  }
+
   get messageBytesMax(): number {
     const { memory } = this.#host.environment;
     return memory === undefined ? Infinity : longestRequest(memory);
@@ -192,11 +198,12 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     database: string,
     request: AggregateIntoRequest,
     refusal: KvsError,
+    kill?: CancelSignal,
   ): Promise<boolean> {
     const { principal } = this;
     if (principal === undefined) throw refusal;
     const order = { principal, client: this.#origin().details["client"]!, database, request };
-    return forwardToLeader(this.#host, order, { refusal, signal: this.signal });
+    return forwardToLeader(this.#host, order, { refusal, signal: this.signal, kill });
   }
 
   track(command: GatewayCommand): GatewayOperation {

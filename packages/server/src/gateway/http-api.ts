@@ -93,7 +93,12 @@ export class HttpApi {
 
   /** Called a few times a second. */
   sweep(nowMs: number): void {
-    for (const exchange of this.#running) if (nowMs >= exchange.deadlineMs) exchange.expire();
+    const late = [...this.#running].filter(({ deadlineMs }) => nowMs >= deadlineMs);
+    for (const exchange of late) exchange.expire();
+    if (late.length > 0) {
+      const { operations, limits } = this.#host;
+      operations.endLateWaits(nowMs - DEADLINE_HANDSHAKES * limits.handshakeTimeoutMs);
+    }
     this.#gateway?.sweep(nowMs);
     this.#callers.sweep(nowMs);
   }

@@ -112,6 +112,15 @@ export class OperationRegistry {
     }
   }
 
+  /** Fails the waits for locks of the requests over HTTP that began by this time. Their callers are owed an answer. */
+  endLateWaits(beganByMs: number): void {
+    for (const [{ type, asker, beganMs }, blockage] of this.snapshot()) {
+      if (type !== "request" || asker.origin?.protocol !== "http" || beganMs > beganByMs) continue;
+      const message = "the request has waited for a lock for as long as one over HTTP may take";
+      blockage?.wait.end(protocolError("DEADLINE_EXCEEDED", message, { outcome: "none" }));
+    }
+  }
+
   /** Forgets what ends without a request: transactions that timed out or lost a conflict, and builds that nobody awaits. */
   sweep(nowMs: number): void {
     for (const operation of this.#listed) {

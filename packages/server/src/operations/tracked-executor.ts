@@ -110,6 +110,9 @@ export class TrackedExecutor implements DatabaseExecutor {
     if (request.type === "awaitIndex") return this.#awaitBuild(passing, request);
     const operation = this.#begin("request", { type: "request", request });
     operation.transaction = transaction;
+    // The node that has forwarded a write kills it by a signal of its own.
+    const { kill } = context;
+    kill?.addEventListener("abort", () => operation.kill(kill.reason as KvsError));
     return this.#run(passing, operation, true);
   }
 

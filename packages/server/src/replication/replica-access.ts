@@ -139,6 +139,10 @@ export class ReplicaAccess implements LocalReplica, Replica {
     return this.hasCaughtUp ? this.#confirmed.wallMs : timestampToMs(this.version);
   }
 
+  get slowQueryMs(): number | undefined {
+    return this.engine.replica.slowQueryMs;
+  }
+
   knowsCollection(database: string, collection: string): boolean {
     return this.engine.replica.knowsCollection(database, collection);
   }

@@ -15,6 +15,7 @@ import {
   encodeDocument,
 } from "@kvs/codec";
 import { KvsError, isKvsError } from "@kvs/env";
+import { type RequestContext } from "@kvs/protocol";
 import { protocolError } from "@kvs/protocol";
 import { CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
@@ -61,7 +62,7 @@ export class PipelineRun implements Turns {
   /** The own collation of the first collection that `open` was given. */
   firstCollation: object | undefined;
   readonly #documents: DocumentRows;
-  readonly #memoryBytes: number | undefined;
+  readonly #context: Pick<RequestContext, "memoryBytes" | "queries">;
   readonly #space: SortSpace;
   readonly #sources = new Map<string, DocumentSource>();
   readonly #sorters = new Set<ExternalSorter>();
@@ -70,12 +71,16 @@ export class PipelineRun implements Turns {
   #view: RowView | undefined;
   #isClosed = false;
 
-  /** @param memoryBytes As `RequestContext.memoryBytes`. */
-  constructor(documents: DocumentRows, memoryBytes: number | undefined) {
+  /** `memoryBytes` and `observer` are the `memoryBytes` and `queries` of the request's context. */
+  constructor(
+    documents: DocumentRows,
+    memoryBytes: number | undefined,
+    observer?: DocumentSource["observer"],
+  ) {
     const { rows } = documents;
     const { random, timeZones } = rows;
     this.#documents = documents;
-    this.#memoryBytes = memoryBytes;
+    this.#context = { memoryBytes, queries: observer };
     this.#space = limitedSpace(rows.sortSpace, memoryBytes);
     this.memory = new PipelineMemory(this.#space);
     this.meter = new QueryMeter(rows.clock);
@@ -128,7 +133,7 @@ export class PipelineRun implements Turns {
 
   #sourceOf(name: string, collection: CollectionView | undefined): DocumentSource {
     return {
-      ...this.#documents.source(name, this.#memoryBytes),
+      ...this.#documents.source(name, this.#context.memoryBytes, undefined, this.#context.queries),
       turns: this,
       collation: () => undefined, // the pipeline has one for all its collections
       expressionScope: () => this.scope,

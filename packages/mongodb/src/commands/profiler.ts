@@ -1,0 +1,279 @@
+/**
+ * MongoDB's profiler: the command `profile`, and `system.profile`, which has one document for each command of a database.
+ *
+ * 1. Levels and documents are in the memory of one node, as their subject is the work of that node.
+ * 2. What is slow is the node's threshold of slow queries, so `slowms` is shared by all databases, as in MongoDB.
+ * 3. A database without a level costs a command one look-up.
+ * 4. A document has the values of its command. A reader who may not read the whole database gets it without them.
+ */
+import { type DocumentObject, decodeExact, encodeDocument, toDate } from "@kvs/codec";
+import { type Environment, isKvsError } from "@kvs/env";
+import {
+  type Aggregation,
+  type LocalReplica,
+  type ObservedQuery,
+  type PlanDescription,
+  type QueryObserver,
+  type RequestOf,
+  aggregateRequest,
+} from "@kvs/protocol";
+import type { Command, Handler, Reply, Scope } from "../command.ts";
+import { memberOf } from "../hello.ts";
+import { errorReply, mongoError, unsupported } from "./errors.ts";
+import { membersOf, numberIn } from "./members.ts";
+import { opOf, shortMembers } from "./operations.ts";
+import { withoutUndefined } from "./query.ts";
+
+export const PROFILE_COLLECTION = "system.profile";
+
+/** MongoDB's default, which applies while the node has no threshold. */
+const SLOW_MS = 100;
+/** Of the documents of one database, as in MongoDB. The oldest ones make room. */
+const DATABASE_BYTES_MAX: number = 1 << 20;
+const DATABASES_MAX = 64;
+/** No command has as many. */
+const MEMBERS_MAX = 24;
+const TEXT_CHARACTERS_MAX = 500;
+/** These belong to the session, or hold the documents of an insert or the values of other databases. */
+const LEFT_OUT: ReadonlySet<string> = new Set(
+  "lsid $clusterTime documents ops applyOps".split(" "),
+);
+
+interface Entry {
+  readonly figures: DocumentObject;
+  /** The members that have values of users, encoded: `command` and `errMsg`. */
+  readonly values: Uint8Array;
+  readonly bytes: number;
+}
+
+interface Profile {
+  level: number;
+  /** The oldest first. */
+  readonly entries: Entry[];
+  bytes: number;
+}
+
+export class Profiler {
+  readonly #environment: Environment;
+  readonly #replica: () => LocalReplica | undefined;
+  /** By database. */
+  readonly #profiles = new Map<string, Profile>();
+  #sampleRate = 1;
+
+  constructor(environment: Environment, replica: () => LocalReplica | undefined) {
+    this.#environment = environment;
+    this.#replica = replica;
+  }
+
+  /** The command `profile`. It answers with the settings from before it. A level other than 0, 1 and 2 only asks. */
+  async command(command: Command, { executor, context }: Scope): Promise<Reply> {
+    const { level, slowms, sampleRate } = settingsIn(command);
+    const { thresholdMs } = await executor.execute({ type: "slowQueries" }, context);
+    const before = {
+      was: this.#profiles.get(command.database)?.level ?? 0,
+      slowms: thresholdMs ?? SLOW_MS,
+      sampleRate: this.#sampleRate,
+    };
+    if ((level ?? slowms ?? sampleRate) === undefined) return before;
+    // Every change asks for this, because the request checks the right and is audited.
+    const wanted = slowms ?? thresholdMs ?? (level === 1 ? SLOW_MS : undefined);
+    await executor.execute({ type: "setSlowQueryThreshold", thresholdMs: wanted }, context);
+    if (level !== undefined) this.#setLevel(command.database, level);
+    this.#sampleRate = sampleRate ?? this.#sampleRate;
+    return before;
+  }
+
+  /** Wraps a handler, so that its commands are recorded where a level asks for that. */
+  recording(handler: Handler): Handler {
+    return (command, scope) => {
+      const profile = this.#profiles.get(command.database);
+      if (profile === undefined || profile.level === 0) return handler(command, scope);
+      return this.#record(profile, command, scope, handler);
+    };
+  }
+
+  /** `drop` of `system.profile`, which is how MongoDB's users empty it. */
+  async drop(command: Command, { executor, context }: Scope): Promise<Reply> {
+    const { thresholdMs } = await executor.execute({ type: "slowQueries" }, context);
+    await executor.execute({ type: "setSlowQueryThreshold", thresholdMs }, context);
+    if ((this.#profiles.get(command.database)?.level ?? 0) > 0)
+      throw mongoError(
+        "IllegalOperation",
+        `set the profiling level 0 before you drop ${PROFILE_COLLECTION}`,
+      );
+    this.forget(command.database);
+    return { nIndexesWas: 0, ns: `${command.database}.${PROFILE_COLLECTION}` };
+  }
+
+  /** Ends the level of a database, and removes its documents. */
+  forget(database: string): void {
+    this.#profiles.delete(database);
+  }
+
+  /** The request for a pipeline over `system.profile`. */
+  async request(
+    { database, caller }: Command,
+    { executor, context, isInTransaction }: Scope,
+    { hint, pipeline, ...options }: Aggregation,
+  ): Promise<RequestOf<"aggregate">> {
+    if (isInTransaction)
+      throw mongoError(
+        "OperationNotSupportedInTransaction",
+        `${PROFILE_COLLECTION} cannot be read in a transaction`,
+      );
+    await executor.execute({ type: "slowQueries" }, context); // demands the right
+    const showsValues = caller.mayFindIn?.(database) === true;
+    const documents = (this.#profiles.get(database)?.entries ?? []).map(({ figures, values }) =>
+      showsValues ? { ...figures, ...(decodeExact(values) as DocumentObject) } : figures,
+    );
+    if (numberIn(memberOf(hint, "$natural") ?? null) === -1) documents.reverse();
+    const stages = [{ $documents: { $literal: documents } }, ...pipeline];
+    const request = aggregateRequest("", { ...options, pipeline: stages });
+    if (request.type === "aggregate") return { ...request, isOverAnswer: true };
+    throw mongoError(
+      "CommandNotSupported",
+      `${PROFILE_COLLECTION} cannot be written by $out or $merge`,
+    );
+  }
+
+  #setLevel(database: string, level: number): void {
+    const profile = this.#profiles.get(database);
+    if (profile !== undefined) profile.level = level;
+    else if (level === 0) return;
+    else if (this.#profiles.size < DATABASES_MAX)
+      this.#profiles.set(database, { level, entries: [], bytes: 0 });
+    else
+      throw unsupported(
+        `profiling more than ${DATABASES_MAX} databases`,
+        `set the level 0 in another one, and drop its ${PROFILE_COLLECTION}`,
+      );
+  }
+
+  async #record(profile: Profile, command: Command, scope: Scope, run: Handler): Promise<Reply> {
+    const { clock, random } = this.#environment;
+    const queries = new QueryTotals();
+    const beganMs = clock.monotonicMs();
+    const note = (reply: Reply): void => {
+      const millis = Math.round(clock.monotonicMs() - beganMs);
+      const isSlow = millis >= (this.#replica()?.slowQueryMs ?? Infinity);
+      if (profile.level === 1 && !(isSlow && random.chance(this.#sampleRate))) return;
+      const ts = toDate(Math.floor(clock.wallMs()));
+      append(profile, entryOf(command, reply, { ...queries.figures(), millis, ts }));
+    };
+    try {
+      const reply = await run(command, { ...scope, context: { ...scope.context, queries } });
+      note(reply);
+      return reply;
+    } catch (error) {
+      if (isKvsError(error)) note(errorReply(error));
+      throw error;
+    }
+  }
+}
+
+/** Sums up what the queries of one command have examined so far. A join may run millions of them. */
+class QueryTotals implements QueryObserver {
+  readonly #running = new Set<ObservedQuery>();
+  #plan: PlanDescription | undefined;
+  #keysExamined = 0;
+  #docsExamined = 0;
+
+  begin(query: ObservedQuery): void {
+    this.#plan ??= query.describePlan();
+    this.#running.add(query);
+  }
+
+  end(query: ObservedQuery): void {
+    if (!this.#running.delete(query)) return;
+    this.#keysExamined += query.examined.keysExamined;
+    this.#docsExamined += query.examined.documentsExamined;
+  }
+
+  /** Call it once. The query of an open cursor goes on, and is not counted further. */
+  figures(): DocumentObject {
+    for (const query of this.#running) this.end(query);
+    const plan = this.#plan;
+    if (plan === undefined) return {};
+    return {
+      keysExamined: this.#keysExamined,
+      docsExamined: this.#docsExamined,
+      ...(plan.sortsDocuments && { hasSortStage: true }),
+      planSummary: summaryOf(plan),
+    };
+  }
+}
+
+function summaryOf({ type, reads }: PlanDescription): string {
+  if (type === "scan") return "COLLSCAN";
+  return [...new Set(reads.map(({ index }) => `IXSCAN ${index}`))].join(", ");
+}
+
+/** @throws {KvsError} MongoDB's errors for members of a wrong type or value. */
+function settingsIn(
+  command: Command,
+): Record<"level" | "slowms" | "sampleRate", number | undefined> {
+  const members = membersOf(command);
+  const level = members.integer(command.name, -Infinity) ?? members.missing(command.name);
+  const slowms = members.integer("slowms", -Infinity);
+  const rate = members.value("sampleRate");
+  if ((members.value("filter") ?? "unset") !== "unset")
+    throw unsupported("a filter for the profiler", `filter when you read ${PROFILE_COLLECTION}`);
+  return {
+    level: level >= 0 && level <= 2 ? level : undefined,
+    // People give a negative time to mean every command.
+    slowms: slowms === undefined ? undefined : Math.max(0, slowms),
+    sampleRate: rate === undefined ? undefined : sampleRateOf(numberIn(rate)),
+  };
+}
+
+function sampleRateOf(rate: number | undefined): number {
+  if (rate === undefined) throw mongoError("TypeMismatch", "profile.sampleRate must be a number");
+  if (rate >= 0 && rate <= 1) return rate;
+  throw mongoError("BadValue", `profile.sampleRate must be from 0 to 1, not ${rate}`);
+}
+
+function entryOf(command: Command, reply: Reply, measured: DocumentObject): Entry {
+  const { name, database, body, caller } = command;
+  const names = body.names.filter((each) => !LEFT_OUT.has(each)).slice(0, MEMBERS_MAX);
+  const members = shortMembers(body, names);
+  const collection = members[name === "getMore" ? "collection" : name];
+  const user = caller.principal?.name ?? "";
+  const figures = withoutUndefined({
+    op: opOf(name),
+    ns: `${database}.${typeof collection === "string" ? collection : "$cmd"}`,
+    command: { [name]: typeof collection === "string" ? collection : 1, $db: database },
+    ...countsOf(name, reply),
+    ...measured,
+    client: caller.remote?.host,
+    appName: caller.appName,
+    allUsers: user === "" ? [] : [{ user, db: "admin" }],
+    user: user === "" ? "" : `${user}@admin`,
+  });
+  const errMsg = (reply["errmsg"] as string | undefined)?.slice(0, TEXT_CHARACTERS_MAX);
+  const values = encodeDocument(
+    withoutUndefined({ command: members, errMsg: errMsg?.toWellFormed() }),
+  );
+  return { figures, values, bytes: values.length + encodeDocument(figures).length };
+}
+
+/** What a reply says of the documents that its command has returned or written, or of its failure. */
+function countsOf(name: string, reply: Reply): DocumentObject {
+  const { ok, code, codeName, n, nModified, upserted, cursor } = reply as DocumentObject;
+  if (ok === 0) return { ok, errName: codeName, errCode: code };
+  if (name === "insert") return { ninserted: n };
+  if (name === "delete") return { ndeleted: n };
+  if (name === "update") {
+    const nUpserted = Array.isArray(upserted) ? upserted.length : 0;
+    return { nMatched: Number(n) - nUpserted, nModified, nUpserted };
+  }
+  if (cursor === undefined) return {};
+  const { firstBatch, nextBatch, id } = cursor as DocumentObject;
+  const nreturned = ((firstBatch ?? nextBatch) as readonly unknown[] | undefined)?.length;
+  return { nreturned, ...(Number(id) === 0 && { cursorExhausted: true }) };
+}
+
+function append(profile: Profile, entry: Entry): void {
+  profile.entries.push(entry);
+  profile.bytes += entry.bytes;
+  while (profile.bytes > DATABASE_BYTES_MAX) profile.bytes -= profile.entries.shift()!.bytes;
+}
