@@ -34,5 +34,6 @@ function explainKvsError(error: KvsError): string {
   }
   const doubt =
     error.outcome === "unknown" ? "\n  it may have happened or not: look before you repeat it" : "";
-  return `${withoutCode(error)} (${code})${doubt}`;
+  const way = code === "DEADLINE_EXCEEDED" ? "\n  --timeout MS allows more time" : "";
+  return `${withoutCode(error)} (${code})${doubt}${way}`;
 }

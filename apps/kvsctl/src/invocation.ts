@@ -3,6 +3,7 @@ import type { ReadNotes } from "@kvs/codec";
 import type { ClientOptions, ConnectedDatabase, CredentialOptions, TlsOptions } from "@kvs/client";
 import { closestName, isKvsError } from "@kvs/env";
 import type { Consistency, Database } from "@kvs/protocol";
+import type { OfflineFlags } from "./commands/encryption.ts";
 import { Output } from "./output.ts";
 
 /** Options that every command has. */
@@ -17,12 +18,21 @@ export interface GlobalOptions {
   readonly timeout: number;
   /** Of reads. Without it they are linearizable, except on a standby, which then answers from its own data. */
   readonly consistency: Consistency | undefined;
+  /** Of a command that reads. With a `dataDir`, it reads that folder in place of the server. */
+  readonly folder?: Partial<FolderFlags> | undefined;
 }
 
-/** What a command works with. */
+export interface FolderFlags extends OfflineFlags {
+  readonly database?: string;
+}
+
+/** As a shell reports a program that Ctrl-C ended. */
+export const EXIT_INTERRUPTED = 130;
+
 /** How a walk or a copy ends whose server, or the way to it, is gone: it can be begun again. */
 export const CUT_OFF_CODES = ["CONNECTION_LOST", "CURSOR_EXPIRED", "SHUTTING_DOWN"] as const;
 
+/** What a command works with. */
 export interface Invocation {
   readonly options: GlobalOptions;
   readonly output: Output;
@@ -32,27 +42,74 @@ export function newInvocation(options: GlobalOptions): Invocation {
   return { options, output: new Output(options.json) };
 }
 
+/**
+ * Runs `body` with the database that a command reads: that of `--data-dir`, where nothing changes, or else that of the server.
+ *
+ * @param isOfStore Whether the command is about all databases, so that it does not matter which one is open.
+ */
+export async function withSource<T>(
+  invocation: Invocation,
+  body: (database: Database) => Promise<T>,
+  { isOfStore = false }: { readonly isOfStore?: boolean } = {},
+): Promise<T> {
+  const flags = folderOf(invocation);
+  if (flags === undefined) return withDatabase(invocation, body);
+  const { openFolder } = await import("./data-folder.ts"); // it loads the whole server
+  const mayBeStale = invocation.options.consistency === "local";
+  const folder = await openFolder(flags, { mayBeStale });
+  try {
+    const database = await folder.open(flags.database ?? "default");
+    const names = isOfStore ? [] : await database.databases();
+    if (names.length > 0 && !names.includes(database.name)) {
+      const advice = `--database chooses one that has some: ${names.join(", ")}`;
+      process.stderr.write(`kvsctl: the database ${database.name} has no data; ${advice}\n`);
+    }
+    return await body(database);
+  } finally {
+    await folder.close();
+  }
+}
+
+/** The folder that a command reads; `undefined` if it asks a server. */
+export function folderOf({ options }: Invocation): FolderFlags | undefined {
+  const { dataDir, ...flags } = options.folder ?? {};
+  if (dataDir !== undefined) return { dataDir, ...flags };
+  if (flags.database === undefined) return undefined;
+  throw new CommandFailure(
+    "--database goes with --data-dir; a server's database is named in --url",
+  );
+}
+
+type ConnectOptions = Pick<ClientOptions, "directConnection" | "name">;
+
 /** Runs `body` with a connection, and closes it. */
 export async function withDatabase<T>(
   invocation: Invocation,
   body: (database: ConnectedDatabase) => Promise<T>,
-  more: Pick<ClientOptions, "directConnection"> = {},
+  more: ConnectOptions = {},
 ): Promise<T> {
-  const { url, timeout, consistency } = invocation.options;
-  const { connect } = await import("@kvs/client"); // a third of the start, and not for all commands
-  const database = await connect(url, {
-    ...(await invocation.options.credentials?.(url)),
-    timeoutMs: timeout,
-    name: "kvsctl",
-    tls: invocation.options.tls?.(url),
-    ...(consistency !== undefined && { consistency }),
-    ...more,
-  });
+  const database = await connectTo(invocation.options, more);
   try {
     return await body(database);
   } finally {
     await database.close();
   }
+}
+
+export async function connectTo(
+  options: GlobalOptions,
+  more: ConnectOptions,
+): Promise<ConnectedDatabase> {
+  const { url, timeout, consistency } = options;
+  const { connect } = await import("@kvs/client"); // a third of the start, and not for all commands
+  return connect(url, {
+    ...(await options.credentials?.(url)),
+    timeoutMs: timeout,
+    name: "kvsctl",
+    tls: options.tls?.(url),
+    ...(consistency !== undefined && { consistency }),
+    ...more,
+  });
 }
 
 /** The URL of one node. Only the hosts change: the scheme says whether to encrypt. */

@@ -27,6 +27,13 @@ export class Output {
     if (!hasRoom) await new Promise((resolve) => this.#stream.once("drain", resolve));
   }
 
+  /** Waits until the system has taken what was written. If the reader has gone, the process ends instead. */
+  flush(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#stream.write("", (error) => error ?? resolve());
+    });
+  }
+
   /** One value on one line, as JSON. */
   value(value: unknown, form?: ExtendedJson): Promise<void> {
     return this.line(toJson(value, form));
@@ -112,11 +119,16 @@ function cut(text: string, width: number): string {
 }
 
 /** Stored text may hold sequences that command a terminal: they are shown instead. */
-function harmless(text: string): string {
+export function harmless(text: string): string {
   // oxlint-disable-next-line no-control-regex -- that is what is looked for
   return text.replaceAll(/[\u0000-\u0008\u000B-\u001F\u007F-\u009F]/g, (character) => {
     return `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
   });
+}
+
+/** "1 document", "2 documents". */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** The flag `--extended-json`. */

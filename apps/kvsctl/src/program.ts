@@ -9,17 +9,18 @@ import type { OfflineFlags } from "./commands/encryption.ts";
 import { HISTORY_LEVELS, type HistoryFlags } from "./commands/history-levels.ts";
 import type { ExportFlags } from "./commands/export.ts";
 import type { ImportFlags } from "./commands/import.ts";
-import type { IndexFlags } from "./commands/indexes.ts";
+import type { IndexChangeFlags, IndexFlags } from "./commands/indexes.ts";
 import type { PreparedFlags } from "./commands/in-doubt.ts";
-import type { ScanFlags } from "./commands/key-value.ts";
+import type { ScanFlags, WriteFlags } from "./commands/key-value.ts";
 import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
 import type { SchemaFlags } from "./commands/schema.ts";
+import { addCatalogCommands, addQueryCommands, addUpdateCommand } from "./data-commands.ts";
 import type { DemoOptions } from "./demo/demo-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer";
-import type { Consistency } from "@kvs/protocol";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
 import { addOperationCommands } from "./operation-commands.ts";
+import { count, extendedJson, folderFlagsOf, keyOptions, reading } from "./options.ts";
 import { addStandbyCommands } from "./standby-commands.ts";
 import { addCertificateCommands, addTlsOptions, tlsOf } from "./tls-commands.ts";
 import type { JsonFlags } from "./output.ts";
@@ -50,8 +51,6 @@ const DEFAULT_URL = "kvs://127.0.0.1:5000/default";
 /** More processes than this are no fun on one machine. */
 const DEMO_NODES_MAX = 9;
 const DEFAULT_DATA_DIR = "./kvs-data";
-/** As docs/consistency.md explains them. */
-const CONSISTENCIES: readonly Consistency[] = ["linearizable", "bounded", "local"];
 
 /** Every command of kvsctl. */
 export function createProgram(version: string): Command {
@@ -69,11 +68,15 @@ export function createProgram(version: string): Command {
   program.commandsGroup("Data:");
   addKeyCommands(program);
   addDocumentCommands(program);
+  addQueryCommands(program, invocationOf);
+  addUpdateCommand(program, invocationOf);
   addChangeCommands(program);
   addDropCommand(program);
   addFileCommands(program);
   addIndexCommands(program);
   addSchemaCommands(program);
+  addCatalogCommands(program, invocationOf);
+  addStoreCommands(program);
   program.commandsGroup("Servers:");
   addDemoCommand(program);
   addOperationCommands(program, invocationOf, count);
@@ -108,7 +111,10 @@ const OTHER_WORDS: Readonly<Record<string, string>> = {
   list: "scan or find",
   query: "find",
   select: "find",
-  count: "find",
+  dbs: "databases",
+  tables: "collections",
+  rename: "collection rename",
+  tail: "watch",
   dump: "export or backup",
   load: "import",
   ping: "stats",
@@ -148,14 +154,17 @@ function addKeyCommands(program: Command): void {
   program
     .command("put <key> <value>")
     .description("put a value: JSON if it parses, else text")
-    .action(async (key: string, value: string, _flags, command: Command) =>
-      (await load.keyValue()).put(invocationOf(command), key, value),
+    .option("--ttl <duration>", "the value expires after this time: 90s, 12h")
+    .option("--if-version <version>", "only if the key has this version; 0: if it is absent", count)
+    .action(async (key: string, value: string, flags: WriteFlags, command: Command) =>
+      (await load.keyValue()).put(invocationOf(command), key, value, flags),
     );
   program
     .command("del <key>")
     .description("remove a key; exit code 1 if there is none")
-    .action(async (key: string, _flags, command: Command) =>
-      (await load.keyValue()).remove(invocationOf(command), key),
+    .option("--if-version <version>", "only if the key has this version", count)
+    .action(async (key: string, flags: WriteFlags, command: Command) =>
+      (await load.keyValue()).remove(invocationOf(command), key, flags),
     );
   reading(program.command("scan"))
     .description("list keys in order")
@@ -163,13 +172,18 @@ function addKeyCommands(program: Command): void {
       "--prefix <prefix>",
       "only keys that begin with this text, or with these parts: '[1,2]'",
     )
+    .option("--gte <key>", "only keys from this one on")
+    .option("--lt <key>", "only keys before this one")
+    .option("--reverse", "begin at the last key")
     .option("--limit <n>", "print at most this many results", count)
     .addOption(extendedJson("print"))
     .action(async (flags: ScanFlags, command: Command) =>
       (await load.keyValue()).scan(invocationOf(command), flags),
     );
-  program
-    .command("stats")
+}
+
+function addStoreCommands(program: Command): void {
+  reading(program.command("stats"))
     .description("print the counts and sizes of the database")
     .action(async (_flags, command: Command) => (await load.stats()).stats(invocationOf(command)));
   program
@@ -178,16 +192,17 @@ function addKeyCommands(program: Command): void {
     .action(async (_flags, command: Command) =>
       (await load.compact()).compact(invocationOf(command)),
     );
+  program
+    .command("checkpoint")
+    .description("write changed pages to disk now, which shortens a crash recovery")
+    .action(async (_flags, command: Command) =>
+      (await load.compact()).checkpoint(invocationOf(command)),
+    );
 }
 
 function addDocumentCommands(program: Command): void {
-  keyOptions(reading(program.command("find <collection> [query]")))
+  reading(program.command("find <collection> [query]"))
     .description('find documents: {"filter":{…},"sort":{…}, …}')
-    .option(
-      "--data-dir <folder>",
-      "read a folder that no program has open; default: ask the running server",
-    )
-    .option("--database <name>", "which database of that folder (default: default)")
     .option("--limit <n>", "print at most this many results", count)
     .addOption(extendedJson("print"))
     .action(
@@ -222,12 +237,6 @@ function addChangeCommands(program: Command): void {
         document,
         flags,
       ),
-    );
-  program
-    .command("update <collection> <id> <change>")
-    .description('change members of a document: {"$set":{…},"$unset":{…}}')
-    .action(async (...[collection, id, change, _flags, command]: ReplaceArguments) =>
-      (await load.changeDocuments()).update(invocationOf(command), { collection, id }, change),
     );
   program
     .command("delete <collection> [id...]")
@@ -289,8 +298,7 @@ function addFileCommands(program: Command): void {
     .action(async (collection: string, file: string, flags: ImportFlags, command: Command) =>
       (await load.import()).importFile(invocationOf(command), collection, file, flags),
     );
-  program
-    .command("export <collection> [file]")
+  reading(program.command("export <collection> [file]"))
     .description("write all documents, as .jsonl, .json or .csv")
     .addOption(
       new Option("--format <format>", "default: from the file's extension").choices(SOURCE_FORMATS),
@@ -306,13 +314,6 @@ function addFileCommands(program: Command): void {
           flags,
         ),
     );
-}
-
-function extendedJson(verb: string): Option {
-  return new Option("--extended-json <form>", `${verb} MongoDB's Extended JSON v2`).choices([
-    "canonical",
-    "relaxed",
-  ]);
 }
 
 function addIndexCommands(program: Command): void {
@@ -334,11 +335,19 @@ function addIndexCommands(program: Command): void {
     .action(async (collection: string, fields: string, flags: IndexFlags, command: Command) =>
       (await load.indexes()).createIndex(invocationOf(command), collection, fields, flags),
     );
-  index
-    .command("list <collection>")
+  reading(index.command("list <collection>"))
     .description("list the indexes")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.indexes()).listIndexes(invocationOf(command), collection),
+    );
+  index
+    .command("change <collection> <name>")
+    .description("hide an index from queries, show it again, or change its expiry")
+    .addOption(new Option("--hide", "keep it up to date, but do not use it").conflicts("unhide"))
+    .option("--unhide", "use it again")
+    .option("--expire-after <seconds>", "the new time after which documents are removed", count)
+    .action(async (collection: string, name: string, flags: IndexChangeFlags, command: Command) =>
+      (await load.indexes()).changeIndex(invocationOf(command), collection, name, flags),
     );
   index
     .command("drop <collection> <name>")
@@ -364,14 +373,12 @@ function addSchemaCommands(program: Command): void {
     .action(async (collection: string, given: string, flags: SchemaFlags, command: Command) =>
       (await load.schema()).setSchema(invocationOf(command), collection, given, flags),
     );
-  schema
-    .command("get <collection>")
+  reading(schema.command("get <collection>"))
     .description("print the schema; exit code 1 if there is none")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.schema()).getSchema(invocationOf(command), collection),
     );
-  schema
-    .command("check <collection> [schema]")
+  reading(schema.command("check <collection> [schema]"))
     .description("list the documents that break a schema; exit code 1 if there are any")
     .action(async (collection: string, given: string | undefined, _flags, command: Command) =>
       (await load.schema()).checkSchema(invocationOf(command), collection, given),
@@ -472,10 +479,10 @@ function addOfflineCommands(program: Command): void {
 
 function addTransactionCommands(program: Command): void {
   const txn = program.command("txn").description("prepared transactions");
-  preparedOptions(txn.command("in-doubt"))
+  reading(txn.command("in-doubt"))
     .description("list the transactions that wait for their coordinator's decision")
-    .action(async (flags: PreparedFlags, command: Command) =>
-      (await load.inDoubt()).listInDoubt(invocationOf(command), flags),
+    .action(async (_flags, command: Command) =>
+      (await load.inDoubt()).listInDoubt(invocationOf(command)),
     );
   for (const decision of ["commit", "rollback"] as const) {
     preparedOptions(txn.command(`${decision} <id>`))
@@ -537,13 +544,6 @@ function addKeysCommands(program: Command): void {
     );
 }
 
-/** Options of commands that may do with older data. */
-function reading(command: Command): Command {
-  return command.addOption(
-    new Option("--consistency <level>", "how up to date the data must be").choices(CONSISTENCIES),
-  );
-}
-
 /** Options of commands that ask a server, or open a stopped one's data. */
 function preparedOptions(command: Command): Command {
   return keyOptions(
@@ -554,14 +554,6 @@ function preparedOptions(command: Command): Command {
 /** Options of commands that work on a data directory. */
 function offline(command: Command): Command {
   return keyOptions(command.option("--data-dir <folder>", "where the data is", DEFAULT_DATA_DIR));
-}
-
-function keyOptions(command: Command): Command {
-  return command
-    .option("--key-file <file>", "file with the master keys, if it is encrypted")
-    .option("--key-variable <name>", "variable with the master keys, if it is encrypted")
-    .option("--key-source <source>", '"command PROGRAM …", "vault address=… …", "aws-kms key=… …"')
-    .option("--other-key-source <source>", "opens the data keys that the first source cannot");
 }
 
 /** They may stand before the command and behind it. */
@@ -588,6 +580,7 @@ function invocationOf(command: Command): Invocation {
     json: globalOption(command, "json") ?? false,
     timeout: globalOption(command, "timeout") ?? 10_000,
     consistency: globalOption(command, "consistency"),
+    folder: folderFlagsOf(command),
   });
 }
 
@@ -630,10 +623,4 @@ function newName(
   if (at > 0 && at < text.length - 1)
     return new Map([...names, [text.slice(0, at), text.slice(at + 1)]]);
   throw new InvalidArgumentError("It is NAME=NEWNAME.");
-}
-
-function count(text: string): number {
-  const value = Number(text);
-  if (/^\d+$/.test(text) && Number.isSafeInteger(value)) return value;
-  throw new InvalidArgumentError("It has to be a whole number.");
 }

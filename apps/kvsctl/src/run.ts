@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { CommanderError } from "commander";
+import { harmless } from "./output.ts";
 import { createProgram } from "./program.ts";
 
 const EXIT_FAILED = 1;
@@ -11,7 +12,7 @@ const DASH_HINT = "(keys and values that begin with - stand behind --: kvsctl ge
 
 /** Commands that write their output when they have done their work: to repeat them may do it twice. */
 const CHANGING: ReadonlySet<string> = new Set(
-  "put del insert replace update delete empty import restore add remove transfer commit rollback rotate rewrap create grant revoke password".split(
+  "put del insert replace update delete empty import restore add remove transfer commit rollback rotate rewrap create change rename drop drop-database set grant revoke password".split(
     " ",
   ),
 );
@@ -44,7 +45,7 @@ export async function main(): Promise<void> {
     } else {
       const { explain } = await import("./explain.ts");
       process.exitCode = EXIT_FAILED;
-      process.stderr.write(`kvsctl: ${explain(error)}\n`);
+      process.stderr.write(`kvsctl: ${harmless(explain(error))}\n`);
     }
   }
 }

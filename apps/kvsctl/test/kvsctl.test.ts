@@ -17,7 +17,8 @@ import { fileURLToPath } from "node:url";
 import { connect } from "@kvs/client";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { empty, update } from "../src/commands/change-documents.ts";
+import { empty } from "../src/commands/change-documents.ts";
+import { update } from "../src/commands/update.ts";
 import { Output } from "../src/output.ts";
 import type { Invocation } from "../src/invocation.ts";
 import { runKvsctl } from "./real-kvsctl.ts";
@@ -625,10 +626,8 @@ test("documents are replaced and changed, each only if it is there", async () =>
       '{"age":37}',
       /^kvsctl: a change names what it does: \{"\$set":\{"age":37\}\}; kvsctl replace puts/,
     ],
-    ['{"$sett":{"age":37}}', /there is no operator \$sett; did you mean \$set\?/],
-    ['{"$inc":{"age":1}}', /there is no operator \$inc; /],
-    ['{"$set":{"a.b":1}}', /names of members, not the path a\.b; give the whole member/],
-    ['{"$set":7}', /\$set takes an object, not 7/],
+    ['{"$sett":{"age":37}}', /"\$sett" is no update operator; did you mean \$set\?/],
+    ['{"$set":7}', /\$set takes an object of paths, not a number/],
   ] as const;
   for (const [change, message] of wrong) {
     const { exitCode, stderr } = await run("update", "staff", "7", change);

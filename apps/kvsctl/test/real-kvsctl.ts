@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process";
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
 import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
@@ -14,6 +14,8 @@ export interface RunOptions {
   readonly variables?: Readonly<Record<string, string>>;
   /** The process is killed when this resolves. */
   readonly killWhen?: Promise<void>;
+  /** Called with the process once it is started. */
+  readonly onSpawn?: (child: ChildProcessWithoutNullStreams) => void;
   /** Called with standard output so far, and a way to send a signal. */
   readonly onStdout?: (text: string, kill: (signal: NodeJS.Signals) => void) => void;
   /** Called with standard error so far, and a way to send a signal. */
@@ -38,6 +40,7 @@ export async function runKvsctl(words: readonly string[], options: RunOptions): 
       listen?.(written[name], (signal) => child.kill(signal));
     });
   }
+  options.onSpawn?.(child);
   void options.killWhen?.then(() => child.kill("SIGKILL"));
   child.stdin.on("error", () => undefined); // it may end before it has read everything
   Readable.from(options.input ?? "").pipe(child.stdin);

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect } from "vitest";
+import { type RunOptions, runKvsctl } from "./real-kvsctl.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
 /** A server and a folder for the tests of one file, and commands against them. A backup goes to `live` in the folder. */
@@ -24,6 +25,9 @@ export function servedKvsctl({ isBackedUp = false } = {}) {
 
   const run = (...words: string[]): Promise<Ending> =>
     kvsctl.run(words, { cwd: folder, variables: { KVS_URL: server.url } });
+  /** In a process of its own, for standard input and signals. */
+  const spawned = (words: readonly string[], options: Partial<RunOptions> = {}): Promise<Ending> =>
+    runKvsctl(words, { cwd: folder, variables: { KVS_URL: server.url }, ...options });
   /** A command that is expected to succeed: the lines it prints. */
   const lines = async (...words: string[]): Promise<string[]> => {
     const { exitCode, stdout, stderr } = await run(...words);
@@ -36,5 +40,5 @@ export function servedKvsctl({ isBackedUp = false } = {}) {
     writeFileSync(join(folder, name), text);
     return name;
   };
-  return { folder, run, lines, values, write, url: (): string => server.url };
+  return { folder, run, spawned, lines, values, write, url: (): string => server.url };
 }

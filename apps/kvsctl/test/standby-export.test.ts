@@ -1,5 +1,4 @@
-import { createHash } from "node:crypto";
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
@@ -15,6 +14,7 @@ import {
   test,
   vi,
 } from "vitest";
+import { contentsOf } from "./folder-contents.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
 // The machine may be busy.
@@ -36,14 +36,6 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 function exportWith(...words: (string | number)[]): Promise<Ending> {
   return kvsctl.run(["standby", "export", ...words.map(String)], { cwd: folder });
-}
-
-function hashesOfData(): string[] {
-  const files = readdirSync(dataDir, { recursive: true, withFileTypes: true });
-  return files.map((entry) => {
-    const path = join(entry.parentPath, entry.name);
-    return `${path} ${entry.isFile() ? createHash("md5").update(readFileSync(path)).digest("hex") : ""}`;
-  });
 }
 
 function linesOf(text: string): unknown[] {
@@ -68,7 +60,7 @@ test("the commits of a killed, encrypted server are exported, and its files stay
   const flags = ["--key-file", keyFile, "--after", fork];
   const running = await exportWith("lost.jsonl", ...flags);
   await server.stop("SIGKILL");
-  const before = hashesOfData();
+  const before = contentsOf(dataDir);
 
   const withoutKey = await exportWith("lost.jsonl", "--after", fork);
   const withoutFork = await exportWith("lost.jsonl", "--key-file", keyFile);
@@ -87,7 +79,7 @@ test("the commits of a killed, encrypted server are exported, and its files stay
     { op: "put", id: "A-2", document: { total: { $numberLong: "1152921504606846976" } } },
     { op: "delete", database: "default", key: "shared" },
   ]);
-  expect(hashesOfData()).toEqual(before);
+  expect(contentsOf(dataDir)).toEqual(before);
 });
 
 test("an embedded database that is backed up has its deletions; another one says what it cannot tell", async () => {

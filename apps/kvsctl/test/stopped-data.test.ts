@@ -5,6 +5,7 @@ import { PAGE_BYTES, PAGE_LEAF, PAGE_TYPE_OFFSET } from "@kvs/pager";
 import { open } from "@kvs/query";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
+import { contentsOf } from "./folder-contents.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
 // The machine may be busy.
@@ -187,14 +188,14 @@ test("find reads the folder of a program, which can write there afterwards", asy
   expect(await after.collection("people").insert({ _id: "b" })).toBe("b");
 });
 
-test("a program can write in the folder of a killed server once find has read it, and has its last write", async () => {
+test("get has the last write of a killed server, and changes none of its files", async () => {
   await makeData("SIGKILL");
+  const before = contentsOf(dataDir);
 
-  expect((await run("find", "people", "--data-dir", dataDir)).exitCode).toBe(0);
+  const ending = await run("get", "key", "--data-dir", dataDir);
 
-  await using database = await open(dataDir);
-  await database.kv.put("other", 1);
-  expect(await database.kv.get("key")).toBe("value");
+  expect(ending).toEqual({ exitCode: 0, stdout: "value\n", stderr: "" });
+  expect(contentsOf(dataDir)).toEqual(before);
 });
 
 test("compact says how much the node gave back", async () => {

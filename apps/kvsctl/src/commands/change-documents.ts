@@ -1,13 +1,6 @@
 import { createInterface } from "node:readline/promises";
-import {
-  type AnyDocument,
-  type DocumentValue,
-  entriesOf,
-  isDocument,
-  memberOf,
-  toJson,
-} from "@kvs/codec";
-import { closestName, isKvsError } from "@kvs/env";
+import { type DocumentValue, entriesOf, memberOf } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
 import type { Database } from "@kvs/protocol";
 import {
   type Documents,
@@ -21,18 +14,16 @@ import {
 import {
   CUT_OFF_CODES,
   CommandFailure,
+  EXIT_INTERRUPTED,
   type Invocation,
   missingCollection,
   withDatabase,
 } from "../invocation.ts";
-import { parseObject } from "./documents.ts";
+import { parseObject } from "../json-arguments.ts";
+import { counted } from "../output.ts";
 
 /** Documents deleted at once: enough to keep the log busy, and little to do again if others are in the way. */
 const BATCH_DOCUMENTS = 256;
-/** How often a change is made again because others changed the document meanwhile. */
-const ATTEMPTS_MAX = 100;
-/** As a shell reports a program that Ctrl-C ended. */
-const EXIT_INTERRUPTED = 130;
 
 export interface ReplaceFlags {
   readonly upsert?: boolean;
@@ -55,91 +46,11 @@ export function replace(
       replacement,
       upsert,
     );
-    await report(invocation, isDone, { ...target, done: "replaced" });
+    await reportById(invocation, isDone, { ...target, done: "replaced" });
   });
 }
 
-/**
- * Changes members of a document in MongoDB's spelling, `{"$set":{"age":37},"$unset":{"note":""}}`; exit code 1 if there is no
- * such document. Whoever changes it at the same time loses nothing.
- */
-export function update(
-  invocation: Invocation,
-  target: { readonly collection: string; readonly id: string },
-  change: string,
-): Promise<void> {
-  const edit = parseChange(change);
-  return withDatabase(invocation, async (database) => {
-    const documents = documentsOf(database, target.collection);
-    const id = await resolveId(documents, target.id);
-    for (let attempts = 1; ; attempts++) {
-      try {
-        const isDone = await editOnce(documents, id, edit);
-        await report(invocation, isDone, { ...target, done: "updated" });
-        return;
-      } catch (error) {
-        if (!isKvsError(error, "VERSION_MISMATCH") || attempts === ATTEMPTS_MAX) throw error;
-      }
-    }
-  });
-}
-
-/** A text may be the id on a server of the first release, which can only replace documents. */
-async function editOnce(documents: Documents, id: DocumentValue, edit: Edit): Promise<boolean> {
-  if (typeof id !== "string" || id === "")
-    return (await documents.updateOne(filterOf(id), edit.change)).matchedCount > 0;
-  const found = await documents.getDocument(id, { exact: true });
-  if (found === undefined) return false;
-  const members = new Map<string, unknown>(entriesOf(found.data as AnyDocument));
-  for (const name of edit.unset) members.delete(name);
-  for (const [name, value] of edit.set) members.set(name, value);
-  return documents.update(id, members, { ifVersion: found._version });
-}
-
-interface Edit {
-  readonly change: AnyDocument;
-  readonly set: readonly (readonly [name: string, value: unknown])[];
-  readonly unset: readonly string[];
-}
-
-const OPERATORS = ["$set", "$unset"];
-
-/** @throws {CommandFailure} if it is no change, or one that is not there yet. */
-function parseChange(text: string): Edit {
-  const change = parseObject(text, 'a change such as {"$set":{"age":37}}');
-  const names = entriesOf(change).map(([name]) => name);
-  if (names.length === 0 || names.some((name) => !name.startsWith("$"))) {
-    const advice = "kvsctl replace puts a whole document in the place of another";
-    throw new CommandFailure(`a change names what it does: {"$set":{"age":37}}; ${advice}`);
-  }
-  const unknown = names.find((name) => !OPERATORS.includes(name));
-  if (unknown !== undefined) {
-    const closest = closestName(unknown, OPERATORS);
-    const hint = closest === undefined ? "there are $set and $unset" : `did you mean ${closest}?`;
-    throw new CommandFailure(`there is no operator ${unknown}; ${hint}`);
-  }
-  return {
-    change,
-    set: membersOf(change, "$set"),
-    unset: membersOf(change, "$unset").map(([name]) => name),
-  };
-}
-
-function membersOf(change: AnyDocument, operator: string): [string, unknown][] {
-  const given = memberOf(change, operator);
-  if (given === undefined) return [];
-  if (!isDocument(given)) {
-    throw new CommandFailure(`${operator} takes an object, not ${toJson(given)}`);
-  }
-  const members = entriesOf(given);
-  // To MongoDB a.b is the member b of a: it must not become a member of that name here.
-  const path = members.find(([name]) => name.includes(".") || name.startsWith("$"))?.[0];
-  if (path === undefined) return members;
-  const advice = "give the whole member, or replace the document";
-  throw new CommandFailure(`${operator} takes names of members, not the path ${path}; ${advice}`);
-}
-
-async function report(
+export async function reportById(
   { output }: Invocation,
   isDone: boolean,
   {
@@ -191,7 +102,7 @@ export function deleteDocuments(
   });
 }
 
-function parseFilter(text: string): object {
+export function parseFilter(text: string): object {
   const filter = parseObject(text, 'a filter such as {"age":{"$lt":3}}');
   if (entriesOf(filter).length !== 1 || memberOf(filter, "filter") === undefined) return filter;
   throw new CommandFailure("the conditions stand in --filter themselves: --filter '{\"age\":3}'");
@@ -288,7 +199,7 @@ async function deleteConfirmed(
 }
 
 function howFar({ count }: Deletion): string {
-  return `${counted(count)} deleted so far; the same command goes on`;
+  return `${counted(count, "document")} deleted so far; the same command goes on`;
 }
 
 /** Says how many documents it is about, and asks. @throws {CommandFailure} if nobody can answer. */
@@ -296,7 +207,7 @@ async function isWanted(database: Database, found: Found): Promise<boolean> {
   let count = 0;
   for await (const _id of idsOf(database, found)) count++;
   if (count === 0) return true; // it says so at its end
-  const what = `${counted(count)} of ${found.collection}`;
+  const what = `${counted(count, "document")} of ${found.collection}`;
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     throw new CommandFailure(`${what} would be deleted; --yes does it`);
   }
@@ -404,9 +315,5 @@ async function deleteAll(documents: Documents, ids: readonly DocumentValue[]): P
 
 async function sayDeleted({ output }: Invocation, count: number): Promise<void> {
   if (output.isJson) await output.value({ deleted: count });
-  else await output.say(`deleted ${counted(count)}`);
-}
-
-function counted(documents: number): string {
-  return documents === 1 ? "1 document" : `${documents} documents`;
+  else await output.say(`deleted ${counted(count, "document")}`);
 }

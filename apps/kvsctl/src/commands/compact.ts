@@ -13,3 +13,10 @@ export function compact(invocation: Invocation): Promise<void> {
       await output.line(`compacting in the background: ${askedNodes.join(", ")}`);
   });
 }
+
+export function checkpoint(invocation: Invocation): Promise<void> {
+  return withDatabase(invocation, async (database) => {
+    await database.checkpoint();
+    await invocation.output.say("the checkpoint is written");
+  });
+}

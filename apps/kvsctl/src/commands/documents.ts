@@ -1,37 +1,33 @@
 import {
   type AnyDocument,
   type DocumentValue,
-  type ReadNotes,
   documentOf,
   entriesOf,
-  fromJson,
   isDocument,
   toPlain,
 } from "@kvs/codec";
 import { closestName } from "@kvs/env";
-import type { Database, FindQuery } from "@kvs/protocol";
+import type { FindQuery } from "@kvs/protocol";
 import { documentsOf, idAsText } from "../document-ids.ts";
 import {
   CommandFailure,
   type Invocation,
   noteIfMissing,
-  noteLosses,
   requireName,
   withDatabase,
+  withSource,
 } from "../invocation.ts";
-import type { OfflineFlags } from "./encryption.ts";
-import type { JsonFlags } from "../output.ts";
+import { parseObject } from "../json-arguments.ts";
+import type { JsonFlags, Output } from "../output.ts";
 
 /** Documents shown on a terminal unless the query has a limit. */
 const TERMINAL_DOCUMENTS = 50;
 
-export interface FindFlags extends JsonFlags, Partial<OfflineFlags> {
-  /** With `dataDir`: which of its databases. */
-  readonly database?: string;
+export interface FindFlags extends JsonFlags {
   readonly limit?: number;
 }
 
-/** Prints the documents that a query finds: a table on a terminal, else one JSON value a line. */
+/** Prints the documents that a query finds. */
 export function find(
   invocation: Invocation,
   collection: string,
@@ -40,47 +36,47 @@ export function find(
 ): Promise<void> {
   requireName(collection);
   const { output } = invocation;
-  const given = parseQuery(query);
-  const limit = flags.limit ?? given.limit; // the flags hold those of all commands, too
-  const parsed: FindQuery = { ...given, ...(limit === undefined ? {} : { limit }) };
-  const exact = flags.extendedJson !== undefined;
-  const isTable = output.isTerminal && !output.isJson && !exact;
-  const isShort = isTable && parsed.limit === undefined;
-  const asked = isShort ? { ...parsed, limit: TERMINAL_DOCUMENTS + 1 } : parsed;
-  return withSource(invocation, flags, async (database) => {
-    const found: object[] = [];
-    let count = 0;
-    for await (const document of database.collection(collection).find(asked, { exact })) {
-      count++;
-      if (isTable) found.push(document);
-      else await output.value(document, flags.extendedJson);
-    }
-    if (count === 0) await noteIfMissing(database, collection);
-    if (!isTable) return;
-    if (count === 0) {
-      await output.say("nothing found");
-      return;
-    }
-    const hasMore = isShort && found.length > TERMINAL_DOCUMENTS;
-    await output.documents(hasMore ? found.slice(0, -1) : found);
-    if (hasMore) await output.line(`(the first ${TERMINAL_DOCUMENTS}; --limit N shows more)`);
+  const given = queryOf(parseObject(query, 'a query such as {"filter":{"age":{"$gt":30}}}'));
+  const wanted = flags.limit ?? given.limit; // the flags hold those of all commands, too
+  const isShort = isTable(output, flags) && wanted === undefined;
+  const limit = isShort ? TERMINAL_DOCUMENTS + 1 : wanted;
+  const asked: FindQuery = { ...given, ...(limit === undefined ? {} : { limit }) };
+  return withSource(invocation, async (database) => {
+    const exact = flags.extendedJson !== undefined;
+    const found = database.collection(collection).find(asked, { exact });
+    const more = isShort ? "--limit N shows more" : undefined;
+    if (!(await printDocuments(output, found, { ...flags, more })))
+      await noteIfMissing(database, collection);
   });
 }
 
-/** Without a folder the running server is asked. */
-async function withSource(
-  invocation: Invocation,
-  { dataDir, ...flags }: FindFlags,
-  body: (database: Database) => Promise<void>,
-): Promise<void> {
-  if (dataDir === undefined) {
-    if (flags.database === undefined) return withDatabase(invocation, body);
-    throw new CommandFailure(
-      "--database goes with --data-dir; a server's database is named in --url",
-    );
+/**
+ * Prints a table on a terminal, and otherwise one JSON value a line.
+ *
+ * @param flags With `more`, a table ends after the first documents, and this advice says how to see the others.
+ * @returns Whether there were any.
+ */
+export async function printDocuments(
+  output: Output,
+  documents: AsyncIterable<object>,
+  flags: JsonFlags & { readonly more: string | undefined },
+): Promise<boolean> {
+  const rows: object[] = [];
+  let count = 0;
+  for await (const document of documents) {
+    count++;
+    if (!isTable(output, flags)) await output.value(document, flags.extendedJson);
+    else if (flags.more === undefined || count <= TERMINAL_DOCUMENTS) rows.push(document);
+    else break;
   }
-  const { withStoppedDatabase } = await import("./stopped-data.ts"); // it loads the whole server
-  return withStoppedDatabase({ dataDir, ...flags }, body);
+  if (!isTable(output, flags)) return count > 0;
+  await (count === 0 ? output.say("nothing found") : output.documents(rows));
+  if (count > rows.length) await output.line(`(the first ${TERMINAL_DOCUMENTS}; ${flags.more})`);
+  return count > 0;
+}
+
+function isTable(output: Output, { extendedJson }: JsonFlags): boolean {
+  return output.isTerminal && !output.isJson && extendedJson === undefined;
 }
 
 /** Stores a document. */
@@ -98,23 +94,26 @@ export function insert(
   });
 }
 
-/** Widths count in a filter only: a limit of 1e3 is 1000. */
-function parseQuery(text: string): FindQuery {
-  const entries = entriesOf(parseObject(text, 'a query such as {"filter":{"age":{"$gt":30}}}'));
+/** Widths count in a filter and in variables only: a limit of 1e3 is 1000. */
+export function queryOf(given: AnyDocument): FindQuery {
   const query = Object.fromEntries(
-    entries.map(([name, value]) => [name, name === "filter" ? value : plainMembers(value)]),
+    entriesOf(given).map(([name, value]) => [
+      name,
+      name === "filter" || name === "let" ? value : plainMembers(value),
+    ]),
   );
   checkMembers(query);
   return query;
 }
 
 /** Keeps the order of the names, which is that of a sort. */
-function plainMembers(value: DocumentValue): DocumentValue {
+export function plainMembers(value: DocumentValue): DocumentValue {
   if (!isDocument(value)) return toPlain(value);
   return documentOf(entriesOf(value).map(([name, member]) => [name, toPlain(member)]));
 }
 
-const QUERY_MEMBERS: readonly string[] = ["filter", "sort", "skip", "limit", "projection"];
+export const QUERY_MEMBERS: readonly string[] =
+  "filter sort skip limit projection collation let hint maxTimeMS comment".split(" ");
 
 function checkMembers(query: object): void {
   for (const name of Object.keys(query)) {
@@ -127,25 +126,5 @@ function checkMembers(query: object): void {
     throw new CommandFailure(
       `a query has no member "${name}", only ${QUERY_MEMBERS.join(", ")}; ${advice}`,
     );
-  }
-}
-
-/** An object that a word of the command line holds. @throws {CommandFailure} if it holds none. */
-export function parseObject(text: string, wanted: string): AnyDocument {
-  const notes = { losses: [] };
-  const value = parseWord(text, wanted, notes);
-  if (!isDocument(value)) throw new CommandFailure(`expected ${wanted}, not ${text}`);
-  noteLosses(notes);
-  return value;
-}
-
-function parseWord(text: string, wanted: string, notes: ReadNotes): unknown {
-  try {
-    return fromJson(text, notes);
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-    const advice = "names and texts stand in double quotes, and all of it in single ones";
-    const message = `not JSON: ${text}; expected ${wanted}\n  ${advice}`;
-    throw new CommandFailure(message, { cause: error });
   }
 }

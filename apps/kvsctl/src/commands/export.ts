@@ -12,7 +12,7 @@ import {
   Losses,
   callersPath,
   missingCollection,
-  withDatabase,
+  withSource,
 } from "../invocation.ts";
 import type { JsonFlags } from "../output.ts";
 
@@ -53,7 +53,7 @@ export async function exportCollection(
   }
   const losses = new Losses();
   const onLoss = (text: string): void => losses.push(`kvsctl: ${text}`);
-  const count = await withDatabase(invocation, async (database) => {
+  const count = await withSource(invocation, async (database) => {
     const problem = await missingCollection(database, collection);
     if (problem !== undefined) throw new CommandFailure(`${problem}; nothing was exported`);
     const documents = (): AsyncIterable<object> =>

@@ -17,7 +17,6 @@ import { documentsOf, importTargetOf } from "../document-ids.ts";
 import { explain } from "../explain.ts";
 import { ImportProgress } from "../import/import-progress.ts";
 import { type OpenSource, openSource } from "../import/open-source.ts";
-import type { Output } from "../output.ts";
 import {
   CommandFailure,
   type Invocation,
@@ -25,7 +24,7 @@ import {
   callersPath,
   withDatabase,
 } from "../invocation.ts";
-import type { JsonFlags } from "../output.ts";
+import { type JsonFlags, type Output, counted } from "../output.ts";
 
 /** Bad records named one by one; the rest is only counted. */
 const PROBLEMS_SHOWN = 20;
@@ -178,7 +177,7 @@ function choice(error: TakenId, { inserted }: Tally): CommandFailure {
   const stored =
     inserted === 0
       ? "nothing was"
-      : `${counted(inserted)} of the file ${inserted === 1 ? "was" : "were"}`;
+      : `${counted(inserted, "document")} of the file ${inserted === 1 ? "was" : "were"}`;
   const choices = error.isEqual
     ? ["--resume       if this goes on with an import that was interrupted"]
     : [
@@ -195,7 +194,7 @@ function choice(error: TakenId, { inserted }: Tally): CommandFailure {
 function advice(tally: Tally, isNamed: boolean): string {
   const command = isNamed ? "the same command" : "the same command with --resume";
   return (
-    `${counted(storedOf(tally))} of the file stored; ` +
+    `${counted(storedOf(tally), "document")} of the file stored; ` +
     `${command} goes on, and leaves them as they are`
   );
 }
@@ -230,7 +229,9 @@ async function report(
     const replaced = tally.replaced === 0 ? "" : `, ${tally.replaced} replaced`;
     const bad = tally.bad === 0 ? "" : `, ${tally.bad} bad`;
     const rate = `${seconds.toFixed(1)} s, ${documentsPerSecond} documents/s`;
-    await output.say(`imported ${counted(tally.inserted)}${existing}${replaced}${bad} (${rate})`);
+    await output.say(
+      `imported ${counted(tally.inserted, "document")}${existing}${replaced}${bad} (${rate})`,
+    );
     await sayColumns(output, columns);
     await sayHints(output, hints);
   }
@@ -264,10 +265,6 @@ async function sayColumns(output: Output, columns: readonly Column[]): Promise<v
     const others = names.length > COLUMNS_SHOWN ? ` and ${names.length - COLUMNS_SHOWN} more` : "";
     await output.say(`  columns of ${PLURALS[type]}: ${shown}${others}`);
   }
-}
-
-function counted(documents: number): string {
-  return documents === 1 ? "1 document" : `${documents} documents`;
 }
 
 function sizeOf(file: string, collection: string): number | undefined {

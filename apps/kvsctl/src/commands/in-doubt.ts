@@ -1,5 +1,5 @@
 import type { Database } from "@kvs/protocol";
-import { type Invocation, withDatabase } from "../invocation.ts";
+import { type Invocation, withDatabase, withSource } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
 import { withStoppedDatabase } from "./stopped-data.ts";
 
@@ -10,9 +10,9 @@ export type PreparedFlags = Partial<OfflineFlags>;
 type Prepared = Pick<Database, "inDoubt" | "commitPrepared" | "rollbackPrepared">;
 
 /** Prints the prepared transactions that wait for their coordinator. */
-export function listInDoubt(invocation: Invocation, flags: PreparedFlags): Promise<void> {
+export function listInDoubt(invocation: Invocation): Promise<void> {
   const { output } = invocation;
-  return withPrepared(invocation, flags, async (prepared) => {
+  const list = async (prepared: Prepared): Promise<void> => {
     const waiting = await prepared.inDoubt();
     if (output.isJson) {
       for (const each of waiting) await output.value(each);
@@ -26,7 +26,8 @@ export function listInDoubt(invocation: Invocation, flags: PreparedFlags): Promi
       keyCount,
     ]);
     await output.table(["transaction", "coordinator", "prepared", "locked keys"], rows);
-  });
+  };
+  return withSource(invocation, list, { isOfStore: true });
 }
 
 /** Decides one, in place of its coordinator. A decision that was made before stays. */

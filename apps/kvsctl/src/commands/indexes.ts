@@ -6,8 +6,9 @@ import {
   noteIfMissing,
   requireName,
   withDatabase,
+  withSource,
 } from "../invocation.ts";
-import { parseObject } from "./documents.ts";
+import { parseObject } from "../json-arguments.ts";
 
 export interface IndexFlags {
   readonly name?: string;
@@ -65,7 +66,7 @@ function parseFields(text: string): IndexFields {
 
 export function listIndexes(invocation: Invocation, collection: string): Promise<void> {
   const { output } = invocation;
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const indexes = await database.collection(collection).indexes();
     if (indexes.length === 1) await noteIfMissing(database, collection);
     if (!output.isJson)
@@ -79,6 +80,34 @@ function rowOf({ name, key, state, ...options }: IndexDescription): string[] {
     value === true ? option : `${option} ${toJson(value)}`,
   );
   return [name, toJson(key), words.join(", "), state];
+}
+
+export interface IndexChangeFlags {
+  readonly hide?: boolean;
+  readonly unhide?: boolean;
+  /** Seconds. */
+  readonly expireAfter?: number;
+}
+
+export function changeIndex(
+  invocation: Invocation,
+  collection: string,
+  name: string,
+  { hide, unhide, expireAfter }: IndexChangeFlags,
+): Promise<void> {
+  if ((hide ?? unhide ?? expireAfter) === undefined)
+    throw new CommandFailure("say what to change: --hide, --unhide or --expire-after");
+  const index = {
+    name,
+    ...((hide ?? unhide) !== undefined && { hidden: hide === true }),
+    ...(expireAfter !== undefined && { expireAfterSeconds: expireAfter }),
+  };
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
+    const changed = await database.changeCollection(collection, { index });
+    if (output.isJson) await output.value({ name, changed });
+    else await output.say(`index ${name} ${changed ? "is changed" : "already has these options"}`);
+  });
 }
 
 export function dropIndex(invocation: Invocation, collection: string, name: string): Promise<void> {

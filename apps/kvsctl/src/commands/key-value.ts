@@ -1,6 +1,13 @@
 import { type Key, fromJsonOrText, toJson, toPlain } from "@kvs/codec";
+import { durationMsOf } from "@kvs/env";
 import type { KeyRangeOptions } from "@kvs/protocol";
-import { type Invocation, noteLosses, withDatabase } from "../invocation.ts";
+import {
+  CommandFailure,
+  type Invocation,
+  noteLosses,
+  withDatabase,
+  withSource,
+} from "../invocation.ts";
 import type { JsonFlags } from "../output.ts";
 
 /** Entries shown on a terminal unless told otherwise. */
@@ -12,7 +19,7 @@ export function get(
   key: string,
   { extendedJson }: JsonFlags,
 ): Promise<void> {
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const entry = await database.kv.getEntry(parseKey(key));
     if (entry === undefined) {
       process.exitCode = 1;
@@ -27,15 +34,31 @@ export function get(
   });
 }
 
+export interface WriteFlags {
+  readonly ttl?: string;
+  readonly ifVersion?: number;
+}
+
 /** Puts a value under a key: JSON if it parses, else text; says so if it looks as if JSON was meant. */
-export function put(invocation: Invocation, key: string, value: string): Promise<void> {
+export function put(
+  invocation: Invocation,
+  key: string,
+  value: string,
+  { ttl, ifVersion }: WriteFlags,
+): Promise<void> {
+  const ttlMs = ttl === undefined ? undefined : durationMsOf(ttl);
+  if (ttl !== undefined && ttlMs === undefined)
+    throw new CommandFailure(`--ttl takes a duration such as 90s or 12h, not ${ttl}`);
   const notes = { losses: [] };
   const parsed = fromJsonOrText(value, notes);
   noteLosses(notes);
   if (typeof parseKey(key) === "string") warnOfText("key", key, /^\s*\[/);
   if (parsed === value) warnOfText("value", value, /^\s*[{["]/);
   return withDatabase(invocation, async (database) => {
-    const { version } = await database.kv.put(parseKey(key), parsed);
+    const { version } = await database.kv.put(parseKey(key), parsed, {
+      ...(ttlMs !== undefined && { ttlMs }),
+      ...(ifVersion !== undefined && { ifVersion }),
+    });
     if (invocation.output.isJson) await invocation.output.value({ version });
     else await invocation.output.say(`put ${key} (version ${version})`);
   });
@@ -53,9 +76,16 @@ function warnOfText(what: "key" | "value", text: string, looksLikeJson: RegExp):
 const QUOTED_EXAMPLES = { key: '["user",7]', value: '{"x":1}' } as const;
 
 /** Removes a key; exit code 1 if it was not there. */
-export function remove(invocation: Invocation, key: string): Promise<void> {
+export function remove(
+  invocation: Invocation,
+  key: string,
+  { ifVersion }: WriteFlags,
+): Promise<void> {
   return withDatabase(invocation, async (database) => {
-    const wasThere = await database.kv.delete(parseKey(key));
+    const wasThere = await database.kv.delete(
+      parseKey(key),
+      ifVersion === undefined ? {} : { ifVersion },
+    );
     if (!wasThere) process.exitCode = 1;
     if (invocation.output.isJson) await invocation.output.value({ deleted: wasThere });
     else await invocation.output.say(wasThere ? `deleted ${key}` : `there is no ${key}`);
@@ -64,6 +94,9 @@ export function remove(invocation: Invocation, key: string): Promise<void> {
 
 export interface ScanFlags extends JsonFlags {
   readonly prefix?: string;
+  readonly gte?: string;
+  readonly lt?: string;
+  readonly reverse?: boolean;
   readonly limit?: number;
 }
 
@@ -75,9 +108,12 @@ export function scan(invocation: Invocation, flags: ScanFlags): Promise<void> {
   const limit = isShort ? TERMINAL_ENTRIES + 1 : flags.limit;
   const range: KeyRangeOptions = {
     ...(flags.prefix === undefined ? {} : { prefix: parseKey(flags.prefix) }),
+    ...(flags.gte === undefined ? {} : { gte: parseKey(flags.gte) }),
+    ...(flags.lt === undefined ? {} : { lt: parseKey(flags.lt) }),
+    ...(flags.reverse === true && { reverse: true }),
     ...(limit === undefined ? {} : { limit }),
   };
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const rows: unknown[][] = [];
     for await (const { key, value, version } of database.kv.scan(range)) {
       if (isJson) await output.value({ key, value, version }, flags.extendedJson);

@@ -1,15 +1,13 @@
-import { readFile } from "node:fs/promises";
 import { memberOf, toJson } from "@kvs/codec";
 import type { JsonSchema, SchemaReport, ValidationOptions } from "@kvs/protocol";
 import {
   CommandFailure,
   type Invocation,
-  callersPath,
   requireName,
-  unreadable,
   withDatabase,
+  withSource,
 } from "../invocation.ts";
-import { parseObject } from "./documents.ts";
+import { jsonOrFile, parseObject } from "../json-arguments.ts";
 
 export interface SchemaFlags {
   readonly level: Required<ValidationOptions>["validationLevel"];
@@ -34,7 +32,7 @@ export async function setSchema(
 }
 
 export function getSchema(invocation: Invocation, collection: string): Promise<void> {
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const rules = await database.collection(collection).schema();
     if (rules === undefined) throw noSchema(collection);
     await invocation.output.value(rules);
@@ -49,7 +47,7 @@ export async function checkSchema(
 ): Promise<void> {
   requireName(collection);
   const schema = given === undefined ? undefined : await readSchema(given);
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const report = await database.collection(collection).checkSchema(schema);
     await printReport(invocation, report);
     if (report.invalidCount > 0) process.exitCode = 1;
@@ -68,13 +66,7 @@ export function dropSchema(invocation: Invocation, collection: string): Promise<
 
 /** Also takes a validator of MongoDB, which wraps the schema. */
 async function readSchema(given: string): Promise<JsonSchema> {
-  const isJson = given.trimStart().startsWith("{");
-  const text = isJson
-    ? given
-    : await readFile(callersPath(given), "utf8").catch((error: unknown) => {
-        throw unreadable(given, error);
-      });
-  const schema = parseObject(text, 'a schema such as {"required":["name"]}');
+  const schema = parseObject(await jsonOrFile(given), 'a schema such as {"required":["name"]}');
   const isWrapped = Object.keys(schema).length === 1;
   return ((isWrapped && memberOf(schema, "$jsonSchema")) || schema) as JsonSchema;
 }

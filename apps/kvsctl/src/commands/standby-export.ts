@@ -4,7 +4,7 @@ import { type Environment, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { findStoppedNode } from "@kvs/server";
 import { type DivergedChange, type LogEnd, StoppedCommits } from "@kvs/server/backup";
-import { type Timestamp, timestampToMs } from "@kvs/txn";
+import type { Timestamp } from "@kvs/txn";
 import {
   CommandFailure,
   type Invocation,
@@ -12,7 +12,8 @@ import {
   callersPath,
   withDatabase,
 } from "../invocation.ts";
-import type { JsonFlags } from "../output.ts";
+import { type JsonFlags, counted } from "../output.ts";
+import { dateOf, momentOf } from "../version-time.ts";
 import { type OfflineFlags, encryptionOf, keysOf } from "./encryption.ts";
 import { intoFile, jsonLayout, writeDocuments } from "./export.ts";
 import { requireData } from "./stopped-data.ts";
@@ -117,11 +118,11 @@ async function* linesOf(
 function reportOf(summary: Summary, place: string): string[] {
   const { changes, forkVersion, rowsUpTo, unconfirmed, voters = 1, isDamaged } = summary;
   const lines = [
-    `exported ${changes} ${changes === 1 ? "change" : "changes"} after ${momentOf(forkVersion)} to ${place}`,
+    `exported ${counted(changes, "change")} after version ${momentOf(forkVersion)} to ${place}`,
   ];
   if (rowsUpTo !== undefined) {
     lines.push(
-      `WARNING: the log does not reach back to the fork. Up to ${momentOf(rowsUpTo)}, the export has only the rows that remain,`,
+      `WARNING: the log does not reach back to the fork. Up to version ${momentOf(rowsUpTo)}, the export has only the rows that remain,`,
       "  in the order of their keys. It cannot tell what was deleted or overwritten in that time, accounts included, which",
       "  indexes were dropped, or whether a collection was dropped or renamed. Another node may have a longer log.",
     );
@@ -143,12 +144,4 @@ function reportOf(summary: Summary, place: string): string[] {
     );
   }
   return lines;
-}
-
-function momentOf(version: Timestamp): string {
-  return `version ${version} (${dateOf(version).toISOString()})`;
-}
-
-function dateOf(version: Timestamp): Date {
-  return new Date(timestampToMs(version));
 }

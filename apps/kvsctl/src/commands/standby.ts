@@ -2,8 +2,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Cluster } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import type { StandbyStatus } from "@kvs/protocol";
-import { timestampToMs } from "@kvs/txn";
 import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
+import { momentOf, timeOf } from "../version-time.ts";
 
 /** A promotion bounds its own steps, which take up to a minute together. */
 const PROMOTE_MS = 90_000;
@@ -167,14 +167,6 @@ function at({ output, options }: Invocation, url: string, timeout = options.time
 
 function unlessKvsError(error: unknown): undefined {
   if (!isKvsError(error)) throw error;
-}
-
-function momentOf(version: number): string {
-  return `${version} (${timeOf(version)})`;
-}
-
-function timeOf(version: number): string {
-  return version === 0 ? "" : new Date(timestampToMs(version)).toISOString();
 }
 
 function lagOf({ lagMs }: StandbyStatus): string {

@@ -1,9 +1,9 @@
-import { type Invocation, withDatabase } from "../invocation.ts";
+import { type Invocation, withSource } from "../invocation.ts";
 
 /** Prints what the database holds. */
 export function stats(invocation: Invocation): Promise<void> {
   const { output } = invocation;
-  return withDatabase(invocation, async (database) => {
+  return withSource(invocation, async (database) => {
     const figures = await database.stats();
     if (output.isJson) {
       await output.value(figures);

@@ -7,7 +7,7 @@ import { CommandFailure, callersPath } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
 
 /** Page cache of a node that a command opens for itself. */
-const MEMORY_BYTES: number = 64 << 20;
+export const MEMORY_BYTES: number = 64 << 20;
 
 /** A data directory that no server has open. */
 export interface StoppedData extends StoppedNode {
@@ -59,11 +59,7 @@ export async function withStoppedNode(
       `${flags.dataDir} is that of one node of ${memberCount}, and the newest writes may be on others; ask the running cluster`,
     );
   }
-  const alone = { name: "kvsctl", host: "127.0.0.1", port: 1 };
-  const node = await ReplicatedNode.open(environment, {
-    cluster: { nodeName: alone.name, nodes: [alone] },
-    store: { path: callersPath(flags.dataDir), memoryBytes: MEMORY_BYTES, ...encryptionOf(flags) },
-  });
+  const node = await openAlone(environment, flags);
   try {
     await body(node);
   } finally {
@@ -71,12 +67,21 @@ export async function withStoppedNode(
   }
 }
 
-/** As `withStoppedNode`, with one of its databases. A program can open the folder again afterwards. */
+/** Opens the data as the only node of its cluster. */
+export function openAlone(environment: Environment, flags: OfflineFlags): Promise<ReplicatedNode> {
+  const alone = { name: "kvsctl", host: "127.0.0.1", port: 1 };
+  return ReplicatedNode.open(environment, {
+    cluster: { nodeName: alone.name, nodes: [alone] },
+    store: { path: callersPath(flags.dataDir), memoryBytes: MEMORY_BYTES, ...encryptionOf(flags) },
+  });
+}
+
+/** As `withStoppedNode`, with a database. A program can open the folder again afterwards. */
 export function withStoppedDatabase(
-  flags: OfflineFlags & { readonly database?: string },
+  flags: OfflineFlags,
   body: (database: Database) => Promise<void>,
 ): Promise<void> {
   return withStoppedNode(createNodeEnvironment(), flags, async (node) => {
-    await body(await node.open(flags.database ?? "default"));
+    await body(await node.open("default"));
   });
 }

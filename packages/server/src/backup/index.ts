@@ -1,4 +1,5 @@
 export { type ClusterBackupOptions, clusterBackup } from "./cluster-backup.ts";
+export { CopyOnWriteDisk } from "../diverged/copy-on-write-disk.ts";
 export {
   type DivergedAccount,
   type DivergedChange,

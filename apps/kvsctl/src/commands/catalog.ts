@@ -1,0 +1,177 @@
+/** Databases and collections as a whole, and the settings of the change log. */
+import { toJson } from "@kvs/codec";
+import { durationMsOf } from "@kvs/env";
+import type { ChangeLogStatus, CreateCollectionOptions } from "@kvs/protocol";
+import { askPerson } from "../ask-person.ts";
+import {
+  CommandFailure,
+  type Invocation,
+  requireName,
+  withDatabase,
+  withSource,
+} from "../invocation.ts";
+import { parseObject } from "../json-arguments.ts";
+import { type Output, counted } from "../output.ts";
+import { queryOptionsOf } from "./queries.ts";
+import { megabytes } from "./stats.ts";
+
+export interface CollectionFlags {
+  readonly collation?: string;
+  readonly validator?: string;
+  readonly level?: "strict" | "moderate" | "off";
+  readonly action?: "error" | "warn";
+}
+
+export interface RetentionFlags {
+  readonly mode?: ChangeLogStatus["mode"];
+  readonly maxAge?: string;
+  readonly maxBytes?: number;
+}
+
+/** Prints one name a line. */
+export function listDatabases(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  const list = async (names: readonly string[]): Promise<void> => {
+    for (const name of names) await (output.isJson ? output.value({ name }) : output.line(name));
+    if (names.length === 0 && output.isTerminal) await output.say("no database holds data");
+  };
+  return withSource(invocation, async (database) => list(await database.databases()), {
+    isOfStore: true,
+  });
+}
+
+/** The name must repeat that of the URL, which may come from a variable that the caller has forgotten. */
+export function dropDatabase(
+  invocation: Invocation,
+  name: string,
+  { yes = false }: { readonly yes?: boolean },
+): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
+    if (name !== database.name) {
+      const problem = `the URL names the database ${database.name}, not ${name}`;
+      throw new CommandFailure(`${problem}; add --url kvs://HOST:PORT/${name}`);
+    }
+    if (!yes) {
+      const collections = counted((await database.collections()).length, "collection");
+      const question = `delete all keys and ${collections} of ${name}? (y/N) `;
+      const answer = await askPerson(question, "--yes drops the database", false);
+      if (!/^y(?:es)?$/i.test(answer.trim())) throw new CommandFailure("nothing was deleted");
+    }
+    const dropped = await database.dropDatabase();
+    if (!dropped) process.exitCode = 1;
+    await report(output, { dropped }, dropped ? `dropped ${name}` : `${name} holds no data`);
+  });
+}
+
+/** Prints a table on a terminal, and one name a line into a pipe. */
+export function listCollections(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withSource(invocation, async (database) => {
+    const collections = await database.collections();
+    if (output.isJson || !output.isTerminal) {
+      for (const each of collections)
+        await (output.isJson ? output.value(each) : output.line(each.name));
+      return;
+    }
+    if (collections.length === 0) return output.say(`${database.name} has no collections`);
+    const rows = collections.map(({ name, options }) => [
+      name,
+      Object.entries(options)
+        .map(([option, value]) => `${option} ${toJson(value)}`)
+        .join(", "),
+    ]);
+    await output.table(["name", "options"], rows);
+  });
+}
+
+export function createCollection(
+  invocation: Invocation,
+  name: string,
+  flags: CollectionFlags,
+): Promise<void> {
+  requireName(name);
+  const options = optionsOf(flags);
+  return withDatabase(invocation, async (database) => {
+    const created = await database.createCollection(name, options);
+    const text = created ? `created ${name}` : `${name} exists with these options`;
+    await report(invocation.output, { created }, text);
+  });
+}
+
+export function changeCollection(
+  invocation: Invocation,
+  name: string,
+  flags: CollectionFlags,
+): Promise<void> {
+  const options = optionsOf(flags);
+  if (Object.keys(options).length === 0)
+    throw new CommandFailure("say what to change: --validator, --level or --action");
+  return withDatabase(invocation, async (database) => {
+    const changed = await database.changeCollection(name, options);
+    const text = changed ? `changed ${name}` : `${name} already has these options`;
+    await report(invocation.output, { changed }, text);
+  });
+}
+
+export function renameCollection(
+  invocation: Invocation,
+  name: string,
+  to: string,
+  { dropTarget = false }: { readonly dropTarget?: boolean },
+): Promise<void> {
+  return withDatabase(invocation, async (database) => {
+    await database.renameCollection(name, to, { dropTarget });
+    await report(invocation.output, { renamed: true }, `renamed ${name} to ${to}`);
+  });
+}
+
+function optionsOf(flags: CollectionFlags): CreateCollectionOptions {
+  const { validator, level, action } = flags;
+  return {
+    ...queryOptionsOf(flags),
+    ...(validator !== undefined && {
+      validator: parseObject(validator, 'a filter such as {"age":{"$gte":0}}'),
+    }),
+    ...(level !== undefined && { validationLevel: level }),
+    ...(action !== undefined && { validationAction: action }),
+  };
+}
+
+export function showChangeLog(invocation: Invocation): Promise<void> {
+  return withSource(
+    invocation,
+    async (database) => printChangeLog(invocation.output, await database.changeRetention()),
+    { isOfStore: true },
+  );
+}
+
+/** The library returns what is left out to its default, so the present settings are sent along. */
+export function setChangeLog(invocation: Invocation, flags: RetentionFlags): Promise<void> {
+  const maxAgeMs = flags.maxAge === undefined ? undefined : durationMsOf(flags.maxAge);
+  if (flags.maxAge !== undefined && maxAgeMs === undefined)
+    throw new CommandFailure(`--max-age takes a duration such as 12h or 7d, not ${flags.maxAge}`);
+  if ((flags.mode ?? maxAgeMs ?? flags.maxBytes) === undefined)
+    throw new CommandFailure("say what to change: --mode, --max-age or --max-bytes");
+  return withDatabase(invocation, async (database) => {
+    const present = await database.changeRetention();
+    await database.setChangeRetention({
+      mode: flags.mode ?? present.mode,
+      maxAgeMs: maxAgeMs ?? present.maxAgeMs,
+      maxBytes: flags.maxBytes ?? present.maxBytes,
+    });
+    await printChangeLog(invocation.output, await database.changeRetention());
+  });
+}
+
+function printChangeLog(output: Output, status: ChangeLogStatus): Promise<void> {
+  const { mode, isOn, bytes, maxBytes, maxAgeMs } = status;
+  const hours = Number((maxAgeMs / 3_600_000).toPrecision(4));
+  const size = `${megabytes(bytes)} of at most ${megabytes(maxBytes)}`;
+  const state = `${isOn ? "on" : "off"} (mode ${mode})`;
+  return report(output, status, `the change log is ${state}, and holds ${size} for ${hours} h`);
+}
+
+function report(output: Output, value: object, text: string): Promise<void> {
+  return output.isJson ? output.value(value) : output.say(text);
+}

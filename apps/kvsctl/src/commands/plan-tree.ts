@@ -1,0 +1,85 @@
+/** Draws an explanation as a tree. The steps stand in the order in which the documents pass them. */
+import type {
+  Explanation,
+  IndexRead,
+  PipelineExplanation,
+  PlanDescription,
+  StageExplanation,
+} from "@kvs/protocol";
+import { counted } from "../output.ts";
+
+interface Branch {
+  readonly text: string;
+  readonly branches?: readonly Branch[];
+}
+
+export function queryTree(collection: string, explanation: Explanation): string[] {
+  return linesOf({
+    text: `find in ${collection}: ${resultOf(explanation)}`,
+    branches: branchesOf(explanation),
+  });
+}
+
+export function pipelineTree(collection: string, explanation: PipelineExplanation): string[] {
+  const { query, stages } = explanation;
+  const source = query && {
+    text: `query: ${counted(query.documentsReturned, "document")}`,
+    branches: branchesOf(query),
+  };
+  return linesOf({
+    text: `pipeline on ${collection}: ${resultOf(explanation)}`,
+    branches: [...(source === undefined ? [] : [source]), ...stages.map(stageOf)],
+  });
+}
+
+function resultOf({ documentsReturned, timeMs }: Explanation | PipelineExplanation): string {
+  return `${counted(documentsReturned, "document")} in ${Math.round(timeMs)} ms`;
+}
+
+function branchesOf(explanation: Explanation): Branch[] {
+  const { plan, rejectedPlans, isCached, keysExamined, documentsExamined } = explanation;
+  const branches = [planOf(plan)];
+  if (plan.isCovered) branches.push({ text: "take the fields from the index alone" });
+  if (plan.filtersDocuments) branches.push({ text: "test the filter on what is read" });
+  if (plan.sortsDocuments) branches.push({ text: "sort, because no index gives the order" });
+  branches.push({ text: examined(keysExamined, documentsExamined) });
+  if (isCached) branches.push({ text: "the plan is that of an earlier query of this shape" });
+  if (rejectedPlans.length > 0)
+    branches.push({ text: "rejected plans", branches: rejectedPlans.map(planOf) });
+  return branches;
+}
+
+function planOf({ type, reads, estimatedRows }: PlanDescription): Branch {
+  const estimate = `about ${counted(estimatedRows, "row")}`;
+  if (type === "scan") return { text: `scan the whole collection, ${estimate}` };
+  if (reads.length === 1) return { text: `${readOf(reads[0]!)}, ${estimate}` };
+  return { text: `${type}, ${estimate}`, branches: reads.map((read) => ({ text: readOf(read) })) };
+}
+
+function readOf({ index, bounds, isReverse }: IndexRead): string {
+  const fields = Object.entries(bounds).map(([field, range]) => `${field}: ${range}`);
+  return `read index ${index}${isReverse ? " backwards" : ""} (${fields.join(", ")})`;
+}
+
+function stageOf(stage: StageExplanation): Branch {
+  const { name, documentsReturned, method, keysExamined, documentsExamined, hasSpilled } = stage;
+  const branches: Branch[] = [];
+  if (method !== undefined)
+    branches.push({ text: method === "count" ? "counted by the query" : `${method} join` });
+  if (keysExamined !== undefined || documentsExamined !== undefined)
+    branches.push({ text: examined(keysExamined ?? 0, documentsExamined ?? 0) });
+  if (hasSpilled === true) branches.push({ text: "spilled to disk" });
+  return { text: `${name}: ${counted(documentsReturned, "document")}`, branches };
+}
+
+function examined(keys: number, documents: number): string {
+  return `examined ${counted(keys, "key")} and ${counted(documents, "document")}`;
+}
+
+function linesOf({ text, branches = [] }: Branch): string[] {
+  const below = branches.flatMap((branch, at) => {
+    const [first, further] = at === branches.length - 1 ? ["└─ ", "   "] : ["├─ ", "│  "];
+    return linesOf(branch).map((line, number) => (number === 0 ? first : further) + line);
+  });
+  return [text, ...below];
+}

@@ -1,0 +1,155 @@
+import type { ConnectedDatabase } from "@kvs/client";
+import { type AnyDocument, entriesOf, isDocument, memberOf } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import type { UpdateResult } from "@kvs/protocol";
+import { type Documents, documentsOf, filterOf, idAsText, resolveId } from "../document-ids.ts";
+import {
+  CommandFailure,
+  EXIT_INTERRUPTED,
+  type Invocation,
+  noteIfMissing,
+  requireName,
+  withDatabase,
+} from "../invocation.ts";
+import { parseList, parseObjectOrList } from "../json-arguments.ts";
+import { counted } from "../output.ts";
+import { killOwnOperations, uniqueClientName } from "../own-operations.ts";
+import { parseFilter, reportById } from "./change-documents.ts";
+import { type QueryFlags, queryOptionsOf } from "./queries.ts";
+
+/** How often a change is made again because others changed the document meanwhile. */
+const ATTEMPTS_MAX = 100;
+
+export interface UpdateFlags extends QueryFlags {
+  readonly filter?: string;
+  readonly many?: boolean;
+  readonly inParts?: boolean;
+  readonly upsert?: boolean;
+  readonly arrayFilters?: string;
+}
+
+type Change = AnyDocument | AnyDocument[];
+
+/**
+ * Applies operators or a pipeline to the document with an id, or to what `--filter` finds. Exit code 1 if there is no such
+ * document, except with `--many`. Ctrl-C stops the update on the server.
+ */
+export function update(
+  invocation: Invocation,
+  { collection, id }: { readonly collection: string; readonly id?: string | undefined },
+  text: string,
+  flags: UpdateFlags = {},
+): Promise<void> {
+  requireName(collection);
+  const change = parseChange(text);
+  const filter = flags.filter === undefined ? undefined : parseFilter(flags.filter);
+  const options = {
+    ...queryOptionsOf(flags),
+    ...(flags.upsert === true && { upsert: true }),
+    ...(flags.arrayFilters !== undefined && {
+      arrayFilters: parseList(flags.arrayFilters, 'filters such as [{"item.count":{"$gt":5}}]'),
+    }),
+  };
+  return withKillableConnection(invocation, async (database) => {
+    const documents = documentsOf(database, collection);
+    if (filter !== undefined) {
+      const result = await (flags.many === true
+        ? documents.updateMany(filter, change, { ...options, atomic: flags.inParts !== true })
+        : documents.updateOne(filter, change, options));
+      const isNone = result.matchedCount + result.upsertedCount === 0;
+      if (isNone) await noteIfMissing(database, collection);
+      if (isNone && flags.many !== true) process.exitCode = 1;
+      return reportCounts(invocation, result);
+    }
+    const named = await resolveId(documents, id!);
+    const result = await documents
+      .updateOne(filterOf(named), change, options)
+      .catch(async (error: unknown) => {
+        const isOld = isKvsError(error, "PROTOCOL_UNKNOWN_CODE");
+        const hasOptions = Object.keys(options).length > 0;
+        if (!isOld || hasOptions || typeof named !== "string" || !isOfMembers(change)) throw error;
+        return { matchedCount: await replaceMembers(documents, named, change), upsertedCount: 0 };
+      });
+    const done = result.upsertedCount > 0 ? "inserted" : "updated";
+    const isDone = result.matchedCount + result.upsertedCount > 0;
+    return reportById(invocation, isDone, { collection, id: id!, done });
+  });
+}
+
+/** After Ctrl-C it waits for the server's answer, which says whether the update took effect. A second Ctrl-C does not wait. */
+function withKillableConnection(
+  invocation: Invocation,
+  body: (database: ConnectedDatabase) => Promise<void>,
+): Promise<void> {
+  const name = uniqueClientName("update");
+  const run = async (database: ConnectedDatabase): Promise<void> => {
+    let killing: Promise<unknown> | undefined;
+    const stop = (): void => {
+      process.stderr.write("kvsctl: stopping the update; another Ctrl-C does not wait for that\n");
+      killing = killOwnOperations(database, name);
+    };
+    process.once("SIGINT", stop);
+    try {
+      await body(database);
+    } catch (error) {
+      if (killing === undefined || !isKvsError(error, "OPERATION_KILLED")) throw error;
+      const written = Number(error.details["written"] ?? 0);
+      const effect = written === 0 ? "nothing was" : `${counted(written, "document")} had been`;
+      process.stderr.write(`kvsctl: stopped; ${effect} changed\n`);
+      process.exitCode = EXIT_INTERRUPTED;
+    } finally {
+      process.off("SIGINT", stop);
+      await killing;
+    }
+  };
+  return withDatabase(invocation, run, { name });
+}
+
+function parseChange(text: string): Change {
+  const change = parseObjectOrList(text, 'a change such as {"$set":{"age":37}}');
+  if (Array.isArray(change)) return change;
+  const names = entriesOf(change).map(([name]) => name);
+  if (names.length > 0 && names.every((name) => name.startsWith("$"))) return change;
+  const advice = "kvsctl replace puts a whole document in the place of another";
+  throw new CommandFailure(`a change names what it does: {"$set":{"age":37}}; ${advice}`);
+}
+
+async function reportCounts({ output }: Invocation, result: UpdateResult<unknown>): Promise<void> {
+  if (output.isJson) return output.value(result);
+  const { matchedCount, modifiedCount, upsertedCount, upsertedId } = result;
+  if (upsertedCount > 0) return output.say(`inserted ${idAsText(upsertedId as never)}`);
+  return output.say(`matched ${counted(matchedCount, "document")}, changed ${modifiedCount}`);
+}
+
+/** Whether a change only sets and removes members at the top level. */
+function isOfMembers(change: Change): change is AnyDocument {
+  if (Array.isArray(change)) return false;
+  return entriesOf(change).every(
+    ([operator, members]) =>
+      (operator === "$set" || operator === "$unset") &&
+      isDocument(members) &&
+      entriesOf(members).every(([name]) => !/^\$|\./.test(name)),
+  );
+}
+
+/** For a server of the first release, which can only replace documents. @returns How many had the id. */
+async function replaceMembers(
+  documents: Documents,
+  id: string,
+  change: AnyDocument,
+): Promise<number> {
+  const membersOf = (operator: string) =>
+    entriesOf((memberOf(change, operator) ?? {}) as AnyDocument);
+  for (let attempts = 1; ; attempts++) {
+    const found = await documents.getDocument(id, { exact: true });
+    if (found === undefined) return 0;
+    const members = new Map<string, unknown>(entriesOf(found.data as AnyDocument));
+    for (const [name] of membersOf("$unset")) members.delete(name);
+    for (const [name, value] of membersOf("$set")) members.set(name, value);
+    try {
+      return Number(await documents.update(id, members, { ifVersion: found._version }));
+    } catch (error) {
+      if (!isKvsError(error, "VERSION_MISMATCH") || attempts === ATTEMPTS_MAX) throw error;
+    }
+  }
+}

@@ -1,0 +1,161 @@
+/** The commands for queries and changes, and for collections and databases as a whole. */
+import { type Command, Option } from "commander";
+import type { CollectionFlags, RetentionFlags } from "./commands/catalog.ts";
+import type { QueryFlags } from "./commands/queries.ts";
+import type { UpdateFlags } from "./commands/update.ts";
+import type { WatchFlags } from "./commands/watch.ts";
+import type { Invocation } from "./invocation.ts";
+import { count, extendedJson, reading } from "./options.ts";
+
+const load = {
+  catalog: () => import("./commands/catalog.ts"),
+  queries: () => import("./commands/queries.ts"),
+  update: () => import("./commands/update.ts"),
+  watch: () => import("./commands/watch.ts"),
+};
+
+type InvocationOf = (command: Command) => Invocation;
+/** What commander hands to a command with a collection, one more word and maybe a third. */
+type TwoWords<F> = [string, string | undefined, F, Command];
+type ThreeWords<F> = [string, string, string | undefined, F, Command];
+
+const COLLATION = 'how texts compare: {"locale":"en","strength":2}';
+
+export function addQueryCommands(program: Command, invocationOf: InvocationOf): void {
+  queryOptions(reading(program.command("count <collection> [filter]")))
+    .description('count documents: all, or those that match {"age":{"$gt":30}}')
+    .action(async (...[collection, filter, flags, command]: TwoWords<QueryFlags>) =>
+      (await load.queries()).count(invocationOf(command), collection, filter, flags),
+    );
+  reading(program.command("distinct <collection> <field> [filter]"))
+    .description("list the different values of a field")
+    .addOption(extendedJson("print"))
+    .action(async (...[collection, field, filter, flags, command]: ThreeWords<QueryFlags>) =>
+      (await load.queries()).distinct(invocationOf(command), collection, { field, filter }, flags),
+    );
+  queryOptions(reading(program.command("aggregate <collection> [pipeline]")))
+    .description("run a pipeline, given as JSON, a file, or on standard input")
+    .addOption(extendedJson("print"))
+    .action(async (...[collection, pipeline, flags, command]: TwoWords<QueryFlags>) =>
+      (await load.queries()).aggregate(invocationOf(command), collection, pipeline, flags),
+    );
+  queryOptions(reading(program.command("explain <collection> [query]")))
+    .description("run a filter, a query of find or a pipeline, and show its plan and its work")
+    .action(async (...[collection, query, flags, command]: TwoWords<QueryFlags>) =>
+      (await load.queries()).explain(invocationOf(command), collection, query ?? "{}", flags),
+    );
+  reading(program.command("watch [collection] [filter]"))
+    .description("print the commits to a collection, or to the whole database, until Ctrl-C")
+    .option("--from <token>", "begin after the commit with this token")
+    .option("--token-file <file>", "resume from the token in this file, and keep it up to date")
+    .addOption(new Option("--snapshot", "begin with all matching documents").conflicts("from"))
+    .option("--no-follow", "end after the commits that exist now")
+    .option("--limit <n>", "end after this many commits", count)
+    .addOption(extendedJson("print"))
+    .action(async (...[collection, filter, flags, command]: TwoWords<WatchFlags>) =>
+      (await load.watch()).watch(invocationOf(command), { collection, filter }, flags),
+    );
+}
+
+export function addUpdateCommand(program: Command, invocationOf: InvocationOf): void {
+  queryOptions(program.command("update <collection> <id> [change]"))
+    .summary('change a document, or with --filter in place of the id many: {"$set":{…},"$inc":{…}}')
+    .description(
+      'change documents by operators, {"$set":{…},"$inc":{…}}, or by a pipeline; exit code 1 if none matches, except with --many',
+    )
+    .usage("<collection> (<id> | --filter <filter>) <change> [options]")
+    .option("--filter <filter>", 'change the first document that matches: {"age":{"$lt":3}}')
+    .option("--many", "change all that match, in one commit")
+    .option("--in-parts", "with --many: commit in parts, for more than one commit holds")
+    .option("--upsert", "insert a document if none matches")
+    .option("--array-filters <filters>", 'conditions for $[name] in paths: [{"name":{"$gt":5}}]')
+    .action(async (...[collection, first, second, flags, command]: ThreeWords<UpdateFlags>) => {
+      const problem = problemOfUpdate(second !== undefined, flags);
+      if (problem !== undefined) command.error(`error: ${problem}`);
+      const target = { collection, id: second === undefined ? undefined : first };
+      await (await load.update()).update(invocationOf(command), target, second ?? first, flags);
+    });
+}
+
+function problemOfUpdate(hasId: boolean, flags: UpdateFlags): string | undefined {
+  if (hasId === (flags.filter !== undefined))
+    return "name the documents either by an id or by --filter, and then the change";
+  if (flags.many === true && hasId) return "--many needs --filter in place of the id";
+  return flags.inParts === true && flags.many !== true ? "--in-parts needs --many" : undefined;
+}
+
+export function addCatalogCommands(program: Command, invocationOf: InvocationOf): void {
+  reading(program.command("databases"))
+    .description("list the databases")
+    .action(async (_flags, command: Command) =>
+      (await load.catalog()).listDatabases(invocationOf(command)),
+    );
+  program
+    .command("drop-database <name>")
+    .description("delete all keys and collections of the database in --url")
+    .option("--yes", "do not ask for confirmation")
+    .action(async (name: string, flags: { yes?: boolean }, command: Command) =>
+      (await load.catalog()).dropDatabase(invocationOf(command), name, flags),
+    );
+  reading(program.command("collections"))
+    .description("list the collections and their options")
+    .action(async (_flags, command: Command) =>
+      (await load.catalog()).listCollections(invocationOf(command)),
+    );
+  const collection = program.command("collection").description("create, change or rename one");
+  validatorOptions(collection.command("create <name>"))
+    .description("create an empty collection with options; a write creates any other")
+    .option("--collation <collation>", COLLATION)
+    .action(async (name: string, flags: CollectionFlags, command: Command) =>
+      (await load.catalog()).createCollection(invocationOf(command), name, flags),
+    );
+  validatorOptions(collection.command("change <name>"))
+    .description("change the validator; stored documents are not checked")
+    .action(async (name: string, flags: CollectionFlags, command: Command) =>
+      (await load.catalog()).changeCollection(invocationOf(command), name, flags),
+    );
+  collection
+    .command("rename <name> <new-name>")
+    .description("rename a collection, in one commit")
+    .option("--drop-target", "drop a collection that has the new name")
+    .action(async (name: string, to: string, flags: { dropTarget?: boolean }, command: Command) =>
+      (await load.catalog()).renameCollection(invocationOf(command), name, to, flags),
+    );
+  const log = program.command("change-log").description("the log that watch reads");
+  reading(log.command("status"))
+    .description("print its settings and its size")
+    .action(async (_flags, command: Command) =>
+      (await load.catalog()).showChangeLog(invocationOf(command)),
+    );
+  log
+    .command("set")
+    .description("change these settings for all databases, and keep the others")
+    .addOption(
+      new Option("--mode <mode>", "auto: on while it has readers").choices(["auto", "on", "off"]),
+    )
+    .option("--max-age <duration>", "remove older changes: 12h, 7d")
+    .option("--max-bytes <n>", "remove the oldest changes beyond this size", count)
+    .action(async (flags: RetentionFlags, command: Command) =>
+      (await load.catalog()).setChangeLog(invocationOf(command), flags),
+    );
+}
+
+function queryOptions(command: Command): Command {
+  return command
+    .option("--hint <index>", 'the index to use: its name, or {"age":1}')
+    .option("--collation <collation>", COLLATION)
+    .option("--let <variables>", 'variables for expressions: {"least":30}');
+}
+
+function validatorOptions(command: Command): Command {
+  return command
+    .option("--validator <filter>", "what every document must match; {} accepts all")
+    .addOption(
+      new Option("--level <level>", "moderate exempts documents that are already invalid").choices([
+        "strict",
+        "moderate",
+        "off",
+      ]),
+    )
+    .addOption(new Option("--action <action>", "warn only logs").choices(["error", "warn"]));
+}

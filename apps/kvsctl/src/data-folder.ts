@@ -1,0 +1,92 @@
+/**
+ * Opens the folder of `--data-dir` for the commands that read.
+ *
+ * A store recovers when it is opened, and a server's newest writes may be in the cluster's log alone. Both are replayed
+ * on a disk that keeps its changes in memory, so the files stay as they are. The folder's lock is the real one.
+ */
+import { type Environment, KvsError, isKvsError } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import { type Database, REQUEST_FORMATS, checkDatabaseName } from "@kvs/protocol";
+import { openEngine } from "@kvs/query";
+import { findStoppedNode } from "@kvs/server";
+import { CopyOnWriteDisk } from "@kvs/server/backup";
+import { encryptionOf, keysOf } from "./commands/encryption.ts";
+import { MEMORY_BYTES, openAlone, requireData } from "./commands/stopped-data.ts";
+import { type Guard, guardedDatabase } from "./guarded-database.ts";
+import { CommandFailure, type FolderFlags, callersPath } from "./invocation.ts";
+
+export interface DataFolder {
+  /** Nobody needs to close the database. */
+  open(name: string): Promise<Database>;
+  close(): Promise<void>;
+}
+
+export interface FolderAccess {
+  /** Whether the data of one node of a cluster will do, which may lack the newest writes. */
+  readonly mayBeStale: boolean;
+  readonly isWritable?: boolean | undefined;
+}
+
+/** @throws {CommandFailure} if the folder is missing, in use, encrypted and without its keys, or that of one node of several. */
+export async function openFolder(flags: FolderFlags, access: FolderAccess): Promise<DataFolder> {
+  const real = createNodeEnvironment();
+  const folder = await openOn(
+    access.isWritable === true ? real : { ...real, disk: new CopyOnWriteDisk(real.disk) },
+    flags,
+    access,
+  ).catch((error: unknown) => {
+    if (!isKvsError(error, "DISK_LOCKED")) throw error;
+    const { owner } = error.details;
+    const who = owner === undefined ? "a server or a program" : `process ${owner}`;
+    const advice = "stop it first, or if it is a server, leave out --data-dir to ask it";
+    throw new CommandFailure(`${who} has ${flags.dataDir} open; ${advice}`, { cause: error });
+  });
+  if (access.isWritable === true) return folder;
+  const open = async (name: string): Promise<Database> =>
+    guardedDatabase(real, await folder.open(name), refuseWrites);
+  return { ...folder, open };
+}
+
+async function openOn(
+  environment: Environment,
+  flags: FolderFlags,
+  { mayBeStale, isWritable = false }: FolderAccess,
+): Promise<DataFolder> {
+  const { dataDir } = flags;
+  const path = callersPath(dataDir);
+  const found = await environment.disk.stat(path);
+  if (found?.type !== "directory") {
+    const problem = found === undefined ? `there is no folder ${dataDir}` : `${dataDir} is a file`;
+    throw new CommandFailure(`${problem}; name the data directory with --data-dir`);
+  }
+  const { store, log, memberCount } = await findStoppedNode(environment, path);
+  await requireData(environment, store.path, flags);
+  const encryption = encryptionOf(flags);
+  if (encryption.encryption === undefined) await keysOf(environment, store.path, flags); // names the flags if it needs keys
+  if (memberCount > 1 && (isWritable || !mayBeStale)) {
+    const problem = `${dataDir} is that of one node of ${memberCount}, and the newest writes may be on others`;
+    const way = isWritable ? "" : ", or read this node's data with --consistency local";
+    throw new CommandFailure(`${problem}; ask the running cluster${way}`);
+  }
+  if (log !== undefined && memberCount === 1) {
+    const node = await openAlone(environment, flags);
+    return { open: (name) => node.open(name), close: () => node.close() };
+  }
+  const options = { ...store, ...encryption, memoryBytes: MEMORY_BYTES };
+  const opened = await openEngine(environment, options);
+  return {
+    open(name) {
+      checkDatabaseName(name);
+      return Promise.resolve(opened.engine.database(name));
+    },
+    close: () => opened.close(),
+  };
+}
+
+/** A write would seem to succeed, and be gone when the command ends. A transaction that has only read may commit. */
+const refuseWrites: Guard = (request, context, inner) => {
+  if (!REQUEST_FORMATS[request.type].kind.isWrite || request.type === "commit")
+    return inner.execute(request, context);
+  const message = "--data-dir only reads the folder; to change it, use kvsctl shell --write";
+  throw new KvsError("TXN_READ_ONLY", message, { outcome: "none" });
+};

@@ -1,0 +1,52 @@
+/** Options and parsers of arguments that several commands share. */
+import type { Consistency } from "@kvs/protocol";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import type { FolderFlags } from "./invocation.ts";
+
+/** As docs/consistency.md explains them. */
+const CONSISTENCIES: readonly Consistency[] = ["linearizable", "bounded", "local"];
+
+/** Tells the `--data-dir` of `reading` from that of a command which repairs or restores a folder. */
+class SourceOption extends Option {}
+
+/** Options of commands that read by `withSource`: from a server, maybe older data, or from a folder. */
+export function reading(command: Command): Command {
+  const help = "read a folder that no program has open; default: ask the running server";
+  return keyOptions(
+    command
+      .addOption(
+        new Option("--consistency <level>", "how up to date the data must be").choices(
+          CONSISTENCIES,
+        ),
+      )
+      .addOption(new SourceOption("--data-dir <folder>", help))
+      .option("--database <name>", "which database of that folder (default: default)"),
+  );
+}
+
+/** What the options of `reading` say about a folder; `undefined` for a command without them. */
+export function folderFlagsOf(command: Command): Partial<FolderFlags> | undefined {
+  const isReading = command.options.some((option) => option instanceof SourceOption);
+  return isReading ? command.opts<Partial<FolderFlags>>() : undefined;
+}
+
+export function keyOptions(command: Command): Command {
+  return command
+    .option("--key-file <file>", "file with the master keys, if it is encrypted")
+    .option("--key-variable <name>", "variable with the master keys, if it is encrypted")
+    .option("--key-source <source>", '"command PROGRAM …", "vault address=… …", "aws-kms key=… …"')
+    .option("--other-key-source <source>", "opens the data keys that the first source cannot");
+}
+
+export function extendedJson(verb: string): Option {
+  return new Option("--extended-json <form>", `${verb} MongoDB's Extended JSON v2`).choices([
+    "canonical",
+    "relaxed",
+  ]);
+}
+
+export function count(text: string): number {
+  const value = Number(text);
+  if (/^\d+$/.test(text) && Number.isSafeInteger(value)) return value;
+  throw new InvalidArgumentError("It has to be a whole number.");
+}

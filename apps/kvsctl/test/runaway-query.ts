@@ -1,0 +1,27 @@
+import type { ConnectedDatabase } from "@kvs/client";
+import type { OperationDescription } from "@kvs/protocol";
+import { expect, vi } from "vitest";
+
+/** Matches nothing, and takes minutes over the documents of `fillRunaway`. */
+export const RUNAWAY_FILTER = {
+  $expr: {
+    $lt: [{ $reduce: { input: { $range: [0, "$n"] }, initialValue: 0, in: "$$this" } }, 0],
+  },
+};
+
+export async function fillRunaway(db: ConnectedDatabase, collection: string): Promise<void> {
+  await db
+    .collection(collection)
+    .insertMany(Array.from({ length: 20_000 }, () => ({ n: 100_000 })));
+}
+
+/** Waits until the server has this many operations on a collection. */
+export async function untilOperations(
+  db: ConnectedDatabase,
+  collection: string,
+  count: number,
+): Promise<void> {
+  const list = async (): Promise<OperationDescription[]> =>
+    (await db.operations().list()).operations.filter((each) => each.collection === collection);
+  await vi.waitFor(async () => expect(await list()).toHaveLength(count), 120_000);
+}
