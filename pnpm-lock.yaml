@@ -691,6 +691,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      '@kvs/protocol':
+        specifier: workspace:*
+        version: link:../protocol
       '@kvs/transfer':
         specifier: workspace:*
         version: link:../transfer

@@ -67,12 +67,14 @@ export interface RunningServer {
 /**
  * Opens the data and serves it.
  *
+ * @param version Of the program, which the console shows.
  * @throws {KvsError} `DISK_LOCKED`, `NET_ADDRESS_IN_USE`, `SERVER_INSECURE`, and all that tells of
  *   damaged data, or of data of another version. Nothing is left open.
  */
 export async function runServer(
   environment: Environment,
   given: ServerConfig,
+  version?: string,
 ): Promise<RunningServer> {
   const config = { ...given, memory: splitMemory(given).cacheBytes };
   const backup = await loadBackup(config);
@@ -92,7 +94,7 @@ export async function runServer(
         port: served.server.port,
         mongodbPort: served.mongodbPort ?? ("off" as const),
       };
-      served = await serveNode(environment, { ...config, ...ports }, secure, node);
+      served = await serveNode(environment, { ...config, ...ports, version }, secure, node);
       if (backup === undefined && node instanceof ReplicatedNode)
         warnOfMissingTarget(environment, node);
       return served.server;
@@ -134,7 +136,7 @@ interface ServedNode {
 /** Opens the ports for a node. Closing the server closes that of the gateway, too. */
 async function serveNode(
   environment: Environment,
-  config: ServerConfig,
+  config: ServerConfig & { readonly version: string | undefined },
   secure: ServedTls | undefined,
   node: RoleNode | ReadReplica,
 ): Promise<ServedNode> {
@@ -153,6 +155,7 @@ async function serveNode(
     httpGateway: httpGatewayOf(environment, config),
     consoleFiles: consoleFilesOf(config),
     nodeId: node.name,
+    version: config.version,
     audit: await auditOptionsOf(config),
     ...limitOptions(config),
     resourceUsage: () => resourceUsageOf(node.store),

@@ -98,7 +98,7 @@ function openLog(
 
 async function start(environment: Environment, config: ServerConfig): Promise<RunningServer> {
   try {
-    return await runServer(environment, config);
+    return await runServer(environment, config, readVersion());
   } catch (error) {
     if (isKvsError(error, "CONFIG_INVALID")) return leave(EXIT_USAGE, withoutCode(error));
     environment.trace.event("error", "server", "cannot start", { error: String(error) });

@@ -57,6 +57,8 @@ export interface ServerOptions {
   readonly audit?: AuditOptions | undefined;
   /** Name of this node in health and handshakes. Default: `node-1`. */
   readonly nodeId?: string;
+  /** The version of the hosting program, which `GET /v1/health` names. Default: none. */
+  readonly version?: string | undefined;
   /** What clients are told of the cluster. Default: that the server leads a cluster of one. */
   readonly clusterControl?: ClusterControl;
   /** Accepts the connections of other nodes. Default: they are refused. */
@@ -181,6 +183,7 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   consoleFiles: true,
   audit: true,
   nodeId: true,
+  version: true,
   clusterControl: true,
   peers: true,
   probes: true,

@@ -184,12 +184,12 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#monitor = this.#makeMonitor(options);
   }
 
-  #makeMonitor({ resourceUsage, httpGateway }: ServerOptions): NodeMonitor {
+  #makeMonitor({ resourceUsage, httpGateway, version }: ServerOptions): NodeMonitor {
     return new NodeMonitor({
       clock: this.#environment.clock,
       registry: this.#metrics.registry,
       cluster: this.#host.cluster,
-      health: () => this.health(),
+      health: async () => ({ ...(await this.health()), version }),
       resourceUsage,
       keepsHistory: (resourceUsage ?? httpGateway) !== undefined,
     });

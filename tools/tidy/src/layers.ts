@@ -84,7 +84,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   transfer: { imports: ["env", "codec"], testImports: [], externals: [], isPure: false },
   // Its sources run in browsers, and reach the server only over HTTP.
   console: {
-    imports: ["env", "codec", "transfer"],
+    imports: ["env", "codec", "protocol", "transfer"],
     testImports: [],
     externals: [
       "preact",

@@ -15,7 +15,26 @@ const DATA: readonly PageEntry[] = [];
 
 const QUERIES: readonly PageEntry[] = [];
 
-const CLUSTER: readonly PageEntry[] = [];
+const CLUSTER: readonly PageEntry[] = [
+  {
+    name: "nodes",
+    title: "Nodes",
+    icon: "server",
+    load: async () => (await import("../pages/cluster/nodes-page.tsx")).NodesPage,
+  },
+  {
+    name: "charts",
+    title: "Charts",
+    icon: "chart",
+    load: async () => (await import("../pages/cluster/charts-page.tsx")).ChartsPage,
+  },
+  {
+    name: "backups",
+    title: "Backups",
+    icon: "archive",
+    load: async () => (await import("../pages/cluster/backups-page.tsx")).BackupsPage,
+  },
+];
 
 const ACCESS: readonly PageEntry[] = [
   {

@@ -41,13 +41,16 @@ export const MONITORING_ROUTES: readonly Route[] = [
     summary: "Gives a node's health checks. The status is 200 even if one fails.",
     requests: ["health"],
     answers: {
-      200: output({
-        status: choice("healthy", "degraded", "unhealthy"),
-        node_id: TEXT,
-        role: TEXT,
-        replication_status: TEXT,
-        checks: OBJECT,
-      }),
+      200: output(
+        {
+          status: choice("healthy", "degraded", "unhealthy"),
+          node_id: TEXT,
+          role: TEXT,
+          replication_status: TEXT,
+          checks: OBJECT,
+        },
+        { version: TEXT },
+      ),
     },
     takesNode: true,
     run: async (call) => json(await call.execute({ type: "health" }, {})),

@@ -13,7 +13,7 @@ export type MonitoringRequest =
   | { readonly type: "backups" };
 
 export interface MonitoringAnswers {
-  /** The body of `GET /health`. */
+  /** The body of `GET /health`, and the program's `version`. */
   readonly health: object;
   readonly history: NodeHistory;
   readonly backups: BackupOverview;

@@ -22,7 +22,7 @@ export interface NodeMonitorDependencies {
   readonly clock: Clock;
   readonly registry: Metrics;
   readonly cluster: ClusterControl;
-  readonly health: () => Promise<HealthReport>;
+  readonly health: () => Promise<HealthReport & { readonly version: string | undefined }>;
   readonly resourceUsage: (() => ResourceUsage) | undefined;
   /** Without it, the history stays empty and a sweep does nothing. */
   readonly keepsHistory: boolean;

@@ -1,0 +1,246 @@
+import type { BackupOverview } from "@kvs/protocol";
+import { type VNode } from "preact";
+import { messageOf } from "../../api/api-error.ts";
+import { useLoad } from "../../api/use-load.ts";
+import { changeQuery, useRoute } from "../../app/route.ts";
+import { Badge } from "../../ui/badge.tsx";
+import { EmptyState } from "../../ui/empty-state.tsx";
+import { TextField } from "../../ui/field.tsx";
+import { formatBytes, formatDuration, formatTime } from "../../ui/format.ts";
+import { Loaded } from "../../ui/loaded.tsx";
+import { Notice } from "../../ui/notice.tsx";
+import { Page, Section } from "../../ui/page.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+import { parseTime, restoreCommand } from "./restore-command.ts";
+
+type RestoreWindow = NonNullable<BackupOverview["window"]>;
+
+const STATES = {
+  ok: ["success", "up to date"],
+  starting: ["warning", "taking the first full backup"],
+  failing: ["danger", "failing"],
+  following: ["warning", "waiting for a leader"],
+} as const;
+/** From this lag on, the check of health warns, too. */
+const LAG_WARN_MS = 10_000;
+
+const FULL_BACKUPS: readonly Column<RestoreWindow["fullBackups"][number]>[] = [
+  { title: "Completed", cell: ({ completedMs }) => formatTime(completedMs) },
+  { title: "Timeline", kind: "number", cell: ({ timeline }) => timeline },
+  { title: "Data", kind: "number", cell: ({ bytes }) => formatBytes(bytes) },
+  { title: "Stored", kind: "number", cell: ({ storedBytes }) => formatBytes(storedBytes) },
+];
+
+export function BackupsPage(): VNode {
+  const load = useLoad((api, signal) => api.get<BackupOverview>("/backups", { signal }), [], {
+    everyMs: 3000,
+  });
+  return (
+    <Page title="Backups">
+      <Loaded load={load}>
+        {(backup) => (backup.state === "off" ? <NoTarget /> : <Backup backup={backup} />)}
+      </Loaded>
+    </Page>
+  );
+}
+
+function NoTarget(): VNode {
+  return (
+    <EmptyState
+      icon="archive"
+      title="There is no continuous backup"
+      action={<pre class="cluster-command">kvs-server --backup-to s3://bucket/prefix</pre>}
+    >
+      Start every node with the same target: a folder, S3 or Azure Blob Storage. You can then
+      restore any moment of the last seven days. The setting is <code>backup.to</code>, or{" "}
+      <code>KVS_BACKUP_TO</code>.
+    </EmptyState>
+  );
+}
+
+function Backup({ backup }: { backup: BackupOverview }): VNode {
+  const { error, window, windowError } = backup;
+  const failures = [
+    error,
+    error?.code === windowError?.code ? undefined : windowError,
+    ...(window?.problems ?? []),
+  ];
+  return (
+    <>
+      {failures.map(
+        (failure) =>
+          failure && (
+            <Notice key={failure.message} kind="danger">
+              {messageOf(failure.message)} <code class="notice-code">{failure.code}</code>
+            </Notice>
+          ),
+      )}
+      <Facts backup={backup} />
+      {window !== undefined && window.ranges.length > 0 ? (
+        <>
+          <Restore backup={backup} window={window} />
+          <Section
+            title="Full backups"
+            description={`The target was listed at ${formatTime(window.listedMs)}.`}
+          >
+            <Table
+              label="Full backups"
+              columns={FULL_BACKUPS}
+              rows={window.fullBackups.toReversed()}
+              keyOf={(_, at) => at}
+            />
+          </Section>
+        </>
+      ) : (
+        <NoWindow backup={backup} />
+      )}
+    </>
+  );
+}
+
+function NoWindow({ backup: { window, state } }: { backup: BackupOverview }): VNode {
+  if (window !== undefined) {
+    return (
+      <EmptyState icon="clock" title="Nothing can be restored yet">
+        The window begins when the first full backup is complete.
+      </EmptyState>
+    );
+  }
+  return (
+    <EmptyState icon="clock" title="The restore window is not known">
+      {state === "following"
+        ? "Only the leader knows it."
+        : "The leader has not listed the target yet."}{" "}
+      <code>kvsctl backups list</code> shows it without a server.
+    </EmptyState>
+  );
+}
+
+function Facts({ backup }: { backup: BackupOverview }): VNode {
+  const { state, target, lagMs, lastProofMs, isEncrypted, node } = backup;
+  const isLagging = state === "ok" && (lagMs ?? 0) > LAG_WARN_MS;
+  const [kind, text] = isLagging
+    ? (["warning", "lagging"] as const)
+    : STATES[state as keyof typeof STATES];
+  const isKnown = state !== "following";
+  const verified = lastProofMs === undefined ? "never" : formatTime(lastProofMs);
+  const facts = {
+    State: <Badge kind={kind}>{text}</Badge>,
+    Target: <code>{target}</code>,
+    Lag: lagMs === undefined ? "–" : formatDuration(lagMs),
+    "Last verified": isKnown ? verified : "–",
+    Encrypted: isEncrypted === true ? "yes" : "no",
+    "Written by": isKnown ? node : "–",
+  };
+  return (
+    <dl class="card cluster-facts">
+      {Object.entries(facts).map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function chooseTime(at: string): void {
+  changeQuery({ at }, { isReplacing: true });
+}
+
+function Restore({ backup, window }: { backup: BackupOverview; window: RestoreWindow }): VNode {
+  const typed = useRoute().query.get("at") ?? "";
+  const result = restoreCommand(backup, window.ranges, typed);
+  const key =
+    backup.isEncrypted === true
+      ? " Put the file of the master key in the place of KEY_FILE, or use --key-source."
+      : "";
+  // The server names its target without parameters.
+  const parameters =
+    backup.target?.startsWith("file:") === true
+      ? ""
+      : " Add the parameters that --backup-to has, such as an endpoint.";
+  return (
+    <Section
+      title="Restore window"
+      description="Every moment in the coloured part can be restored. The marks are full backups."
+    >
+      <div class="card stack">
+        <WindowBar window={window} atMs={parseTime(typed)} />
+        <div class="cluster-time">
+          <TextField
+            label="Restore to"
+            placeholder="the newest commit"
+            hint="In this browser's time zone."
+            value={typed}
+            onValue={chooseTime}
+          />
+        </div>
+        {"problem" in result ? (
+          <Notice kind="warning">{result.problem}</Notice>
+        ) : (
+          <div>
+            <pre class="cluster-command">{result.command}</pre>
+            <small>
+              It makes a new data directory, and changes nothing here.{parameters}
+              {key}
+            </small>
+          </div>
+        )}
+      </div>
+    </Section>
+  );
+}
+
+function WindowBar({
+  window: { ranges, fullBackups },
+  atMs,
+}: {
+  window: RestoreWindow;
+  atMs: number;
+}): VNode {
+  const startMs = Math.min(...ranges.map(({ fromMs }) => fromMs));
+  const endMs = Math.max(...ranges.map(({ toMs }) => toMs));
+  const share = (ms: number): string =>
+    `${Math.min(100, (100 * ms) / Math.max(1, endMs - startMs))}%`;
+  const [first, last] = [Math.ceil(startMs / 1000), Math.ceil(endMs / 1000)];
+  const second = Number.isNaN(atMs) ? last : Math.round(atMs / 1000);
+  return (
+    <div>
+      <div class="cluster-window">
+        {ranges.map(({ fromMs, toMs }) => (
+          <span
+            key={fromMs}
+            class="range"
+            style={{ left: share(fromMs - startMs), right: share(endMs - toMs) }}
+          />
+        ))}
+        {fullBackups.map(({ completedMs }) => (
+          <span key={completedMs} class="full" style={{ left: share(completedMs - startMs) }} />
+        ))}
+        <input
+          type="range"
+          aria-label="Time in the window"
+          aria-valuetext={formatTime(1000 * second)}
+          min={first}
+          max={last}
+          value={second}
+          onInput={({ currentTarget }) =>
+            chooseTime(formatTime(1000 * currentTarget.valueAsNumber))
+          }
+        />
+      </div>
+      <ul class="cluster-ranges" aria-label="Times that can be restored">
+        {ranges.map(({ fromMs, toMs, isNewest }) => (
+          <li key={fromMs}>
+            <span>From {formatTime(1000 * Math.ceil(fromMs / 1000))}</span>{" "}
+            <span>
+              to {formatTime(toMs)}
+              {isNewest && ", the newest commit"}
+            </span>
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}

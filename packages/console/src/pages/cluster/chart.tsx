@@ -1,0 +1,149 @@
+import { type VNode } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import UPlot from "uplot";
+import { type Theme } from "../../app/theme.ts";
+import { formatTime } from "../../ui/format.ts";
+import { type Aligned, type Figure } from "./chart-data.ts";
+
+const HEIGHT = 150;
+const FONT = "11px system-ui, sans-serif";
+/** A canvas cannot use the variables of the style sheet. The lines differ also for people who confuse red and green. */
+const COLOURS = {
+  light: {
+    text: "#596273",
+    grid: "#eceef2",
+    lines: ["#2f5bd8", "#d9730d", "#0f9080", "#b5399e", "#6b7280", "#8a7400", "#1aa3d9"],
+  },
+  dark: {
+    text: "#9ba4b5",
+    grid: "#262b35",
+    lines: ["#8aa9ff", "#f5a756", "#4fd1bd", "#ee8fdc", "#b6bdc9", "#dcd05a", "#63cdf5"],
+  },
+};
+const BINARY_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
+const WHOLE_STEPS = Array.from({ length: 12 }, (_, power) =>
+  [1, 2, 5].map((step) => step * 10 ** power),
+).flat();
+
+export function colourOf(theme: Theme, at: number): string {
+  const { lines } = COLOURS[theme];
+  return lines[at % lines.length]!;
+}
+
+export interface ChartProps {
+  readonly figure: Figure;
+  readonly data: Aligned;
+  readonly electionsMs: readonly number[];
+  readonly theme: Theme;
+  /** Told the place in `data` under the cursor, which all charts share. */
+  readonly onCursor: (at: number | undefined) => void;
+}
+
+/** One figure, with a line for each node. */
+export function Chart(props: ChartProps): VNode {
+  const { figure, data, theme, electionsMs } = props;
+  const parent = useRef<HTMLDivElement>(null);
+  const plot = useRef<UPlot | undefined>(undefined);
+  const latest = useRef(props);
+  latest.current = props;
+  useEffect(() => {
+    const element = parent.current!;
+    const made = new UPlot(
+      optionsOf(() => latest.current, element.clientWidth),
+      columnsOf(props),
+      element,
+    );
+    const observer = new ResizeObserver(() =>
+      made.setSize({ width: element.clientWidth, height: HEIGHT }),
+    );
+    observer.observe(element);
+    plot.current = made;
+    return () => {
+      observer.disconnect();
+      made.destroy();
+    };
+  }, [theme, data.samples.length]);
+  useEffect(() => plot.current?.setData(columnsOf(props)), [data, electionsMs.length]);
+  return (
+    <div ref={parent} class="cluster-plot" role="img" aria-label={`${figure.title}, over time`} />
+  );
+}
+
+function columnsOf({ data, figure }: ChartProps): UPlot.AlignedData {
+  const lines = data.samples.map((ofNode) => ofNode.map((sample) => sample?.[figure.name] ?? null));
+  return [data.timesMs.map((atMs) => atMs / 1000), ...lines];
+}
+
+function optionsOf(props: () => ChartProps, width: number): UPlot.Options {
+  const { figure, data, theme } = props();
+  const { text, grid } = COLOURS[theme];
+  const axis = {
+    stroke: text,
+    font: FONT,
+    ticks: { show: false },
+    grid: { stroke: grid, width: 1 },
+  };
+  const lines = data.samples.map((_, at): UPlot.Series => {
+    const stroke = colourOf(theme, at);
+    return {
+      stroke,
+      width: 1.5,
+      points: { show: false, size: 4, fill: stroke, filter: lonePoints },
+    };
+  });
+  return {
+    width,
+    height: HEIGHT,
+    padding: [8, 14, 0, 0],
+    legend: { show: false },
+    cursor: { sync: { key: "cluster" }, y: false, drag: { x: false, y: false } },
+    series: [{}, ...lines],
+    scales: { y: { range: (_, _low, high) => [0, topOf(figure, high)] } },
+    axes: [
+      { ...axis, size: 24, space: 70, values: clockTimes },
+      {
+        ...axis,
+        size: 62,
+        space: 28,
+        values: (_, values) => values.map(figure.format),
+        ...(figure.steps && { incrs: figure.steps === "whole" ? WHOLE_STEPS : BINARY_STEPS }),
+      },
+    ],
+    hooks: {
+      draw: [(plot) => markElections(plot, props().electionsMs, text)],
+      setCursor: [({ cursor }) => props().onCursor(cursor.idx ?? undefined)],
+    },
+  };
+}
+
+function topOf({ name, topMin }: Figure, high: number | null): number {
+  return name === "cacheHitPercent" ? topMin : Math.max(topMin, 1.1 * (high ?? 0));
+}
+
+function clockTimes(_: UPlot, seconds: number[]): string[] {
+  const end = seconds.every((each) => each % 60 === 0) ? -3 : undefined;
+  return seconds.map((each) => formatTime(1000 * each).slice(-8, end));
+}
+
+/** A value between two gaps has no line, and would be invisible. */
+function lonePoints(plot: UPlot, series: number): number[] {
+  const values = plot.data[series]!;
+  const isKnown = (at: number): boolean => typeof values[at] === "number";
+  return [...values.keys()].filter((at) => isKnown(at) && !isKnown(at - 1) && !isKnown(at + 1));
+}
+
+function markElections(plot: UPlot, electionsMs: readonly number[], colour: string): void {
+  const { ctx, bbox } = plot;
+  ctx.save();
+  Object.assign(ctx, { strokeStyle: colour, lineWidth: devicePixelRatio });
+  ctx.setLineDash([3 * devicePixelRatio, 3 * devicePixelRatio]);
+  ctx.beginPath();
+  for (const atMs of electionsMs) {
+    const x = Math.round(plot.valToPos(atMs / 1000, "x", true));
+    if (x < bbox.left || x > bbox.left + bbox.width) continue;
+    ctx.moveTo(x, bbox.top);
+    ctx.lineTo(x, bbox.top + bbox.height);
+  }
+  ctx.stroke();
+  ctx.restore();
+}

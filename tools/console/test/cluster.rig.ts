@@ -1,0 +1,156 @@
+import { join } from "node:path";
+import { type Locator, type Page } from "playwright-core";
+import { expect, test } from "vitest";
+import { checkLook, openConsole } from "./browser.ts";
+import { type TestServer, startCluster, startServer, temporaryFolder } from "./servers.ts";
+
+/** A busy machine must not cause elections of its own. */
+const CALM = ["--election-timeout", "3s"];
+const NAMES = ["n1", "n2", "n3"];
+
+interface Node extends TestServer {
+  readonly name: string;
+}
+
+/** Three nodes, the leader first. */
+async function startNodes(): Promise<[Node, Node, Node]> {
+  const servers = await startCluster({ flags: CALM });
+  const nodes = servers.map((server, at): Node => Object.assign({ name: NAMES[at]! }, server));
+  const { leaderName } = await servers[0]!.call<{ leaderName: string }>("GET /cluster");
+  const isLeader = ({ name }: Node): number => Number(name === leaderName);
+  return nodes.toSorted((one, other) => isLeader(other) - isLeader(one)) as [Node, Node, Node];
+}
+
+function health(page: Page, text: string | RegExp): Promise<void> {
+  return page.getByRole("region", { name: "Health" }).getByText(text).waitFor();
+}
+
+function rowOf(page: Page, name: string): Locator {
+  return page.getByRole("row").filter({ has: page.getByRole("cell", { name, exact: true }) });
+}
+
+function event(page: Page, text: string | RegExp): Promise<void> {
+  return page.getByRole("list", { name: "Events" }).getByText(text).first().waitFor();
+}
+
+test("a follower's page shows a failover, the loss of the quorum, and the recovery", async () => {
+  const [leader, serving, other] = await startNodes();
+  const page = await openConsole(`${serving.origin}/#/nodes`);
+  await health(page, `The cluster is healthy, and ${leader.name} leads it.`);
+  await health(page, "It survives the loss of any one node, or of any one zone (a, b, c).");
+  await rowOf(page, other.name)
+    .getByText(/^\d+\.\d+\.\d+$/)
+    .waitFor();
+
+  await leader.process.stop("SIGKILL");
+
+  await health(page, `The cluster takes writes, but ${leader.name} does not answer.`);
+  await health(page, "It does not survive the loss of a voter.");
+  await event(page, new RegExp(`(${serving.name}|${other.name}) became the leader in term`));
+  await event(page, `${leader.name} stopped answering the leader`);
+  await rowOf(page, leader.name).getByText("no answer").waitFor();
+  await checkLook(page, "cluster-nodes");
+
+  await other.process.stop("SIGKILL");
+
+  await health(page, `no quorum, so writes fail: ${serving.name} reaches 1 of 3 voters`);
+  expect(await page.getByRole("button", { name: "Hand over leadership" }).isDisabled()).toBe(true);
+  await checkLook(page, "cluster-no-quorum");
+
+  await Promise.all([leader.restart(), other.restart()]);
+
+  await health(page, /The cluster is healthy, and n\d leads it\./);
+});
+
+test("the leader's page keeps what it knows when its node dies, and continues when that is back", async () => {
+  const [leader, follower] = await startNodes();
+  const page = await openConsole(`${leader.origin}/#/nodes`);
+  await health(page, `The cluster is healthy, and ${leader.name} leads it.`);
+
+  await leader.process.stop("SIGKILL");
+
+  const notice = page.getByRole("alert");
+  await notice.getByText(`${leader.name}, which serves this page, does not answer.`).waitFor();
+  await health(page, "Last known:");
+  await rowOf(page, follower.name).getByText("unknown").waitFor();
+  const link = await notice.getByRole("link", { name: follower.name }).getAttribute("href");
+  expect(link).toBe(`${follower.origin}/#/nodes`);
+  await checkLook(page, "cluster-stale");
+  await event(await openConsole(link!), `${leader.name} stopped answering the leader`);
+
+  await leader.restart();
+
+  await health(page, /^The cluster is healthy, and n\d leads it\./);
+  await event(page, `${leader.name} answers again`);
+  expect(await notice.count()).toBe(0);
+});
+
+test("a button hands leadership over, and the charts show each node's work", async () => {
+  const [leader, serving, other] = await startNodes();
+  const page = await openConsole(`${serving.origin}/#/nodes`);
+  await health(page, "The cluster is healthy");
+  await rowOf(page, other.name).getByText("healthy").waitFor();
+
+  await page.getByRole("button", { name: "Hand over leadership" }).click();
+  await page.getByLabel("New leader").selectOption(other.name);
+  await page.getByRole("button", { name: "Hand over", exact: true }).click();
+
+  await health(page, `${other.name} leads it.`);
+  await event(page, `${other.name} became the leader`);
+
+  await page.getByRole("link", { name: "Charts" }).click();
+  const client = await leader.connect();
+  const figures = (chart: string): Promise<string[]> =>
+    page.getByRole("region", { name: chart }).getByRole("definition").allInnerTexts();
+  const work = async (): Promise<string[]> => {
+    await client.kv.put("a", 1);
+    return figures("Writes");
+  };
+  const isBusy = expect.stringMatching(/[1-9].*\/s$/);
+
+  await expect.poll(work).toEqual(NAMES.map((name) => (name === other.name ? isBusy : "0/s")));
+  expect(await figures("Memory")).toEqual(NAMES.map(() => expect.stringMatching(/[MG]iB$/)));
+  await checkLook(page, "cluster-charts");
+});
+
+test("a single server has no elections, and is told how to get a backup", async () => {
+  const server = await startServer();
+  const page = await openConsole(`${server.origin}/#/nodes`);
+
+  await health(page, "The server is healthy.");
+  await event(page, "started");
+
+  expect(await page.getByRole("main").innerText()).not.toMatch(/became the leader|Hand over/);
+  await checkLook(page, "cluster-single");
+  await page.getByRole("link", { name: "Backups" }).click();
+  await page.getByText("kvs-server --backup-to").waitFor();
+  await checkLook(page, "cluster-no-backup");
+});
+
+test("the page of backups shows the window, and the command for a time in it", async () => {
+  const target = join(temporaryFolder(), "backups");
+  const server = await startServer({ flags: ["--backup-to", target] });
+  const windowMs = async (): Promise<number> => {
+    await server.call("PUT /databases/shop/keys/a", 1);
+    const { window } = await server.call<{ window?: { ranges: Record<string, number>[] } }>(
+      "GET /backups",
+    );
+    const [{ fromMs = 0, toMs = 0 } = {}] = window?.ranges ?? [];
+    return toMs - fromMs;
+  };
+  await expect.poll(windowMs).toBeGreaterThan(2000); // so that the slider has room to move
+  const page = await openConsole(`${server.origin}/#/backups`, {
+    context: { timezoneId: "Asia/Tokyo" },
+  });
+  await page.getByText("up to date").waitFor();
+  await page.getByRole("table", { name: "Full backups" }).waitFor();
+
+  await page.getByLabel("Restore to").fill("2001-02-03 04:05");
+  await page.getByText("This time cannot be restored").waitFor();
+  await page.getByLabel("Restore to").fill("2101-02-03 13:05");
+
+  await page.getByText(/^kvsctl restore --from \S*backups --at 2101-02-03T04:05:00Z/).waitFor();
+  await page.getByRole("slider").press("Home");
+  await page.getByText(/--at 20\d\d-/).waitFor();
+  await checkLook(page, "cluster-backups");
+});
