@@ -41,6 +41,7 @@ allowBuilds:
 catalog:
   "@changesets/cli": 3.0.3
   "@noble/hashes": 2.5.1
+  "@prometheus-io/client": 0.16.1
   "@stryker-mutator/instrumenter": 10.1.1
   "@types/node": 24.19.2
   "@types/ws": 8.18.2

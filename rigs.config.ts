@@ -31,6 +31,8 @@ const PROGRAMS = {
   mongodump: { variable: "MONGODUMP_PROGRAM", conda: ["mongo-tools"] },
   mongorestore: { variable: "MONGORESTORE_PROGRAM", conda: ["mongo-tools"] },
   moto_server: { variable: "MOTO_PROGRAM", conda: ["moto", "flask", "flask-cors"] },
+  prometheus: { variable: "PROMETHEUS_PROGRAM", debian: "prometheus" },
+  promtool: { variable: "PROMTOOL_PROGRAM", debian: "prometheus" },
   vault: { variable: "VAULT_PROGRAM", conda: ["vault"] },
   weed: { variable: "WEED_PROGRAM", conda: ["seaweedfs"] },
 } as const satisfies Readonly<Record<string, Program>>;

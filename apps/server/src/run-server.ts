@@ -36,6 +36,7 @@ import { startReadReplica } from "./read-replica.ts";
 import { splitMemory } from "./request-memory.ts";
 import { compressionOf, nodeOptionsOf } from "./served-data.ts";
 import { type ServerConfig } from "./settings.ts";
+import { readSystemMetrics } from "./system-metrics.ts";
 import { type ServedTls, followFiles, openTls } from "./tls-settings.ts";
 
 /** Free space below which health warns, and fails: 5 % and 1 % of the disk. */
@@ -159,6 +160,7 @@ async function serveNode(
     audit: await auditOptionsOf(config),
     ...limitOptions(config),
     resourceUsage: () => resourceUsageOf(node.store),
+    systemMetrics: () => readSystemMetrics(config.dataDir),
     probes: {
       storage: () => (node.store.isPoisoned ? "fail" : "ok"),
       memory: () => memoryStatus(config),

@@ -12,6 +12,7 @@ import {
 import type { NodeBackupStatus } from "./backup/node-backup.ts";
 import type { Feed } from "./follow/feed.ts";
 import type { FollowerStatus } from "./follow/stream-follower.ts";
+import type { StorageFigures } from "./observe/storage-metrics.ts";
 import { type SiteControl, answerStandby, isStandbyRequest } from "./standby/site-control.ts";
 
 /** Options for a join token. */
@@ -20,6 +21,14 @@ export interface AddNodeOptions {
   readonly name?: string | undefined;
   /** The token's lifetime in milliseconds, up to a month. Default: an hour. */
   readonly ttlMs?: number | undefined;
+}
+
+/** What a member knows beyond its status. */
+export interface RaftFigures {
+  /** Writes that wait for a majority. */
+  readonly waitingProposals: number;
+  /** Members to which this node has lost its connection. A follower may have none to other followers. */
+  readonly unreachablePeers: number;
 }
 
 /** What clients may ask of the cluster, and of the node itself as a part of it. */
@@ -46,6 +55,10 @@ export interface ClusterControl {
   backupStatus?(): NodeBackupStatus | undefined;
   /** For the request `backups`; absent or `undefined` without a continuous backup. */
   backupOverview?(): Promise<Omit<BackupOverview, "node">> | undefined;
+  /** For metrics; absent if the node has no store. */
+  storageFigures?(): StorageFigures;
+  /** For metrics; absent unless the node runs Raft. */
+  raftFigures?(): RaftFigures;
   /** The role of the node's site. Absent unless a `SiteNode` has opened the node. */
   readonly site?: SiteControl | undefined;
   /** Calls `listener` soon after `isLeading` has changed, until the returned function is called. */

@@ -86,6 +86,10 @@ export class GroupCommit extends ManyFields {
     return this.#groupCount;
   }
 
+  get writingMs(): number {
+    return this.#pace.writingMs;
+  }
+
   get writtenBytes(): number {
     return this.#writtenBytes;
   }
@@ -323,6 +327,7 @@ export class GroupPace {
   #diskMs = 0;
   /** Time of a byte of records, from an acknowledgement to the end of its turn. */
   #msPerByte = 0;
+  #writingMs = 0;
   #beganMs = 0;
   #answeredMs = 0;
   /** Where the log ended at the latest acknowledgement; -1 once the turn after it was measured. */
@@ -339,6 +344,11 @@ export class GroupPace {
     return this.#earlyLsn;
   }
 
+  /** The time that all writes took. */
+  get writingMs(): number {
+    return this.#writingMs;
+  }
+
   /** A write begins. */
   noteStart(): void {
     this.#beganMs = this.#clock.monotonicMs();
@@ -351,6 +361,7 @@ export class GroupPace {
    */
   noteWritten(lsn: number, written: number, buffered: number): void {
     const nowMs = this.#clock.monotonicMs();
+    this.#writingMs += nowMs - this.#beganMs;
     this.#diskMs += (nowMs - this.#beganMs - this.#diskMs) * NEWEST_SHARE;
     this.#answeredMs = nowMs;
     this.#answeredEnd = lsn + buffered;

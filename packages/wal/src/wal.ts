@@ -634,6 +634,8 @@ export interface WalStats {
   readonly recordCount: number;
   /** Groups written: durable writes, but for groups that span segments. */
   readonly groupCount: number;
+  /** The time that the disk took for those groups. */
+  readonly writingMs: number;
   readonly writtenBytes: number;
   /** Segments before this position have been handed to the archive; the head where there is none. */
   readonly archivedTo: number;
@@ -656,6 +658,7 @@ function collectWalStats(deps: WalDependencies): WalStats {
     preparedBytes: space.preparedBytes,
     recordCount: buffer.recordCount,
     groupCount: commit.groupCount,
+    writingMs: commit.writingMs,
     writtenBytes: commit.writtenBytes,
     archivedTo: archiver?.archivedTo ?? segments.headBase,
     archiveError: archiver?.error,

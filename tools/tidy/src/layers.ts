@@ -122,7 +122,15 @@ export const TEST_EXTERNALS_OF: Readonly<Record<string, readonly string[]>> = {
 
 /** Libraries of apps and tools, by folder. They may import every package. */
 export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
-  "apps/server": ["commander", "node:*", "pino", "prom-client", "yaml", "zod", "zod/mini"],
+  "apps/server": [
+    "commander",
+    "node:*",
+    "pino",
+    "@prometheus-io/client",
+    "yaml",
+    "zod",
+    "zod/mini",
+  ],
   // mongodb is for its tests.
   "apps/kvsctl": [
     "@peculiar/x509",

@@ -209,6 +209,11 @@ export class WalLogStore implements AsyncDisposable {
     return this.#wal.stats().fileBytes;
   }
 
+  /** The figures of the log that all groups share. */
+  stats(): ReturnType<Wal["stats"]> {
+    return this.#wal.stats();
+  }
+
   /**
    * What the file system must have free so that entries of `bytes` in all can be written, and the reserve stays; 0 if
    * there is room in the log's files. See `Wal.missingBytes`.

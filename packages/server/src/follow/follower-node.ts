@@ -11,6 +11,7 @@ import {
 import { type Store } from "@kvs/txn";
 import { type Accounts } from "../access/account-view.ts";
 import { type ClusterControl } from "../cluster-control.ts";
+import { type StorageFigures } from "../observe/storage-metrics.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { ReplicatedDatabase } from "../replication/replicated-database.ts";
 import { type SiteControl } from "../standby/site-control.ts";
@@ -83,6 +84,10 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
 
   get store(): Store {
     return this.follower.store;
+  }
+
+  storageFigures(): StorageFigures {
+    return { store: this.store.stats() };
   }
 
   get statePath(): string {

@@ -163,7 +163,8 @@ export function formatMetrics(families: readonly MetricFamily[]): string {
     if (family.type === "histogram") {
       for (const series of family.series) text += formatHistogram(name, series);
     } else {
-      for (const { labels, value } of family.series) text += formatLine(name, labels, value);
+      for (const { labels, value } of family.series)
+        text += `${name}${formatLabels(labels)} ${value}\n`;
     }
   }
   return text;
@@ -171,19 +172,20 @@ export function formatMetrics(families: readonly MetricFamily[]): string {
 
 /** A cumulative count for each bound, then the sum and the count. */
 function formatHistogram(name: string, { labels, bounds, counts, sum }: HistogramSeries): string {
+  const braces = formatLabels(labels);
+  const start = `${name}_bucket${braces === "" ? "{" : `${braces.slice(0, -1)},`}le="`;
   let text = "";
   let total = 0;
   for (const [bucket, count] of counts.entries()) {
     total += count;
-    const le = String(bounds[bucket] ?? "+Inf");
-    text += formatLine(`${name}_bucket`, { ...labels, le }, total);
+    text += `${start}${bounds[bucket] ?? "+Inf"}"} ${total}\n`;
   }
-  return text + formatLine(`${name}_sum`, labels, sum) + formatLine(`${name}_count`, labels, total);
+  return `${text}${name}_sum${braces} ${sum}\n${name}_count${braces} ${total}\n`;
 }
 
-function formatLine(name: string, labels: Labels, value: number): string {
-  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escape(text)}"`);
-  return `${name}${pairs.length === 0 ? "" : `{${pairs.join(",")}}`} ${value}\n`;
+function formatLabels(labels: Labels): string {
+  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escape(value)}"`);
+  return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
 }
 
 function escape(value: string): string {

@@ -5,7 +5,8 @@ import {
   type TransactionFigures,
 } from "@kvs/protocol";
 import { type ClusterControl } from "../cluster-control.ts";
-import { type Counter, type Histogram, Metrics } from "./metrics.ts";
+import { type Counter, type Histogram, Metrics, type Series } from "./metrics.ts";
+import { addStorageMetrics } from "./storage-metrics.ts";
 import { addSurvivalMetrics } from "./survival-health.ts";
 
 /** From 50 µs, a value in memory, to 10 s, the usual deadline. */
@@ -92,7 +93,8 @@ export class ServerMetrics {
 }
 
 function byCode<T>(make: (kind: RequestKind) => T): readonly (T | undefined)[] {
-  const made: (T | undefined)[] = Array.from({ length: 128 }, () => undefined);
+  const length = Math.max(...REQUEST_KINDS.map(({ code }) => code)) + 1;
+  const made: (T | undefined)[] = Array.from({ length }, () => undefined);
   for (const kind of REQUEST_KINDS) made[kind.code] = make(kind);
   return made;
 }
@@ -130,7 +132,51 @@ export function addClusterMetrics(registry: Metrics, cluster: ClusterControl): v
     "Entries that the member furthest behind lacks, as the leader knows; 0 on other nodes.",
     () => lagOf(cluster.status()),
   );
+  addMemberMetrics(registry, () => cluster.status());
   addSurvivalMetrics(registry, () => cluster.status());
+  if (cluster.raftFigures !== undefined) addRaftMetrics(registry, cluster);
+  if (cluster.storageFigures !== undefined) {
+    addStorageMetrics(registry, () => cluster.storageFigures!());
+  }
+}
+
+/** Only the leader knows how the members do, so only it has these series. */
+function addMemberMetrics(registry: Metrics, status: () => ClusterStatus): void {
+  registry.gauges("kvs_cluster_member_up", "Whether a member answers the leader: 1 or 0.", () =>
+    status().members.flatMap(({ name, isActive }): Series[] =>
+      isActive === undefined ? [] : [[{ member: name }, Number(isActive)]],
+    ),
+  );
+  registry.gauges(
+    "kvs_cluster_member_lag_entries",
+    "Committed entries that a member lacks.",
+    () => {
+      const { members, commitIndex } = status();
+      return members.flatMap(({ name, matchIndex }): Series[] =>
+        matchIndex === undefined ? [] : [[{ member: name }, Math.max(0, commitIndex - matchIndex)]],
+      );
+    },
+  );
+}
+
+function addRaftMetrics(registry: Metrics, cluster: ClusterControl): void {
+  // Each election has a term of its own. A new node is in term 0, and the elections before it joined are not counted.
+  let firstTerm = cluster.status().term;
+  registry.total("kvs_cluster_elections_total", "Elections since this node started.", () => {
+    const { term } = cluster.status();
+    firstTerm ||= term;
+    return term - firstTerm;
+  });
+  registry.gauge(
+    "kvs_cluster_proposals_waiting",
+    "Writes that wait for a majority.",
+    () => cluster.raftFigures!().waitingProposals,
+  );
+  registry.gauge(
+    "kvs_cluster_peers_unreachable",
+    "Members to which this node has lost its connection.",
+    () => cluster.raftFigures!().unreachablePeers,
+  );
 }
 
 /** The entries that the member furthest behind lacks, as the leader knows; 0 on other nodes. */

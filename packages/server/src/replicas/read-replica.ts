@@ -18,6 +18,7 @@ import { type Feed } from "../follow/feed.ts";
 import { FollowerNode } from "../follow/follower-node.ts";
 import { NodeSource } from "../follow/node-source.ts";
 import { type FollowerStatus, type StreamFollowerOptions } from "../follow/stream-follower.ts";
+import { type StorageFigures } from "../observe/storage-metrics.ts";
 import { checkLocation } from "../replication/location.ts";
 import { MEMBERS_KEY, type MemberList } from "../replication/membership-store.ts";
 import { NodeFile } from "../replication/node-file.ts";
@@ -128,6 +129,10 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
 
   get store(): Store {
     return this.#node.store;
+  }
+
+  storageFigures(): StorageFigures {
+    return { store: this.store.stats() };
   }
 
   /** The directory of the store: the data directory, or one below it. */

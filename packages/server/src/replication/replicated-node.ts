@@ -46,12 +46,13 @@ import { type Accounts } from "../access/account-view.ts";
 import { ReplicatedAccounts } from "../access/replicated-accounts.ts";
 import { readPosition } from "../backup/backup-rows.ts";
 import type { NodeBackup, NodeBackupStatus, StartBackup } from "../backup/node-backup.ts";
-import { type AddNodeOptions, type ClusterControl } from "../cluster-control.ts";
+import { type AddNodeOptions, type ClusterControl, type RaftFigures } from "../cluster-control.ts";
 import { Feed } from "../follow/feed.ts";
 import { type FeedHold } from "../follow/feed-hold.ts";
 import { type History } from "../follow/history.ts";
 import { type FollowerCheck, MemberOrigin, openHold } from "../follow/member-origin.ts";
 import { Timelines } from "../follow/timelines.ts";
+import { type StorageFigures } from "../observe/storage-metrics.ts";
 import { listsReplica } from "../replicas/replica-list.ts";
 import { REPLICA_PATH } from "../replicas/replica-messages.ts";
 import { type ReplicaService, serveReplicas } from "../replicas/replica-service.ts";
@@ -314,6 +315,16 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   transactionFigures(): TransactionFigures {
     return this.#deps.replica.engine.transactionFigures();
+  }
+
+  storageFigures(): StorageFigures {
+    return { store: this.store.stats(), raftLog: this.#deps.log.stats() };
+  }
+
+  raftFigures(): RaftFigures {
+    const { node, roster, transport } = this.#deps;
+    const unreachablePeers = roster.members.filter(({ id }) => !transport.reaches(id)).length;
+    return { waitingProposals: node.stats().waitingProposals, unreachablePeers };
   }
 
   lockWaits(): readonly HostedLockWait[] {

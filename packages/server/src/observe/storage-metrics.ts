@@ -1,0 +1,60 @@
+import { type StoreStats } from "@kvs/txn";
+import { type Metrics, type Series } from "./metrics.ts";
+
+/** What a node keeps on its disk. */
+export interface StorageFigures {
+  readonly store: StoreStats;
+  /** The cluster's log. A standby node and a read replica have none. */
+  readonly raftLog?: LogFigures;
+}
+
+type LogFigures = Pick<
+  StoreStats["wal"],
+  "fileBytes" | "groupCount" | "writingMs" | "writtenBytes"
+>;
+
+/** The store's counters start anew when a snapshot from another node replaces it. Prometheus takes that for a restart. */
+export function addStorageMetrics(registry: Metrics, figures: () => StorageFigures): void {
+  registry.gauge("kvs_storage_size_bytes", "Length of the page file and the logs.", () => {
+    const { store, raftLog } = figures();
+    return store.fileBytes + (raftLog?.fileBytes ?? 0);
+  });
+  for (const [name, help, read] of STORE_GAUGES) {
+    registry.gauge(`kvs_storage_${name}`, help, () => read(figures().store));
+  }
+  for (const [name, help, read] of STORE_COUNTERS) {
+    registry.total(`kvs_storage_${name}_total`, help, () => read(figures().store));
+  }
+  for (const [name, help, read] of LOG_COUNTERS) {
+    registry.totals(`kvs_storage_log_${name}_total`, help, () => {
+      const { store, raftLog } = figures();
+      const series: Series[] = [[{ log: "store" }, read(store.wal)]];
+      if (raftLog !== undefined) series.push([{ log: "raft" }, read(raftLog)]);
+      return series;
+    });
+  }
+}
+
+type Rows<T> = readonly (readonly [name: string, help: string, read: (figures: T) => number])[];
+
+const STORE_GAUGES: Rows<StoreStats> = [
+  ["data_bytes", "Pages that hold data and indexes.", (store) => store.dataBytes],
+  ["cache_bytes", "Page cache in use.", (store) => store.memoryBytes],
+  ["recovery_bytes", "Log since the latest checkpoint began.", (store) => store.logBytes],
+  ["snapshots", "Snapshots that keep old versions.", (store) => store.openSnapshots],
+  ["damaged_pages", "Pages that failed their checksum.", ({ pager }) => pager.quarantinedPages],
+];
+
+const STORE_COUNTERS: Rows<StoreStats> = [
+  ["cache_hits", "Pages found in the cache.", ({ pager }) => pager.hits],
+  ["cache_misses", "Pages that a request had to wait for.", ({ pager }) => pager.misses],
+  ["cache_evictions", "Pages dropped from the cache.", ({ pager }) => pager.evictions],
+  ["pages_written", "Pages written to their file.", ({ pager }) => pager.pagesWritten],
+  ["checkpoints", "Checkpoints finished.", (store) => store.checkpointCount],
+];
+
+const LOG_COUNTERS: Rows<LogFigures> = [
+  ["syncs", "Durable writes of a log.", (log) => log.groupCount],
+  ["sync_seconds", "Time that the durable writes of a log took.", (log) => log.writingMs / 1000],
+  ["written_bytes", "Bytes written to a log.", (log) => log.writtenBytes],
+];
