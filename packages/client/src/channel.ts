@@ -8,13 +8,14 @@
  * `openChannel` goes through the first two states, and returns the `Channel` once it is open.
  */
 import {
-  type CloseReason,
   type ClientTls,
+  type CloseReason,
   CompressedConnection,
   type Connection,
   type Environment,
   KvsError,
   ManyFields,
+  type Span,
   type Timer,
   assert,
   isKvsError,
@@ -30,11 +31,14 @@ import {
   RequestCode,
   ResponseStatus,
   type SiteState,
+  TRACE_NOTES_MAX,
+  type TraceNotes,
   helloDocument,
   protocolError,
   readError,
   readWelcome,
   requestRanges,
+  withTraceNote,
 } from "@kvs/protocol";
 import { connectionFailed } from "./client-error.ts";
 import { type LoginSteps } from "./client-login.ts";
@@ -145,6 +149,9 @@ export class Channel extends ManyFields implements SiteState {
   #isBlocked = false;
   #isProven = false;
   #hasSessions = false;
+  #takesTraces = false;
+  /** Of the traced requests that are about to be sent, if there are any. */
+  #traces: TraceNotes | undefined;
   /** When the first frame was sent after the last one was received. */
   #unheardSinceMs: number | undefined;
   #lastHeardMs: number;
@@ -311,6 +318,7 @@ export class Channel extends ManyFields implements SiteState {
       client,
       takesNotes: true,
       repeatsInOrder: true,
+      isTraced: this.#environment.tracer?.isOn === true,
       ...(target.mayCompress && { compression: ["fast", "zstd"] }),
     };
     frame.message(helloDocument({ ...hello, replaces, suspects, credentials }));
@@ -359,9 +367,24 @@ export class Channel extends ManyFields implements SiteState {
     }
   }
 
+  /** Has the next frame tell the server that the request with this id belongs to a trace, if the server takes traces. */
+  noteTrace(id: number, span: Span): void {
+    span.set("server.address", this.address.host);
+    span.set("server.port", this.address.port);
+    if (!this.#takesTraces) return;
+    this.#traces ??= new Map();
+    if (this.#traces.size < TRACE_NOTES_MAX) this.#traces.set(id, span.traceparent);
+  }
+
   /** Sends a frame of requests. From now on the server may have received them, whatever happens next. */
   send(frame: Uint8Array): void {
     assert(this.isAlive, "frames are sent on a live channel");
+    if (this.#traces !== undefined) {
+      const frames = withTraceNote(frame, this.#traces);
+      this.#traces = undefined;
+      for (const each of frames) this.send(each);
+      return;
+    }
     this.#unheardSinceMs ??= this.#environment.clock.monotonicMs();
     this.#unheardBytes += frame.length;
     if (!this.#connection.send(frame)) this.#isBlocked = true;
@@ -465,6 +488,7 @@ export class Channel extends ManyFields implements SiteState {
     login.welcomed(welcome.login);
     this.#expect(welcome.login);
     this.#hasSessions = welcome.hasSessions === true;
+    this.#takesTraces = welcome.takesTraces === true;
     this.isStandby = welcome.isStandby;
     this.timelineStart = welcome.timelineStart;
     this.standbyNodes = welcome.standbyNodes ?? [];

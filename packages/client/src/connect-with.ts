@@ -2,10 +2,11 @@ import { type Environment } from "@kvs/env";
 import {
   type Database,
   ExecutorDatabase,
-  type Identity,
   ExecutorOperations,
   ExecutorUsers,
+  type Identity,
   type Operations,
+  TracedExecutor,
   type Users,
 } from "@kvs/protocol";
 import { ClientLogin } from "./client-login.ts";
@@ -64,8 +65,11 @@ class RemoteDatabase extends ExecutorDatabase implements ConnectedDatabase {
   readonly #users: Users;
 
   constructor(environment: Environment, dispatcher: Dispatcher, name: string, login: ClientLogin) {
-    const { clock, random } = environment;
-    const executor = new RemoteExecutor(dispatcher);
+    const { clock, random, tracer } = environment;
+    const remote = new RemoteExecutor(dispatcher);
+    const executor = tracer
+      ? new TracedExecutor(remote, { tracer, database: name, kind: "client" })
+      : remote;
     super(name, { clock, random, executor, close: () => dispatcher.close() });
     this.#dispatcher = dispatcher;
     this.#login = login;

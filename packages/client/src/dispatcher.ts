@@ -12,7 +12,14 @@
  *    (pacer.ts).
  * 6. Numbered writes keep their order when they move to another connection, leader or session (repeater.ts).
  */
-import { type Clock, type Environment, type KvsError, ManyFields, type Timer } from "@kvs/env";
+import {
+  type Clock,
+  type Environment,
+  type KvsError,
+  ManyFields,
+  type Span,
+  type Timer,
+} from "@kvs/env";
 import {
   type ClusterStatus,
   type FrameReader,
@@ -221,12 +228,17 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   }
 
   /** Ends the request that was begun, and resolves with its answer as decoded by `read`. */
-  submit<T>(kind: RequestKind, read: AnswerReader<T>): Promise<T> {
-    return this.submitIn(this.#frames, kind, read);
+  submit<T>(kind: RequestKind, read: AnswerReader<T>, span?: Span): Promise<T> {
+    return this.submitIn(this.#frames, kind, read, span);
   }
 
   /** As `submit`, for what `beginIn` began. */
-  submitIn<T>(lane: RequestFrames, kind: RequestKind, read: AnswerReader<T>): Promise<T> {
+  submitIn<T>(
+    lane: RequestFrames,
+    kind: RequestKind,
+    read: AnswerReader<T>,
+    span?: Span,
+  ): Promise<T> {
     const id = this.#pending.lastId;
     lane.end();
     return new Promise<T>((resolve, reject) => {
@@ -234,6 +246,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       const nowMs = lane.isFilling ? lane.writtenMs : this.#environment.clock.monotonicMs();
       const deadlineMs = nowMs + this.#settings.timeoutMs;
       const request = new PendingRequest<T>({ kind, id, deadlineMs, read, resolve, reject, lane });
+      request.span = span;
       lane.add(request as PendingRequest, nowMs);
       this.#pending.add(request as PendingRequest);
       this.#timer.arm(deadlineMs);
@@ -261,6 +274,11 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   beginAdmittedOn(channel: Channel, kind: RequestKind, fields: number): FrameWriter {
     const { timeoutMs } = this.#settings;
     return this.#pinned.begin(channel, kind, { fields, id: this.#pending.takeId(), timeoutMs });
+  }
+
+  /** Has the server continue a trace with the request that `beginOn` has begun. */
+  traceOn(channel: Channel, span: Span): void {
+    channel.noteTrace(this.#pending.lastId, span);
   }
 
   abortOn(channel: Channel): void {
@@ -392,6 +410,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     for (const request of frame.requests) {
       request.channel = channel;
       request.sentMs = nowMs;
+      if (request.span !== undefined) channel.noteTrace(request.id, request.span);
     }
     this.#nodes.send(channel, frame.bytes);
   }

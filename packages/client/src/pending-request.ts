@@ -1,3 +1,4 @@
+import { type Span } from "@kvs/env";
 import { type FrameReader, type RequestKind } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 import { type RequestFrames } from "./request-frames.ts";
@@ -36,6 +37,8 @@ export class PendingRequest<T = unknown> {
   sentMs = 0;
   /** The transaction that it belongs to. */
   transaction: string | undefined = undefined;
+  /** The span of its call, if that is traced. */
+  span: Span | undefined = undefined;
   /** Times it was sent and answered with an error. */
   attempts = 0;
   /** The error of the last attempt. */

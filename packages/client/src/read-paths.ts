@@ -1,3 +1,4 @@
+import { type Span } from "@kvs/env";
 import {
   type FrameWriter,
   type ReadOptions,
@@ -79,8 +80,8 @@ class AnyNodePath implements RequestPath {
     return this.#lane.abort(error);
   }
 
-  submit<T>(kind: RequestKind, read: AnswerReader<T>): Promise<T> {
-    return this.#dispatcher.submitIn(this.#lane, kind, read);
+  submit<T>(kind: RequestKind, read: AnswerReader<T>, span?: Span): Promise<T> {
+    return this.#dispatcher.submitIn(this.#lane, kind, read, span);
   }
 
   #begin(kind: RequestKind, fields: number): FrameWriter {

@@ -14,7 +14,7 @@ import {
 import { type Channel } from "./channel.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type BegunTransaction, RemoteTransaction } from "./remote-transaction.ts";
-import { ask } from "./request.ts";
+import { ask, pathWithin } from "./request.ts";
 import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
@@ -29,11 +29,12 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   execute<R extends DataRequest>(
     request: R,
-    { consistency }: RequestContext,
+    { consistency, span }: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { scope, kind } = REQUEST_FORMATS[request.type];
     const isRead = scope === "data" && !kind.isWrite;
-    return send(isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher, request);
+    const path = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
+    return send(pathWithin(path, span), request);
   }
 
   /** Begins a transaction on any available connection. */

@@ -1,10 +1,11 @@
-import { type KvsError, isKvsError } from "@kvs/env";
+import { type KvsError, type Span, isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type DataRequest,
   type FrameWriter,
   NUMBER,
   RequestCode,
+  type RequestContext,
   type RequestKind,
   type TransactionExecutor,
   requestFormat,
@@ -15,7 +16,7 @@ import { transactionEnded, transactionLost } from "./client-error.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type AnswerReader } from "./pending-request.ts";
 import { ONCE_FIELDS } from "./request-frames.ts";
-import { type ChannelPath, type RequestPath, ask } from "./request.ts";
+import { type ChannelPath, type RequestPath, ask, pathWithin } from "./request.ts";
 import { send } from "./send-request.ts";
 
 const WITHIN = requestKind(RequestCode.WITHIN)!;
@@ -80,11 +81,15 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
   }
 
   /** Ignores the requested consistency: the transaction determines what a read sees. */
-  execute<R extends DataRequest>(request: R): AnswerTo<R> | Promise<AnswerTo<R>> {
-    if (request.type === "commit") return this.#commit() as Promise<AnswerTo<R>>;
-    if (request.type === "prepare") return this.#prepare(request) as Promise<AnswerTo<R>>;
-    if (request.type === "rollback") return this.#rollBack(request) as Promise<AnswerTo<R>>;
-    return send(this, request);
+  execute<R extends DataRequest>(
+    request: R,
+    { span }: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    if (request.type === "commit") return this.#commit(span) as Promise<AnswerTo<R>>;
+    const path = pathWithin(this, span);
+    if (request.type === "prepare") return this.#prepare(path, request) as Promise<AnswerTo<R>>;
+    if (request.type === "rollback") return this.#rollBack(path, request) as Promise<AnswerTo<R>>;
+    return send(path, request);
   }
 
   begin(kind: RequestKind, fields: number): FrameWriter {
@@ -105,13 +110,16 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     return isKvsError(error, "CODEC_TOO_LARGE") && this.#dispatcher.cutOn(this.#channel);
   }
 
-  submit<T>(kind: RequestKind, read: AnswerReader<T>): Promise<T> {
-    return this.#submit(isData(kind) ? WITHIN : kind, read);
+  submit<T>(kind: RequestKind, read: AnswerReader<T>, span?: Span): Promise<T> {
+    return this.#submit(isData(kind) ? WITHIN : kind, read, span);
   }
 
-  async #prepare(request: DataRequest & { readonly type: "prepare" }): Promise<undefined> {
+  async #prepare(
+    path: RequestPath,
+    request: DataRequest & { readonly type: "prepare" },
+  ): Promise<undefined> {
     this.#admitEnd();
-    const prepared = send(this, request);
+    const prepared = send(path, request);
     this.#end("is being prepared");
     try {
       await prepared;
@@ -123,17 +131,20 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     }
   }
 
-  async #rollBack(request: DataRequest & { readonly type: "rollback" }): Promise<undefined> {
+  async #rollBack(
+    path: RequestPath,
+    request: DataRequest & { readonly type: "rollback" },
+  ): Promise<undefined> {
     if (!this.isOpen) return;
-    const ended = send(this, request);
+    const ended = send(path, request);
     this.#end("has ended");
     // If the request is lost, the server rolls the idle transaction back.
     await Promise.resolve(ended).catch(() => undefined);
   }
 
-  async #commit(): Promise<number> {
+  async #commit(span: Span | undefined): Promise<number> {
     try {
-      return await this.#requestCommit();
+      return await this.#requestCommit(span);
     } finally {
       this.#end("has ended");
     }
@@ -148,12 +159,12 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
    * Sends the commit and refuses further requests. If the answer is lost and the cluster has sessions, asks it for the
    * outcome.
    */
-  async #requestCommit(): Promise<number> {
+  async #requestCommit(span: Span | undefined): Promise<number> {
     const dispatcher = this.#dispatcher;
     const { session, hasSessions } = dispatcher;
     this.#admitEnd();
     if (!hasSessions) {
-      const committed = send(this, { type: "commit" });
+      const committed = send(pathWithin(this, span), { type: "commit" });
       this.#end("is being committed");
       return committed;
     }
@@ -170,7 +181,7 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     frame.uint(this.#number);
     session.note(commit);
     try {
-      return await this.#submit(COMMIT, NUMBER.read);
+      return await this.#submit(COMMIT, NUMBER.read, span);
     } catch (error) {
       const isOpen = isKvsError(error) && error.outcome === "unknown" && !IS_FINAL.has(error.code);
       if (!isOpen) throw error;
@@ -215,7 +226,8 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     if (this.#ended !== undefined) throw transactionEnded(this.id, this.#ended, this.#preparedAs);
   }
 
-  #submit<T>(kind: RequestKind, read: AnswerReader<T>): Promise<T> {
+  #submit<T>(kind: RequestKind, read: AnswerReader<T>, span: Span | undefined): Promise<T> {
+    if (span !== undefined) this.#dispatcher.traceOn(this.#channel, span);
     const answer = this.#dispatcher.submitOn(this.#channel, kind, read, this.id);
     answer.catch((error: unknown) => this.#failed(kind, error));
     return answer;

@@ -1,3 +1,4 @@
+import { type Span } from "@kvs/env";
 import { type FrameWriter, type RequestKind, type UuidSource } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 import { type AnswerReader } from "./pending-request.ts";
@@ -24,8 +25,8 @@ export interface RequestPath {
    * @returns Whether to write it once more: it did not fit behind others, and a new frame has begun.
    */
   abort(error: unknown): boolean;
-  /** Ends the request that was begun, and resolves with its answer as decoded by `read`. */
-  submit<T>(kind: RequestKind, read: AnswerReader<T>): Promise<T>;
+  /** Ends the request that was begun, and resolves with its answer as decoded by `read`. The server continues the trace of `span`. */
+  submit<T>(kind: RequestKind, read: AnswerReader<T>, span?: Span): Promise<T>;
 }
 
 /** The path for requests that are valid on one connection only. They never move to another. */
@@ -46,6 +47,22 @@ export interface ChannelPath {
     read: AnswerReader<T>,
     transaction?: string,
   ): Promise<T>;
+}
+
+/** The same path, for the requests of a call that may be traced. */
+export function pathWithin(path: RequestPath, span: Span | undefined): RequestPath {
+  return span === undefined ? path : tracedPath(path, span);
+}
+
+function tracedPath(path: RequestPath, span: Span): RequestPath {
+  return {
+    pinned: path.pinned,
+    ids: path.ids,
+    isRepeatable: path.isRepeatable,
+    begin: (kind, fields) => path.begin(kind, fields),
+    abort: (error) => path.abort(error),
+    submit: (kind, read) => path.submit(kind, read, span),
+  };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { applicationTracer } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { rejectWithCallerStack } from "@kvs/protocol";
 import { type ClientOptions } from "../src/client-options.ts";
@@ -15,5 +16,7 @@ import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
  * ```
  */
 export function connect(url: string, options: ClientOptions = {}): Promise<ConnectedDatabase> {
-  return connectWith(createNodeEnvironment(), url, options).catch(rejectWithCallerStack);
+  const environment = createNodeEnvironment();
+  const tracer = applicationTracer(environment.clock, globalThis);
+  return connectWith({ ...environment, tracer }, url, options).catch(rejectWithCallerStack);
 }

@@ -91,7 +91,17 @@ export {
 } from "./network.ts";
 export { durationMsOf } from "./duration.ts";
 export { NonceSequence } from "./nonce-sequence.ts";
+export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
 export { type Random, type Seed, createRandom, pick, shuffle } from "./random.ts";
+export {
+  NOT_SAMPLED,
+  type Span,
+  type SpanAttributes,
+  type SpanKind,
+  type SpanParent,
+  type Tracer,
+  endWith,
+} from "./span.ts";
 export { type TestHooks, noTestHooks } from "./test-hooks.ts";
 export { type TimeZones } from "./time-zones.ts";
 export { TURN_BUDGET_MS, TurnBudget } from "./turn-budget.ts";

@@ -1,5 +1,5 @@
 import { type DocumentValue, type ExtendedJson } from "@kvs/codec";
-import { type Environment } from "@kvs/env";
+import { type Environment, NOT_SAMPLED } from "@kvs/env";
 import {
   type Collection,
   DEFAULT_DATABASE,
@@ -73,6 +73,7 @@ export class Call implements DatabaseExecutor {
       consistency: this.#consistency,
       deadlineMs: answer.type === "batches" ? undefined : exchange.deadlineMs,
       signal: isLong === true && answer.type !== "batches" ? exchange.signal : undefined,
+      ...traceOf(exchange),
     };
     return this.#executor.execute(request, Object.assign(own, context, NOT_DECODED));
   };
@@ -138,6 +139,13 @@ export class Call implements DatabaseExecutor {
     return this.asked.query["type"] === "json" ? parseJson(text, what) : text;
   }
 }
+
+/** The server has sampled the HTTP request, and the requests of the database follow that decision. */
+export function traceOf({ span }: HttpExchange): RequestContext {
+  return span === undefined ? UNTRACED : { span };
+}
+
+const UNTRACED: RequestContext = { traceparent: NOT_SAMPLED };
 
 async function stayOpen(): Promise<void> {
   // The server closes its databases.

@@ -52,7 +52,7 @@ const PREFLIGHT: Reply = {
   headers: {
     "access-control-allow-methods": "GET, PUT, POST, PATCH, DELETE",
     "access-control-allow-headers":
-      "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, X-Requested-With",
+      "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, Traceparent, Tracestate, X-Requested-With",
     "access-control-max-age": "600",
   },
 };

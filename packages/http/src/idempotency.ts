@@ -20,7 +20,7 @@ import {
   type TransactionExecutor,
   protocolError,
 } from "@kvs/protocol";
-import type { Asked } from "./call.ts";
+import { type Asked, traceOf } from "./call.ts";
 import { badRequest, httpError, statusOf } from "./errors.ts";
 import { type Reply, committed, failure } from "./reply.ts";
 import { rollBack } from "./transactions.ts";
@@ -112,7 +112,10 @@ class KeyedRequest {
       try {
         const reply = await run(transaction);
         const retryable = { ...this.#row, answer: this.#encode(reply) };
-        await transaction.execute({ type: "commit" }, { retryable });
+        await transaction.execute(
+          { type: "commit" },
+          { retryable, ...traceOf(this.#asked.exchange) },
+        );
         return reply;
       } catch (error) {
         await rollBack(transaction);
@@ -134,7 +137,10 @@ class KeyedRequest {
       ...(own === undefined ? { isReadOnly: true } : { answer: this.#encode(own) }),
       recall: (bytes) => void (found.bytes = bytes),
     };
-    const version = await this.#database.execute({ type: "commit" }, { retryable });
+    const version = await this.#database.execute(
+      { type: "commit" },
+      { retryable, ...traceOf(this.#asked.exchange) },
+    );
     if (found.bytes === undefined) return own;
     const kept = decodeDocument(found.bytes, KEPT_LIMITS) as unknown as Kept;
     if (kept.fingerprint !== this.#fingerprint) {

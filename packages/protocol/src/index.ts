@@ -469,3 +469,10 @@ export {
   type StandbyRequest,
   type StandbyStatus,
 } from "./requests/standby-requests.ts";
+export { TracedExecutor } from "./executors/traced-executor.ts";
+export {
+  TRACE_NOTES_MAX,
+  type TraceNotes,
+  readTraceNote,
+  withTraceNote,
+} from "./wire/trace-note.ts";

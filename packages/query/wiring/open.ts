@@ -2,7 +2,7 @@ import { totalmem } from "node:os";
 import { type Environment, MemoryBudget, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { groupMemoryBytes } from "@kvs/node/control-group";
-import { checkDatabaseName, rejectWithCallerStack } from "@kvs/protocol";
+import { checkDatabaseName, hostedExecutor, rejectWithCallerStack } from "@kvs/protocol";
 import { type EmbeddedDatabase } from "../src/engine/backup-options.ts";
 import {
   type OpenOptions,
@@ -11,6 +11,7 @@ import {
   readOpenOptions,
 } from "../src/engine/open-database.ts";
 import { type FileUrl, folderOf } from "./folder-path.ts";
+import { openHandle } from "./open-handle.ts";
 import { openShared } from "./shared-store.ts";
 
 /** The path that means: keep everything in memory. */
@@ -49,7 +50,8 @@ export async function open(
     return openShared(environment, folder, given, defaults).catch(rejectWithCallerStack);
   }
   const inMemory: Environment = { ...environment, disk: new MemoryDisk() };
-  return openDatabase(inMemory, "memory", { ...SMALL_LOG, ...given });
+  const database = await openDatabase(inMemory, "memory", { ...SMALL_LOG, ...given });
+  return openHandle(inMemory, database.name, hostedExecutor(database), () => database.close());
 }
 
 /** In memory the log only costs space. */

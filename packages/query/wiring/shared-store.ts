@@ -9,12 +9,13 @@
  */
 import { statSync } from "node:fs";
 import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
-import { DEFAULT_DATABASE, ExecutorDatabase, badArgument } from "@kvs/protocol";
+import { DEFAULT_DATABASE, badArgument } from "@kvs/protocol";
 import { dataKeysOf, storePaths } from "@kvs/txn";
 import { type EmbeddedDatabase } from "../src/engine/backup-options.ts";
 import { HandleExecutor } from "../src/engine/handle-executor.ts";
 import { type OpenOptions, type OpenedStore, openEngine } from "../src/engine/open-database.ts";
 import { canonicalPath } from "./folder-path.ts";
+import { openHandle } from "./open-handle.ts";
 
 /** The build of `kvsdb` writes its name and version here. */
 declare const BUNDLED_PACKAGE: string | undefined;
@@ -183,13 +184,12 @@ class SharedStore implements JoinableStore {
   }
 
   #handle({ database = DEFAULT_DATABASE, onFailure }: OpenOptions): EmbeddedDatabase {
-    const { clock, random } = this.#environment;
     const executor = new HandleExecutor(this.#opened!.engine.database(database).executor);
     this.#handles.set(executor, onFailure);
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> => (closing ??= this.#close(executor));
     const { backup } = this.#opened!;
-    const handle = new ExecutorDatabase(database, { clock, random, executor, close });
+    const handle = openHandle(this.#environment, database, executor, close);
     if (backup === undefined) return handle;
     const continuousBackup = { status: () => backup.status(), flush: () => backup.flush() };
     return Object.assign(handle, { continuousBackup });

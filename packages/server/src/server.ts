@@ -9,7 +9,13 @@ import {
   assert,
   sleep,
 } from "@kvs/env";
-import { type GatewayHost, HELLO_BYTES_MAX, WIRE_PATH, authorized } from "@kvs/protocol";
+import {
+  type GatewayHost,
+  HELLO_BYTES_MAX,
+  TracedExecutor,
+  WIRE_PATH,
+  authorized,
+} from "@kvs/protocol";
 import {
   ServerMetrics,
   addClusterMetrics,
@@ -202,7 +208,10 @@ export class Server extends ManyFields implements AsyncDisposable {
     operations: OperationRegistry,
   ): ConnectionHost["guards"] {
     const [environment, audit, access] = [this.#environment, this.#audit, this.#access];
+    const { tracer } = environment;
     return [
+      tracer &&
+        ((inner, { database }) => new TracedExecutor(inner, { tracer, database, kind: "server" })),
       audit && auditGuard(environment.clock, audit),
       access.guard,
       authorize && ((inner, { database }) => authorized(inner, database, authorize)),

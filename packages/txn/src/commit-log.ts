@@ -1,5 +1,5 @@
 /** The commit log: what lies below the [commit pipeline](./commit-pipeline.ts), and the commits that it is given. */
-import { type Clock, type KvsError } from "@kvs/env";
+import { type Clock, type KvsError, type Span } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "./timestamp.ts";
 import { type WrittenKeys } from "./transactions/lock-key.ts";
 
@@ -57,6 +57,8 @@ export interface Commit {
   /** Gives the writes that have led to the batch, in their order, for the change log. */
   readonly history: (() => Iterable<PastWrite>) | undefined;
   readonly listener: CommitListener;
+  /** The parent for the spans of the log. Absent unless the request is traced. */
+  readonly span?: Span;
 }
 
 /** Hears what becomes of a commit. The first three calls are early news, and a log may leave them out. */

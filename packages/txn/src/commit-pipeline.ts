@@ -43,7 +43,7 @@
  *    is answered before it is applied (blind-writes.ts). With 64 callers a server takes 1.4 times as many puts.
  */
 import { type ByteSlabs, ByteWriter } from "@kvs/codec";
-import { type Clock, type KvsError, TurnBudget, isKvsError, yieldTurn } from "@kvs/env";
+import { type Clock, type KvsError, type Span, TurnBudget, isKvsError, yieldTurn } from "@kvs/env";
 import { MAIN_TREE, type Mutation, encodeBatch, encodeBatchInTurns } from "./batch-format.ts";
 import {
   type ChangeStage,
@@ -54,6 +54,7 @@ import {
   type Route,
   type WriteNumber,
 } from "./commit-log.ts";
+import { withSpans } from "./commit-spans.ts";
 import type { Timestamp } from "./timestamp.ts";
 import {
   AutocommitWrite,
@@ -291,6 +292,7 @@ export class CommitPipeline {
     key: Uint8Array,
     batch: Uint8Array,
     number: WriteNumber | undefined,
+    span?: Span,
   ): Promise<Timestamp> | undefined {
     const { log, changes, locks, isUnobserved } = this.#deps;
     // The change log reads the value before each write, so the writes of a key must wait for each other.
@@ -300,7 +302,8 @@ export class CommitPipeline {
     const listener = new BlindWrite(this, key, this.inFlight.begin());
     this.#blindWrites.add(listener);
     const keys = NO_KEYS;
-    log.appendBlind({ batch, keys, number, dependency: undefined, history: undefined, listener });
+    const commit = { batch, keys, number, dependency: undefined, history: undefined, listener };
+    log.appendBlind(withSpans(commit, span));
     return listener.answer;
   }
 
@@ -599,7 +602,8 @@ export class CommitPipeline {
         onPublished,
         onFailed,
       };
-      const commit = { batch, keys, number: route.number, dependency: write, history, listener };
+      const plain = { batch, keys, number: route.number, dependency: write, history, listener };
+      const commit = withSpans(plain, owner?.span);
       this.#addChanges(commit, route);
     });
     return outcome.then(

@@ -1,5 +1,5 @@
 import type { PlanDescription } from "../api/explanation.ts";
-import type { CancelSignal } from "@kvs/env";
+import type { CancelSignal, Span } from "@kvs/env";
 import type { NumberedWrite, RetryableWrite } from "../requests/numbered-write.ts";
 import type { Principal } from "../security/principal.ts";
 import type { ReadOptions } from "../api/read-options.ts";
@@ -50,6 +50,10 @@ export interface RequestContext {
   readonly kill?: CancelSignal | undefined;
   /** Is told of the queries that the request runs, for a profiler. It has no form on the wire. */
   readonly queries?: QueryObserver | undefined;
+  /** What a remote caller says about its trace, as `Tracer.sample` takes it. */
+  readonly traceparent?: string | undefined;
+  /** The span of the request. Absent unless the request is sampled. */
+  readonly span?: Span | undefined;
   /** Whether the caller decodes the results. If so, the executor passes on documents that it has already decoded. */
   readonly decodes?: boolean;
   /**

@@ -6,7 +6,7 @@
  *
  * Data are reached only through `open`, whose executors stand behind all guards.
  */
-import type { CancelSignal, HttpRequest, HttpResponse, KvsError } from "@kvs/env";
+import type { CancelSignal, HttpRequest, HttpResponse, KvsError, Span } from "@kvs/env";
 import type { Principal } from "../security/principal.ts";
 import type { GatewayCommandKind, GatewayUse } from "./gateway-host.ts";
 
@@ -32,6 +32,8 @@ export interface HttpExchange {
   readonly deadlineMs: number;
   /** Set at the deadline, unless the exchange has finished. */
   readonly signal: CancelSignal;
+  /** From `begin` on, if the request is sampled. */
+  readonly span?: Span | undefined;
   /**
    * Checks the credentials, and waits for the request's turn. Called once.
    *

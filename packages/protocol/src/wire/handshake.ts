@@ -19,6 +19,8 @@ export interface Hello {
   readonly takesNotes?: boolean;
   /** Whether the client repeats what is refused with `RATE_LIMITED` in order, under the same ids. Default: false. */
   readonly repeatsInOrder?: boolean;
+  /** Whether the client decides which of its requests are traced. Default: false. */
+  readonly isTraced?: boolean;
   /** The methods of compression that the client knows, 16 at most. Default: none. */
   readonly compression?: readonly string[];
   /** Ids of this client's earlier connections to the server that are dead, 16 at most. Default: none. */
@@ -76,6 +78,8 @@ export interface Welcome extends SiteState {
   readonly nodeId: string;
   /** Whether the database supports sessions, so that writes may be sent again. Default: false. */
   readonly hasSessions?: boolean;
+  /** Whether the server reads notes of which requests are traced. Default: false. */
+  readonly takesTraces?: boolean;
   /** The server's id for this connection. Any client that knows it can end the connection in a later HELLO. */
   readonly connectionId?: string;
   /** The `suspects` that are alive: their requests wait until the server has capacity. */
@@ -100,6 +104,7 @@ export function helloDocument(hello: Hello): DocumentObject {
     credentials: hello.credentials === undefined ? null : definedMembers(hello.credentials),
     ...(takesNotes ? { takesNotes } : {}),
     ...(hello.repeatsInOrder === true ? { repeatsInOrder: true } : {}),
+    ...(hello.isTraced === true ? { isTraced: true } : {}),
     ...(hello.compression === undefined ? {} : { compression: hello.compression }),
     ...(replaces.length > 0 ? { replaces } : {}),
     ...(suspects.length > 0 ? { suspects } : {}),
@@ -113,6 +118,7 @@ export function welcomeDocument(welcome: Welcome): DocumentObject {
     version,
     nodeId,
     ...(hasSessions ? { hasSessions } : {}),
+    ...(welcome.takesTraces === true ? { takesTraces: true } : {}),
     ...(connectionId === undefined ? {} : { connectionId }),
     ...(held.length > 0 ? { held } : {}),
     ...(welcome.compression === undefined ? {} : { compression: welcome.compression }),
@@ -197,6 +203,7 @@ const HELLO = new MessageSchema<Hello>("a HELLO", HANDSHAKE, {
   ),
   takesNotes: ifKnown(z.literal(true)),
   repeatsInOrder: ifKnown(z.literal(true)),
+  isTraced: ifKnown(z.literal(true)),
   compression: ids,
   replaces: ids,
   suspects: ids,
@@ -212,6 +219,7 @@ const WELCOME = new MessageSchema<Welcome>("the answer to a HELLO", HANDSHAKE, {
   version: z.number(),
   nodeId: z.string(),
   hasSessions: ifKnown(z.literal(true)),
+  takesTraces: ifKnown(z.literal(true)),
   connectionId: ifKnown(z.string()),
   held: ids,
   compression: ifKnown(z.enum(["fast", "zstd"])),

@@ -157,17 +157,21 @@ export class AggregateInto {
   async #mergeInParts(): Promise<boolean> {
     const documents = this.#documents;
     const { rows } = documents;
-    const { kill } = this.#context;
+    const { kill, span } = this.#context;
     let writtenCount = 0;
     const write = async (results: Results, part: readonly StoredDocument[]): Promise<void> => {
       const space = (await documents.space(this.#request.into, true))!;
       const isPart = part.length > 1;
-      const count = await rows.atomically({ space, isPart }, { kill }, async (transaction) => {
-        const within = documents.within(transaction);
-        const target = this.#targetIn(isPart ? within.asPart() : within, results);
-        await results.writer.write(part, target);
-        return target.writtenCount;
-      });
+      const count = await rows.atomically(
+        { space, isPart },
+        { kill, span },
+        async (transaction) => {
+          const within = documents.within(transaction);
+          const target = this.#targetIn(isPart ? within.asPart() : within, results);
+          await results.writer.write(part, target);
+          return target.writtenCount;
+        },
+      );
       writtenCount += count;
     };
     try {
@@ -204,9 +208,9 @@ export class AggregateInto {
 
   /** Runs the pipeline on these documents for as long as its caller waits. */
   async #withResults<T>(sources: DocumentRows, use: (results: Results) => Promise<T>): Promise<T> {
-    const { signal: lost, kill, memoryBytes, queries } = this.#context;
+    const { signal: lost, kill, memoryBytes } = this.#context;
     const signal = kill === undefined ? lost : eitherSignal(kill, lost);
-    const run = new PipelineRun(sources, memoryBytes, queries);
+    const run = new PipelineRun(sources, memoryBytes, this.#context);
     const cancel = (): void => run.cancel();
     if (signal?.aborted === true) cancel();
     signal?.addEventListener("abort", cancel);

@@ -92,7 +92,7 @@ export class LocalTransaction
     const { type } = request;
     const isOrdered = context.transaction !== undefined; // a server has a queue of its own
     const goesFirst = type === "rollback" && !this.#transaction.isCommitDue;
-    if (isOrdered || goesFirst) return super.execute(request, context);
+    if (isOrdered || goesFirst) return this.#run(request, context);
     const isRead = !isAboutTransaction(request) && REQUEST_FORMATS[type].access === "read";
     if (isRead && REQUEST_FORMATS[type].answer.type === "batches") {
       return this.#inOrder(super.execute(request, context) as Batches<unknown>) as AnswerTo<R>;
@@ -102,6 +102,15 @@ export class LocalTransaction
     return this.#executeNow(request, context, isRead);
   }
 
+  /** The waits for locks and the commit that follow belong to the span of this request. */
+  #run<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    if (request.type !== "rollback") this.#transaction.span = context.span;
+    return super.execute(request, context);
+  }
+
   /** Only a call that has not taken effect when it returns enters the queue. */
   #executeNow<R extends DataRequest>(
     request: R,
@@ -109,7 +118,7 @@ export class LocalTransaction
     isRead: boolean,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { writeCount } = this.#rows;
-    const answer = super.execute(request, context);
+    const answer = this.#run(request, context);
     const isDone = this.#rows.writeCount > writeCount || !this.#transaction.isOpen;
     if (isDone || !(answer instanceof Promise)) return answer;
     this.#calls.enter(isRead);
@@ -150,8 +159,10 @@ export class LocalTransaction
       if (isAboutTransaction(request)) {
         const key = request.type === "getForUpdate" && { key: new Encoded(keyBytes(request.key)) };
         await admitted;
-        return await super.execute<R>({ ...request, ...key }, context);
+        return await this.#run<R>({ ...request, ...key }, context);
       }
+      if (context.span !== undefined)
+        void admitted.then(() => (this.#transaction.span = context.span));
       const rows = this.#rows.after(admitted);
       const executor = new RowExecutor({ ...this.#deps, rows, keys: this.keys.within(rows) });
       return await executor.execute(request, context);

@@ -95,8 +95,8 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
       methods[request.type];
     if (method !== undefined) return method.call(this, request as never, context) as AnswerTo<R>;
     if (!("query" in request)) throw misplaced(request.type);
-    const { memoryBytes, queries } = context;
-    const source = this.#documents.source(request.collection, memoryBytes, undefined, queries);
+    const { memoryBytes, queries, span } = context;
+    const source = this.#documents.source(request.collection, { memoryBytes, queries, span });
     return QUERIES[request.type](request as never, source, context) as AnswerTo<R>;
   }
 
@@ -107,7 +107,8 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   /** What is long is checked over several turns, unless the caller cannot hold what it asks for next: then order counts. */
   put(request: PutRequest, context: RequestContext): number | Promise<number> {
     const { value, ifVersion, ttlMs } = request;
-    const options = { ifVersion, ttlMs, write: context.write, principal: context.principal };
+    const { write, principal, span } = context;
+    const options = { ifVersion, ttlMs, write, principal, span };
     if (!(value instanceof Encoded)) {
       const encoded = encodeDocument(value as DocumentValue);
       return this.keys.put(keyBytes(request.key), encoded, options);
@@ -127,9 +128,9 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
 
   delete(
     { key, ifVersion }: RequestOf<"delete">,
-    { write, kill }: RequestContext,
+    { write, kill, span }: RequestContext,
   ): Promise<boolean> {
-    return this.keys.delete(keyBytes(key), { ifVersion, write, kill });
+    return this.keys.delete(keyBytes(key), { ifVersion, write, kill, span });
   }
 
   batch({ operations }: RequestOf<"batch">, context: RequestContext): Promise<number> {

@@ -333,22 +333,22 @@ export class DocumentRows {
   /**
    * Where a query finds the documents of a collection.
    *
-   * @param memoryBytes What the query may take, if its caller has a limit.
    * @throws {KvsError} `QUERY_BAD_NAME`.
    */
   source(
     collection: string,
-    memoryBytes?: number,
-    kill?: RequestContext["kill"],
-    observer?: RequestContext["queries"],
+    context: Pick<RequestContext, "memoryBytes" | "kill" | "queries" | "span"> = {},
   ): DocumentSource {
     checkCollectionName(collection);
+    const { memoryBytes, kill, queries: observer, span } = context;
     const { budget: turns, sortSpace, clock, slowQueries } = this.rows;
     return {
       database: this.#database,
       collection,
       slowQueries,
       observer,
+      transactionId: slowQueries && this.rows.transactionId,
+      traceId: span?.traceId,
       kill,
       clock,
       turns,

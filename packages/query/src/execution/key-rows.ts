@@ -123,7 +123,7 @@ export class KeyRows {
   #putBlind(
     row: Uint8Array,
     value: Uint8Array,
-    { ifVersion, ttlMs, write: number }: RawPutOptions,
+    { ifVersion, ttlMs, write: number, span }: RawPutOptions & WriteOrigin,
   ): number | Promise<number> | undefined {
     const rows = this.#rows;
     if (number === undefined && rows.writeRow === undefined) return undefined;
@@ -131,7 +131,7 @@ export class KeyRows {
     if (value.length > BLIND_BYTES_MAX || row.length > KEY_BYTES_MAX) return undefined;
     if (!rows.isEnabled(NEW_VALUES) && usesNewTypes(value)) return undefined;
     if (rows.writeRow) return rows.writeRow(row, encodeValueRow(value, undefined, this.#memory));
-    return number && rows.writeBlind?.(row, valueBatch(row, value, this.#memory), number);
+    return number && rows.writeBlind?.(row, valueBatch(row, value, this.#memory), number, span);
   }
 
   #putLater(

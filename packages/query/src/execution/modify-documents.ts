@@ -276,7 +276,8 @@ export class ModifyDocuments {
     try {
       const request = { type: "insert", collection, documents } as const;
       const target = this.#isPart ? this.#documents.asPart() : this.#documents;
-      const ids = await target.insert(request, { kill: this.#context.kill }, this.#session);
+      const { kill, span } = this.#context;
+      const ids = await target.insert(request, { kill, span }, this.#session);
       return { inserted: [...ids.entries()] };
     } catch (error) {
       const isAlone = operations.length === 1 && onError === "undo";
@@ -415,8 +416,7 @@ export class ModifyDocuments {
   }
 
   #source(documents: DocumentRows): DocumentSource {
-    const { memoryBytes, kill, queries } = this.#context;
-    return documents.source(this.#request.collection, memoryBytes, kill, queries);
+    return documents.source(this.#request.collection, this.#context);
   }
 
   /** @throws {KvsError} `TXN_TOO_LARGE` beyond the memory of a query, which makes a write in parts halve its part. */

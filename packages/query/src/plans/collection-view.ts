@@ -17,6 +17,8 @@ export interface DocumentSource {
   /** For the log of slow queries. */
   readonly database: string;
   readonly collection: string;
+  readonly transactionId?: string | undefined;
+  readonly traceId?: string | undefined;
   readonly slowQueries: SlowQueryTable | undefined;
   /** As `RequestContext.queries`. */
   readonly observer?: QueryObserver | undefined;

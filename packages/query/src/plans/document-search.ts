@@ -201,7 +201,8 @@ export class DocumentSearch implements ObservedQuery {
         ? comment
         : showValue(comment as DocumentValue);
     const fields = { ...query, comment: text?.slice(0, COMMENT_CHARACTERS_MAX), ...figures };
-    slowQueries.trace.event("info", "query.plan", "a query was slow", fields);
+    const ids = { transaction_id: source.transactionId, trace_id: source.traceId };
+    slowQueries.trace.event("info", "query.plan", "a query was slow", { ...fields, ...ids });
   }
 
   /** A hint or an operator such as `$text` leaves the planner no choice, so another index would not be used. */

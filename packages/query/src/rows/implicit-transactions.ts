@@ -171,6 +171,7 @@ export class ImplicitTransactions {
     transaction.isAutocommit = true;
     transaction.isCommitDue = true; // closing the database waits for it, as for every write that has begun
     transaction.requester = context;
+    transaction.span = context.span;
     const abort = (): void => {
       if (transaction.isOpen) transaction.abort(kill!.reason as KvsError);
     };

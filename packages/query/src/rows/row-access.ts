@@ -2,6 +2,7 @@ import { type Feature } from "@kvs/codec";
 import {
   type Clock,
   type Random,
+  type Span,
   type TimeZones,
   type TurnBudget,
   type ValueSource,
@@ -40,6 +41,8 @@ export interface RowAccess {
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
   readonly slowQueries: SlowQueryTable | undefined;
+  /** For the log. Absent outside a transaction. */
+  readonly transactionId?: string;
   /** The newest timestamp that its reads see. */
   readonly publishedTs: Timestamp;
   /** Milliseconds since 1970, from which times to live are counted. */
@@ -96,6 +99,7 @@ export interface RowAccess {
     row: Uint8Array,
     batch: Uint8Array,
     number: NumberedWrite,
+    span?: Span,
   ): Promise<Timestamp> | undefined;
   /**
    * Has all reads and writes of `body` take effect together or not at all: as a serializable transaction, or within the
@@ -132,7 +136,7 @@ export interface RowAccess {
 }
 
 /** What a write takes of the context of its request. */
-export type WriteOrigin = Pick<RequestContext, "write" | "kill" | "principal">;
+export type WriteOrigin = Pick<RequestContext, "write" | "kill" | "principal" | "span">;
 
 /** What a request writes within `RowAccess.atomically`. */
 export interface WriteScope {

@@ -3,6 +3,7 @@ import {
   type Clock,
   ManyFields,
   type Random,
+  type Span,
   type TimeZones,
   type Trace,
   TurnBudget,
@@ -219,8 +220,9 @@ export class RowStore extends ManyFields implements RowAccess {
     row: Uint8Array,
     batch: Uint8Array,
     number: NumberedWrite,
+    span?: Span,
   ): Promise<Timestamp> | undefined {
-    return this.transactions.writeBlind(row, batch, number);
+    return this.transactions.writeBlind(row, batch, number, span);
   }
 
   atomically<T>(

@@ -61,6 +61,10 @@ export class TransactionRows extends ManyFields implements RowAccess {
     this.#isOfOneMoment = isolation !== "read-committed";
   }
 
+  get transactionId(): string {
+    return this.#transaction.id;
+  }
+
   get publishedTs(): Timestamp {
     return this.#transaction.readTimestamp ?? this.#rows.publishedTs;
   }
@@ -266,6 +270,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
       budget,
       sortSpace,
       slowQueries: this.slowQueries,
+      transactionId: this.transactionId,
       publishedTs,
       nowMs: () => this.nowMs(),
       readMs: () => this.readMs(),

@@ -5,7 +5,7 @@
  * A full disk is waited for: the core sees a disk that hangs, and gives leadership away. Any other failure
  * of a sync is final.
  */
-import { isKvsError, sleep } from "@kvs/env";
+import { type Span, isKvsError, sleep } from "@kvs/env";
 
 import { countOf, weightOf } from "../core/entry.ts";
 import { type Ready } from "../core/ready.ts";
@@ -34,6 +34,8 @@ export class LogFlusher {
   readonly #owner: FlusherOwner;
   readonly #snapshots: Pick<Snapshots, "receive"> | undefined;
   #written: readonly Ready[] = NONE;
+  /** The spans of the traced commands among those. */
+  #parents: Span[] | undefined;
   /** Entries that are written and not durable. */
   #unsyncedBytes = 0;
   /** Whether what was synced last was one entry at most. */
@@ -47,8 +49,12 @@ export class LogFlusher {
     this.#snapshots = snapshots;
   }
 
-  /** Writes at once; the owner is told in a later turn. */
-  add(ready: Ready): void {
+  /**
+   * Writes at once; the owner is told in a later turn.
+   *
+   * @param parents The spans of its commands that are traced. Each gets a child for the sync that they all share.
+   */
+  add(ready: Ready, parents?: readonly Span[]): void {
     const { host, options } = this.#owner;
     try {
       if (ready.number !== 0) options.log.write(ready);
@@ -60,6 +66,7 @@ export class LogFlusher {
     this.#unsyncedBytes += bytes;
     host.memory.written(bytes);
     this.#written = [...this.#written, ready];
+    if (parents !== undefined) this.#parents = [...(this.#parents ?? []), ...parents];
     if (!this.#isRunning) void this.#run();
   }
 
@@ -83,8 +90,12 @@ export class LogFlusher {
       while (this.#written.length > 0 && !this.#isStopped) {
         const readys = this.#written;
         const bytes = this.#unsyncedBytes;
+        const parents = this.#parents;
         this.#written = NONE;
+        this.#parents = undefined;
+        const spans = parents && beginSyncSpans(parents, readys);
         await this.#store(readys);
+        if (spans !== undefined) for (const span of spans) span.end();
         if (this.#isStopped) return;
         this.#synced(bytes);
         this.#owner.durable(readys);
@@ -119,6 +130,12 @@ export class LogFlusher {
       }
     }
   }
+}
+
+function beginSyncSpans(parents: readonly Span[], readys: readonly Ready[]): Span[] {
+  const batches = readys.flatMap(({ entries }) => entries);
+  const attributes = { "kvs.sync.entries": batches.reduce((sum, each) => sum + countOf(each), 0) };
+  return parents.flatMap((parent) => parent.child("kvs.sync", attributes) ?? []);
 }
 
 function isOneEntry({ entries }: Ready): boolean {

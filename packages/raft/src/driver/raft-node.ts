@@ -16,7 +16,7 @@
  * A failure of the disk or of the state machine, or a broken invariant, stops the node for good (`failure`): it
  * promises nothing any more. The others elect another leader.
  */
-import { assert, AssertionFailure, isKvsError, yieldTurn } from "@kvs/env";
+import { assert, AssertionFailure, isKvsError, type Span, yieldTurn } from "@kvs/env";
 
 import { type Configuration, type MembershipOperation } from "../core/configuration.ts";
 import { type EntryBatch, lastIndexOf } from "../core/entry.ts";
@@ -72,6 +72,8 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   savedIndex: LogIndex;
   /** @internal For the host: what its entries took of memory when it was looked at last. */
   heldBytes = 0;
+  /** The spans of the traced commands that the next turn appends. */
+  #spans: Span[] | undefined;
   #ticks = 0;
   /** Whether answers wait to leave whose commands are not applied. */
   #hasAnswered = false;
@@ -328,11 +330,14 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   /** @internal For the host: does all there is to do. */
   turn(): void {
     if (this.isStopped) return;
+    let spans = this.#spans;
+    this.#spans = undefined;
     this.#waiters?.beginTurn(this.#ticks);
     for (;;) {
       const ready = this.core.ready(this.#mayLag);
       if (ready === undefined) break;
-      this.#do(ready);
+      this.#do(ready, spans);
+      spans = undefined; // the first Ready has all new entries
       if (this.isStopped) return;
     }
     this.#waiters?.endTurn(this.#ticks);
@@ -387,6 +392,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
   #proposeFor(payloads: readonly Uint8Array[], wantsResult: boolean, submitter: Submitter): void {
     if (this.isStopped) return submitter.reject(stopped(this.failure));
     this.wake();
+    if (submitter.span !== undefined) (this.#spans ??= []).push(submitter.span);
     this.#waiting().propose(payloads, wantsResult, submitter);
   }
 
@@ -420,9 +426,9 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return core.commitIndex - core.appliedIndex < (core.state.settings.followerLagEntries ?? 0);
   }
 
-  #do(ready: Ready): void {
+  #do(ready: Ready, spans: readonly Span[] | undefined): void {
     for (const message of ready.messages) this.host.send(message); // duty 1
-    if (ready.number !== 0 || ready.install !== undefined) this.#working.flusher.add(ready); // 2 to 4
+    if (ready.number !== 0 || ready.install !== undefined) this.#working.flusher.add(ready, spans); // 2 to 4
     else assert(ready.afterPersist.length === 0, "what waits for a write has a number");
     if (ready.apply.length > 0) void this.#apply(ready.apply); // 5
     this.#waiters?.answerReads(ready); // 6

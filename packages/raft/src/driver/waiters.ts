@@ -2,7 +2,7 @@
  * Who waits for an answer of one replica: for what was proposed, for reads, for a change of members, for another
  * leader. Most replicas of a process are idle; there is no such object while nobody waits.
  */
-import { assert, isKvsError, KvsError } from "@kvs/env";
+import { KvsError, type Span, assert, isKvsError } from "@kvs/env";
 
 import { isJoint, type MembershipOperation } from "../core/configuration.ts";
 import { type EntryBatch, lastIndexOf, packPayloads, type Payloads } from "../core/entry.ts";
@@ -47,6 +47,8 @@ export interface Submitter<Result = unknown> {
   reject(error: unknown): void;
   /** Of a command that makes sense only behind others, or that others may follow. */
   readonly link?: ProposalLink | undefined;
+  /** Gets the child `kvs.sync`, for the sync of this node's log that makes the command durable. */
+  readonly span?: Span | undefined;
 }
 
 export class Waiters {

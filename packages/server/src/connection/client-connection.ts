@@ -59,6 +59,7 @@ import { type OperationRegistry } from "../operations/operation-registry.ts";
 import { type ServerLimits } from "../server-options.ts";
 import { type Admission } from "./admission.ts";
 import { AnswerCompression } from "./answer-compression.ts";
+import { CallerTraces } from "./caller-traces.ts";
 import { Exchange, shuttingDown } from "./exchange.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "./frame-reservation.ts";
 import { type Caller, type Guard, guarded } from "./guard.ts";
@@ -492,6 +493,7 @@ export class ClientConnection extends ManyFields {
     const { replica: own } = lease.database;
     const replica = access === undefined ? own : access.replicaFor(principal, own);
     const executor = withCluster(hostedExecutor(lease.database), cluster);
+    const takesTraces = environment.tracer !== undefined;
     this.#exchange = new Exchange({
       executor: guarded(executor, guards, caller),
       replica,
@@ -504,6 +506,7 @@ export class ClientConnection extends ManyFields {
       hooks: environment.hooks,
       outbox: this.#outbox,
       throttle,
+      traces: takesTraces ? new CallerTraces(hello.isTraced === true) : undefined,
       isClosing: this.#host.isClosing,
       renew: (bytes) => this.#renew(bytes),
       settled: () => this.#settled(),
@@ -516,7 +519,8 @@ export class ClientConnection extends ManyFields {
     const held = suspects.filter((each) => this.#host.find(each)?.isHolding === true);
     const compression = this.#outbox.compression?.choose(hello.compression);
     const site = siteOf(cluster.status());
-    this.#answerHello(id, { ...welcome, hasSessions, connectionId, held, compression, ...site });
+    const agreed = { hasSessions, takesTraces, compression };
+    this.#answerHello(id, { ...welcome, ...agreed, connectionId, held, ...site });
     if (takesNotes === true && replica !== undefined) {
       const members = (): number => cluster.membersVersion ?? 0;
       this.#outbox.noteVersions({ data: () => replica.version, members });

@@ -33,6 +33,7 @@ import { type Asked, type Throttle } from "../limits/throttle.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type ServerLimits } from "../server-options.ts";
 import { type Admission } from "./admission.ts";
+import { type CallerTraces } from "./caller-traces.ts";
 import { CursorTable } from "./cursor-table.ts";
 import { type FrameReservation } from "./frame-reservation.ts";
 import { type Outbox } from "./outbox.ts";
@@ -130,6 +131,8 @@ export interface ExchangeDependencies {
   readonly outbox: Outbox;
   /** Absent where no limit of a caller or an address can apply. */
   readonly throttle?: Throttle | undefined;
+  /** Absent unless the server traces. */
+  readonly traces?: CallerTraces | undefined;
   /** Whether the server refuses new requests. */
   readonly isClosing: () => boolean;
   /** Answers a further HELLO, if it renews a login. */
@@ -182,6 +185,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   #transaction: ClientTransaction | undefined;
   #consistency: ReadConsistency | undefined;
   #number: NumberedWrite | undefined;
+  #traceparent: string | undefined;
   #arrivedMs = 0;
   #deadlineMs = 0;
   /** Requests of this frame, and those of them answered in their turn, by code. */
@@ -218,6 +222,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       write: this.#number,
       memoryBytes: this.#deps.throttle?.queryMemoryBytes,
       hold: this.#hold,
+      traceparent: this.#traceparent,
     };
   }
 
@@ -309,7 +314,11 @@ export class Exchange extends ManyFields implements HandledRequest {
   #step(reader: FrameReader): boolean {
     const resume = this.#resume;
     if (resume === undefined && !reader.next()) return false;
-    if (!isRequestId(reader.id)) throw badId(reader.id);
+    if (!isRequestId(reader.id)) {
+      if (reader.id !== NO_REQUEST || this.#deps.traces === undefined) throw badId(reader.id);
+      this.#deps.traces.read(reader);
+      return true;
+    }
     try {
       if (resume === undefined) this.#begin(reader);
       else {
@@ -484,6 +493,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.#transaction = undefined;
     this.#consistency = undefined;
     this.#number = undefined;
+    this.#traceparent = this.#deps.traces?.take(reader.id);
     let kind = requestKind(reader.code);
     if (kind === undefined) throw unknownCode(reader.code);
     const remainingMs = reader.uint();

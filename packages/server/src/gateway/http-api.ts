@@ -17,6 +17,8 @@ import {
   type KvsError,
   LONG_FRAME_BYTES,
   type MemoryBudget,
+  type Span,
+  endWith,
   isKvsError,
 } from "@kvs/env";
 import {
@@ -123,7 +125,10 @@ export class HttpApi {
     try {
       response = exchange.meter(await gateway.answer(exchange));
     } catch (error) {
-      response = gateway.refuse(request, isKvsError(error) ? error : this.#internal(error));
+      response = gateway.refuse(
+        request,
+        isKvsError(error) ? error : this.#internal(error, exchange),
+      );
     }
     this.#running.delete(exchange);
     exchange.finish(this.#metrics, response.status);
@@ -131,11 +136,11 @@ export class HttpApi {
   }
 
   /** The log gets the name and the stack of the error, without its message, which may quote a user's value. */
-  #internal(error: unknown): KvsError {
+  #internal(error: unknown, { span }: Exchange): KvsError {
     if (error instanceof AssertionFailure) this.#host.crash(error);
     const { name, stack = "" } = error instanceof Error ? error : new Error("no error");
     const at = stack.split("\n").find((line) => /^ +at /.test(line)) ?? "";
-    const fields = { error: name, at: at.trim() };
+    const fields = { error: name, at: at.trim(), trace_id: span?.traceId };
     this.#host.environment.trace.event("error", "server.http", "a request has failed", fields);
     const message = "the server failed unexpectedly; see its log";
     return protocolError("INTERNAL", message, { outcome: "unknown" });
@@ -147,6 +152,7 @@ type Kind = Parameters<HttpExchange["begin"]>[0];
 class Exchange implements HttpExchange {
   readonly request: HttpRequest;
   readonly deadlineMs: number;
+  span: Span | undefined;
   readonly #host: HttpApiDependencies;
   readonly #callers: HttpCallers;
   readonly #beganMs: number;
@@ -189,6 +195,7 @@ class Exchange implements HttpExchange {
     this.#name = name;
     const caller = await this.#callers.enter(this.request);
     this.#caller = caller;
+    this.span = this.#beginSpan(name); // after the login, so that strangers cannot have spans exported
     const { throttle } = caller;
     throttle?.refresh();
     if (throttle?.isActive === true) await this.#pay(throttle, kind);
@@ -197,6 +204,14 @@ class Exchange implements HttpExchange {
     if (this.#host.isClosing() && kind !== "release") throw shuttingDown();
     this.#admit(isLimited);
     return caller;
+  }
+
+  /** The path may hold a key, so the span has the name of the route in its place. */
+  #beginSpan(route: string): Span | undefined {
+    const { method, headers } = this.request;
+    const parent = this.#host.environment.tracer?.sample(headers.get("traceparent"));
+    const attributes = parent && { "http.request.method": method, "kvs.http.route": route };
+    return parent?.child(`${method} ${route}`, attributes, "server");
   }
 
   /** A step waits for its turn, as on a connection. Other work is refused at once, with the time to wait. */
@@ -232,9 +247,12 @@ class Exchange implements HttpExchange {
     member: string,
     asked: Parameters<HttpExchange["forward"]>[1] = this.request,
   ): Promise<HttpResponse | undefined> {
-    const { request } = this;
+    const request = { ...this.request, ...asked };
     const { principal } = this.#caller!;
-    return forwardRequest(this.#host, { member, principal, request: { ...request, ...asked } });
+    const span = this.span?.child("kvs.forward", { "kvs.forward.node": member }, "client");
+    const answer = forwardRequest(this.#host, { member, principal, request, span });
+    if (span !== undefined) endWith(span, answer);
+    return answer;
   }
 
   expire(): void {
@@ -270,6 +288,8 @@ class Exchange implements HttpExchange {
     if (this.#admittedBytes !== undefined) admission.leave(this.#admittedBytes);
     if (this.#reservedBytes > 0) environment.memory!.give(this.#reservedBytes);
     this.#caller?.release();
+    this.span?.set("http.response.status_code", status);
+    this.span?.end(status >= 500 ? status : undefined);
     if (this.#name === undefined) return;
     metrics.command(this.#name, environment.clock.monotonicMs() - this.#beganMs, status >= 400);
   }

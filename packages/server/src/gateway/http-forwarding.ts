@@ -9,14 +9,20 @@
  * 3. A request is forwarded once, and only to an address in the lists of members and read replicas.
  */
 import { decodeBase64, decodeDocument, encodeBase64, encodeDocument } from "@kvs/codec";
-import { HTTP_BODY_MAX_BYTES, type HttpRequest, type HttpResponse, isKvsError } from "@kvs/env";
+import {
+  HTTP_BODY_MAX_BYTES,
+  type HttpRequest,
+  type HttpResponse,
+  type Span,
+  isKvsError,
+} from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { nodesWithData } from "./forwarded-writes.ts";
 import type { GatewayDependencies } from "./gateways.ts";
 
 const FORWARDED = "kvs-forwarded";
-const REQUEST_HEADERS = ["if-match", "if-none-match", "idempotency-key"];
+const REQUEST_HEADERS = ["if-match", "if-none-match", "idempotency-key", "traceparent"];
 /** Of the connection between the nodes, and not of the answer. */
 const HOP_HEADERS = ["connection", "keep-alive", "transfer-encoding", "content-length", "date"];
 /** More than the member's deadline, and less than the time after which the network hangs up on the caller. */
@@ -48,17 +54,20 @@ interface Forwarding {
   readonly member: string;
   readonly principal: Principal;
   readonly request: HttpRequest;
+  /** The parent of the member's span. Without one, the caller's `traceparent` is passed on. */
+  readonly span?: Span | undefined;
 }
 
 /** As `HttpExchange.forward`. */
 export async function forwardRequest(
   { cluster, amongNodes, limits }: GatewayDependencies,
-  { member, principal, request }: Forwarding,
+  { member, principal, request, span }: Forwarding,
 ): Promise<HttpResponse | undefined> {
   const address = nodesWithData(cluster.status()).find(({ name }) => name === member)?.address;
   if (address === undefined || isForwarded(request)) return undefined;
   const { method, path, query, body } = request;
   const headers = headersFor(request, principal);
+  if (span !== undefined) headers.set("traceparent", span.traceparent);
   const timeoutMs = Math.ceil(TIMEOUT_HANDSHAKES * limits.handshakeTimeoutMs);
   const options = { method, headers, body, timeoutMs, maxBodyBytes: ANSWER_BYTES_MAX };
   let answer: HttpResponse;

@@ -6,7 +6,7 @@ import {
   type ReplicatedCommitLog,
   type Timestamp,
 } from "@kvs/txn";
-import { type Clock, isKvsError } from "@kvs/env";
+import { type Clock, type Span, isKvsError } from "@kvs/env";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol";
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
 import { type Fence, fenced } from "../standby/fence.ts";
@@ -165,6 +165,8 @@ export class RaftCommitLog implements ReplicatedCommitLog {
 /** One batch from its proposal until it is decided. */
 class Submission implements Submitter<CommandResult> {
   readonly link: CommitDependency | undefined;
+  /** Lasts until this leader knows that a majority has the batch. */
+  readonly span: Span | undefined;
   readonly #deps: RaftCommitLogDependencies;
   readonly #claims: WriteClaims;
   readonly #timestamp: Timestamp;
@@ -180,6 +182,7 @@ class Submission implements Submitter<CommandResult> {
   ) {
     this.#deps = deps;
     this.link = commit.dependency;
+    this.span = commit.span?.child("kvs.replicate", { "kvs.raft.term": deps.term });
     this.#claims = claims;
     this.#timestamp = timestamp;
     this.#write = commit.number;
@@ -189,6 +192,7 @@ class Submission implements Submitter<CommandResult> {
 
   committed(term: Term): boolean {
     if (term !== this.#deps.term) return false; // it will be refused
+    this.span?.end();
     if (!this.#listener.onCommitted(this.#timestamp)) return false;
     this.#deps.machine.answeredTs = this.#timestamp;
     return true;
@@ -197,6 +201,7 @@ class Submission implements Submitter<CommandResult> {
   resolve(result: CommandResult): void {
     // Leadership may have moved and come back before the entry was made: then it had no effect.
     if (result === "refused") return this.reject(notLeader(this.#deps.leader()));
+    this.span?.end();
     this.#deps.diskSpace.release(this.#bytes);
     this.#listener.onPublished(this.#timestamp);
   }
@@ -204,6 +209,7 @@ class Submission implements Submitter<CommandResult> {
   /** A write that certainly had no effect may be repeated. */
   reject(error: unknown): void {
     const { diskSpace, leader } = this.#deps;
+    this.span?.end(error);
     diskSpace.release(this.#bytes);
     const isOver = isKvsError(error) && error.outcome === "none";
     if (this.#write !== undefined && isOver) this.#claims.release(this.#write);

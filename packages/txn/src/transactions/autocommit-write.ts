@@ -1,4 +1,4 @@
-import { type KvsError, ManyFields, isKvsError } from "@kvs/env";
+import { type KvsError, ManyFields, type Span, isKvsError } from "@kvs/env";
 import { MAIN_TREE } from "../batch-format.ts";
 import type { Commit, CommitDependency, Route } from "../commit-log.ts";
 import type { Timestamp } from "../timestamp.ts";
@@ -102,6 +102,10 @@ export class AutocommitWrite
 
   get id(): string {
     return `write ${this.age}`;
+  }
+
+  get span(): Span | undefined {
+    return this.requester?.span;
   }
 
   /** Following takes an entry for each key. A large write waits for the disk instead. */

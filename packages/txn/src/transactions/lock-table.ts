@@ -1,4 +1,4 @@
-import { type Clock, FreshMap, KvsError, type Timer, TurnBudget, assert } from "@kvs/env";
+import { type Clock, FreshMap, KvsError, type Timer, TurnBudget, assert, endWith } from "@kvs/env";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
 import { type LockParty, type LockWait } from "./lock-wait.ts";
@@ -464,7 +464,8 @@ export class LockTable {
       if (lock.isGuarded && lock.queue.length === 0) this.#dropGuarded(lock);
       return Promise.reject(kill?.reason ?? tooManyWaits(owner.id, LOCK_WAITS_MAX));
     }
-    return new Promise((resolve, reject) => {
+    const span = owner.span?.child("kvs.lock_wait", { "kvs.lock.holder": lock.holder.id });
+    const waiting = new Promise<void>((resolve, reject) => {
       const [sinceMs, timer] = [this.#options.clock.monotonicMs(), undefined];
       const onKill = (): void => this.#fail(wait, kill!.reason as KvsError);
       const wait: Wait = { owner, lock, site: site?.(), resolve, reject, sinceMs, onKill, timer };
@@ -477,6 +478,8 @@ export class LockTable {
       this.#scheduleTimeOut(wait, request);
       this.#newWaits.push(wait);
     });
+    if (span !== undefined) endWith(span, waiting);
+    return waiting;
   }
 
   /** Whether anybody may wait for one who has just begun to wait, at the end of a queue. */

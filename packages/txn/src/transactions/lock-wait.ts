@@ -1,9 +1,11 @@
-import type { CancelSignal, KvsError } from "@kvs/env";
+import type { CancelSignal, KvsError, Span } from "@kvs/env";
 
 /** The request for which a write or a transaction takes its locks. */
 export interface Requester {
   /** Once it is set, the waits for locks fail with its reason, which is a `KvsError` with the outcome `none`. */
   readonly kill?: CancelSignal | undefined;
+  /** Absent unless the request is traced. */
+  readonly span?: Span | undefined;
 }
 
 /** A wait for a lock, as an operator sees it. */
@@ -22,4 +24,6 @@ export interface LockParty {
   /** The id of a transaction, or a name for an autocommit write. */
   readonly id: string;
   readonly requester?: Requester | undefined;
+  /** The span of the request that it works for now, if that is traced. */
+  readonly span?: Span | undefined;
 }

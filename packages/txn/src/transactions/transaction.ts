@@ -1,4 +1,4 @@
-import { type KvsError, ManyFields } from "@kvs/env";
+import { type KvsError, ManyFields, type Span } from "@kvs/env";
 import { MAIN_TREE, checkSizes } from "../batch-format.ts";
 import { type Via, routeOf } from "../deprecated.ts";
 import { type LockOwner } from "./lock-table.ts";
@@ -87,6 +87,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   isAutocommit = false;
   /** That request. */
   requester: Requester | undefined = undefined;
+  /** See `LockParty`. The database sets it for each request. */
+  span: Span | undefined = undefined;
   /** What it and the attempts before it have met. Only `Retries` changes it. */
   attempts: Attempts | undefined;
   /** Whether its caller has rolled it back. */

@@ -4,6 +4,7 @@ import {
   FreshMap,
   type KvsError,
   ManyFields,
+  type Span,
   type Timer,
   TurnBudget,
   scheduleUpkeep,
@@ -300,8 +301,13 @@ export class Transactions extends ManyFields {
    * @returns The commit timestamp, perhaps as early as `CommitListener.onCommitted`. `undefined`: nothing happened, call `write`.
    * @throws {KvsError} errors of the commit log, through the promise.
    */
-  writeBlind(key: Uint8Array, batch: Uint8Array, via: Via): Promise<Timestamp> | undefined {
-    return this.#pipeline.writeBlind(key, batch, routeOf(via).number);
+  writeBlind(
+    key: Uint8Array,
+    batch: Uint8Array,
+    via: Via,
+    span?: Span,
+  ): Promise<Timestamp> | undefined {
+    return this.#pipeline.writeBlind(key, batch, routeOf(via).number, span);
   }
 
   /**
@@ -545,12 +551,27 @@ export class Transactions extends ManyFields {
       const { id, options, lastUseMs, beganMs, readTimestamp } = transaction;
       if (nowMs - lastUseMs > options.timeoutMs) {
         const message = `transaction ${id} was idle for ${options.timeoutMs} ms; it is rolled back`;
-        transaction.abort(transactionError("TXN_TIMEOUT", message, { transaction: id }));
+        this.#expire(transaction, transactionError("TXN_TIMEOUT", message, { transaction: id }));
       } else if (readTimestamp !== undefined && nowMs - beganMs > ageMsMax) {
         const message = `transaction ${id} is open for more than ${ageMsMax} ms; it is aborted, because its snapshot keeps too many old versions`;
-        transaction.abort(transactionError("TXN_SNAPSHOT_TOO_OLD", message, { transaction: id }));
+        this.#expire(
+          transaction,
+          transactionError("TXN_SNAPSHOT_TOO_OLD", message, { transaction: id }),
+        );
       }
     }
+  }
+
+  /** Its caller may be gone, so only the log tells of it. */
+  #expire(transaction: Transaction, error: KvsError): void {
+    const { trace, clock } = this.#environment;
+    trace.event("info", "txn.transactions", "a transaction has expired", {
+      transaction_id: transaction.id,
+      trace_id: transaction.span?.traceId,
+      duration_ms: Math.round(clock.monotonicMs() - transaction.beganMs),
+      code: error.code,
+    });
+    transaction.abort(error);
   }
 }
 

@@ -33,7 +33,7 @@ export class PipelineResults implements Batches<FoundDocument> {
   #used = 0;
 
   constructor(documents: DocumentRows, request: AggregateRequest, context: RequestContext) {
-    this.#run = new PipelineRun(documents, context.memoryBytes, context.queries);
+    this.#run = new PipelineRun(documents, context.memoryBytes, context);
     this.#steps = resultsOf(request, this.#run);
     this.#decodes = context.decodes === true;
     documents.rows.sortSpace.whenLost?.(this, closerOf(this.#run));

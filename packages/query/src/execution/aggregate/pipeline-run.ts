@@ -15,8 +15,7 @@ import {
   encodeDocument,
 } from "@kvs/codec";
 import { KvsError, isKvsError } from "@kvs/env";
-import { type RequestContext } from "@kvs/protocol";
-import { protocolError } from "@kvs/protocol";
+import { type RequestContext, protocolError } from "@kvs/protocol";
 import { CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
 import { type DocumentRows } from "../document-rows.ts";
@@ -62,7 +61,7 @@ export class PipelineRun implements Turns {
   /** The own collation of the first collection that `open` was given. */
   firstCollation: object | undefined;
   readonly #documents: DocumentRows;
-  readonly #context: Pick<RequestContext, "memoryBytes" | "queries">;
+  readonly #context: Pick<RequestContext, "memoryBytes" | "queries" | "span">;
   readonly #space: SortSpace;
   readonly #sources = new Map<string, DocumentSource>();
   readonly #sorters = new Set<ExternalSorter>();
@@ -71,16 +70,16 @@ export class PipelineRun implements Turns {
   #view: RowView | undefined;
   #isClosed = false;
 
-  /** `memoryBytes` and `observer` are the `memoryBytes` and `queries` of the request's context. */
+  /** @param memoryBytes As `RequestContext.memoryBytes`. */
   constructor(
     documents: DocumentRows,
     memoryBytes: number | undefined,
-    observer?: DocumentSource["observer"],
+    { queries, span }: Pick<RequestContext, "queries" | "span"> = {},
   ) {
     const { rows } = documents;
     const { random, timeZones } = rows;
     this.#documents = documents;
-    this.#context = { memoryBytes, queries: observer };
+    this.#context = { memoryBytes, queries, span };
     this.#space = limitedSpace(rows.sortSpace, memoryBytes);
     this.memory = new PipelineMemory(this.#space);
     this.meter = new QueryMeter(rows.clock);
@@ -133,7 +132,7 @@ export class PipelineRun implements Turns {
 
   #sourceOf(name: string, collection: CollectionView | undefined): DocumentSource {
     return {
-      ...this.#documents.source(name, this.#context.memoryBytes, undefined, this.#context.queries),
+      ...this.#documents.source(name, this.#context),
       turns: this,
       collation: () => undefined, // the pipeline has one for all its collections
       expressionScope: () => this.scope,
