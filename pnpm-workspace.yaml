@@ -35,6 +35,7 @@ allowBuilds:
   classic-level: false
   msgpackr-extract: false
   esbuild: false
+  protobufjs: false
   unrs-resolver: false
   "@parcel/watcher": false
 
@@ -46,6 +47,18 @@ catalog:
   "@types/node": 24.19.2
   "@types/ws": 8.18.2
   "@vitest/coverage-v8": 5.1.1
+  "@opentelemetry/api": 1.10.0
+  "@opentelemetry/context-async-hooks": 3.1.2
+  "@opentelemetry/core": 3.1.2
+  "@opentelemetry/exporter-metrics-otlp-http": 0.302.0
+  "@opentelemetry/exporter-metrics-otlp-proto": 0.302.0
+  "@opentelemetry/exporter-trace-otlp-http": 0.302.0
+  "@opentelemetry/exporter-trace-otlp-proto": 0.302.0
+  "@opentelemetry/resources": 3.1.2
+  "@opentelemetry/sdk-metrics": 3.1.2
+  "@opentelemetry/sdk-trace": 3.1.2
+  # The last version with code generated from OTLP's own definitions. Tests decode with it what the server sends.
+  otlp-definitions: npm:@opentelemetry/otlp-transformer@0.203.0
   bson: 7.4.0
   classic-level: 3.0.0
   commander: 15.1.0

@@ -5,6 +5,7 @@
  *     dist/library.cjs                    the three once more, for loaders that cannot require ES modules, such as Jest's
  *     dist/kvs-server.js, kvsctl.js       the programs
  *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
+ *     dist/opentelemetry.cjs              the SDK, which it loads only if it exports traces or metrics
  *     dist/*-worker.js                    the threads that it may start, for its sockets and for compression
  *     dist/worker.js, worker.cjs          the thread of a `MongoMemoryServer`, which runs the same script
  *     dist/console/                       the files of the web console
@@ -15,7 +16,7 @@
  * `npm install` of a git URL runs this with the Node.js, and the packages of the root's manifest, that it finds.
  */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { rolldown } from "rolldown";
 import {
   bundleOne,
@@ -36,6 +37,7 @@ const PROGRAMS = {
   main: "apps/server/src/main.ts",
   "kvsctl-main": "apps/kvsctl/bin/kvsctl.js",
 };
+const OPENTELEMETRY = join(root, "apps/server/src/telemetry/sdk.ts");
 const WORKERS = ["network-worker", "compression-worker"];
 
 const here = join(root, "apps", "kvsdb");
@@ -155,7 +157,14 @@ async function bundleServer() {
   const text = ["apps/server/src/serve.ts", "apps/memory-server/src/answer-calls.ts"]
     .map((file) => `export * from ${JSON.stringify(join(root, file))};`)
     .join("\n");
-  const server = await bundleScript({ ...entryOf(text), external: ["re2js"] }, "load-serve.cjs");
+  const { input, plugins } = entryOf(text);
+  const resolveId = (specifier, importer) =>
+    specifier === "./sdk.ts" && dirname(importer) === dirname(OPENTELEMETRY)
+      ? { id: "opentelemetry", external: true }
+      : null;
+  plugins.unshift({ name: "opentelemetry", resolveId });
+  const server = await bundleScript({ input, plugins, external: ["re2js"] }, "load-serve.cjs");
+  const opentelemetry = await bundleOne({ input: OPENTELEMETRY });
   const re2js = await bundleOne({ input: "re2js", cwd: join(root, "packages/query") });
   for (const name of WORKERS) {
     const source = join(root, `packages/node/src/${name}.ts`);
@@ -168,7 +177,8 @@ async function bundleServer() {
   writeFileSync(join(dist, "worker.cjs"), 'require("./serve.cjs").answerCalls();\n');
   writeFileSync(join(dist, "worker.js"), 'import "./worker.cjs";\n');
   writeFileSync(join(dist, "re2js.cjs"), re2js.code);
-  return server.moduleIds;
+  writeFileSync(join(dist, "opentelemetry.cjs"), opentelemetry.code);
+  return [...server.moduleIds, ...opentelemetry.moduleIds];
 }
 
 /**

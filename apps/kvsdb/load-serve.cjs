@@ -5,6 +5,7 @@ const { runScript } = require("./cached-script.cjs");
 
 const SCRIPT = path.join(__dirname, "server.cjs");
 const LAZY = new Map([
+  ["opentelemetry", "./opentelemetry.cjs"],
   ["re2js", "./re2js.cjs"],
   ...["https", "tls", "node:https", "node:tls", "node:dns/promises"].map((name) => [name, name]),
 ]);

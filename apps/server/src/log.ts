@@ -11,7 +11,7 @@ const FILE_BYTES_MAX: number = 16 << 20;
 const EARLIER_FILES = 4;
 
 /** Fields of an event that have a place of their own in a log line. */
-const OWN_PLACES = new Set(["transaction_id", "duration_ms"]);
+const OWN_PLACES = new Set(["transaction_id", "trace_id", "duration_ms"]);
 
 export interface LogOptions {
   readonly level: TraceLevel;
@@ -27,7 +27,7 @@ export interface LogOptions {
  *
  *   {"timestamp":"…","level":"INFO","component":"…","node_id":"…","message":"…","context":{…}}
  *
- * with `transaction_id` and `duration_ms` where they are known. The files of the folder are JSON, too.
+ * with `transaction_id`, `trace_id` and `duration_ms` where they are known. The files of the folder are JSON, too.
  *
  * A log that cannot be written, for its disk is full or its reader is gone, does not stop the server.
  *

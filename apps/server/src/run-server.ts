@@ -188,7 +188,7 @@ function announceAddress(node: RoleNode, config: ServerConfig, port: number): vo
  * batches of documents keep the event loop busy for 20 ms each, after this for 10.
  */
 async function compileCode(environment: Environment, isIdle: () => boolean): Promise<void> {
-  const inMemory = { ...environment, disk: new MemoryDisk(), trace: noTrace };
+  const inMemory = { ...environment, disk: new MemoryDisk(), trace: noTrace, tracer: undefined };
   const options = { path: "warm-up", memoryBytes: SCRATCH_BYTES, segmentBytes: SCRATCH_BYTES };
   const scratch = await openEngine(inMemory, options);
   try {

@@ -5,6 +5,7 @@ import {
   type Environment,
   type Network,
   type Trace,
+  type TraceFields,
   isKvsError,
   withoutCode,
 } from "@kvs/env";
@@ -17,6 +18,7 @@ import { type RunningServer, explainStart, runServer } from "./run-server.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 import { shellPathLine } from "./shell-path.ts";
 import { onStopSignal } from "./signals.ts";
+import { type Telemetry, startTelemetry } from "./telemetry/telemetry.ts";
 import { tuneGarbageCollector } from "./garbage-collector.ts";
 
 /**
@@ -33,15 +35,17 @@ export async function serve(
   ) => createNodeEnvironment({ trace, network, compressors }),
 ): Promise<void> {
   const startedMs = performance.now();
-  const config = readConfig();
+  const version = readVersion();
+  const config = readConfig(version);
   const isText = config.logFormat === "text" || (config.logFormat === "auto" && isTerminal());
   const log = openLog(config, isText ? "text" : "json");
   process.on("uncaughtException", (error) => leaveBroken(error, log));
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined); // as in log.ts
   let server: RunningServer | undefined;
+  let telemetry: Telemetry | undefined;
   // From the start on: the first process of a container, as which it runs there, gets no signal that it does not handle.
   onStopSignal({
-    stop: () => void (server === undefined ? stopEarly(log) : stop(server, log)),
+    stop: () => void (server === undefined ? stopEarly(log) : stop(server, telemetry, log)),
     force: () => process.exit(EXIT_FAILED),
     hungUp: () => log.event("info", "server", "the terminal was closed, the server goes on"),
     reload: config.networkEncryption === "none" ? undefined : () => void server?.reload?.(),
@@ -50,17 +54,24 @@ export async function serve(
   const { hasNetworkThread, totalBytes } = splitMemory(config);
   const network = hasNetworkThread ? createThreadedNetwork(log) : undefined;
   const compressors = hasNetworkThread ? createThreadedCompressors(log) : undefined;
-  server = await start({ ...createEnvironment(log, network, compressors), memory }, config);
+  const environment = createEnvironment(log, network, compressors);
+  const { clock } = environment;
+  telemetry = await startTelemetry({ clock, trace: log, version, nodeId: config.nodeId });
+  server = await start({ ...environment, memory, tracer: telemetry?.tracer }, config);
+  telemetry?.observe(server.collectMetrics.bind(server));
   const durationMs = Math.round(performance.now() - startedMs);
-  const fields = { host: config.host, port: server.port, data_dir: config.dataDir };
-  const gateway = server.mongodbPort !== undefined && { mongodb_port: server.mongodbPort };
-  log.event("info", "server", "ready", { ...fields, ...gateway, duration_ms: durationMs });
+  log.event("info", "server", "ready", { ...placesOf(config, server), duration_ms: durationMs });
   if (isText) greet(config, server);
   tuneGarbageCollector(totalBytes);
 }
 
-function readConfig(): ServerConfig {
-  const { configFile, flags } = readCommandLine(process.argv.slice(2), readVersion());
+function placesOf(config: ServerConfig, { port, mongodbPort }: RunningServer): TraceFields {
+  const gateway = mongodbPort !== undefined && { mongodb_port: mongodbPort };
+  return { host: config.host, port, data_dir: config.dataDir, ...gateway };
+}
+
+function readConfig(version: string): ServerConfig {
+  const { configFile, flags } = readCommandLine(process.argv.slice(2), version);
   try {
     const file = configFile === undefined ? undefined : readFile(configFile);
     return loadConfig({ file, variables: process.env, flags });
@@ -113,15 +124,21 @@ function stopEarly(log: Trace): never {
 }
 
 /** Ends in good order: what was accepted is finished, then everything is on disk. */
-async function stop(server: RunningServer, log: Trace): Promise<void> {
+async function stop(
+  server: RunningServer,
+  telemetry: Telemetry | undefined,
+  log: Trace,
+): Promise<void> {
   const startedMs = performance.now();
   log.event("info", "server", "stopping");
+  if (telemetry !== undefined) await telemetry.readLastMetrics();
   try {
     await server.close();
   } catch (error) {
     log.event("error", "server", "did not stop cleanly", { error: String(error) });
     process.exit(EXIT_FAILED);
   }
+  await telemetry?.close();
   const durationMs = Math.round(performance.now() - startedMs);
   log.event("info", "server", "stopped", { duration_ms: durationMs });
   process.exit(0);

@@ -155,6 +155,6 @@ export class ServerProcess {
 }
 
 function variablesOfOthers(): Record<string, string | undefined> {
-  const entries = Object.entries(process.env).filter(([name]) => !name.startsWith("KVS_"));
+  const entries = Object.entries(process.env).filter(([name]) => !/^(KVS|OTEL)_/.test(name));
   return Object.fromEntries(entries);
 }
