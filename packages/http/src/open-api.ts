@@ -38,7 +38,11 @@ export function openApiDocument(): object {
       responses: { Failure: failure },
       securitySchemes: {
         password: { type: "http", scheme: "basic" },
-        token: { type: "http", scheme: "bearer", description: "An API key or a JWT." },
+        token: {
+          type: "http",
+          scheme: "bearer",
+          description: "An API key, a JWT, or a token from /v1/login.",
+        },
       },
     },
   };

@@ -377,3 +377,26 @@ test("a node tells of a failover, and goes on answering with a login when no lea
     });
     expect(outcomeOf(await ask(last!, "GET /history"))).toBe("401 UNAUTHENTICATED");
   }));
+
+test("a token counts on every node and across a failover, until its logout", () =>
+  withCluster(WITH_ROOT, async ({ ask, roles, crash }) => {
+    const [leader, follower] = await roles();
+    const logIn = async (): Promise<Headers> => ({
+      authorization: `Bearer ${(await ask(follower!, "POST /login", undefined, ROOT)).body.token}`,
+    });
+    const statusesOf = (token: Headers, nodes = NAMES): Promise<number[]> =>
+      Promise.all(
+        nodes.map(async (node) => (await ask(node, "PUT /databases/a/keys/k", 1, token)).status),
+      );
+    const [ended, kept] = [await logIn(), await logIn()];
+    expect(await statusesOf(ended)).toEqual([200, 200, 200]);
+
+    expect((await ask(follower!, "POST /logout", undefined, ended)).status).toBe(204);
+
+    expect(await statusesOf(ended)).toEqual([401, 401, 401]);
+    crash(leader);
+    const others = await roles();
+    expect(await statusesOf(kept, others)).toEqual([200, 200]);
+    expect((await ask(follower!, "POST /logout", undefined, kept)).status).toBe(204);
+    expect(await statusesOf(kept, others)).toEqual([401, 401]);
+  }));

@@ -497,7 +497,7 @@ test("a node describes its health, its history and its lack of a backup", async 
 });
 
 test("the tests above have used every route that needs no accounts and no other node", () => {
-  const elsewhere = /changes$|^\/(?:me|users|roles|apiKeys|cluster\/)/;
+  const elsewhere = /changes$|^\/(?:me|login|logout|audit|users|roles|apiKeys|cluster\/)/;
 
   expect(
     ROUTES.filter(({ name, path }) => !world.served.has(name) && !elsewhere.test(path)).map(

@@ -124,6 +124,7 @@ export {
   requestFormat,
   requestKind,
 } from "./requests/requests.ts";
+export { type AuditPage } from "./requests/audit-requests.ts";
 export { type AuditMembers } from "./requests/request-row.ts";
 export {
   locationAdvice,

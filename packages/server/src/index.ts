@@ -41,6 +41,7 @@ export {
   type HealthReport,
 } from "./observe/health.ts";
 export { type HistogramSeries, type MetricFamily, type ValueSeries } from "./observe/metrics.ts";
+export { matchesAuditFilter } from "./audit/search-audit.ts";
 export { type ResourceUsage } from "./observe/node-sample.ts";
 export {
   type ClusterNode,

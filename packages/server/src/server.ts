@@ -197,6 +197,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       cluster: this.#host.cluster,
       health: async () => ({ ...(await this.health()), version }),
       resourceUsage,
+      audit: this.#audit,
       keepsHistory: (resourceUsage ?? httpGateway) !== undefined,
     });
   }

@@ -22,6 +22,7 @@ test("the package exports these names", () => {
       "formatAuditPosition",
       "isLocationName",
       "isLoopback",
+      "matchesAuditFilter",
       "networkFault",
       "parseAddress",
       "parseAuditKeys",

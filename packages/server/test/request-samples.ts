@@ -162,6 +162,18 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   health: { "": [{}] },
   history: { "": [{ after: undefined }] },
   backups: { "": [{}] },
+  auditRecords: {
+    "": [
+      {
+        before: undefined,
+        user: "ann",
+        database: undefined,
+        category: undefined,
+        action: undefined,
+        failed: true,
+      },
+    ],
+  },
   slowQueries: { "": [{}] },
   setSlowQueryThreshold: { "": [{ thresholdMs: 20 }] },
   slowQueryExample: { "": [{ collection: "c", shape: "n $eq" }] },

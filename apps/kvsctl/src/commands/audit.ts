@@ -6,6 +6,7 @@ import {
   type AuditRecord,
   type AuditVerdict,
   formatAuditPosition,
+  matchesAuditFilter,
   parseAuditKeys,
   parseAuditPosition,
   readAudit,
@@ -129,21 +130,9 @@ export async function show(
   }
 }
 
-const EXACT = [
-  "user",
-  "database",
-  "collection",
-  "category",
-  "action",
-  "address",
-  "transaction",
-  "outcome",
-] as const;
-
 function matches(record: AuditRecord, flags: ShowFlags): boolean {
-  const { failed = false, since, until } = flags;
-  if (EXACT.some((name) => flags[name] !== undefined && flags[name] !== record[name])) return false;
-  if (failed && (record["outcome"] ?? "ok") === "ok") return false;
+  const { since, until } = flags;
+  if (!matchesAuditFilter(record, flags)) return false;
   if (since !== undefined && Date.parse((record["until"] ?? record.time) as string) < since)
     return false;
   return until === undefined || Date.parse(record.time) < until;

@@ -119,6 +119,18 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   connections: [{ of: "all" }, "server", "admin operations"],
   health: [{}, "server", "admin health"],
   history: [{ after: undefined }, "server", "admin metrics"],
+  auditRecords: [
+    {
+      before: undefined,
+      user: "ann",
+      database: undefined,
+      category: undefined,
+      action: undefined,
+      failed: true,
+    },
+    "server",
+    "admin auditRecords",
+  ],
   backups: [{}, "server", "admin backups"],
   top: [{}, "server", "admin top"],
   slowQueries: [{}, "server", "admin slowQueries"],

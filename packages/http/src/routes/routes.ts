@@ -2,11 +2,13 @@
 import { type RequestType } from "@kvs/protocol";
 import { type CompleteRoute, type Route, completeRoute } from "../route.ts";
 import { ACCOUNT_ROUTES } from "./account-routes.ts";
+import { AUDIT_ROUTES } from "./audit-routes.ts";
 import { CATALOG_ROUTES } from "./catalog-routes.ts";
 import { CHANGE_ROUTES } from "./change-routes.ts";
 import { CLUSTER_ROUTES } from "./cluster-routes.ts";
 import { DOCUMENT_ROUTES } from "./document-routes.ts";
 import { KEY_ROUTES } from "./key-routes.ts";
+import { LOGIN_ROUTES } from "./login-routes.ts";
 import { MONITORING_ROUTES } from "./monitoring-routes.ts";
 import { OPERATION_ROUTES } from "./operation-routes.ts";
 import { QUERY_ROUTES } from "./query-routes.ts";
@@ -19,7 +21,7 @@ export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
   transactions: TRANSACTION_ROUTES,
   changes: CHANGE_ROUTES,
   catalog: CATALOG_ROUTES,
-  accounts: ACCOUNT_ROUTES,
+  accounts: [...LOGIN_ROUTES, ...ACCOUNT_ROUTES, ...AUDIT_ROUTES],
   cluster: CLUSTER_ROUTES,
   operations: OPERATION_ROUTES,
   monitoring: MONITORING_ROUTES,

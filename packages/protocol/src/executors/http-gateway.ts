@@ -66,4 +66,13 @@ export interface HttpCaller {
   open(database: string): GatewayUse | Promise<GatewayUse>;
   /** Whether it may read the documents of a collection now, or without one the keys of the database. */
   mayRead(database: string, collection: string | undefined): boolean;
+  /** A token that stands for the password with which the request has logged in. @throws {KvsError} `FORBIDDEN` without one. */
+  newToken(request: HttpRequest): Promise<{ readonly token: string; readonly expiresAtMs: number }>;
+  /**
+   * Ends the caller's token on this node.
+   *
+   * @returns The other nodes that accept it.
+   * @throws {KvsError} `FORBIDDEN` if the caller has no token.
+   */
+  logOut(): readonly string[];
 }

@@ -25,6 +25,7 @@ import {
   type ClusterRequest,
 } from "./cluster-requests.ts";
 import { DOCUMENT_ROWS, type DocumentAnswers, type DocumentRequest } from "./document-requests.ts";
+import { AUDIT_ROWS, type AuditAnswers, type AuditRequest } from "./audit-requests.ts";
 import { FOLLOW_ROWS, type FollowAnswers, type FollowRequest } from "./follow-requests.ts";
 import { INDEX_ROWS, type IndexAnswers, type IndexRequest } from "./index-requests.ts";
 import { KEY_ROWS, type KeyAnswers, type KeyRequest } from "./key-requests.ts";
@@ -74,6 +75,7 @@ export type DataRequest =
   | ClusterRequest
   | MonitoringRequest
   | StandbyRequest
+  | AuditRequest
   | AccountRequest;
 
 /** What each request is answered with. */
@@ -95,6 +97,7 @@ export interface Answers
     ClusterAnswers,
     MonitoringAnswers,
     StandbyAnswers,
+    AuditAnswers,
     AccountAnswers {}
 
 type Rows = typeof KEY_ROWS &
@@ -113,6 +116,7 @@ type Rows = typeof KEY_ROWS &
   typeof CLUSTER_ROWS &
   typeof MONITORING_ROWS &
   typeof STANDBY_ROWS &
+  typeof AUDIT_ROWS &
   typeof ACCOUNT_ROWS;
 
 const ROWS: Rows = {
@@ -133,6 +137,7 @@ const ROWS: Rows = {
   ...MONITORING_ROWS,
   ...STANDBY_ROWS,
   ...ACCOUNT_ROWS,
+  ...AUDIT_ROWS,
 };
 
 export type RequestType = DataRequest["type"];

@@ -17,6 +17,6 @@ export interface Principal {
   readonly stamp?: string;
   /** Of a JWT: the roles that it claims. Those of users and keys are read from their accounts. */
   readonly roles?: readonly string[];
-  /** Of a JWT or an API key: when it ends, by the wall clock. */
+  /** Of a JWT, an API key or a token for HTTP: when it ends, by the wall clock. */
   readonly expiresAtMs?: number;
 }

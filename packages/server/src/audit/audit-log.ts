@@ -36,6 +36,7 @@ import {
   type Unchained,
 } from "./audit-writer.ts";
 import { type AuditData } from "./request-members.ts";
+import { searchAudit } from "./search-audit.ts";
 
 export interface AuditOptions extends AuditFileOptions {
   /** What is recorded, such as `login,admin,write@shop`. Default: `login,admin,denied`. */
@@ -168,6 +169,11 @@ export class AuditLog extends ManyFields implements AuditSink {
     this.#isUpkeepDue = true;
     this.#work();
     this.#scheduleUpkeep();
+  }
+
+  /** The records that are written and match, the newest first. @throws {KvsError} as `searchAudit`. */
+  search(request: Parameters<typeof searchAudit>[2]): ReturnType<typeof searchAudit> {
+    return searchAudit(this.#environment.disk, this.#options.directory, request);
   }
 
   /** Whether audited requests have to wait before they begin. */

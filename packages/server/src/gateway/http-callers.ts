@@ -15,8 +15,9 @@ import {
 import { loggedOut } from "../access/refusals.ts";
 import { plainAddress } from "../limits/networks.ts";
 import { type Throttle } from "../limits/throttle.ts";
-import { principalOfHeader } from "../login/http-login.ts";
+import { basicOf, principalOfHeader } from "../login/http-login.ts";
 import { type Origin } from "../login/login-log.ts";
+import { nodesWithData } from "./forwarded-writes.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
 import { type GatewayDependencies } from "./gateways.ts";
@@ -137,12 +138,35 @@ export class SharedCaller implements HttpCaller {
     return this.#refusal !== undefined;
   }
 
-  /** The guards notice a change of the accounts, but not that a key or a JWT expires. */
+  /** The guards notice a change of the accounts, but not that a key, a JWT or a token expires, or that a token is logged out. */
   get refusal(): KvsError | undefined {
-    if (!this.hasEnded && this.#host.access.rightsOf(this.principal, undefined) === undefined) {
+    const { access, logins } = this.#host;
+    if (this.hasEnded) return this.#refusal;
+    const isVoid = access.rightsOf(this.principal, undefined) === undefined;
+    if (isVoid || logins.httpTokens.isLoggedOut(this.principal))
       this.end(loggedOut(this.principal));
-    }
     return this.#refusal;
+  }
+
+  async newToken({ headers }: HttpRequest): ReturnType<HttpCaller["newToken"]> {
+    const basic = basicOf(headers.get("authorization"));
+    if (basic !== undefined) return this.#host.logins.newHttpToken(this.principal, basic.password);
+    const message =
+      "only a password earns a token; send it as Authorization: Basic, and a key or a JWT as it is";
+    throw protocolError("FORBIDDEN", message);
+  }
+
+  logOut(): string[] {
+    const { logins, cluster } = this.#host;
+    if (this.principal.method !== "token") {
+      throw protocolError("FORBIDDEN", "only a token from /v1/login can be logged out");
+    }
+    logins.httpTokens.logOut(this.principal);
+    logins.log.loggedOut(this.principal);
+    const status = cluster.status();
+    return nodesWithData(status)
+      .map(({ name }) => name)
+      .filter((name) => name !== status.nodeName);
   }
 
   open(database: string): GatewayUse | Promise<GatewayUse> {

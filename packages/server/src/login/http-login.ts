@@ -2,6 +2,7 @@ import { decodeBase64, decodeUtf8, isUtf8 } from "@kvs/codec";
 import { type HttpRequest, type KvsError, isKvsError } from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
 import { plainAddress } from "../limits/networks.ts";
+import { HTTP_TOKEN_PREFIX } from "./http-tokens.ts";
 import { NOBODY, type Origin } from "./login-log.ts";
 import { type Logins } from "./logins.ts";
 
@@ -79,19 +80,29 @@ export async function principalOfHeader(
   header: string | undefined,
 ): Promise<Principal> {
   if (header === undefined) return logins.withoutCredentials(origin);
-  const [, scheme = "", text = ""] = /^(\w+) +(\S+)$/.exec(header) ?? [];
-  const isBearer = scheme.toLowerCase() === "bearer";
-  if (isBearer && !text.startsWith("kvs_")) return logins.withJwt(origin, text);
+  const [, bearer] = /^bearer +(\S+)$/i.exec(header) ?? [];
+  const isToken = bearer?.startsWith(HTTP_TOKEN_PREFIX) === true;
+  if (bearer?.startsWith("kvs_") === false && !isToken) return logins.withJwt(origin, bearer);
   const refuse = (message: string): KvsError =>
     logins.log.refused(origin, NOBODY, protocolError("UNAUTHENTICATED", message));
   if (logins.isWitness) {
     throw refuse("a witness has no accounts; ask it with a JWT or the certificate of a node");
   }
-  if (isBearer) return logins.withKey(origin, text);
-  const pair = scheme.toLowerCase() === "basic" ? textOf(text) : "";
+  if (isToken) return logins.withHttpToken(origin, bearer);
+  if (bearer !== undefined) return logins.withKey(origin, bearer);
+  const basic = basicOf(header);
+  if (basic === undefined)
+    throw refuse("the header Authorization is neither Bearer nor Basic in UTF-8");
+  return logins.withPassword(origin, basic.user, basic.password);
+}
+
+/** What a header `Authorization` of the scheme Basic holds; `undefined` for any other. */
+export function basicOf(
+  header = "",
+): { readonly user: string; readonly password: string } | undefined {
+  const pair = textOf(/^basic +(\S+)$/i.exec(header)?.[1] ?? "");
   const colon = pair.indexOf(":");
-  if (colon === -1) throw refuse("the header Authorization is neither Bearer nor Basic in UTF-8");
-  return logins.withPassword(origin, pair.slice(0, colon), pair.slice(colon + 1));
+  return colon === -1 ? undefined : { user: pair.slice(0, colon), password: pair.slice(colon + 1) };
 }
 
 /** Empty unless it is UTF-8 in base64. */

@@ -62,6 +62,10 @@ export class LoginLog {
     this.#audit?.note({ category: "login", action, principal, outcome, details: all });
   }
 
+  loggedOut(principal: Principal): void {
+    this.#audit?.note({ category: "login", action: "logout", principal, outcome: "ok" });
+  }
+
   /** What the next line about a stranger says of those left out before it; `undefined` if it is left out itself. */
   #takeLine(): { omitted?: number } | undefined {
     const { clock } = this.#environment;

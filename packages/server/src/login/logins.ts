@@ -26,11 +26,12 @@ import { type Accounts, type UserAccount } from "../access/account-view.ts";
 import { type AuditSink } from "../audit/audit-sink.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { FirstAdministrator, verifierOf } from "./first-administrator.ts";
+import { type HttpToken, HttpTokens } from "./http-tokens.ts";
 import type { JwtVerifier } from "./jwt-verifier.ts";
 import { type Claim, LoginLog, NOBODY, type Origin, principalOf } from "./login-log.ts";
 import { type LoginOptions } from "./login-options.ts";
 import { LoginThrottle } from "./login-throttle.ts";
-import { TOKEN_MS, readToken, signToken } from "./login-token.ts";
+import { TOKEN_MS, type TokenClaims, readToken, signToken } from "./login-token.ts";
 import { PasswordCheck } from "./password-check.ts";
 
 /** How long a known user waits for the node to catch up. Without a quorum, users still log in for local reads. */
@@ -46,6 +47,7 @@ const CHARACTERS_MAX = { name: 512, password: 1024 } as const;
 
 const WRONG_PASSWORD = "the name or the password is wrong";
 const WRONG_KEY = "the API key is wrong, or was revoked";
+const ENDED_TOKEN = "the login has expired or was ended, or its account has changed; log in again";
 const NO_CREDENTIALS =
   "the server needs a login: give a user and a password, an API key, a JWT or a certificate; " +
   "a client that has no such options must be upgraded";
@@ -91,6 +93,7 @@ interface PasswordAttempt {
 
 export class Logins {
   readonly log: LoginLog;
+  readonly httpTokens: HttpTokens;
   /** Ends each connection that has not logged in yet, the oldest first. */
   readonly unproven: Set<() => void> = new Set();
   readonly #environment: Environment;
@@ -105,6 +108,7 @@ export class Logins {
     this.#environment = environment;
     this.#deps = deps;
     this.#throttle = new LoginThrottle(environment.clock);
+    this.httpTokens = new HttpTokens(environment);
     this.log = new LoginLog(environment, audit);
     const created = (name: string): void => this.#created({ connection: 0, address: "" }, name);
     this.#first =
@@ -238,9 +242,12 @@ export class Logins {
 
   /** The user of a valid token; `undefined` for any other text. */
   withToken(origin: Origin, token: string): Principal | undefined {
-    const hashes = hashesOf(this.#environment);
     const key = this.#deps.accounts?.tokenKey;
-    const claims = key && readToken(hashes, key, token);
+    return this.#withClaims(origin, key && readToken(hashesOf(this.#environment), key, token));
+  }
+
+  #withClaims(origin: Origin, claims: TokenClaims | undefined): Principal | undefined {
+    const hashes = hashesOf(this.#environment);
     if (claims === undefined || claims.expiresAtMs <= this.#environment.clock.wallMs()) {
       return undefined;
     }
@@ -248,6 +255,34 @@ export class Logins {
     if (user?.scram === undefined || user.stamp !== claims.stamp) return undefined;
     const isProven = hashes.areEqual(hashes.sha256(claims.clientKey), user.scram.storedKey);
     return isProven ? userAs(origin, user, "token") : undefined;
+  }
+
+  /** As a right key, a right token is never throttled. @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`. */
+  async withHttpToken(origin: Origin, token: string): Promise<Principal> {
+    const find = (): Principal | undefined => {
+      const key = this.#deps.accounts?.tokenKey;
+      const claims = key && this.httpTokens.read(key, token);
+      const user = this.#withClaims(origin, claims);
+      const principal = user && { ...user, expiresAtMs: claims!.expiresAtMs };
+      return principal && !this.httpTokens.isLoggedOut(principal) ? principal : undefined;
+    };
+    const known = find();
+    if (known !== undefined) return known;
+    const claim: Claim = { type: "user", name: "", method: "token" };
+    this.#checkThrottle(origin, claim);
+    const isCurrent = await this.#catchUp();
+    const principal = find();
+    if (principal === undefined) throw this.#refuse({ origin, claim, isCurrent }, ENDED_TOKEN);
+    return principal;
+  }
+
+  /** A token for a user whom `withPassword` has just accepted. @throws {KvsError} `UNAUTHENTICATED`, `OVERLOADED`. */
+  async newHttpToken({ name, stamp }: Principal, password: string): Promise<HttpToken> {
+    const user = this.#user(name);
+    const verifier = user?.stamp === stamp ? user?.scram : undefined;
+    const clientKey = verifier && (await this.#clientKeyOf(password, verifier));
+    if (clientKey === undefined) throw protocolError("UNAUTHENTICATED", WRONG_PASSWORD);
+    return this.httpTokens.sign(this.#deps.accounts!.tokenKey!, { name, stamp: stamp!, clientKey });
   }
 
   #tokenFor({ name, stamp }: Principal, clientKey: Uint8Array): string {
@@ -290,19 +325,23 @@ export class Logins {
     const { origin } = attempt;
     const { name } = attempt.claim;
     this.#checkThrottle(origin, attempt.claim);
-    this.#passwords ??= new PasswordCheck(hashesOf(this.#environment), this.#environment.random);
     const isRight =
       password.length <= CHARACTERS_MAX.password &&
-      (await this.#passwords.matches(password, verifier).catch((error: unknown) => {
+      (await this.#clientKeyOf(password, verifier).catch((error: unknown) => {
         // A remembered password needs no place in the queue, so "overloaded" tells a guesser that this one is wrong.
         this.#checkThrottle(origin, attempt.claim);
         this.#throttle.failed(origin.address, name);
         throw error;
-      }));
+      })) !== undefined;
     // The hash has cost its time, whether or not the answer is held back.
     if (this.#throttle.waitMs(origin.address, name) > 0) this.#throttle.failed(origin.address);
     this.#checkThrottle(origin, attempt.claim);
     return this.#endPassword(attempt, isRight ? stamp : undefined);
+  }
+
+  #clientKeyOf(password: string, verifier: ScramVerifier): Promise<Uint8Array | undefined> {
+    this.#passwords ??= new PasswordCheck(hashesOf(this.#environment), this.#environment.random);
+    return this.#passwords.clientKeyOf(password, verifier);
   }
 
   /** Always catches up, because the salt of an old password would fail the new one, and so that all names take as long. */

@@ -15,7 +15,7 @@ export class PasswordCheck {
   readonly #hashes: Hashes;
   readonly #key: Uint8Array;
   /** By a keyed hash of verifier and password: checks under way, and those that succeeded. */
-  readonly #checks = new Map<string, Promise<boolean>>();
+  readonly #checks = new Map<string, Promise<Uint8Array | undefined>>();
   #waitingCount = 0;
 
   constructor(hashes: Hashes, random: Random) {
@@ -23,8 +23,8 @@ export class PasswordCheck {
     this.#key = random.fill(new Uint8Array(32));
   }
 
-  /** @throws {KvsError} `OVERLOADED`. */
-  async matches(password: string, verifier: ScramVerifier): Promise<boolean> {
+  /** SCRAM's client key of a right password; `undefined` for a wrong one. @throws {KvsError} `OVERLOADED`. */
+  async clientKeyOf(password: string, verifier: ScramVerifier): Promise<Uint8Array | undefined> {
     const parts = [verifier.storedKey, verifier.salt, encodeUtf8(password)];
     const id = encodeBase64(this.#hashes.hmacSha256(this.#key, ...parts));
     const known = this.#checks.get(id);
@@ -35,19 +35,19 @@ export class PasswordCheck {
     }
     const check = this.#derive(password, verifier);
     this.#checks.set(id, check);
-    if (!(await check)) this.#checks.delete(id);
+    if ((await check) === undefined) this.#checks.delete(id);
     else if (this.#checks.size > REMEMBERED_MAX) {
       this.#checks.delete(this.#checks.keys().next().value!);
     }
     return check;
   }
 
-  async #derive(password: string, verifier: ScramVerifier): Promise<boolean> {
+  async #derive(password: string, verifier: ScramVerifier): Promise<Uint8Array | undefined> {
     const hashes = this.#hashes;
     this.#waitingCount++;
     try {
-      const { storedKey } = scramKeys(hashes, await saltPassword(hashes, password, verifier));
-      return hashes.areEqual(storedKey, verifier.storedKey);
+      const keys = scramKeys(hashes, await saltPassword(hashes, password, verifier));
+      return hashes.areEqual(keys.storedKey, verifier.storedKey) ? keys.clientKey : undefined;
     } finally {
       this.#waitingCount--;
     }

@@ -6,7 +6,15 @@
  * 3. Samples are taken at multiples of the interval on the wall clock, so that those of all nodes line up.
  */
 import { type Clock } from "@kvs/env";
-import { type DataRequest, type NodeEvent, type NodeHistory, type NodeSample } from "@kvs/protocol";
+import {
+  type AuditPage,
+  type DataRequest,
+  type NodeEvent,
+  type NodeHistory,
+  type NodeSample,
+  type RequestOf,
+} from "@kvs/protocol";
+import { type AuditLog } from "../audit/audit-log.ts";
 import { type ClusterControl } from "../cluster-control.ts";
 import { ClusterEvents } from "./cluster-events.ts";
 import { type HealthReport } from "./health.ts";
@@ -24,6 +32,7 @@ export interface NodeMonitorDependencies {
   readonly cluster: ClusterControl;
   readonly health: () => Promise<HealthReport & { readonly version: string | undefined }>;
   readonly resourceUsage: (() => ResourceUsage) | undefined;
+  readonly audit?: AuditLog | undefined;
   /** Without it, the history stays empty and a sweep does nothing. */
   readonly keepsHistory: boolean;
 }
@@ -77,11 +86,18 @@ export class NodeMonitor {
   answer(request: DataRequest): unknown {
     if (request.type === "history") return this.history(request.after);
     if (request.type === "health") return this.#deps.health();
+    if (request.type === "auditRecords") return this.#searchAudit(request);
     if (request.type !== "backups") return undefined;
     const { cluster } = this.#deps;
     const node = cluster.status().nodeName;
     const overview = cluster.backupOverview?.();
     return overview?.then((known) => ({ node, ...known })) ?? { node, state: "off" };
+  }
+
+  async #searchAudit(request: RequestOf<"auditRecords">): Promise<AuditPage> {
+    const { audit, cluster } = this.#deps;
+    const found = (await audit?.search(request)) ?? { lines: [] };
+    return { node: cluster.status().nodeName, isOn: audit !== undefined, ...found };
   }
 }
 

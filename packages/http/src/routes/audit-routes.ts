@@ -1,0 +1,42 @@
+import { json } from "../reply.ts";
+import { type Route } from "../route.ts";
+import { FLAG, OBJECT, TEXT, choice, described, listOf, output } from "../schema.ts";
+
+export const AUDIT_ROUTES: readonly Route[] = [
+  {
+    name: "listAuditRecords",
+    at: "GET /audit",
+    summary: "Finds up to 100 records in a node's audit log, the newest first.",
+    requests: ["auditRecords"],
+    query: {
+      before: described(TEXT, "The `next` of an earlier answer."),
+      user: TEXT,
+      database: TEXT,
+      category: choice("login", "admin", "write", "read", "server"),
+      action: TEXT,
+      failed: described(FLAG, "Only failures and refusals."),
+    },
+    answers: {
+      200: output(
+        { node: TEXT, isOn: FLAG, records: listOf(OBJECT) },
+        {
+          next: described(
+            TEXT,
+            "Absent at the oldest record. An answer with few records or none may have it.",
+          ),
+        },
+      ),
+    },
+    takesNode: true,
+    async run(call) {
+      const { query } = call.asked;
+      const { before, user, database, category, action } = query as Record<
+        string,
+        string | undefined
+      >;
+      const filter = { before, user, database, category, action, failed: query["failed"] === true };
+      const { lines, ...page } = await call.execute({ type: "auditRecords", ...filter }, {});
+      return json({ ...page, records: lines.map((line): unknown => JSON.parse(line)) });
+    },
+  },
+];

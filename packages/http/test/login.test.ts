@@ -1,0 +1,142 @@
+import { createNodeEnvironment } from "@kvs/node";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import {
+  type Headers,
+  PASSWORD,
+  ROOT,
+  WITH_ROOT,
+  type World,
+  basic,
+  openEvents,
+  outcomeOf,
+  startWorld,
+} from "./world.ts";
+
+let world: World;
+let aheadMs = 0;
+
+const me = (who: Headers): Promise<string> => world.ask("GET /me", undefined, who).then(outcomeOf);
+const bearer = (text: string): Headers => ({ authorization: `Bearer ${text}` });
+
+async function logIn(name: string): Promise<Headers> {
+  return bearer((await world.ask("POST /login", undefined, basic(name))).body.token);
+}
+
+async function addUser(name: string): Promise<void> {
+  await world.ask(`PUT /users/${name}`, { password: PASSWORD, roles: ["write@shop"] }, ROOT);
+}
+
+beforeAll(async () => {
+  const real = createNodeEnvironment().clock;
+  const clock = new Proxy(real, {
+    get: (_, name) =>
+      name === "wallMs" ? () => real.wallMs() + aheadMs : Reflect.get(real, name)?.bind(real),
+  });
+  world = await startWorld({ ...WITH_ROOT, audit: { directory: "audit" } }, { clock });
+  await vi.waitFor(async () => expect(await me(ROOT)).toBe("200"), 60_000);
+});
+afterAll(() => world.close());
+
+test("a token has the rights of its user, and only a password earns one", async () => {
+  await addUser("ann");
+  const { body } = await world.ask("PUT /apiKeys/k", { roles: ["admin"] }, ROOT);
+
+  const token = await logIn("ann");
+
+  expect((await world.ask("GET /me", undefined, token)).body).toEqual({
+    type: "user",
+    name: "ann",
+    roles: ["write@shop"],
+  });
+  const outcomes = [
+    await world.ask("GET /users", undefined, token),
+    await world.ask("POST /login", undefined, token),
+    await world.ask("POST /login", undefined, bearer(body.key)),
+    await world.ask("POST /logout", undefined, ROOT),
+    await world.ask("POST /login", undefined, basic("ann", "wrong")),
+    await world.ask("POST /login"),
+  ].map(outcomeOf);
+  expect(outcomes).toEqual([
+    ...Array(4).fill("403 FORBIDDEN"),
+    ...Array(2).fill("401 UNAUTHENTICATED"),
+  ]);
+});
+
+test("a token with the claims of another is refused", async () => {
+  const [own, other] = await Promise.all(
+    ["ann", "root"].map(async (name) =>
+      (await world.ask("POST /login", undefined, basic(name))).body.token.split("."),
+    ),
+  );
+
+  expect(await me(bearer([other[0], ...own.slice(1)].join(".")))).toBe("401 UNAUTHENTICATED");
+  expect(await me(bearer("kvt_"))).toBe("401 UNAUTHENTICATED");
+});
+
+test.each([
+  ["a new password", "PATCH", { password: "another password" }],
+  ["disabling its user", "PATCH", { isDisabled: true }],
+  ["removing its user", "DELETE", undefined],
+])("a token ends with %s", async (why, method, change) => {
+  const name = why.replaceAll(" ", "-");
+  await addUser(name);
+  const token = await logIn(name);
+  expect(await me(token)).toBe("200");
+
+  await world.ask(`${method} /users/${name}`, change, ROOT);
+
+  expect(await me(token)).toBe("401 UNAUTHENTICATED");
+});
+
+test("a logout ends one token and its streams, and is recorded", async () => {
+  await addUser("bob");
+  const [ended, kept] = await Promise.all([logIn("bob"), logIn("bob")]);
+  const events = await openEvents(`${world.url}/databases/shop/changes`, ended);
+
+  await world.ask("POST /logout", undefined, ended);
+
+  expect([await me(ended), await me(kept)]).toEqual(["401 UNAUTHENTICATED", "200"]);
+  expect((await events.next()).value).toMatchObject({
+    event: "failure",
+    data: { error: { code: "UNAUTHENTICATED" } },
+  });
+  await expect
+    .poll(async () => (await world.ask("GET /audit?user=bob&action=logout", undefined, ROOT)).body)
+    .toMatchObject({
+      isOn: true,
+      records: [{ category: "login", method: "token", outcome: "ok" }],
+    });
+});
+
+test("many logouts bring no token back", async () => {
+  await addUser("eve");
+  const first = await logIn("eve");
+  await world.ask("POST /logout", undefined, first);
+
+  for (let count = 0; count < 101; count++)
+    await world.ask("POST /logout", undefined, await logIn("eve"));
+
+  expect([await me(first), await me(await logIn("eve"))]).toEqual(["401 UNAUTHENTICATED", "200"]);
+});
+
+test("the audit log needs its right, and records who was refused", async () => {
+  const refusal = await world.ask("GET /audit", undefined, basic("ann"));
+
+  expect(refusal.body.error.message).toContain("auditRecords");
+  await expect
+    .poll(
+      async () =>
+        (await world.ask("GET /audit?failed=true&action=auditRecords", undefined, ROOT)).body
+          .records,
+    )
+    .toMatchObject([{ user: "ann", outcome: "FORBIDDEN" }]);
+});
+
+test("a token expires after eight hours", async () => {
+  const token = await logIn("root");
+
+  aheadMs += 7 * 3_600_000;
+  expect(await me(token)).toBe("200");
+  aheadMs += 3_660_000;
+  expect(await me(token)).toBe("401 UNAUTHENTICATED");
+});

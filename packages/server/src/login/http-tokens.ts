@@ -1,0 +1,89 @@
+/**
+ * Tokens that stand for a password over HTTP, so that a browser need not keep the password. They have the form of those in
+ * login-token.ts, after the prefix `kvt_`.
+ *
+ * 1. They are signed with a key of their own, derived from the token key. A connection would outlive its token, so the wire
+ *    must not accept these long-lived ones.
+ * 2. Every node accepts a token until it expires, or its account gets another stamp.
+ * 3. A logout is remembered in memory, by each node that is told of it. A user's tokens differ in their expiry, which
+ *    therefore names one.
+ */
+import { encodeUtf8 } from "@kvs/codec";
+import { type Environment, hashesOf } from "@kvs/env";
+import { type Principal } from "@kvs/protocol";
+import { type TokenClaims, readToken, signToken } from "./login-token.ts";
+
+export const HTTP_TOKEN_PREFIX = "kvt_";
+/** A working day. A token earns no other, or a stolen one would never end. */
+const HTTP_TOKEN_MS = 8 * 3_600_000;
+/** Of one user. Beyond these, all tokens end that are not newer than the oldest logout. */
+const LOGOUTS_MAX = 100;
+
+interface Logouts {
+  /** Tokens that expire up to this time have ended. */
+  floorMs: number;
+  /** The expiries of the others that have ended, in ascending order. */
+  readonly expiries: number[];
+}
+
+export interface HttpToken {
+  readonly token: string;
+  readonly expiresAtMs: number;
+}
+
+export class HttpTokens {
+  readonly #environment: Environment;
+  /** By the name of the user. */
+  readonly #logouts = new Map<string, Logouts>();
+  #lastExpiryMs = 0;
+
+  constructor(environment: Environment) {
+    this.#environment = environment;
+  }
+
+  sign(tokenKey: Uint8Array, claims: Omit<TokenClaims, "expiresAtMs">): HttpToken {
+    const nowMs = Math.floor(this.#environment.clock.wallMs());
+    const expiresAtMs = Math.max(nowMs + HTTP_TOKEN_MS, this.#lastExpiryMs + 1);
+    this.#lastExpiryMs = expiresAtMs;
+    const text = signToken(hashesOf(this.#environment), this.#keyOf(tokenKey), {
+      ...claims,
+      expiresAtMs,
+    });
+    return { token: HTTP_TOKEN_PREFIX + text, expiresAtMs };
+  }
+
+  /** As `readToken`. */
+  read(tokenKey: Uint8Array, token: string): TokenClaims | undefined {
+    return readToken(
+      hashesOf(this.#environment),
+      this.#keyOf(tokenKey),
+      token.slice(HTTP_TOKEN_PREFIX.length),
+    );
+  }
+
+  /** Ends the token with which a principal has logged in. */
+  logOut(principal: Principal): void {
+    const nowMs = this.#environment.clock.wallMs();
+    for (const [name, { expiries }] of this.#logouts) {
+      if (expiries.at(-1)! <= nowMs) this.#logouts.delete(name);
+    }
+    if (this.isLoggedOut(principal)) return;
+    const logouts = this.#logouts.get(principal.name) ?? { floorMs: 0, expiries: [] };
+    this.#logouts.set(principal.name, logouts);
+    logouts.expiries.push(principal.expiresAtMs!);
+    logouts.expiries.sort((one, other) => one - other);
+    if (logouts.expiries.length > LOGOUTS_MAX) logouts.floorMs = logouts.expiries.shift()!;
+  }
+
+  isLoggedOut({ method, name, expiresAtMs = Infinity }: Principal): boolean {
+    const logouts = method === "token" ? this.#logouts.get(name) : undefined;
+    return (
+      logouts !== undefined &&
+      (expiresAtMs <= logouts.floorMs || logouts.expiries.includes(expiresAtMs))
+    );
+  }
+
+  #keyOf(tokenKey: Uint8Array): Uint8Array {
+    return hashesOf(this.#environment).hmacSha256(tokenKey, encodeUtf8("key of tokens for HTTP"));
+  }
+}
