@@ -17,6 +17,7 @@ export interface ServerOptions {
   readonly flags?: readonly string[];
   /** Whether it needs a login. Its first administrator is `ADMIN`. */
   readonly hasLogin?: boolean;
+  readonly hasAudit?: boolean;
 }
 
 export interface TestServer {
@@ -27,8 +28,8 @@ export interface TestServer {
   connect(database?: string): ReturnType<typeof connect>;
   /** Asks the HTTP API with all rights, as in `call("PUT /users/ada", { roles })`. @throws {Error} if it refuses. */
   call<T = unknown>(at: string, body?: unknown): Promise<T>;
-  /** Starts it again on its data and its port, after `process.stop()`. */
-  restart(): Promise<TestServer>;
+  /** Starts it again on its data and its port, after `process.stop()`, with further flags. */
+  restart(flags?: readonly string[]): Promise<TestServer>;
 }
 
 /** A folder that is removed after the servers that were started later have stopped. */
@@ -64,13 +65,14 @@ export async function startCluster(options: ServerOptions = {}): Promise<TestSer
 }
 
 async function startAt(folder: string, port: number, options: ServerOptions): Promise<TestServer> {
-  const { flags = [], hasLogin = false } = options;
+  const { flags = [], hasLogin = false, hasAudit = false } = options;
   const passwordFile = join(folder, "password");
   writeFileSync(passwordFile, ADMIN.password);
   const login = ["--first-admin", ADMIN.user, "--first-admin-password-file", passwordFile];
+  const audit = hasAudit ? ["--audit-dir", join(folder, "audit")] : [];
   const process = await ServerProcess.start({
     dataDir: join(folder, "data"),
-    flags: ["--port", String(port), ...(hasLogin ? login : []), ...flags],
+    flags: ["--port", String(port), ...(hasLogin ? login : []), ...audit, ...flags],
     spawned: (server) => onTestFinished(async () => void (await server.stop("SIGKILL"))),
   });
   const origin = `http://127.0.0.1:${port}`;
@@ -93,6 +95,6 @@ async function startAt(folder: string, port: number, options: ServerOptions): Pr
       if (!response.ok) throw new Error(`${at}: ${text}`);
       return (text === "" ? undefined : JSON.parse(text)) as T;
     },
-    restart: () => startAt(folder, port, options),
+    restart: (more = []) => startAt(folder, port, { ...options, flags: [...flags, ...more] }),
   };
 }

@@ -1,7 +1,7 @@
 import { ApiError, errorOfAnswer } from "./api-error.ts";
 import { type ServerEvent, readEvents } from "./server-events.ts";
 
-type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
+type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE" | "OPTIONS";
 
 export interface CallOptions<T = unknown> {
   /** Members that are `undefined` are left out. */
@@ -176,7 +176,7 @@ function failConnection(method: Method, signal: AbortSignal | undefined): never 
   throw new ApiError(0, {
     code: "UNREACHABLE",
     message: "the server does not answer; check that it is running",
-    outcome: method === "GET" ? "none" : "unknown",
+    outcome: method === "GET" || method === "OPTIONS" ? "none" : "unknown",
     retryable: true,
   });
 }

@@ -12,7 +12,8 @@ export interface Caller {
 export interface Session {
   readonly api: Api;
   readonly caller: Caller;
-  readonly logOut: () => void;
+  /** Absent if there is no login to end. */
+  readonly logOut: (() => void) | undefined;
 }
 
 export const SessionContext = createContext<Session | undefined>(undefined);

@@ -1,22 +1,56 @@
 import { type VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { Api } from "../api/api.ts";
-import { type Caller, type Session, SessionContext } from "../api/session.ts";
+import { SessionContext } from "../api/session.ts";
+import { Button } from "../ui/button.tsx";
 import { Loading } from "../ui/loaded.tsx";
 import { ErrorNotice } from "../ui/notice.tsx";
 import { Frame } from "./frame.tsx";
+import { Entrance, LoginPage } from "./login-page.tsx";
+import { useLogin } from "./login-state.ts";
 
+/** The frame, or what stands between the user and it. */
 export function App(): VNode {
-  const [session, setSession] = useState<Session>();
-  const [error, setError] = useState<unknown>();
-  useEffect(() => {
-    const api = new Api({ base: new URL("v1", location.href).href });
-    api.get<Caller>("/me").then((caller) => setSession({ api, caller, logOut() {} }), setError);
-  }, []);
-  if (session === undefined)
-    return error === undefined ? <Loading /> : <ErrorNotice error={error} />;
+  const { state, login } = useLogin();
+  const retry = <Button onClick={() => void login.start()}>Try again</Button>;
+  switch (state.type) {
+    case "starting":
+      return <Loading />;
+    case "failed":
+      return (
+        <Entrance title="The console cannot start">
+          <ErrorNotice error={state.error} />
+          {retry}
+        </Entrance>
+      );
+    case "foreign":
+      return (
+        <Entrance title="Allow this address">
+          <p>
+            The server trusts a page only at an IP address, at <code>localhost</code>, or at an
+            address in the setting <code>network.allowed_origins</code>. Restart it with this flag,
+            or add the address to that list:
+          </p>
+          <pre class="card">--allowed-origins {location.origin}</pre>
+          {retry}
+        </Entrance>
+      );
+    case "needsLink":
+      return (
+        <Entrance title="Open the link from your terminal">
+          <p>
+            <code>kvsctl console</code> prints a link that works once, and a new one after each use.
+            Open the last link that it has printed.
+          </p>
+        </Entrance>
+      );
+    case "needsLogin":
+      return (
+        <LoginPage hasEnded={state.hasEnded} logIn={(credentials) => login.logIn(credentials)} />
+      );
+    case "ready":
+      break;
+  }
   return (
-    <SessionContext.Provider value={session}>
+    <SessionContext.Provider value={state.session}>
       <Frame />
     </SessionContext.Provider>
   );

@@ -112,9 +112,7 @@ function Account(): VNode {
         label={`Use the ${other} theme`}
         onClick={() => chooseTheme(other)}
       />
-      {caller.type !== "anonymous" && (
-        <Button kind="quiet" icon="log-out" label="Log out" onClick={logOut} />
-      )}
+      {logOut && <Button kind="quiet" icon="log-out" label="Log out" onClick={logOut} />}
     </div>
   );
 }

@@ -1,6 +1,6 @@
 import { render } from "preact";
 import { App } from "./app.tsx";
-import { applyTheme, storedTheme } from "./theme.ts";
+import { startTheme } from "./theme.ts";
 
-applyTheme(storedTheme());
+startTheme();
 render(<App />, document.querySelector("#console")!);

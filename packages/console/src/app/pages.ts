@@ -43,6 +43,24 @@ const ACCESS: readonly PageEntry[] = [
     icon: "user",
     load: async () => (await import("../pages/access/users-page.tsx")).UsersPage,
   },
+  {
+    name: "roles",
+    title: "Roles",
+    icon: "shield",
+    load: async () => (await import("../pages/access/roles-page.tsx")).RolesPage,
+  },
+  {
+    name: "api-keys",
+    title: "API keys",
+    icon: "key",
+    load: async () => (await import("../pages/access/keys-page.tsx")).KeysPage,
+  },
+  {
+    name: "audit",
+    title: "Audit log",
+    icon: "list",
+    load: async () => (await import("../pages/access/audit-page.tsx")).AuditPage,
+  },
 ];
 
 export const PAGE_GROUPS: Readonly<Record<string, readonly PageEntry[]>> = {

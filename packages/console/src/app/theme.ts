@@ -7,12 +7,17 @@ export type Theme = "light" | "dark";
 const SYSTEM = "(prefers-color-scheme: dark)";
 const CHANGED = "themechange";
 
-export function storedTheme(): Theme {
+export function startTheme(): void {
+  applyTheme(storedTheme());
+  matchMedia(SYSTEM).addEventListener("change", () => applyTheme(storedTheme()));
+}
+
+function storedTheme(): Theme {
   const stored = readStored("localStorage", "theme");
   return stored === "light" || stored === "dark" ? stored : systemTheme();
 }
 
-export function applyTheme(theme: Theme): void {
+function applyTheme(theme: Theme): void {
   document.documentElement.dataset["theme"] = theme;
   dispatchEvent(new Event(CHANGED));
 }
@@ -27,11 +32,10 @@ export function chooseTheme(theme: Theme): void {
 export function useTheme(): Theme {
   const [theme, setTheme] = useState(presentTheme);
   useEffect(() => {
-    const stop = new AbortController();
-    const { signal } = stop;
-    addEventListener(CHANGED, () => setTheme(presentTheme()), { signal });
-    matchMedia(SYSTEM).addEventListener("change", () => applyTheme(storedTheme()), { signal });
-    return () => stop.abort();
+    const follow = (): void => setTheme(presentTheme());
+    addEventListener(CHANGED, follow);
+    follow();
+    return () => removeEventListener(CHANGED, follow);
   }, []);
   return theme;
 }

@@ -1,4 +1,4 @@
-import { type ComponentChildren, type VNode } from "preact";
+import { type ComponentChildren, type InputHTMLAttributes, type VNode } from "preact";
 import { useId } from "preact/hooks";
 
 interface FieldProps<T> {
@@ -21,19 +21,18 @@ export interface TextFieldProps extends FieldProps<string> {
 }
 
 export function TextField(props: TextFieldProps): VNode {
-  const { label, isLabelHidden, hint, onValue, type = "text", ...rest } = props;
+  const { label, isLabelHidden, hint, onValue, ...rest } = props;
   const id = useId();
   return (
     <Labelled id={id} label={label} isLabelHidden={isLabelHidden} hint={hint}>
       <input
         id={id}
-        type={type}
         aria-describedby={hint === undefined ? undefined : `${id}-hint`}
         autocomplete="off"
         autocapitalize="off"
         spellcheck={false}
         onInput={(event) => onValue(event.currentTarget.value)}
-        {...rest}
+        {...(rest as InputHTMLAttributes)}
       />
     </Labelled>
   );
