@@ -149,6 +149,8 @@ export class LogShipper {
     try {
       if (!this.#isConnected) {
         [packed, this.#series] = [undefined, new Map()];
+        // It is set first, so that a `reconnect` during any of the waits below holds for the next call.
+        this.#isConnected = true;
         await this.#connect();
         this.#checkedMs = environment.clock.monotonicMs();
       }
@@ -239,7 +241,6 @@ export class LogShipper {
 
   #advance(head: LogHead): void {
     this.#head = { ...head, writerId: this.writerId };
-    this.#isConnected = true;
     this.#deps.source.release(head.lastTs);
   }
 
