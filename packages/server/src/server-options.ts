@@ -89,8 +89,15 @@ export interface PeerListener {
   /** Whether connections at this path are those of nodes. */
   isPeerPath(path: string): boolean;
   /** Takes one, in the turn in which it was handed out. */
-  acceptPeer(connection: Connection): void;
+  acceptPeer(connection: Connection, guard?: JoinGuard): void;
 }
+
+/**
+ * Runs the attempt of the named node to join, and throttles and audits wrong tokens as failed logins.
+ *
+ * @throws {KvsError} `RATE_LIMITED`; what `join` throws.
+ */
+export type JoinGuard = (name: string, join: () => Promise<void>) => Promise<void>;
 
 /** Every limit is a positive integer. */
 export interface ServerLimits {

@@ -418,7 +418,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       },
       connection: (connection) => {
         if (connection.path !== WIRE_PATH) {
-          this.#peers!.acceptPeer(connection);
+          this.#peers!.acceptPeer(connection, this.#logins.joinGuard(connection));
           return;
         }
         this.#metrics.connections.add();

@@ -8,7 +8,14 @@
  * 4. Every refusal is counted and logged here. The listener logs a success, once it knows what came of it.
  */
 import { encodeUtf8 } from "@kvs/codec";
-import { type Environment, type KvsError, hashesOf, isKvsError, sleep } from "@kvs/env";
+import {
+  type Connection,
+  type Environment,
+  type KvsError,
+  hashesOf,
+  isKvsError,
+  sleep,
+} from "@kvs/env";
 import {
   type ClusterStatus,
   type Principal,
@@ -24,6 +31,8 @@ import {
 } from "@kvs/protocol";
 import { type Accounts, type UserAccount } from "../access/account-view.ts";
 import { type AuditSink } from "../audit/audit-sink.ts";
+import { plainAddress } from "../limits/networks.ts";
+import type { JoinGuard } from "../server-options.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { FirstAdministrator, verifierOf } from "./first-administrator.ts";
 import { type HttpToken, HttpTokens } from "./http-tokens.ts";
@@ -238,6 +247,30 @@ export class Logins {
       this.#throttle.failed(origin.address);
       throw this.log.refused(origin, claim, error);
     }
+  }
+
+  /** Counts a wrong join token on a node's own connection as a failed login of its address. */
+  joinGuard({ id, remote, identity, path }: Connection): JoinGuard {
+    const address = plainAddress(remote.host);
+    const origin: Origin = {
+      connection: id,
+      address,
+      identity,
+      action: "login",
+      details: { path },
+    };
+    return async (name, join) => {
+      const claim: Claim = { type: "node", name, method: "join" };
+      this.#checkThrottle(origin, claim);
+      try {
+        await join();
+      } catch (error) {
+        if (!isKvsError(error, "BAD_JOIN_TOKEN", "JOIN_TOKEN_EXPIRED", "JOIN_TOKEN_USED"))
+          throw error;
+        this.#throttle.failed(address);
+        throw this.log.refused(origin, claim, error);
+      }
+    };
   }
 
   /** The user of a valid token; `undefined` for any other text. */

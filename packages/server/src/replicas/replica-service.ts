@@ -14,6 +14,7 @@ import { type NodeFile } from "../replication/node-file.ts";
 import { type ReplicaAccess } from "../replication/replica-access.ts";
 import { ReplicatedDatabase } from "../replication/replicated-database.ts";
 import { type Roster } from "../replication/roster.ts";
+import type { JoinGuard } from "../server-options.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { type FedReplica, type FeedingMember, chooseSources } from "./choose-sources.ts";
 import {
@@ -175,7 +176,7 @@ export class ReplicaService {
   }
 
   /** Takes the connection of a replica, in the turn in which it was handed out. */
-  accept(connection: Connection): void {
+  accept(connection: Connection, guard: JoinGuard = (_, join) => join()): void {
     const { clock } = this.#deps.environment;
     const expectReport = (): void => {
       this.#connections.get(connection)?.cancel();
@@ -191,7 +192,7 @@ export class ReplicaService {
         if (report === undefined || isProven === false) return connection.close("discard");
         isAnswering = true;
         expectReport();
-        void this.#answer(report, told).then((answer) => {
+        void this.#answer(report, told, guard).then((answer) => {
           isAnswering = false;
           if (!this.#connections.has(connection)) return;
           const hasRoom = connection.send(encodeMessage(answer));
@@ -221,10 +222,14 @@ export class ReplicaService {
   }
 
   /** @param told What was last sent over this connection. */
-  async #answer(report: ReplicaReport, told: { cluster: string }): Promise<LeaderAnswer> {
+  async #answer(
+    report: ReplicaReport,
+    told: { cluster: string },
+    guard: JoinGuard,
+  ): Promise<LeaderAnswer> {
     try {
       if (!this.#deps.isLeading()) throw this.#notLeader();
-      await this.#take(report);
+      await this.#take(report, guard);
     } catch (error) {
       if (!isKvsError(error)) throw error;
       const reason = withoutCode(error);
@@ -250,7 +255,7 @@ export class ReplicaService {
     };
   }
 
-  async #take(report: ReplicaReport): Promise<void> {
+  async #take(report: ReplicaReport, guard: JoinGuard): Promise<void> {
     const { replica, state } = report;
     const key = keyOf(replica);
     const isOwn = (entry: ReplicaEntry): boolean => keyOf(entry) === key;
@@ -260,7 +265,7 @@ export class ReplicaService {
     const entry = this.list.replicas.find(isOwn);
     this.#note(report, entry?.source);
     const isListed = entry !== undefined && textOf(entry) === textOf(replica);
-    if (!isListed || replica.newestFormat < this.#deps.format()) await this.#enter(report);
+    if (!isListed || replica.newestFormat < this.#deps.format()) await this.#enter(report, guard);
     if (!isListed || entry.source === "") await this.#update(); // so that the answer names a source
   }
 
@@ -275,9 +280,11 @@ export class ReplicaService {
     this.#heard.set(keyOf(replica), { atMs, report, wellMs });
   }
 
-  async #enter({ replica, token }: ReplicaReport): Promise<void> {
+  async #enter({ replica, token }: ReplicaReport, guard: JoinGuard): Promise<void> {
     try {
-      await this.#register.enter(replica, token, (other) => this.#isAlive(other));
+      await guard(replica.name, () =>
+        this.#register.enter(replica, token, (other) => this.#isAlive(other)),
+      );
     } catch (error) {
       this.#heard.delete(keyOf(replica));
       throw error;

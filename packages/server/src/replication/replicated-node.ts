@@ -56,6 +56,7 @@ import { type StorageFigures } from "../observe/storage-metrics.ts";
 import { listsReplica } from "../replicas/replica-list.ts";
 import { REPLICA_PATH } from "../replicas/replica-messages.ts";
 import { type ReplicaService, serveReplicas } from "../replicas/replica-service.ts";
+import type { JoinGuard } from "../server-options.ts";
 import { Fence } from "../standby/fence.ts";
 import type { PrimaryParts } from "../standby/primary-site.ts";
 import { type SiteControl } from "../standby/site-control.ts";
@@ -291,8 +292,8 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   }
 
   /** Takes a connection that another node opened, in the turn in which it was handed out. */
-  acceptPeer(connection: Connection): void {
-    if (connection.path === REPLICA_PATH) this.#replicas.accept(connection);
+  acceptPeer(connection: Connection, guard?: JoinGuard): void {
+    if (connection.path === REPLICA_PATH) this.#replicas.accept(connection, guard);
     else this.#deps.transport.accept(connection);
   }
 

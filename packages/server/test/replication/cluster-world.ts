@@ -13,6 +13,7 @@ import {
   type ReplicatedNodeOptions,
 } from "../../src/replication/replicated-node.ts";
 import { type ClusterRecovery, recoverCluster } from "../../src/replication/recover-cluster.ts";
+import { type ServerOptions } from "../../src/server-options.ts";
 import { Server } from "../../src/server.ts";
 import { type NetworkTls } from "../../src/tls/network-tls.ts";
 import { amongNodes } from "../../src/tls/node-network.ts";
@@ -23,6 +24,7 @@ export interface ClusterWorldOptions extends Partial<SimulationOptions> {
   readonly names?: readonly string[];
   readonly store?: Partial<StoreOptions>;
   readonly raft?: ReplicatedNodeOptions["raft"];
+  readonly audit?: ServerOptions["audit"];
   readonly logBytesMax?: number;
   readonly followerHoldBytes?: number;
   readonly timing?: ReplicatedNodeOptions["timing"];
@@ -111,6 +113,7 @@ export async function withNodes(
     older,
     backup,
     tls: tlsOf,
+    audit,
     ...simulationOptions
   } = options;
   const simulation = new Simulation({ seed: 1, ...simulationOptions });
@@ -150,6 +153,7 @@ export async function withNodes(
       nodeId: node.name,
       insecure: true,
       tls: who.tls,
+      audit,
     });
     nodes.set(host, node);
   };
