@@ -11,7 +11,20 @@ export interface PageEntry {
   readonly load: () => Promise<ComponentType>;
 }
 
-const DATA: readonly PageEntry[] = [];
+const DATA: readonly PageEntry[] = [
+  {
+    name: "data",
+    title: "Databases",
+    icon: "database",
+    load: async () => (await import("../pages/data/data-page.tsx")).DataPage,
+  },
+  {
+    name: "import",
+    title: "Import",
+    icon: "upload",
+    load: async () => (await import("../pages/data/import-form.tsx")).ImportPage,
+  },
+];
 
 const QUERIES: readonly PageEntry[] = [];
 

@@ -1,0 +1,123 @@
+/** What the lists of databases and of collections share. */
+import { type VNode } from "preact";
+import { useState } from "preact/hooks";
+import { type Api, path } from "../../api/api.ts";
+import { collectionPath } from "../../api/documents.ts";
+import { hrefOf, navigate } from "../../app/route.ts";
+import { Button } from "../../ui/button.tsx";
+import { FormDialog } from "../../ui/dialog.tsx";
+import { TextField } from "../../ui/field.tsx";
+import { formatBytes, formatCount } from "../../ui/format.ts";
+import { type Column } from "../../ui/table.tsx";
+
+/** The server's estimate reads so many documents of a collection, and is exact for a smaller one. */
+const SAMPLE_DOCUMENTS = 1000;
+const ROWS_STEP = 100;
+
+interface Sizes {
+  readonly documentCount: number;
+  readonly documentBytes: number;
+  readonly indexBytes: Readonly<Record<string, number>>;
+}
+
+export interface Described {
+  readonly name: string;
+  readonly options: { readonly viewOn?: string };
+  readonly sizes?: Sizes;
+  readonly isEstimate: boolean;
+}
+
+export async function listCollections(
+  api: Api,
+  database: string,
+  sizes: "estimated" | "counted",
+  signal: AbortSignal,
+): Promise<Described[]> {
+  const list = await api.get<Described[]>(path`/databases/${database}/collections`, {
+    query: { sizes },
+    signal,
+  });
+  const isEstimate = (each: Described): boolean =>
+    sizes === "estimated" && (each.sizes?.documentCount ?? 0) >= SAMPLE_DOCUMENTS;
+  return list.map((each) => ({ ...each, isEstimate: isEstimate(each) }));
+}
+
+/** Each figure is the sum over the collections of a row. It is left out if that of one collection is hidden from the role. */
+export function sizeColumns<Row>(
+  collectionsOf: (row: Row) => readonly Described[] | undefined,
+): Column<Row>[] {
+  const column = (
+    title: string,
+    pick: (sizes: Sizes) => number[],
+    format: (sum: number) => string,
+  ): Column<Row> => ({
+    title,
+    kind: "number",
+    cell(row) {
+      const all = collectionsOf(row);
+      if (all === undefined || all.some(({ sizes }) => sizes === undefined)) return "";
+      const sum = all.flatMap(({ sizes }) => pick(sizes!)).reduce((one, other) => one + other, 0);
+      if (!all.some(({ isEstimate }) => isEstimate)) return format(sum);
+      return <span title="An estimate">≈ {format(Number(sum.toPrecision(2)))}</span>;
+    },
+  });
+  return [
+    column("Documents", ({ documentCount }) => [documentCount], formatCount),
+    column("Data size", ({ documentBytes }) => [documentBytes], formatBytes),
+    column("Index size", ({ indexBytes }) => Object.values(indexBytes), formatBytes),
+  ];
+}
+
+interface Shown<T> {
+  readonly items: readonly T[];
+  readonly leftCount: number;
+  readonly showMore: () => void;
+}
+
+/** The beginning of a list that may be long. */
+export function useShown<T>(all: readonly T[]): Shown<T> {
+  const [count, setCount] = useState(ROWS_STEP);
+  return {
+    items: all.slice(0, count),
+    leftCount: all.length - count,
+    showMore: () => setCount(count + ROWS_STEP),
+  };
+}
+
+export function ShowMore({ shown }: { readonly shown: Shown<unknown> }): VNode | null {
+  if (shown.leftCount <= 0) return null;
+  return <Button onClick={shown.showMore}>Show more ({formatCount(shown.leftCount)} left)</Button>;
+}
+
+/** Without a database it asks for one: a database exists as long as it holds something. */
+export function NewCollection(props: {
+  readonly database?: string;
+  readonly onClose: () => void;
+}): VNode {
+  const [database, setDatabase] = useState(props.database ?? "");
+  const [collection, setCollection] = useState("");
+  const isNew = props.database === undefined;
+  const name = { database: database.trim(), collection: collection.trim() };
+  return (
+    <FormDialog
+      title={isNew ? "New database" : "New collection"}
+      action="Create"
+      canSubmit={name.database !== "" && name.collection !== ""}
+      onClose={props.onClose}
+      onSubmit={async (api) => {
+        const { status } = await api.call("PUT", collectionPath(name));
+        if (status !== 201)
+          throw new Error(`${name.database} has a collection of this name already`);
+        navigate(hrefOf(["data", name.database, name.collection]));
+      }}
+    >
+      {isNew && <TextField label="Database" value={database} onValue={setDatabase} />}
+      <TextField
+        label="Collection"
+        hint={isNew ? "A database begins with its first collection." : undefined}
+        value={collection}
+        onValue={setCollection}
+      />
+    </FormDialog>
+  );
+}

@@ -1,0 +1,54 @@
+import { type ComponentType, type VNode } from "preact";
+import { type CollectionName } from "../../api/documents.ts";
+import { changeQuery, hrefOf, useRoute } from "../../app/route.ts";
+import { Page } from "../../ui/page.tsx";
+import { Tabs } from "../../ui/tabs.tsx";
+import { DocumentsTab } from "./documents-tab.tsx";
+import { LazyView } from "./lazy-view.tsx";
+
+interface Tab {
+  /** The value of `tab` in the URL. */
+  readonly id: string;
+  readonly title: string;
+  readonly load?: () => Promise<ComponentType<CollectionName>>;
+}
+
+const TABS: readonly Tab[] = [
+  { id: "documents", title: "Documents" },
+
+  {
+    id: "changes",
+    title: "Changes",
+    load: async () => (await import("./changes-tab.tsx")).ChangesTab,
+  },
+  {
+    id: "import",
+    title: "Import",
+    load: async () => (await import("./import-form.tsx")).ImportForm,
+  },
+];
+
+export function CollectionPage(name: CollectionName): VNode {
+  const chosen = useRoute().query.get("tab");
+  const tab = TABS.find(({ id }) => id === chosen) ?? TABS[0]!;
+  const parents = [
+    { title: "Databases", href: hrefOf(["data"]) },
+    { title: name.database, href: hrefOf(["data", name.database]) },
+  ];
+  return (
+    <Page title={name.collection} parents={parents}>
+      <Tabs
+        label="Views of the collection"
+        tabs={TABS}
+        selected={tab.id}
+        onSelect={(id) => changeQuery({ tab: id })}
+      >
+        {tab.load === undefined ? (
+          <DocumentsTab {...name} />
+        ) : (
+          <LazyView load={tab.load} props={name} />
+        )}
+      </Tabs>
+    </Page>
+  );
+}

@@ -1,0 +1,162 @@
+import { type VNode } from "preact";
+import { useState } from "preact/hooks";
+import { collectionPath } from "../../api/documents.ts";
+import { useLoad } from "../../api/use-load.ts";
+import { hrefOf, navigate, useRoute } from "../../app/route.ts";
+import { Badge } from "../../ui/badge.tsx";
+import { Button } from "../../ui/button.tsx";
+import { Confirmation } from "../../ui/dialog.tsx";
+import { EmptyState } from "../../ui/empty-state.tsx";
+import { Loaded } from "../../ui/loaded.tsx";
+import { Page } from "../../ui/page.tsx";
+import { Table } from "../../ui/table.tsx";
+import { Tabs } from "../../ui/tabs.tsx";
+import {
+  type Described,
+  NewCollection,
+  ShowMore,
+  listCollections,
+  sizeColumns,
+  useShown,
+} from "./catalog.tsx";
+import { ChangesTab } from "./changes-tab.tsx";
+import { KeysTab } from "./keys-tab.tsx";
+import { LazyView } from "./lazy-view.tsx";
+
+interface DatabaseName {
+  readonly database: string;
+}
+
+const loadImport = async () => (await import("./import-form.tsx")).ImportForm;
+
+const TABS = [
+  { id: "collections", title: "Collections", View: CollectionsTab },
+  { id: "keys", title: "Keys", View: KeysTab },
+  { id: "changes", title: "Changes", View: ChangesTab },
+  {
+    id: "import",
+    title: "Import",
+    View: (name: DatabaseName) => <LazyView load={loadImport} props={name} />,
+  },
+];
+
+export function DatabasePage({ database }: DatabaseName): VNode {
+  const chosen = useRoute().query.get("tab");
+  const { id, View } = TABS.find((tab) => tab.id === chosen) ?? TABS[0]!;
+  return (
+    <Page title={database} parents={[{ title: "Databases", href: hrefOf(["data"]) }]}>
+      <Tabs
+        label="Views of the database"
+        tabs={TABS}
+        selected={id}
+        onSelect={(tab) => navigate(hrefOf(["data", database], { tab }))}
+      >
+        <View database={database} />
+      </Tabs>
+    </Page>
+  );
+}
+
+function CollectionsTab({ database }: DatabaseName): VNode {
+  const [sizes, setSizes] = useState<"estimated" | "counted">("estimated");
+  const collections = useLoad(
+    (api, signal) => listCollections(api, database, sizes, signal),
+    [database, sizes],
+  );
+  const [isCreating, setCreating] = useState(false);
+  const [search, setSearch] = useState("");
+  const found = collections.value?.filter(({ name }) =>
+    name.toLowerCase().includes(search.trim().toLowerCase()),
+  );
+  return (
+    <>
+      <div class="row">
+        <div class="grow field">
+          <input
+            type="search"
+            aria-label="Find a collection"
+            placeholder="Find a collection"
+            value={search}
+            onInput={(event) => setSearch(event.currentTarget.value)}
+          />
+        </div>
+        {collections.value?.some(({ isEstimate }) => isEstimate) === true && (
+          <Button onClick={() => setSizes("counted")}>Count exactly</Button>
+        )}
+        <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
+          New collection
+        </Button>
+      </div>
+      <Loaded load={collections}>
+        {(all) =>
+          all.length > 0 ? (
+            <Collections database={database} collections={found!} onChange={collections.reload} />
+          ) : (
+            <EmptyState icon="table" title="This database has no collections">
+              Create one, or import a file.
+            </EmptyState>
+          )
+        }
+      </Loaded>
+      {isCreating && <NewCollection database={database} onClose={() => setCreating(false)} />}
+    </>
+  );
+}
+
+function Collections(
+  props: DatabaseName & { collections: readonly Described[]; onChange: () => void },
+): VNode {
+  const { database, onChange } = props;
+  const shown = useShown(props.collections);
+  const [dropped, setDropped] = useState<string>();
+  const link = ({ name, options }: Described): VNode => (
+    <>
+      <a href={hrefOf(["data", database, name])}>{name}</a>{" "}
+      {options.viewOn !== undefined && <Badge>view</Badge>}
+    </>
+  );
+  return (
+    <>
+      <Table
+        label="Collections"
+        rows={shown.items}
+        keyOf={({ name }) => name}
+        empty={<EmptyState icon="search" title="No collection has such a name" />}
+        columns={[
+          { title: "Name", kind: "wide", cell: link },
+          ...sizeColumns((row: Described) =>
+            row.options.viewOn === undefined ? [row] : undefined,
+          ),
+          {
+            title: "Actions",
+            kind: "actions",
+            cell: ({ name }) => (
+              <Button
+                isSmall
+                kind="quiet"
+                icon="trash"
+                label={`Drop ${name}`}
+                onClick={() => setDropped(name)}
+              />
+            ),
+          },
+        ]}
+      />
+      <ShowMore shown={shown} />
+      {dropped !== undefined && (
+        <Confirmation
+          title="Drop the collection"
+          action="Drop"
+          typed={dropped}
+          onClose={() => setDropped(undefined)}
+          onSubmit={(api) =>
+            api.delete(collectionPath({ database, collection: dropped })).then(onChange)
+          }
+        >
+          This removes <strong>{dropped}</strong> from {database}, with its documents and indexes,
+          and cannot be undone.
+        </Confirmation>
+      )}
+    </>
+  );
+}

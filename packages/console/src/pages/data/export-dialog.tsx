@@ -1,0 +1,154 @@
+import { type AnyDocument, toJson } from "@kvs/codec";
+import { CsvWriter, columnsOf } from "@kvs/transfer";
+import { type VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { type Api, type Page } from "../../api/api.ts";
+import {
+  type CollectionName,
+  collectionPath,
+  exactAnswer,
+  exactBody,
+  stoppable,
+} from "../../api/documents.ts";
+import { useAction } from "../../api/use-action.ts";
+import { Button } from "../../ui/button.tsx";
+import { Dialog } from "../../ui/dialog.tsx";
+import { SelectField } from "../../ui/field.tsx";
+import { formatCount } from "../../ui/format.ts";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { type Query } from "./query-bar.tsx";
+
+const FORMATS = [
+  {
+    value: "jsonl",
+    title: "JSON Lines",
+    hint: "It keeps every type, and the console and kvsctl import it.",
+  },
+  {
+    value: "canonical",
+    title: "JSON Lines in canonical Extended JSON",
+    hint: "For MongoDB's tools.",
+  },
+  {
+    value: "csv",
+    title: "CSV",
+    hint: "For spreadsheets. A text that looks like a formula gets an apostrophe in front.",
+  },
+] as const;
+
+type Format = (typeof FORMATS)[number]["value"];
+
+/** So much text becomes one `Blob`, which a browser can keep on its disk. */
+const PART_CHARACTERS = 1 << 20;
+
+interface ExportProps {
+  readonly name: CollectionName;
+  readonly query: Query;
+  readonly onClose: () => void;
+}
+
+export function ExportDialog({ name, query, onClose }: ExportProps): VNode {
+  const [format, setFormat] = useState<Format>("jsonl");
+  const [progress, setProgress] = useState("");
+  const [losses, setLosses] = useState({ count: 0, first: "" });
+  const [stop] = useState(() => new AbortController());
+  useEffect(() => () => stop.abort(), []);
+  const run = useAction(async (api) => {
+    const lost = { count: 0, first: "" };
+    const onLoss = (text: string): void => {
+      if (lost.count++ === 0) lost.first = text.replace(/ \(--.*\)$/, "");
+    };
+    let exported = 0;
+    const blob = await stoppable(api, stop.signal, (comment) => {
+      const body = exactBody({ ...query, comment, pageSize: 1000 });
+      const documents = (doing: string): AsyncIterable<AnyDocument> =>
+        documentsOf(api, `${collectionPath(name)}/find`, { body, signal: stop.signal }, (count) =>
+          setProgress(`${doing}: ${formatCount((exported = count))} documents`),
+        );
+      return blobOf(linesOf(format, documents, onLoss));
+    }).finally(() => setProgress(""));
+    download(blob, `${name.collection}.${format === "csv" ? "csv" : "jsonl"}`);
+    setProgress(`Exported ${formatCount(exported)} ${exported === 1 ? "document" : "documents"}.`);
+    setLosses(lost);
+  });
+  return (
+    <Dialog title={`Export ${name.collection}`} onClose={onClose}>
+      <p>The file gets all documents that the query finds, with its sort and its projection.</p>
+      <SelectField
+        label="Format"
+        options={FORMATS}
+        hint={FORMATS.find(({ value }) => value === format)!.hint}
+        value={format}
+        onValue={setFormat}
+        disabled={run.isBusy}
+      />
+      {progress !== "" && <Notice kind={run.isBusy ? "info" : "success"}>{progress}</Notice>}
+      {losses.count > 0 && (
+        <Notice kind="warning">
+          {losses.first}
+          {losses.count > 1 && `; ${formatCount(losses.count)} such cases in all`}.
+        </Notice>
+      )}
+      <ErrorNotice error={run.error} />
+      <div class="dialog-buttons">
+        <Button onClick={onClose}>{run.isBusy ? "Cancel" : "Done"}</Button>
+        <Button kind="primary" icon="download" isBusy={run.isBusy} onClick={() => run.run()}>
+          Export
+        </Button>
+      </div>
+    </Dialog>
+  );
+}
+
+async function* documentsOf(
+  api: Api,
+  to: string,
+  options: { body: string; signal: AbortSignal },
+  onCount: (count: number) => void,
+): AsyncGenerator<AnyDocument> {
+  let count = 0;
+  for await (const { items } of api.pages("POST", to, {
+    ...exactAnswer<Page<AnyDocument>>(),
+    ...options,
+  })) {
+    onCount((count += items.length));
+    yield* items;
+  }
+}
+
+/** CSV takes two runs of the query: its first line names the fields of all documents. */
+async function* linesOf(
+  format: Format,
+  documents: (doing: string) => AsyncIterable<AnyDocument>,
+  onLoss: (text: string) => void,
+): AsyncGenerator<string> {
+  if (format === "csv") {
+    const writer = new CsvWriter(await columnsOf(documents("Finding the columns")), false, onLoss);
+    yield `${writer.header()}\r\n`;
+    for await (const document of documents("Writing")) yield `${writer.record(document)}\r\n`;
+    return;
+  }
+  const form = format === "canonical" ? format : undefined;
+  for await (const document of documents("Writing")) yield `${toJson(document, form)}\n`;
+}
+
+async function blobOf(lines: AsyncIterable<string>): Promise<Blob> {
+  const parts: Blob[] = [];
+  let text = "";
+  for await (const line of lines) {
+    text += line;
+    if (text.length < PART_CHARACTERS) continue;
+    parts.push(new Blob([text]));
+    text = "";
+  }
+  return new Blob([...parts, text], { type: "application/octet-stream" });
+}
+
+function download(blob: Blob, name: string): void {
+  const link = Object.assign(document.createElement("a"), {
+    href: URL.createObjectURL(blob),
+    download: name,
+  });
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}

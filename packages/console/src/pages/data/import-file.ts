@@ -1,0 +1,280 @@
+/** Reads a file of the browser with `@kvs/transfer`, and stores its records through the HTTP API. */
+import {
+  type AnyDocument,
+  type DocumentValue,
+  encodeValueKey,
+  memberOf,
+  toHex,
+  utf8Length,
+} from "@kvs/codec";
+import { KvsError } from "@kvs/env";
+import {
+  type Column,
+  type ExistingPolicy,
+  type ImportTarget,
+  Importer,
+  KnownMembers,
+  type SourceRecord,
+  type SourceWishes,
+  type Tally,
+  readSource,
+} from "@kvs/transfer";
+import { isApiError } from "../../api/api-error.ts";
+import { type Api, type Page } from "../../api/api.ts";
+import {
+  type CollectionName,
+  collectionPath,
+  exactAnswer,
+  exactBody,
+  findPage,
+} from "../../api/documents.ts";
+
+/** The page is drawn between two chunks. */
+const CHUNK_BYTES = 128 << 10;
+const PREVIEW_BYTES = 512 << 10;
+const PREVIEW_RECORDS = 5;
+const PROBLEMS_SHOWN = 100;
+/** As docs/http.md states it. A proxy or the server may hang up on a longer body, and then nobody would know why. */
+const BODY_BYTES_MAX = 4 << 20;
+const ATTEMPTS_MAX = 8;
+const RETRY_MS = 500;
+
+export type Wishes = Partial<SourceWishes>;
+
+export interface Preview {
+  /** Absent for JSON. */
+  readonly columns: readonly Column[] | undefined;
+  readonly documents: readonly AnyDocument[];
+  readonly problems: readonly string[];
+  readonly hints: readonly string[];
+  readonly recordCount: number;
+  /** Whether the whole file was looked at. */
+  readonly isWhole: boolean;
+}
+
+/** What the beginning of a file would become. @throws {TransferFailure} */
+export async function previewFile(
+  file: File,
+  wishes: Wishes,
+  signal: AbortSignal,
+): Promise<Preview> {
+  const isWhole = file.size <= PREVIEW_BYTES;
+  const head = isWhole ? file : file.slice(0, await endOfLine(file.slice(0, PREVIEW_BYTES)));
+  const source = readSource(
+    { path: file.name, isRepeatable: true, open: () => chunksOf(head, signal) },
+    wishes,
+  );
+  const records: SourceRecord[] = [];
+  for await (const record of source.records) records.push(record);
+  if (!isWhole) records.pop(); // it may be cut off
+  const documents = records.flatMap(({ document }) =>
+    document === undefined ? [] : [document as AnyDocument],
+  );
+  return {
+    columns: source.columns(),
+    documents: documents.slice(0, PREVIEW_RECORDS),
+    problems: records.flatMap(({ number, line, problem }) =>
+      problem === undefined ? [] : [`record ${number}, line ${line}: ${problem}`],
+    ),
+    hints: source.hints(),
+    recordCount: records.length,
+    isWhole,
+  };
+}
+
+/** The place behind the last line feed, which in UTF-16 may be followed by a zero. */
+async function endOfLine(head: Blob): Promise<number> {
+  const bytes = new Uint8Array(await head.arrayBuffer());
+  const end = bytes.lastIndexOf(0x0a) + 1;
+  if (end === 0) return bytes.length;
+  return end % 2 === 1 && bytes[end] === 0 ? end + 1 : end;
+}
+
+async function* chunksOf(
+  blob: Blob,
+  signal: AbortSignal,
+  onRead?: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  for (let at = 0; at < blob.size; at += CHUNK_BYTES) {
+    const chunk = await blob
+      .slice(at, at + CHUNK_BYTES)
+      .arrayBuffer()
+      .catch((cause: unknown) => {
+        throw new Error("the file cannot be read; if it has changed, choose it again", { cause });
+      });
+    signal.throwIfAborted();
+    onRead?.(chunk.byteLength);
+    yield new Uint8Array(chunk);
+  }
+}
+
+export interface ImportPlan {
+  readonly file: File;
+  readonly into: CollectionName;
+  readonly wishes: Wishes;
+  readonly onExisting: ExistingPolicy;
+  /** What the ids of records without one begin with. */
+  readonly idPrefix: string;
+}
+
+export interface ImportState {
+  readonly into: CollectionName;
+  readonly phase: "running" | "done" | "stopped" | "failed";
+  /** Of the reading, from 0 to 1. */
+  readonly share: number;
+  readonly tally: Tally;
+  /** The first bad records, each with its line. */
+  readonly problems: readonly string[];
+  readonly hints: readonly string[];
+  readonly error?: unknown;
+}
+
+/** Never rejects. Its last report has the end. The ids make a repeated import store only what is missing. */
+export async function importFile(
+  api: Api,
+  plan: ImportPlan,
+  signal: AbortSignal,
+  report: (state: ImportState) => void,
+): Promise<void> {
+  const { file, into } = plan;
+  const [problems, losses]: [string[], string[]] = [[], []];
+  let [readBytes, totalBytes] = [0, 1];
+  const tell = (phase: ImportState["phase"], more?: Partial<ImportState>): void =>
+    report({
+      into,
+      phase,
+      share: readBytes / totalBytes,
+      tally: { ...importer.tally },
+      problems,
+      hints: [],
+      ...more,
+    });
+  const importer: Importer = new Importer({
+    collection: targetOf(api, into),
+    name: plan.idPrefix,
+    onExisting: plan.onExisting,
+    ids: plan.wishes.types?.get("_id") === "text" ? "text" : "as-given",
+    stopsOnError: false,
+    onProblem: (text) => problems.length < PROBLEMS_SHOWN && problems.push(text),
+    onLoss: (text) => losses.length < PREVIEW_RECORDS && losses.push(text),
+    onStored: () => tell("running"),
+  });
+  const onRead = (bytes: number): void => {
+    readBytes += bytes;
+    tell("running");
+  };
+  signal.addEventListener("abort", () => importer.stop());
+  tell("running");
+  try {
+    const source = readSource(
+      { path: file.name, isRepeatable: true, open: () => chunksOf(file, signal, onRead) },
+      plan.wishes,
+    );
+    totalBytes = Math.max(1, source.passCount * file.size);
+    const known = await KnownMembers.of(async function* (limit) {
+      // A role that may only write gets no hints.
+      yield* (await findPage(api, into, { limit }, signal).catch(() => undefined))?.documents ?? [];
+    });
+    await importer.run(known.compare(source.records));
+    const differences = plan.onExisting === "replace" ? [] : known.hints(importer.hasTextIds);
+    tell(signal.aborted ? "stopped" : "done", {
+      hints: [...losses, ...source.hints(), ...differences],
+    });
+  } catch (error) {
+    if (error === signal.reason) tell("stopped");
+    else tell("failed", { error });
+  }
+}
+
+function targetOf(api: Api, name: CollectionName): ImportTarget {
+  const post = async (route: string, value: unknown): Promise<void> => {
+    const body = exactBody(value);
+    if (utf8Length(body) > BODY_BYTES_MAX) {
+      const message =
+        "it is longer than the 4 MiB that the console can send; kvsctl import stores it";
+      throw new KvsError("HTTP_TOO_LARGE", message, { outcome: "none" });
+    }
+    await patiently(() => api.post(`${collectionPath(name)}/${route}`, { body }));
+  };
+  const get = gathered(async (ids) => {
+    const options = {
+      ...exactAnswer<Page<AnyDocument>>(),
+      body: exactBody({ filter: { _id: { $in: ids } } }),
+    };
+    const found: AnyDocument[] = [];
+    for await (const { items } of api.pages("POST", `${collectionPath(name)}/find`, options))
+      found.push(...items);
+    return found;
+  });
+  return {
+    insertMany: (documents) => post("documents", documents),
+    put: (id, replacement) =>
+      post("replaceOne", { filter: { _id: { $eq: id } }, replacement, upsert: true }),
+    get,
+    has: async (id) => (await get(id)) !== undefined,
+  };
+}
+
+/** The ids that are asked for in one turn are found by one query. */
+function gathered(
+  find: (ids: readonly DocumentValue[]) => Promise<AnyDocument[]>,
+): ImportTarget["get"] {
+  let batch:
+    | { readonly ids: DocumentValue[]; readonly found: Promise<Map<string, AnyDocument>> }
+    | undefined;
+  return async (id) => {
+    batch ??= {
+      ids: [],
+      found: Promise.resolve().then(async () => {
+        const { ids } = batch!;
+        batch = undefined;
+        const documents = await patiently(() => find(ids), true);
+        return new Map(documents.map((document) => [keyOf(memberOf(document, "_id")!), document]));
+      }),
+    };
+    batch.ids.push(id);
+    return (await batch.found).get(keyOf(id));
+  };
+}
+
+function keyOf(id: DocumentValue): string {
+  return toHex(encodeValueKey(id));
+}
+
+/** Waits out a rate limit or an election. Other failures go to the importer, which looks whether a write of unknown outcome has happened. */
+async function patiently<T>(call: () => Promise<T>, isRead = false): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!isApiError(error)) throw error;
+      const outcome = isRead ? "none" : error.outcome;
+      if (!error.retryable || outcome !== "none" || attempt === ATTEMPTS_MAX)
+        throw new KvsError(error.code, error.message, { outcome, cause: error });
+      await new Promise((resolve) => setTimeout(resolve, attempt * RETRY_MS));
+    }
+  }
+}
+
+/** The messages of `@kvs/transfer` name kvsctl's flags. These are the fields of the form that stand for them. */
+const FIELDS_OF_FLAGS: readonly (readonly [RegExp, string])[] = [
+  [/\bsay (?=--)/g, "under “Options”, choose "],
+  [
+    /--type (.+?)=(text|number|boolean|date|dmy|mdy|excel)\b(?: or \1=(\w+))?/g,
+    "the type “$2” for $1",
+  ],
+  [/--rename \S+=NEW|--rename(?! )|--rename(?= gives)/g, "a new field name"],
+  [/--rename /g, "the field name "],
+  [/--(header|footer) (\d+)/g, "the $1 line $2"],
+  [/--decimal ([.,])/g, "the decimal mark “$1”"],
+  [/--(encoding|format) (?=windows|json|csv)/g, "the $1 "],
+  [/--encoding/g, "“Encoding”"],
+  [/--trim/g, "“Trim blanks”"],
+  [/--null TEXT/g, "“Text for no value”"],
+  [/; unpack it: .*$/, "; unpack it"],
+  [/\n\s*/g, "; "],
+];
+
+export function inWordsOfForm(message: string): string {
+  return FIELDS_OF_FLAGS.reduce((text, [flag, words]) => text.replace(flag, words), message);
+}

@@ -1,0 +1,151 @@
+/** Reads and writes one document or one key. A change names the version that it has seen, and happens once however often it is sent. */
+import { type DocumentValue, isDocument, memberOf, toPlain } from "@kvs/codec";
+import { ApiError, isApiError } from "../../api/api-error.ts";
+import { type Answer, type Api, type CallOptions, path } from "../../api/api.ts";
+import {
+  type CollectionName,
+  collectionPath,
+  exactAnswer,
+  exactBody,
+  findPage,
+  randomName,
+} from "../../api/documents.ts";
+import { areSame } from "../../values/changes.ts";
+
+const ATTEMPTS_MAX = 3;
+const RETRY_MS = 500;
+
+export interface Versioned {
+  readonly value: DocumentValue;
+  /** Absent if the server does not give it. */
+  readonly version: number | undefined;
+}
+
+/** The writes fail with `VERSION_MISMATCH` if what is stored is not `base`. */
+export interface Stored {
+  /** `undefined` if there is none. */
+  read(signal?: AbortSignal): Promise<Versioned | undefined>;
+  /** @param base `undefined` if there must be none. */
+  write(value: DocumentValue, base: Versioned | undefined): Promise<unknown>;
+  remove(base: Versioned): Promise<unknown>;
+}
+
+/** Sends writes with an `Idempotency-Key`. While the outcome of a write is unknown, the same write keeps its key, also for a later click. */
+export class Writer {
+  readonly api: Api;
+  #open: { readonly request: string; readonly key: string } | undefined;
+
+  constructor(api: Api) {
+    this.api = api;
+  }
+
+  async send<T>(
+    method: "PUT" | "POST" | "DELETE",
+    to: string,
+    options: CallOptions<T>,
+  ): Promise<Answer<T>> {
+    const request = JSON.stringify([method, to, options]);
+    if (this.#open?.request !== request) this.#open = { request, key: randomName() };
+    const headers = { ...options.headers, "idempotency-key": this.#open.key };
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const answer = await this.api.call(method, to, { ...options, headers });
+        this.#open = undefined;
+        return answer;
+      } catch (error) {
+        if (!isApiError(error)) throw error;
+        if (!error.retryable && error.outcome === "none") this.#open = undefined;
+        if (!error.retryable || attempt === ATTEMPTS_MAX) throw error;
+        await new Promise((resolve) => setTimeout(resolve, attempt * RETRY_MS));
+      }
+    }
+  }
+}
+
+/** @param ttlMs Of what is written. */
+export function storedKey(
+  writer: Writer,
+  database: string,
+  key: DocumentValue,
+  ttlMs?: number,
+): Stored {
+  return storedAt(writer, path`/databases/${database}/keys/${exactBody(key)}`, ttlMs);
+}
+
+export function storedDocument(writer: Writer, name: CollectionName, id: DocumentValue): Stored {
+  const hasRoute = id !== null && id !== "" && !isDocument(id) && !Number.isNaN(toPlain(id));
+  const stored = hasRoute
+    ? storedAt(writer, collectionPath(name) + path`/documents/${exactBody(id)}`)
+    : storedByFilter(writer, name, id);
+  return {
+    ...stored,
+    async write(value, base) {
+      if (!isDocument(value)) throw new Error('a document is an object, such as {name: "Ada"}');
+      if (!areSame(memberOf(value, "_id"), id))
+        throw new Error("the _id of a document cannot be changed; insert a copy with the new _id");
+      return stored.write(value, base);
+    },
+  };
+}
+
+function storedAt(writer: Writer, to: string, ttlMs?: number): Stored {
+  const query = { type: "json" };
+  return {
+    async read(signal) {
+      const exact = exactAnswer();
+      try {
+        return await writer.api.call("GET", to, {
+          ...exact,
+          query: { ...exact.query, ...query },
+          signal,
+        });
+      } catch (error) {
+        if (isApiError(error, "HTTP_NOT_FOUND")) return undefined;
+        throw error;
+      }
+    },
+    write: (value, base) =>
+      writer.send("PUT", to, {
+        query: { ...query, ttlMs },
+        headers: conditionOf(base),
+        body: exactBody(value),
+      }),
+    remove: (base) => writer.send("DELETE", to, { query, headers: conditionOf(base) }),
+  };
+}
+
+function conditionOf(base: Versioned | undefined): Record<string, string> {
+  return base === undefined ? { "if-none-match": "*" } : { "if-match": `"${base.version}"` };
+}
+
+/** An id such as an object has no URL, and so its document no `ETag`. Its writes demand the whole old document instead. */
+function storedByFilter(writer: Writer, name: CollectionName, id: DocumentValue): Stored {
+  const byId = { _id: { $eq: id } };
+  const change = async (
+    route: string,
+    base: Versioned,
+    replacement?: DocumentValue,
+  ): Promise<void> => {
+    const filter = { ...byId, $expr: { $eq: ["$$ROOT", { $literal: base.value }] } };
+    const body = exactBody({ filter, replacement });
+    const { value } = await writer.send<{ matchedCount?: number; deletedCount?: number }>(
+      "POST",
+      `${collectionPath(name)}/${route}`,
+      { body },
+    );
+    if ((value.matchedCount ?? value.deletedCount) === 0)
+      throw new ApiError(412, { code: "VERSION_MISMATCH", message: "the document has changed" });
+  };
+  return {
+    async read(signal = new AbortController().signal) {
+      const query = { filter: byId, limit: 1 };
+      const [value] = (await findPage(writer.api, name, query, signal)).documents;
+      return value && { value, version: undefined };
+    },
+    write: (value, base) =>
+      base === undefined
+        ? writer.send("POST", `${collectionPath(name)}/documents`, { body: exactBody(value) })
+        : change("replaceOne", base, value),
+    remove: (base) => change("deleteOne", base),
+  };
+}

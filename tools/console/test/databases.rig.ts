@@ -1,0 +1,126 @@
+import { expect, test } from "vitest";
+import { checkLook, openConsole } from "./browser.ts";
+import { button, cell, field, orders, seeCount, write } from "./data-helpers.ts";
+import { startServer } from "./servers.ts";
+
+test("databases and collections are created, counted and dropped", async () => {
+  const server = await startServer();
+  const page = await openConsole(server.origin);
+  const dialog = page.getByRole("dialog");
+
+  await button(page, "New database").click();
+  await field(dialog, "Database").fill("my shop");
+  await field(dialog, "Collection").fill("customers");
+  await button(dialog, "Create").click();
+  await dialog.getByRole("alert").getByText("is no name of a database").waitFor();
+  await field(dialog, "Database").fill("shop");
+  await button(dialog, "Create").click();
+  await seeCount(page, "0 documents");
+
+  await (await server.connect("shop")).collection("orders").insertMany(orders(1234));
+  await page.getByRole("link", { name: "shop" }).click();
+  await page.getByTitle("An estimate").first().waitFor();
+  await checkLook(page, "data-collections");
+  await button(page, "Count exactly").click();
+  await page.getByRole("row", { name: /orders 1,234/ }).waitFor();
+  await button(page, "Drop customers").click();
+  await dialog.getByRole("textbox").fill("customers");
+  await button(dialog, "Drop").click();
+  await page.getByRole("link", { name: "customers" }).waitFor({ state: "detached" });
+
+  await page.getByRole("navigation", { name: "Breadcrumbs" }).getByRole("link").click();
+  await page.getByRole("row", { name: /shop 1 / }).waitFor();
+  await checkLook(page, "data-databases");
+  await button(page, "Drop shop").click();
+  await dialog.getByRole("textbox").fill("shop");
+  await button(dialog, "Drop").click();
+  await page.getByText("There are no databases yet").waitFor();
+});
+
+test("keys are browsed by prefix, created, edited at their version and deleted", async () => {
+  const server = await startServer();
+  const { kv } = await server.connect("shop");
+  await Promise.all(
+    Array.from({ length: 60 }, (_, at) =>
+      kv.put(`session/${100 + at}`, { user: at, isActive: true }),
+    ),
+  );
+  await kv.put(["cart", 7], { items: 1 });
+  const page = await openConsole(`${server.origin}/#/data/shop?tab=keys`);
+  const dialog = page.getByRole("dialog");
+
+  await button(page, "session/100").waitFor();
+  await checkLook(page, "data-keys");
+  await button(page, "Next keys").click();
+  await button(page, "session/159").waitFor();
+  await field(page, "Prefix").fill('["cart"]');
+  await button(page, "Find").click();
+  await button(page, "session/159").waitFor({ state: "detached" });
+
+  await button(page, '["cart", 7]').click();
+  await button(dialog, "Edit").click();
+  await write(field(dialog, "Value"), "{items: 2}");
+  await button(dialog, "Review changes").click();
+  await kv.put(["cart", 7], { items: 1, coupon: "A" });
+  await button(dialog, "Save").click();
+  await dialog.getByText('coupon: "A"').waitFor();
+  await button(dialog, "Save").click();
+  await dialog.waitFor({ state: "detached" });
+  expect(await kv.get(["cart", 7])).toEqual({ items: 2, coupon: "A" });
+
+  await button(page, "New key").click();
+  await field(dialog, "Key").fill('["cart", 7]');
+  await write(field(dialog, "Value"), "null");
+  await button(dialog, "Create").click();
+  await dialog.getByRole("alert").getByText("This key exists").waitFor();
+  await field(dialog, "Key").fill('["cart", 8]');
+  await button(dialog, "Create").click();
+  await button(page, '["cart", 8]').click();
+  await button(dialog, "Delete").click();
+  expect(await kv.get(["cart", 8])).toBeNull();
+  await button(dialog, "Delete the key").click();
+  await dialog.waitFor({ state: "detached" });
+  expect(await kv.get(["cart", 8])).toBeUndefined();
+});
+
+test("changes appear live, and none is missed or doubled by a pause or a restart", async () => {
+  let server = await startServer();
+  await server.call("PUT /changeRetention", { mode: "on" });
+  const page = await openConsole(`${server.origin}/#/data/shop?tab=changes`);
+  const people = "/databases/shop/collections/people/documents";
+  await page.getByText("Live", { exact: true }).waitFor();
+
+  await server.call(`POST ${people}`, { _id: "ada", born: 1816 });
+  await server.call("PUT /databases/shop/keys/theme", "dark");
+  await page.getByText("2 changes").waitFor();
+  await button(page, "Pause").click();
+  await server.call(`PATCH ${people}/ada`, { $set: { born: 1815 } });
+  await button(page, "Resume").click();
+  await page.getByText("born: 1816 → 1815").waitFor();
+
+  await server.process.stop("SIGKILL");
+  await page.getByText("Reconnecting").waitFor();
+  server = await server.restart();
+  await server.call(`DELETE ${people}/ada`);
+  await page.getByText("4 changes").waitFor();
+  await checkLook(page, "data-changes");
+
+  await server.call(`POST ${people}`, orders(300));
+  await page.getByText("304 changes, of which the last 200 are shown").waitFor();
+  expect(await page.getByRole("row").count()).toBe(201);
+});
+
+test("a reader sees the documents, and is told which right a write lacks", async () => {
+  const server = await startServer({ hasLogin: true });
+  const reader = { user: "ada", password: "another long password" };
+  await server.call("POST /databases/shop/collections/people/documents", { name: "Grace" });
+  await server.call("PUT /users/ada", { password: reader.password, roles: ["read@shop"] });
+  const page = await openConsole(`${server.origin}/#/data/shop/people`, { as: reader });
+  const dialog = page.getByRole("dialog");
+
+  await cell(page, "Grace").click();
+  await button(dialog, "Delete").click();
+  await button(dialog, "Delete the document").click();
+
+  await dialog.getByRole("alert").getByText("FORBIDDEN").waitFor();
+});
