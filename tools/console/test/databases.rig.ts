@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { checkLook, openConsole } from "./browser.ts";
-import { button, cell, field, orders, seeCount, write } from "./data-helpers.ts";
+import { button, cell, field, orders, seeCount, write } from "./data-controls.ts";
 import { startServer } from "./servers.ts";
 
 test("databases and collections are created, counted and dropped", async () => {

@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { type Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { checkLook, openConsole } from "./browser.ts";
-import { button, cell, field, find, orders, seeCount, write } from "./data-helpers.ts";
+import { button, cell, field, find, orders, seeCount, write } from "./data-controls.ts";
 import { type TestServer, startServer } from "./servers.ts";
 
 const THINGS = "/databases/shop/collections/things";

@@ -1,7 +1,7 @@
 import { type Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { checkLook, openConsole } from "./browser.ts";
-import { button, cell, field, seeCount } from "./data-helpers.ts";
+import { button, cell, field, seeCount } from "./data-controls.ts";
 import { startServer } from "./servers.ts";
 
 /** As a German Excel saves it. */

@@ -148,7 +148,7 @@ export class DocumentWindow {
     const added = documents.map((document) => shorten(document) as Row);
     const end = skip + added.length;
     this.#stale = new Map();
-    this.#wasCutShort = hasMore;
+    this.#wasCutShort ||= hasMore;
     for (const [at, row] of added.entries()) this.#rows.set(skip + at, row);
     this.#knownCount = Math.max(this.#knownCount, end);
     if (added.length < limit && !hasMore)
