@@ -293,6 +293,7 @@ function addFileCommands(program: Command): void {
     .addOption(new Option("--decimal <mark>", "CSV: the decimal separator").choices([".", ","]))
     .option("--null <text>", "CSV: the text of a missing value: NA, NULL, n/a")
     .option("--trim", "CSV: remove spaces around fields")
+    .option("--unescape", "CSV: remove the ' that export puts before texts that look like formulas")
     .option("--header <line>", "CSV: the line with the column names; 0: none", count)
     .option("--footer <line>", "CSV: the line where totals or notes begin", count)
     .action(async (collection: string, file: string, flags: ImportFlags, command: Command) =>

@@ -85,6 +85,42 @@ test("texts stay texts in a spreadsheet, unless the caller wants them verbatim",
   expect(verbatim).toMatchObject({ stdout: `_id,@x,y\r\na,=1+1,"b;=2"\r\n`, stderr: "" });
 });
 
+test("every beginning of a formula is escaped, in names too, and numbers are not", async () => {
+  const formulas = [
+    "=1",
+    "+1",
+    "-1",
+    "@A1",
+    "\t=1",
+    "\r=1",
+    "\n=1",
+    " =1",
+    "＝1",
+    "＋1",
+    "－1",
+    "＠1",
+    "'=1",
+  ];
+  const texts = [...formulas, "'tis", "a=1"];
+  const documents = texts.map((text, at) => ({
+    _id: `-${at + 10}`,
+    "=t": text,
+    "-n": -at - 1.5,
+    s: "-5",
+  }));
+  await lines("import", "sheet", write("sheet.json", JSON.stringify(documents)));
+
+  await run("export", "sheet", "sheet.csv");
+  await lines("import", "again", "sheet.csv", "--unescape");
+
+  const rows = texts.map((text, at) => {
+    const field = formulas.includes(text) ? `'${text}` : text;
+    return `'-${at + 10},${/[\t\r\n]/.test(text) ? `"${field}"` : field},${-at - 1.5},'-5\r\n`;
+  });
+  expect(readFileSync(join(folder, "sheet.csv"), "utf8")).toBe(`_id,'=t,'-n,s\r\n${rows.join("")}`);
+  expect(await values("find", "again")).toEqual(documents);
+});
+
 test("the name of a member that an export leaves out does not act on the terminal", async () => {
   const document = JSON.stringify({ "\u001B[2J.a": 1, "\u001B[2J": { a: 2 } });
   await lines("import", "twice", write("twice.jsonl", document));

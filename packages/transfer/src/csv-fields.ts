@@ -53,3 +53,19 @@ function closingQuote(text: string, from: number): number {
   while (quote !== -1 && text[quote + 1] === '"') quote = text.indexOf('"', quote + 2);
   return quote;
 }
+
+/**
+ * What makes a spreadsheet take a text for a formula (OWASP, "CSV Injection"): also in the full-width forms of East Asian
+ * keyboards, and behind spaces, which some programs trim. Apostrophes before it count, so that `withoutApostrophe` is exact.
+ */
+const FORMULA = /^'*(?:[\t\r\n]|\s*[=+\-@＝＋－＠])/;
+
+/** Whether a text needs an apostrophe in front to stay a text in a spreadsheet. */
+export function needsApostrophe(text: string): boolean {
+  return FORMULA.test(text);
+}
+
+/** The text that a field was before an export put an apostrophe in front. */
+export function withoutApostrophe(field: string): string {
+  return field.startsWith("'") && FORMULA.test(field) ? field.slice(1) : field;
+}

@@ -8,12 +8,11 @@ import {
   toJson,
 } from "@kvs/codec";
 import { quote } from "@kvs/env";
+import { needsApostrophe } from "./csv-fields.ts";
 import { TransferFailure } from "./transfer-failure.ts";
 
 /** As many as a sheet of Excel has. Documents that use names as keys would have a column for each key. */
 const COLUMNS_MAX = 16_384;
-/** What makes a spreadsheet take a text for a formula (OWASP, "CSV Injection"). */
-const FORMULA = /^[=+\-@\t\r\n]/;
 
 /** The paths of all values, in the order in which they first appear. @throws {TransferFailure} if there are too many. */
 export async function columnsOf(documents: AsyncIterable<object>): Promise<string[]> {
@@ -68,10 +67,10 @@ export class CsvWriter {
   }
 
   #text(text: string): string {
-    if (this.#isVerbatim || !FORMULA.test(text)) return quoted(text);
-    const shown = JSON.stringify(text.slice(0, 20));
+    if (this.#isVerbatim || !needsApostrophe(text)) return quoted(text);
+    const shown = quote(text.slice(0, 20));
     this.#onLoss(
-      `${shown} got a ' in front, so that no spreadsheet runs it as a formula (--verbatim leaves it out)`,
+      `${shown} got a ' in front, so that no spreadsheet runs it as a formula (--verbatim leaves it out, and import --unescape removes it)`,
     );
     return quoted(`'${text}`);
   }

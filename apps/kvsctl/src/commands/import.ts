@@ -54,6 +54,7 @@ export interface ImportFlags extends JsonFlags {
   /** Of every format: a member's name by that in the file. */
   readonly rename?: ReadonlyMap<string, string>;
   readonly trim?: boolean;
+  readonly unescape?: boolean;
   readonly null?: string;
 }
 
@@ -119,6 +120,7 @@ function wishesOf(flags: ImportFlags): SourceWishes {
     decimal: flags.decimal,
     trims: flags.trim ?? false,
     nullText: flags.null,
+    unescapes: flags.unescape,
   };
 }
 
