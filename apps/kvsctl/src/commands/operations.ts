@@ -1,7 +1,7 @@
 import type { ConnectedDatabase } from "@kvs/client";
 import type { CallerDescription, OperationDescription, SlowQuery, Usage } from "@kvs/protocol";
 import { CommandFailure, type Invocation, withDatabase } from "../invocation.ts";
-import type { Output } from "../output.ts";
+import { type Output, counted } from "../output.ts";
 
 /** Prints a few lines for each operation. A table would cut the query, which is what tells two of them apart. */
 export function listOperations(invocation: Invocation): Promise<void> {
@@ -166,10 +166,6 @@ function cellsOf(...usages: readonly Usage[]): [count: number, time: string] {
 
 function noteOmitted(count: number): void {
   if (count > 0) process.stderr.write(`kvsctl: ${count} younger ones are left out\n`);
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 function duration(ms: number): string {

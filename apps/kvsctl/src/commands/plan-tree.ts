@@ -38,6 +38,7 @@ function resultOf({ documentsReturned, timeMs }: Explanation | PipelineExplanati
 
 function branchesOf(explanation: Explanation): Branch[] {
   const { plan, rejectedPlans, isCached, keysExamined, documentsExamined } = explanation;
+  const { suggestedIndex } = explanation;
   const branches = [planOf(plan)];
   if (plan.isCovered) branches.push({ text: "take the fields from the index alone" });
   if (plan.filtersDocuments) branches.push({ text: "test the filter on what is read" });
@@ -46,6 +47,8 @@ function branchesOf(explanation: Explanation): Branch[] {
   if (isCached) branches.push({ text: "the plan is that of an earlier query of this shape" });
   if (rejectedPlans.length > 0)
     branches.push({ text: "rejected plans", branches: rejectedPlans.map(planOf) });
+  if (suggestedIndex !== undefined)
+    branches.push({ text: `an index would help: ${JSON.stringify(suggestedIndex)}` });
   return branches;
 }
 
