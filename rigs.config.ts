@@ -23,6 +23,7 @@ interface Program {
 
 /** By the names of their files. A new rig adds its programs here. */
 const PROGRAMS = {
+  bash: { variable: "BASH_PROGRAM", debian: "bash" },
   chromium: { variable: "CHROMIUM_PROGRAM", debian: "chromium" },
   debootstrap: { variable: "DEBOOTSTRAP_PROGRAM", debian: "debootstrap" },
   "docker-compose": { variable: "COMPOSE_PROGRAM", conda: ["docker-compose"] },
@@ -33,8 +34,10 @@ const PROGRAMS = {
   moto_server: { variable: "MOTO_PROGRAM", conda: ["moto", "flask", "flask-cors"] },
   prometheus: { variable: "PROMETHEUS_PROGRAM", debian: "prometheus" },
   promtool: { variable: "PROMTOOL_PROGRAM", debian: "prometheus" },
+  script: { variable: "SCRIPT_PROGRAM", debian: "bsdutils" },
   vault: { variable: "VAULT_PROGRAM", conda: ["vault"] },
   weed: { variable: "WEED_PROGRAM", conda: ["seaweedfs"] },
+  zsh: { variable: "ZSH_PROGRAM", debian: "zsh" },
 } as const satisfies Readonly<Record<string, Program>>;
 
 /** Where programs and libraries are installed. */

@@ -1,15 +1,17 @@
-/** The commands for queries and changes, and for collections and databases as a whole. */
+/** The shell, and the commands for queries, for changes, and for collections and databases as a whole. */
 import { type Command, Option } from "commander";
 import type { CollectionFlags, RetentionFlags } from "./commands/catalog.ts";
 import type { QueryFlags } from "./commands/queries.ts";
 import type { UpdateFlags } from "./commands/update.ts";
 import type { WatchFlags } from "./commands/watch.ts";
 import type { Invocation } from "./invocation.ts";
+import type { ShellFlags } from "./shell/shell.ts";
 import { count, extendedJson, reading } from "./options.ts";
 
 const load = {
   catalog: () => import("./commands/catalog.ts"),
   queries: () => import("./commands/queries.ts"),
+  shell: () => import("./shell/shell.ts"),
   update: () => import("./commands/update.ts"),
   watch: () => import("./commands/watch.ts"),
 };
@@ -20,6 +22,20 @@ type TwoWords<F> = [string, string | undefined, F, Command];
 type ThreeWords<F> = [string, string, string | undefined, F, Command];
 
 const COLLATION = 'how texts compare: {"locale":"en","strength":2}';
+
+export function addShellCommand(program: Command, invocationOf: InvocationOf): void {
+  const gather = (code: string, before: readonly string[] = []): string[] => [...before, code];
+  reading(program.command("shell [file...]"))
+    .description("a JavaScript prompt with db; or run scripts, with exit code 1 after an error")
+    .option("--eval <code>", "run this code and print its value; may be repeated", gather)
+    .option("--write", "with --data-dir: allow writes to the folder")
+    .addOption(extendedJson("print"))
+    .action(async (files: string[], flags: ShellFlags, command: Command) => {
+      if (flags.write === true && command.getOptionValue("dataDir") === undefined)
+        command.error("error: --write goes with --data-dir; on a server, the roles decide");
+      await (await load.shell()).runShell(invocationOf(command), files, flags);
+    });
+}
 
 export function addQueryCommands(program: Command, invocationOf: InvocationOf): void {
   queryOptions(reading(program.command("count <collection> [filter]")))

@@ -1,4 +1,4 @@
-import { Command, InvalidArgumentError, Option } from "commander";
+import { Argument, Command, InvalidArgumentError, Option } from "commander";
 import { addAccountCommands } from "./account-commands.ts";
 import { addAuditCommands } from "./audit-commands.ts";
 import { addBackupCommands } from "./backup-commands.ts";
@@ -14,7 +14,12 @@ import type { PreparedFlags } from "./commands/in-doubt.ts";
 import type { ScanFlags, WriteFlags } from "./commands/key-value.ts";
 import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
 import type { SchemaFlags } from "./commands/schema.ts";
-import { addCatalogCommands, addQueryCommands, addUpdateCommand } from "./data-commands.ts";
+import {
+  addCatalogCommands,
+  addQueryCommands,
+  addShellCommand,
+  addUpdateCommand,
+} from "./data-commands.ts";
 import type { DemoOptions } from "./demo/demo-cluster.ts";
 import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
@@ -29,6 +34,7 @@ import type { JsonFlags } from "./output.ts";
 const load = {
   changeDocuments: () => import("./commands/change-documents.ts"),
   cluster: () => import("./commands/cluster.ts"),
+  completion: () => import("./commands/completion.ts"),
   compact: () => import("./commands/compact.ts"),
   copy: () => import("./commands/copy.ts"),
   demo: () => import("./commands/demo.ts"),
@@ -66,6 +72,7 @@ export function createProgram(version: string): Command {
     .enablePositionalOptions()
     .exitOverride();
   program.commandsGroup("Data:");
+  addShellCommand(program, invocationOf);
   addKeyCommands(program);
   addDocumentCommands(program);
   addQueryCommands(program, invocationOf);
@@ -92,6 +99,7 @@ export function createProgram(version: string): Command {
   addOfflineCommands(program);
   program.commandsGroup("More:");
   addTransactionCommands(program);
+  addCompletionCommand(program);
   for (const command of [program, ...allCommands(program)]) addGlobalOptions(command);
   for (const command of allCommands(program)) {
     const below = command.commands.map((each) => each.name()).join("|");
@@ -508,6 +516,16 @@ function addTransactionCommands(program: Command): void {
     )
     .action(async (file: string, flags: HistoryFlags, command: Command) =>
       (await load.history()).checkHistory(invocationOf(command), file, flags),
+    );
+}
+
+function addCompletionCommand(program: Command): void {
+  program
+    .command("completion")
+    .description('print the script for Tab: eval "$(kvsctl completion bash)"')
+    .addArgument(new Argument("<shell>").choices(["bash", "zsh"]))
+    .action(async (shell: "bash" | "zsh", _flags, command: Command) =>
+      invocationOf(command).output.line((await load.completion()).completionScript(program, shell)),
     );
 }
 

@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { type Ending, bundled } from "@kvs/server-app/testing";
 
-const MAIN =
+export const MAIN: string =
   bundled("kvsctl-main.js") ?? fileURLToPath(new URL("../bin/kvsctl.js", import.meta.url));
 
 export interface RunOptions {

@@ -1,0 +1,259 @@
+import type { ChildProcess } from "node:child_process";
+import { chmodSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { type ConnectedDatabase, connect } from "@kvs/client";
+import { KvsError } from "@kvs/env";
+import { open } from "@kvs/query";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { type Invocation, newInvocation } from "../src/invocation.ts";
+import { Completer } from "../src/shell/completer.ts";
+import { Evaluator, isIncomplete } from "../src/shell/evaluator.ts";
+import { History } from "../src/shell/history.ts";
+import { ShellConnection } from "../src/shell/shell-connection.ts";
+import { contentsOf } from "./folder-contents.ts";
+import { RUNAWAY_FILTER, fillRunaway, untilOperations } from "./runaway-query.ts";
+import { servedKvsctl } from "./served-kvsctl.ts";
+
+// The machine may be busy. terminal.rig.ts has the prompt in a pseudo-terminal.
+vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
+
+const { folder, run, spawned, lines, write, url } = servedKvsctl();
+const evaluated = (code: string, ...words: string[]) => lines("shell", "--eval", code, ...words);
+let db: ConnectedDatabase;
+
+beforeAll(async () => {
+  db = await connect(url(), { timeoutMs: 240_000, connectTimeoutMs: 240_000 });
+  await db.collection("users").insertMany([
+    { _id: "ada", age: 36, address: { city: "London" }, pets: [{ kind: "cat" }] },
+    { _id: "bob", age: 7, "a\u001B[2J": 1 },
+  ]);
+  await db.collection("old notes").insert({ title: "x" });
+});
+afterAll(() => db.close());
+
+async function connectionTo(folderFlags?: { dataDir: string }): Promise<ShellConnection> {
+  const options = { url: url(), json: false, timeout: 240_000, consistency: undefined };
+  const invocation: Invocation = newInvocation({ ...options, folder: folderFlags });
+  const connection = await ShellConnection.open(invocation, false);
+  onTestFinished(() => connection.close());
+  return connection;
+}
+
+describe("scripts", () => {
+  test("--eval prints the value of a promise, of a cursor, or after await", async () => {
+    expect(await evaluated('db.collection("users").count()')).toEqual(["2"]);
+    expect(await evaluated("const n = await db.users.count(); n + 1")).toEqual(["3"]);
+    expect(await evaluated("db.users.find().project({ age: 1 })")).toEqual([
+      '{"_id":"ada","age":36}',
+      '{"_id":"bob","age":7}',
+    ]);
+    expect(await evaluated("{ a: 1n, b: [-0] }", "--eval", "db.name")).toEqual([
+      '{"a":{"$numberLong":"1"},"b":[{"$number":"-0"}]}',
+      "default",
+    ]);
+    expect(await evaluated("db.name", "--json")).toEqual(['"default"']);
+  });
+
+  test("the types of values are globals, with and without new", async () => {
+    const code = `await db.typed.insert({ _id: ObjectId("60a000000000000000000001"), at: ISODate("2026-01-31"),
+      price: new Decimal128("1.10") }); db.typed.find({ filter: { at: { $lt: new Date() } } })`;
+
+    expect(await evaluated(code)).toEqual([
+      '{"_id":{"$oid":"60a000000000000000000001"},"at":{"$date":"2026-01-31T00:00:00.000Z"},"price":{"$numberDecimal":"1.10"}}',
+    ]);
+  });
+
+  test("a file prints only what it asks for, and may have the shell's commands", async () => {
+    const file = write(
+      "move.js",
+      "#!/usr/bin/env -S kvsctl shell\nconst users = db.users\nuse other\n" +
+        "await db.transaction(async (tx) => tx.collection(into).insertMany(await users.find().toArray()))\n" +
+        "show collections\nprint(`a\nuse this\n`.length)\ndb.name\n",
+    );
+
+    expect(await lines("shell", file, "--eval", 'const into = "copies"')).toEqual(["copies", "11"]);
+    expect(await evaluated("show dbs")).toEqual(["default", "other"]);
+  });
+
+  test.each([
+    ['print(1)\nuse default\nawait db.users.insert({ _id: "ada" })\nprint(2)', /3: .*DUPLICATE_ID/],
+    ["print(1)\nnothing.here", /2: ReferenceError: nothing is not defined/],
+    ["print(1)\nuse default\n\nprint(1 2)", /4: SyntaxError: /],
+  ])("an error ends a script with exit code 1, and names its line: %#", async (code, message) => {
+    const { exitCode, stdout, stderr } = await run("shell", write("bad.js", code));
+
+    expect({ exitCode, stdout }).toEqual({ exitCode: 1, stdout: "1\n" });
+    expect(stderr).toMatch(new RegExp(`^kvsctl: bad\\.js:${message.source}.*\n$`));
+  });
+
+  test("a write that fails and is not awaited fails the script", async () => {
+    expect(await run("shell", "--eval", 'db.users.insert({ _id: "ada" }); 1')).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringMatching(/^kvsctl: not awaited: .*DUPLICATE_ID/) as string,
+    });
+  });
+
+  test("standard input is a script, whose exit ends the process in spite of timers", async () => {
+    const input = 'setInterval(() => {}, 1000); db.kv.put("last", 1); exit(3); print("never")';
+
+    expect(await spawned(["shell"], { input })).toEqual({ exitCode: 3, stdout: "", stderr: "" });
+    expect(await db.kv.get("last")).toBe(1);
+  });
+
+  test("a folder is only read, unless --write is given", async () => {
+    const path = join(folder, "app");
+    await (await open(path)).close();
+    const before = contentsOf(path);
+    const inFolder = ["--data-dir", "app"];
+
+    for (const code of ["db.kv.put('a', 1)", "db.transaction((tx) => tx.put('a', 1))"])
+      expect((await run("shell", "--eval", code, ...inFolder)).stderr).toContain("shell --write");
+    expect(await evaluated("db.transaction((tx) => tx.kv.scan().toArray())", ...inFolder)).toEqual([
+      "[]",
+    ]);
+    expect(contentsOf(path)).toEqual(before);
+
+    await evaluated("db.kv.put('a', 1)", ...inFolder, "--write");
+    expect(await lines("get", "a", ...inFolder)).toEqual(["1"]);
+  });
+});
+
+describe("Ctrl-C", () => {
+  const stopped = new KvsError("OPERATION_KILLED", "stopped", { outcome: "none" });
+
+  test("kills a script's update on the server, with exit code 130", async () => {
+    await fillRunaway(db, "runaway");
+    const code = `db.runaway.updateMany(${JSON.stringify(RUNAWAY_FILTER)}, { $set: { a: 1 } })`;
+    let child!: ChildProcess;
+    const ended = spawned(["shell", "--eval", code, "--timeout", "600000"], {
+      onSpawn: (started) => (child = started),
+    });
+    await untilOperations(db, "runaway", 1);
+
+    child.kill("SIGINT");
+
+    expect((await ended).exitCode).toBe(130);
+    await untilOperations(db, "runaway", 0);
+  });
+
+  test("fails the further requests of its input, rolls its transaction back, and spares the next input", async () => {
+    const connection = await connectionTo();
+    const stop = new AbortController();
+
+    const ended = connection.run(stop.signal, () =>
+      connection.database.transaction(async (tx) => {
+        await tx.put("half", 1);
+        stop.abort(stopped);
+        await tx.put("other half", 1);
+      }),
+    );
+
+    await expect(ended).rejects.toMatchObject({ code: "OPERATION_KILLED" });
+    expect((await db.stats()).transactions).toMatchObject({ open: 0 });
+    const next = () => connection.database.kv.get("half");
+    expect(await connection.run(new AbortController().signal, next)).toBeUndefined();
+  });
+
+  test("ends a query in a folder", async () => {
+    const dataDir = join(folder, "slow");
+    const app = await open(dataDir);
+    await fillRunaway(app, "runaway");
+    await app.close();
+    const connection = await connectionTo({ dataDir });
+    const runaway = connection.database.collection("runaway");
+    const stop = new AbortController();
+
+    const ended = connection.run(stop.signal, () =>
+      Promise.allSettled([runaway.count(RUNAWAY_FILTER), runaway.findOne(RUNAWAY_FILTER)]),
+    );
+    await runaway.findOne();
+    stop.abort(stopped);
+
+    expect(await ended).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
+  });
+});
+
+test("Tab offers methods, collections and sampled fields, and runs none of the typed code", async () => {
+  const connection = await connectionTo();
+  const evaluator = new Evaluator();
+  onTestFinished(() => evaluator.close());
+  const find = vi.fn<() => void>();
+  vi.stubGlobal("db", connection.database).stubGlobal("mine", { find });
+  onTestFinished(() => void vi.unstubAllGlobals());
+  await evaluator.evaluate('const people = db.collection("users")');
+  const completer = new Completer(connection, evaluator);
+  const cases: readonly (readonly [string, readonly string[]])[] = [
+    ["db.coll", ["collection", "collections"]],
+    ["await db.kv.get", ["get", "getEntry"]],
+    ["db.users.findOneAndR", ["findOneAndReplace"]],
+    ["db.users().gr", ["grant"]],
+    ["people.findBy", []],
+    ['people.find({ filter: { a: ")" } }).sort({ age: 1 }).li', ["limit"]],
+    ['db.collection("o', ["old notes"]],
+    ["people.count({ a", ["address", "age"]],
+    ['people.find().sort({ "a', ["address", "address.city", "age"]],
+    ["db.collection('old notes').updateOne({}, { $set: { t", ["title"]],
+    ['people.aggregate([{ $group: { _id: "$pets.', ["$pets.kind"]],
+    ["people.count({ age: peo", ["people"]],
+    ["use def", ["default"]],
+    ["show co", ["collections"]],
+    ["people.drop().th", []],
+    ["mine.find().", []],
+  ];
+
+  for (const [line, expected] of cases)
+    expect((await completer.complete(line))[0], line).toEqual(expected);
+
+  expect(find).not.toHaveBeenCalled();
+  expect(await db.collection("users").count()).toBe(2);
+});
+
+test("input is incomplete only if further lines could mend it", () => {
+  const unfinished = [
+    "f(a",
+    "f({",
+    "[1,",
+    "a +",
+    "a.",
+    "`a",
+    "`${a",
+    "/* a",
+    "{ a: 1, b: 2,",
+    "if (a) {",
+  ];
+  const finished = [
+    "",
+    "a // b",
+    "await f()",
+    "{ a: 1, b: 2 }",
+    "f(1 2)",
+    "f())",
+    "a }",
+    '"a',
+    "use it",
+  ];
+
+  expect([...unfinished, ...finished].filter(isIncomplete)).toEqual(unfinished);
+});
+
+test("the history is for its owner alone, and has no input with a secret", () => {
+  const path = join(folder, write("history", "db.name\n"));
+  chmodSync(path, 0o644);
+  vi.stubEnv("KVS_HISTORY", path);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const history = new History();
+
+  for (const input of [
+    'db.users().create("ann", {\n password:\n "hidden" })\n',
+    'db.users().changePassword("hidden", "hidden")\n',
+    'const url = "kvs://ann:hidden@host"\n',
+    `const k = "kvs_${"0".repeat(16)}_hidden"\n`,
+    ' db.kv.put("a", "hidden")\n',
+    "db.users.count({\n})\n",
+  ])
+    history.add(input);
+
+  expect(new History().lines).toEqual(["db.name", "db.users.count({", "})"]);
+  expect(readFileSync(path, "utf8")).not.toContain("hidden");
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+});
