@@ -165,6 +165,9 @@ catalogs:
     mingo:
       specifier: 7.2.7
       version: 7.2.7
+    modern-tar:
+      specifier: 0.8.7
+      version: 0.8.7
     mongodb:
       specifier: 7.10.1
       version: 7.10.1
@@ -344,6 +347,9 @@ importers:
       jose:
         specifier: 6.3.1
         version: 6.3.1
+      modern-tar:
+        specifier: 0.8.7
+        version: 0.8.7
       msgpackr:
         specifier: 2.1.4
         version: 2.1.4
@@ -437,6 +443,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 15.1.0
+      modern-tar:
+        specifier: 'catalog:'
+        version: 0.8.7
       reflect-metadata:
         specifier: 'catalog:'
         version: 0.2.2
@@ -5488,6 +5497,10 @@ packages:
     resolution: {integrity: sha512-Rw0vY0wBdNtm3sbANVMDUgO5Htew9xotKoqcdK/a4rW8jf5KEl6MAWGMBhjKng6gpPjX8SmO8f+65ssnxNroTw==}
     engines: {node: '>= 0.4'}
 
+  modern-tar@0.8.7:
+    resolution: {integrity: sha512-q17gyzLiCw2wf/Rcl5c3EA5ynB2hOHb5+qMpbaILOQBaTiBx9bumfXC5sMk0wQrVoLtlBhW77dJTnLArlczsGg==}
+    engines: {node: '>=18.0.0'}
+
   module-error@1.0.2:
     resolution: {integrity: sha512-0yuvsqSCv8LbaOKhnsQ/T5JhyFlCYLPXK3U2sgV10zoKQwzs/MyfuQUOZQ1V/6OCOJsK/TRgNVrPuPDqtdMFtA==}
     engines: {node: '>=10'}
@@ -10378,6 +10391,8 @@ snapshots:
       hasown: 2.0.4
       isarray: 2.0.5
       object-inspect: 1.14.0
+
+  modern-tar@0.8.7: {}
 
   module-error@1.0.2: {}
 

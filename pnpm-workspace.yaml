@@ -71,6 +71,7 @@ catalog:
   knip: 6.44.2
   lmdb: 3.5.6
   mingo: 7.2.7
+  modern-tar: 0.8.7
   mongodb: 7.10.1
   mongoose: 9.13.6
   msgpackr: 2.1.4

@@ -1,11 +1,12 @@
 import { durationMsOf } from "@kvs/env";
 import { type Command, InvalidArgumentError } from "commander";
+import type { DiagnoseFlags } from "./commands/diagnose.ts";
 import type * as Commands from "./commands/operations.ts";
 import type { Invocation } from "./invocation.ts";
 
 const load = (): Promise<typeof Commands> => import("./commands/operations.ts");
 
-/** `kvsctl operations`, `connections`, `top` and `slow-queries`. Each is about the node that the URL names. */
+/** `kvsctl operations`, `connections`, `top` and `slow-queries`. Each is about the node that the URL names, and `diagnose` about all. */
 export function addOperationCommands(
   program: Command,
   invocationOf: (command: Command) => Invocation,
@@ -47,6 +48,15 @@ export function addOperationCommands(
     .action(async (flags: { threshold?: number | "off" }, command: Command) =>
       (await load()).listSlowQueries(invocationOf(command), flags.threshold),
     );
+  program
+    .command("diagnose [file]")
+    .description("write an archive about all nodes for a bug report, without data or secrets")
+    .option("--data-dir <folder>", "describe this folder, and ask no server")
+    .option("--log-dir <folder>", "add the end of the server's log in this folder")
+    .action(async (file: string | undefined, flags: DiagnoseFlags, command: Command) => {
+      const { diagnose } = await import("./commands/diagnose.ts");
+      await diagnose(invocationOf(command), file, flags, program.version());
+    });
 }
 
 function threshold(text: string): number | "off" {

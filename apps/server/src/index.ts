@@ -1,3 +1,4 @@
+export { type LogLine, logLineWithoutData } from "./diagnostics.ts";
 export { type ConfigSources, loadConfig } from "./load-config.ts";
 export { type RunningServer, runServer } from "./run-server.ts";
 export { serve } from "./serve.ts";

@@ -26,6 +26,7 @@ import {
 } from "@kvs/server";
 import { auditOptionsOf } from "./audit-settings.ts";
 import { isEverywhere } from "./contradictions.ts";
+import { RecentLog, describeProgram } from "./diagnostics.ts";
 import { consoleFilesOf, httpGatewayOf } from "./http-settings.ts";
 import { limitOptions } from "./limit-settings.ts";
 import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
@@ -73,10 +74,11 @@ export interface RunningServer {
  *   damaged data, or of data of another version. Nothing is left open.
  */
 export async function runServer(
-  environment: Environment,
+  world: Environment,
   given: ServerConfig,
   version?: string,
 ): Promise<RunningServer> {
+  const environment = { ...world, trace: RecentLog.of(world.trace) };
   const config = { ...given, memory: splitMemory(given).cacheBytes };
   const backup = await loadBackup(config);
   const secure = await openTls(environment, config);
@@ -136,7 +138,7 @@ interface ServedNode {
 
 /** Opens the ports for a node. Closing the server closes that of the gateway, too. */
 async function serveNode(
-  environment: Environment,
+  environment: Environment & { readonly trace: RecentLog },
   config: ServerConfig & { readonly version: string | undefined },
   secure: ServedTls | undefined,
   node: RoleNode | ReadReplica,
@@ -161,6 +163,7 @@ async function serveNode(
     ...limitOptions(config),
     resourceUsage: () => resourceUsageOf(node.store),
     systemMetrics: () => readSystemMetrics(config.dataDir),
+    diagnostics: () => describeProgram(config, config.version, environment.trace),
     probes: {
       storage: () => (node.store.isPoisoned ? "fail" : "ok"),
       memory: () => memoryStatus(config),

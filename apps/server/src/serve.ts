@@ -11,6 +11,7 @@ import {
 } from "@kvs/env";
 import { createNodeEnvironment, createThreadedCompressors, createThreadedNetwork } from "@kvs/node";
 import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./command-line.ts";
+import { RecentLog } from "./diagnostics.ts";
 import { loadConfig } from "./load-config.ts";
 import { createLog } from "./log.ts";
 import { makeMemoryBudget, splitMemory } from "./request-memory.ts";
@@ -38,7 +39,7 @@ export async function serve(
   const version = readVersion();
   const config = readConfig(version);
   const isText = config.logFormat === "text" || (config.logFormat === "auto" && isTerminal());
-  const log = openLog(config, isText ? "text" : "json");
+  const log = RecentLog.of(openLog(config, isText ? "text" : "json"));
   process.on("uncaughtException", (error) => leaveBroken(error, log));
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined); // as in log.ts
   let server: RunningServer | undefined;

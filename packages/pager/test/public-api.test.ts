@@ -22,6 +22,7 @@ test("the package exports these names", () => {
       "bitOf",
       "bitmapPageOf",
       "createPageFile",
+      "decodeFileHeader",
       "findPageFault",
       "formatPage",
       "hasBit",

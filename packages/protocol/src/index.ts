@@ -139,6 +139,7 @@ export {
   type NodeEvent,
   type NodeHistory,
   type NodeSample,
+  type ProgramDiagnostics,
 } from "./requests/monitoring-requests.ts";
 export { type BatchOperation, type PutRequest } from "./requests/key-requests.ts";
 export {

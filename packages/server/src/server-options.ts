@@ -12,6 +12,7 @@ import {
   IDLE_TIMEOUT_MS,
   KnownOptions,
   TRANSACTIONS_MAX,
+  type ProgramDiagnostics,
 } from "@kvs/protocol";
 import { type AuditOptions } from "./audit/audit-log.ts";
 import { type ClusterControl } from "./cluster-control.ts";
@@ -72,6 +73,8 @@ export interface ServerOptions {
    * that history if it has this option or an HTTP API.
    */
   readonly resourceUsage?: (() => ResourceUsage) | undefined;
+  /** What `kvsctl diagnose` gets beside the metrics. Every account that may read the metrics can see it. Default: nothing. */
+  readonly diagnostics?: (() => ProgramDiagnostics) | undefined;
   readonly limits?: Partial<ServerLimits>;
   /**
    * Of each user, key or subject of a JWT, where its account sets none. The memory of a query also holds for anonymous
@@ -196,6 +199,7 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   probes: true,
   resourceUsage: true,
   systemMetrics: true,
+  diagnostics: true,
   limits: true,
   callerLimits: true,
   addressLimits: true,

@@ -190,12 +190,16 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#monitor = this.#makeMonitor(options);
   }
 
-  #makeMonitor({ resourceUsage, httpGateway, version }: ServerOptions): NodeMonitor {
+  #makeMonitor({ diagnostics, resourceUsage, httpGateway, version }: ServerOptions): NodeMonitor {
     return new NodeMonitor({
       clock: this.#environment.clock,
       registry: this.#metrics.registry,
       cluster: this.#host.cluster,
       health: async () => ({ ...(await this.health()), version }),
+      diagnostics: async () => ({
+        ...diagnostics?.(),
+        metrics: formatMetrics(await this.collectMetrics()),
+      }),
       resourceUsage,
       audit: this.#audit,
       keepsHistory: (resourceUsage ?? httpGateway) !== undefined,

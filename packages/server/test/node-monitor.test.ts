@@ -18,6 +18,7 @@ function makeNode(startMs = 1_000_000) {
     registry: metrics.registry,
     cluster,
     health: () => Promise.reject(new Error("nobody asks")),
+    diagnostics: () => Promise.reject(new Error("nobody asks")),
     resourceUsage: () => node.usage,
     keepsHistory: true,
   });

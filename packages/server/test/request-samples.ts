@@ -174,6 +174,7 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
       },
     ],
   },
+  diagnostics: { "": [{}] },
   slowQueries: { "": [{}] },
   setSlowQueryThreshold: { "": [{ thresholdMs: 20 }] },
   slowQueryExample: { "": [{ collection: "c", shape: "n $eq" }] },

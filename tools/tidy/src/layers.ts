@@ -149,6 +149,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "cli-progress",
     "cli-table3",
     "commander",
+    "modern-tar",
     "mongodb",
     "node:*",
   ],

@@ -132,6 +132,7 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
     "admin auditRecords",
   ],
   backups: [{}, "server", "admin backups"],
+  diagnostics: [{}, "server", "admin metrics"],
   top: [{}, "server", "admin top"],
   slowQueries: [{}, "server", "admin slowQueries"],
   setSlowQueryThreshold: [{ thresholdMs: undefined }, "server", "admin setSlowQueryThreshold"],

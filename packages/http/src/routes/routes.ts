@@ -37,6 +37,7 @@ export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   watchAll: "it gives MongoDB's events, to MongoDB's drivers",
   copy: "kvsctl backup checks the copy as it saves it",
   validate: "it may take longer than a request over HTTP; MongoDB's port has it",
+  diagnostics: "kvsctl diagnose collects it from all nodes",
   joinCluster: "only a node asks it",
   follow: "only a node asks it",
   fence: "a standby asks it of its primary during a promotion",

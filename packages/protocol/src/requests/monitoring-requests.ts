@@ -10,6 +10,7 @@ export type MonitoringRequest =
   | { readonly type: "health" }
   /** `after` is the `next` of an earlier answer. */
   | { readonly type: "history"; readonly after: string | undefined }
+  | { readonly type: "diagnostics" }
   | { readonly type: "backups" };
 
 export interface MonitoringAnswers {
@@ -17,6 +18,16 @@ export interface MonitoringAnswers {
   readonly health: object;
   readonly history: NodeHistory;
   readonly backups: BackupOverview;
+  /** `metrics` is the body of `GET /metrics`. */
+  readonly diagnostics: Partial<ProgramDiagnostics> & { readonly metrics: string };
+}
+
+/** What only the program of a server knows for a bug report: docs/operating/diagnose.md. It has no data and no secrets. */
+export interface ProgramDiagnostics {
+  readonly versions: object;
+  readonly settings: object;
+  /** The latest lines, the oldest first. */
+  readonly log: readonly object[];
 }
 
 /** What a node remembers of the last hour. Times are milliseconds since 1970 on its clock. */
@@ -119,7 +130,12 @@ interface BackupWindow {
 
 const OF_NODE = { access: "admin", scope: "cluster", audit: { recorded: "ifDenied" } } as const;
 
-export const MONITORING_ROWS: RequestRows<{ health: 45; history: 46; backups: 47 }> = {
+export const MONITORING_ROWS: RequestRows<{
+  health: 45;
+  history: 46;
+  backups: 47;
+  diagnostics: 48;
+}> = {
   health: {
     code: 45,
     ...OF_NODE,
@@ -145,6 +161,15 @@ export const MONITORING_ROWS: RequestRows<{ health: 45; history: 46; backups: 47
     fields: 0,
     write: () => undefined,
     read: () => ({ type: "backups" }),
+    answer: documentAnswer(),
+  },
+  diagnostics: {
+    code: 48,
+    ...OF_NODE,
+    targets: [{ scope: "server", operation: "metrics" }],
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "diagnostics" }),
     answer: documentAnswer(),
   },
 };

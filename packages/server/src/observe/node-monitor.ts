@@ -31,6 +31,7 @@ export interface NodeMonitorDependencies {
   readonly registry: Metrics;
   readonly cluster: ClusterControl;
   readonly health: () => Promise<HealthReport & { readonly version: string | undefined }>;
+  readonly diagnostics: () => Promise<object>;
   readonly resourceUsage: (() => ResourceUsage) | undefined;
   readonly audit?: AuditLog | undefined;
   /** Without it, the history stays empty and a sweep does nothing. */
@@ -87,6 +88,7 @@ export class NodeMonitor {
     if (request.type === "history") return this.history(request.after);
     if (request.type === "health") return this.#deps.health();
     if (request.type === "auditRecords") return this.#searchAudit(request);
+    if (request.type === "diagnostics") return this.#deps.diagnostics();
     if (request.type !== "backups") return undefined;
     const { cluster } = this.#deps;
     const node = cluster.status().nodeName;
