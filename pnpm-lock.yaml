@@ -505,6 +505,9 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
   apps/memory-server:
     dependencies:
@@ -1431,6 +1434,9 @@ importers:
 
   tools/devtools:
     devDependencies:
+      '@kvs/client':
+        specifier: workspace:*
+        version: link:../../packages/client
       '@kvs/kvsdb-app':
         specifier: workspace:*
         version: link:../../apps/kvsdb
@@ -1449,6 +1455,9 @@ importers:
       next:
         specifier: 'catalog:'
         version: 16.5.3(@babel/core@7.29.21(supports-color@8.1.1))(@opentelemetry/api@1.10.0)(react-dom@19.3.1(react@19.3.1))(react@19.3.1)
+      playwright-core:
+        specifier: 'catalog:'
+        version: 1.66.1
       react:
         specifier: 'catalog:'
         version: 19.3.1

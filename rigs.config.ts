@@ -24,8 +24,10 @@ interface Program {
 /** By the names of their files. A new rig adds its programs here. */
 const PROGRAMS = {
   bash: { variable: "BASH_PROGRAM", debian: "bash" },
+  bun: { variable: "BUN_PROGRAM", conda: ["bun"] },
   chromium: { variable: "CHROMIUM_PROGRAM", debian: "chromium" },
   debootstrap: { variable: "DEBOOTSTRAP_PROGRAM", debian: "debootstrap" },
+  deno: { variable: "DENO_PROGRAM", conda: ["deno"] },
   "docker-compose": { variable: "COMPOSE_PROGRAM", conda: ["docker-compose"] },
   minio: { variable: "MINIO_PROGRAM", conda: ["minio-server"] },
   mongod: { variable: "MONGOD_PROGRAM", conda: ["mongodb"] },

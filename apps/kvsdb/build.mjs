@@ -2,6 +2,7 @@
  * `node build.mjs [FOLDER]` builds the package `kvsdb` into `dist`, or into `FOLDER/dist`, from the sources of this checkout:
  *
  *     dist/index.js, level.js, keyv.js    what a program imports; `.cjs` beside them for `require`
+ *     dist/web.js                         the client for browsers
  *     dist/library.cjs                    the three once more, for loaders that cannot require ES modules, such as Jest's
  *     dist/kvs-server.js, kvsctl.js       the programs
  *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
@@ -18,6 +19,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { rolldown } from "rolldown";
+import { bundleWeb } from "./build-web.mjs";
 import {
   bundleOne,
   bundleOptions,
@@ -48,11 +50,14 @@ const bundled = [...(await bundle()), ...(await bundleServer())];
 bundled.push(...(await buildConsole(join(dist, "console"), bundleOptions.plugins)));
 cpSync(join(here, "programs"), dist, { recursive: true });
 await bundleLibrary();
+const web = await bundleWeb();
+bundled.push(...web.moduleIds);
+writeFileSync(join(dist, "web.js"), web.code);
 for (const name of ENTRIES) writeFileSync(join(dist, `${name}.cjs`), commonJsEntry(name));
 writeDeclarations({
   root,
   sources,
-  entries: ENTRIES.map((name) => join(here, "src", `${name}.ts`)),
+  entries: [...ENTRIES, "web"].map((name) => join(here, "src", `${name}.ts`)),
   into: join(dist, "types"),
 });
 writeFileSync(join(dist, "types", "error-code.d.ts"), errorCodeDeclaration());

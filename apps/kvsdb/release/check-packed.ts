@@ -2,11 +2,15 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, join, relative } from "node:path";
 
+/** A file, or targets by entry or by condition. */
+type Targets = string | { readonly [name: string]: Targets };
+
 interface PackedManifest {
   readonly name: string;
   readonly version: string;
   readonly license: string;
-  readonly exports: Readonly<Record<string, string | Readonly<Record<string, string>>>>;
+  readonly exports: Readonly<Record<string, Targets>>;
+  readonly imports?: Readonly<Record<string, Targets>>;
   readonly bin?: Readonly<Record<string, string>>;
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
@@ -76,11 +80,12 @@ function checkManifest(
 }
 
 /** The files that the manifest names. */
-function targetsOf({ exports, bin = {} }: PackedManifest): string[] {
-  const targets = Object.values(exports).flatMap((target) =>
-    typeof target === "string" ? [target] : Object.values(target),
-  );
-  return [...targets, ...Object.values(bin)];
+function targetsOf({ exports, imports = {}, bin = {} }: PackedManifest): string[] {
+  return [exports, imports, bin].flatMap(filesOf);
+}
+
+function filesOf(targets: Targets): string[] {
+  return typeof targets === "string" ? [targets] : Object.values(targets).flatMap(filesOf);
 }
 
 function checkFile(folder: string, file: string, manifest: PackedManifest): string[] {
@@ -100,7 +105,7 @@ function checkFile(folder: string, file: string, manifest: PackedManifest): stri
 }
 
 function isFound(specifier: string, from: string, manifest: PackedManifest): boolean {
-  if (isBuiltin(specifier)) return true;
+  if (isBuiltin(specifier) || manifest.imports?.[specifier] !== undefined) return true;
   if (specifier.startsWith(".")) {
     const target = join(dirname(from), specifier);
     return existsSync(from.endsWith(".d.ts") ? target.replace(/\.[jt]s$/, ".d.ts") : target);

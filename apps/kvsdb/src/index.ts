@@ -15,7 +15,7 @@ import {
   Timestamp,
   UUID,
 } from "@kvs/codec";
-import { type KeyProvider, type KvsError, isKvsError as isKvsErrorOf } from "@kvs/env";
+import { type KeyProvider } from "@kvs/env";
 import { MongoMemoryReplSet, MongoMemoryServer } from "@kvs/memory-server-app";
 import type * as Query from "@kvs/query";
 import { type EmbeddedDatabase, type KeySource, type OpenOptions } from "@kvs/query";
@@ -93,18 +93,6 @@ export function keyProvider(source: KeySource, other?: KeySource): KeyProvider {
   return lazily("the key source", (query) => query.keyProvider(source, other));
 }
 
-/** Whether `error` is a `KvsError`, also of another copy of this package, and has one of `codes` if any are given. */
-export function isKvsError(error: unknown, ...codes: readonly KvsErrorCode[]): error is KvsError;
-export function isKvsError<Code extends string>(
-  error: unknown,
-  ...codes: readonly (string extends Code ? Code : never)[]
-): error is KvsError;
-/** @deprecated KVS has no such code. If it is a code of your own, give it the type `string`. */
-export function isKvsError(error: unknown, ...codes: readonly string[]): error is KvsError;
-export function isKvsError(error: unknown, ...codes: readonly string[]): error is KvsError {
-  return isKvsErrorOf(error, ...codes);
-}
-
 function lazily(name: string, make: (query: typeof Query) => KeyProvider): KeyProvider {
   const load = async (): Promise<KeyProvider> => make(await import("@kvs/query"));
   return {
@@ -140,6 +128,7 @@ export type { MongoMemoryReplSetOpts, MongoMemoryServerOpts } from "@kvs/memory-
 
 export { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
 export { type KvsErrorCode };
+export { isKvsError } from "./is-kvs-error.ts";
 export { type KeyContext, type KeyProvider, type WrappedKey } from "@kvs/env";
 export {
   type AddNodeOptions,

@@ -68,6 +68,8 @@ export interface ChannelTarget {
   readonly login: LoginSteps;
   /** Whether the HELLO offers compression. */
   readonly mayCompress: boolean;
+  /** How long an answer may be on its way without a sign of life, where the network does not count the bytes that arrive. */
+  readonly unseenFrameMs: number;
   readonly timeoutMs: number;
   /** Ids of earlier connections to this node that are dead. */
   readonly replaces: readonly string[];
@@ -275,7 +277,9 @@ export class Channel extends ManyFields implements SiteState {
     if (this.#askedMs === undefined) return 0;
     const bytesPerMs = this.#connectionId === undefined ? BYTES_PER_MS_UNTOLD : BYTES_PER_MS;
     const onTheWayMs = Math.min(this.#unheardBytes, IN_FLIGHT_BYTES_MAX) / bytesPerMs;
-    return Math.max(0, nowMs - this.#askedMs - onTheWayMs);
+    const { unseenFrameMs } = this.#target!;
+    const answerMs = unseenFrameMs > 0 && this.#handlers.isBusy(this) ? unseenFrameMs : 0;
+    return Math.max(0, nowMs - this.#askedMs - onTheWayMs - answerMs);
   }
 
   /** Sends a ping, unless one is outstanding. */

@@ -50,7 +50,10 @@ export function clientClosed(): KvsError<ClientErrorCode> {
 
 /** `CONNECTION_FAILED`, with advice for the user. */
 export function connectionFailed(address: string, cause: unknown): KvsError<ClientErrorCode> {
-  const message = explain(address, cause);
+  // A platform's WebSocket hides the cause, and its error has advice of its own.
+  const advice = isKvsError(cause) ? cause.details["advice"] : undefined;
+  const message =
+    advice === undefined ? explain(address, cause) : `no connection to ${address}: ${advice}`;
   const details = isKvsError(cause) ? { address, reported: cause.code } : { address };
   const options = { outcome: "none", retryable: true, cause, details } as const;
   return new KvsError("CONNECTION_FAILED", message, options);

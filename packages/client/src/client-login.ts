@@ -118,10 +118,22 @@ export class ClientLogin {
     if (refusal !== undefined && refusal.secret === secret) throw refusal.error;
     try {
       if (user === undefined) return await open(this.#secretSteps(secret));
-      return await open(this.#passwordSteps(isPrivate, await this.#setup()));
+      return await this.#withPassword(isPrivate, open);
     } catch (error) {
       if (isKvsError(error)) this.#remember(name, { error, secret });
       throw error;
+    }
+  }
+
+  /** On a slow device, the hash of the password may take longer than a server waits. It is kept, so a second attempt is quick. */
+  async #withPassword<T>(isPrivate: boolean, open: (steps: LoginSteps) => Promise<T>): Promise<T> {
+    const before = this.#salted;
+    try {
+      return await open(this.#passwordSteps(isPrivate, await this.#setup()));
+    } catch (error) {
+      if (this.#salted === before || !isKvsError(error, "DEADLINE_EXCEEDED")) throw error;
+      await this.#salted!.password;
+      return open(this.#passwordSteps(isPrivate, undefined));
     }
   }
 

@@ -1,7 +1,6 @@
 import { type Environment } from "@kvs/env";
 import {
   type Database,
-  ExecutorDatabase,
   ExecutorOperations,
   ExecutorUsers,
   type Identity,
@@ -9,11 +8,9 @@ import {
   TracedExecutor,
   type Users,
 } from "@kvs/protocol";
-import { ClientLogin } from "./client-login.ts";
-import { type ClientOptions, resolveClientOptions } from "./client-options.ts";
-import { tlsSource } from "./client-tls.ts";
-import { parseConnectionUrl } from "./connection-url.ts";
-import { Dispatcher } from "./dispatcher.ts";
+import { type ClientOptions } from "./client-options.ts";
+import { type Dispatcher } from "./dispatcher.ts";
+import { ClientDatabase, type OpenClient, openClient } from "./open-client.ts";
 import { type Cluster, RemoteCluster } from "./remote-cluster.ts";
 import { RemoteExecutor } from "./remote-executor.ts";
 
@@ -32,19 +29,7 @@ export async function connectWith(
   url: string,
   options: ClientOptions = {},
 ): Promise<ConnectedDatabase> {
-  const target = parseConnectionUrl(url);
-  const settings = resolveClientOptions(options, target);
-  const tls = tlsSource(target.isEncrypted, options.tls);
-  const login = new ClientLogin(environment, target, options, settings.timeoutMs);
-  const dispatcher = new Dispatcher(environment, {
-    target,
-    settings,
-    tls,
-    login,
-    onEvent: options.onEvent,
-  });
-  await dispatcher.open();
-  return new RemoteDatabase(environment, dispatcher, target.database, login);
+  return new RemoteDatabase(environment, await openClient(environment, url, options, false));
 }
 
 /** A database on a server, or on a cluster. */
@@ -59,20 +44,18 @@ export interface ConnectedDatabase extends Database {
   operations(): Operations;
 }
 
-class RemoteDatabase extends ExecutorDatabase implements ConnectedDatabase {
+class RemoteDatabase extends ClientDatabase implements ConnectedDatabase {
   readonly #dispatcher: Dispatcher;
-  readonly #login: ClientLogin;
   readonly #users: Users;
 
-  constructor(environment: Environment, dispatcher: Dispatcher, name: string, login: ClientLogin) {
-    const { clock, random, tracer } = environment;
-    const remote = new RemoteExecutor(dispatcher);
+  constructor(environment: Environment, client: OpenClient) {
+    const { tracer } = environment;
+    const remote = new RemoteExecutor(client.dispatcher);
     const executor = tracer
-      ? new TracedExecutor(remote, { tracer, database: name, kind: "client" })
+      ? new TracedExecutor(remote, { tracer, database: client.database, kind: "client" })
       : remote;
-    super(name, { clock, random, executor, close: () => dispatcher.close() });
-    this.#dispatcher = dispatcher;
-    this.#login = login;
+    super(environment, client, executor);
+    this.#dispatcher = client.dispatcher;
     this.#users = new ExecutorUsers(environment, executor);
   }
 
@@ -82,10 +65,6 @@ class RemoteDatabase extends ExecutorDatabase implements ConnectedDatabase {
 
   operations(): Operations {
     return new ExecutorOperations(this.executor);
-  }
-
-  whoami(): Identity {
-    return this.#login.identity;
   }
 
   cluster(): Cluster {

@@ -204,7 +204,8 @@ export class ConnectionPool {
 
   async #openOnce(slot: Slot, address: HostAddress): Promise<void> {
     const { dialer, settings } = this.#options;
-    const isAlone = this.#topology.addresses.length === 1;
+    const { addresses } = this.#topology;
+    const isAlone = addresses.length === 1 && isSame(addresses[0]!, address);
     const patienceMs = isAlone ? Infinity : CONNECT_IN_CLUSTER_MS;
     slot.opening = address;
     try {

@@ -10,7 +10,8 @@ const REPLACED_MAX = 16;
 interface DialerOptions {
   readonly tls: TlsSource;
   readonly login: ClientLogin;
-  readonly settings: { readonly compression: boolean };
+  readonly settings: { readonly compression: boolean; readonly timeoutMs: number };
+  readonly isWeb?: boolean;
 }
 
 /**
@@ -24,6 +25,7 @@ export class Dialer {
   readonly #tls: TlsSource;
   readonly #login: ClientLogin;
   readonly #mayCompress: boolean;
+  readonly #unseenFrameMs: number;
   /** Ids of connections that broke, by address. */
   readonly #broken = new Map<string, readonly string[]>();
 
@@ -31,14 +33,16 @@ export class Dialer {
     environment: Environment,
     database: string,
     clientName: string,
-    { tls, login, settings }: DialerOptions,
+    { tls, login, settings, isWeb = false }: DialerOptions,
   ) {
     this.#environment = environment;
     this.#database = database;
     this.#clientName = clientName;
     this.#tls = tls;
     this.#login = login;
-    this.#mayCompress = settings.compression;
+    this.#mayCompress = settings.compression && !isWeb;
+    // The other half of the timeout is left for a second attempt.
+    this.#unseenFrameMs = isWeb ? settings.timeoutMs / 2 : 0;
   }
 
   /**
@@ -58,7 +62,7 @@ export class Dialer {
     const open = (login: LoginSteps): Promise<Channel> =>
       openChannel(
         this.#environment,
-        { ...target, login, mayCompress: this.#mayCompress },
+        { ...target, login, mayCompress: this.#mayCompress, unseenFrameMs: this.#unseenFrameMs },
         {
           ...handlers,
           lost: (lost, cause) => {

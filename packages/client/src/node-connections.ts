@@ -31,6 +31,8 @@ export interface NodeOptions {
   readonly tls: TlsSource;
   readonly login: ClientLogin;
   readonly onEvent: ((event: ClientEvent) => void) | undefined;
+  /** True over a platform's WebSocket. Such a client prefers the hosts of its URL, and sees a frame only once it is whole. */
+  readonly isWeb?: boolean;
 }
 
 /**
@@ -54,7 +56,7 @@ export class NodeConnections {
     const { target, settings, onEvent } = options;
     const { database, hosts } = target;
     const { clock } = environment;
-    const topology = new Topology(hosts, settings.directConnection);
+    const topology = new Topology(hosts, settings.directConnection, options.isWeb);
     const notify = createNotifier((call) => clock.defer(call), onEvent);
     const dialer = new Dialer(environment, database, settings.name, options);
     this.#topology = topology;

@@ -3,6 +3,8 @@ import { type HostAddress, describeHost, parseAddress } from "./connection-url.t
 
 /** The most nodes to remember: the size of the largest cluster. */
 const NODES_MAX = 100;
+/** Redirects that a client ignores while it prefers its URL, beyond one for each host: a round of a balancer before five nodes. */
+const IGNORED_REDIRECTS = 4;
 
 /** A node that holds data, and where it is. */
 export interface ReadNode {
@@ -20,11 +22,19 @@ export interface ReadNode {
  * A URL may name the hosts of a primary and of its standby. Their terms and log indexes cannot be compared, and their
  * cluster ids may be equal. So the client follows the primary whose timeline began last, and ignores what a standby
  * reports, unless the URL names nothing else.
+ *
+ * A web page often reaches a cluster only through a load balancer, or under public names. An attempt at a private address
+ * may hang, or make the browser ask its user. So such a client prefers the hosts of its URL: it ignores other addresses, and
+ * connects again until it meets the leader. After several redirects in a row it tries the leader's own address, and if that
+ * answers, it uses all reported addresses from then on.
  */
 export class Topology {
   readonly #seeds: readonly HostAddress[];
   /** Whether the client keeps to the hosts of its URL, and learns of no leader or member. */
   readonly #isDirect: boolean;
+  #prefersSeeds: boolean;
+  /** Redirects to other addresses than the URL's, since the client has last met a leader or tried such an address. */
+  #ignoredRedirects = 0;
   #members: readonly HostAddress[] = [];
   /** The cluster and applied index of the node that reported the members. A removed node reports an outdated list. */
   #toldBy = { clusterId: 0, appliedIndex: 0 };
@@ -41,7 +51,8 @@ export class Topology {
   /** Whether the URL names only the nodes of one standby. That ends for good when one of them answers as a primary. */
   isOfStandby = false;
 
-  constructor(seeds: readonly HostAddress[], isDirect = false) {
+  constructor(seeds: readonly HostAddress[], isDirect = false, prefersSeeds = false) {
+    this.#prefersSeeds = prefersSeeds;
     this.#isDirect = isDirect;
     this.#seeds = seeds;
     this.#addresses = seeds;
@@ -89,6 +100,7 @@ export class Topology {
 
   /** Takes note of what a usable node says about its site. @returns Whether its timeline replaces a known one. */
   meet({ isStandby, timelineStart }: SiteState, via: HostAddress): boolean {
+    if (this.#isAvoided(via)) this.#prefersSeeds = false;
     if (isStandby === true) return false;
     const before = this.#timelineStart;
     this.#timelineStart = timelineStart ?? before;
@@ -140,6 +152,12 @@ export class Topology {
   /** Follows a redirect to this leader. */
   follow(leader: HostAddress): void {
     if (this.#isDirect) return;
+    if (this.#isAvoided(leader)) {
+      if (++this.#ignoredRedirects <= this.#seeds.length + IGNORED_REDIRECTS) return;
+      this.#ignoredRedirects = 0;
+      this.#leader = leader;
+      return;
+    }
     this.#leader = leader;
     if (this.#addresses.some((each) => isSame(each, leader))) return;
     this.#members = [...this.#members, leader].slice(-NODES_MAX);
@@ -159,8 +177,12 @@ export class Topology {
     const nodeCount = members.length + (status.replicas?.length ?? 0);
     if (nodeCount < 2 && this.#members.length === 0 && !isPromoted) return false;
     this.#learnNodes({ ...status, members });
+    if (status.role === "leader") {
+      this.#ignoredRedirects = 0;
+      return this.#believe(via, status.term);
+    }
     const leads = members.find(({ name }) => name === status.leaderName);
-    const leader = status.role === "leader" ? via : parseAddress(leads?.address ?? "");
+    const leader = this.#toDial(leads?.address ?? "");
     return leader !== undefined && this.#believe(leader, status.term);
   }
 
@@ -169,14 +191,24 @@ export class Topology {
     this.#toldBy = { clusterId, appliedIndex };
     this.#members = members
       .toSorted((one, other) => Number(one.role === "learner") - Number(other.role === "learner"))
-      .flatMap(({ address }) => parseAddress(address) ?? []);
+      .flatMap(({ address }) => this.#toDial(address) ?? []);
     for (const member of this.#members) this.#siteHosts.add(describeHost(member));
     const withData = [...members.filter(({ role }) => role !== "witness"), ...replicas];
     this.#readNodes = withData.flatMap(({ address: text, region, zone }) => {
-      const address = parseAddress(text);
+      const address = this.#toDial(text);
       return address === undefined ? [] : { address, region, zone };
     });
     this.#list();
+  }
+
+  /** A reported address; `undefined` if it is malformed or avoided. */
+  #toDial(reported: string): HostAddress | undefined {
+    const address = parseAddress(reported);
+    return address === undefined || this.#isAvoided(address) ? undefined : address;
+  }
+
+  #isAvoided(address: HostAddress): boolean {
+    return this.#prefersSeeds && !this.#seeds.some((seed) => isSame(seed, address));
   }
 
   /** A term has one leader at most: only a later one has another. */

@@ -90,3 +90,38 @@ test("a leader that a redirect has named deposes the one before once its term is
   topology.follow(at("n1:1"));
   expect(topology.isDeposed(at("n2:1"))).toBe(false);
 });
+
+test("a client that prefers its URL learns only of nodes that the URL names", () => {
+  const topology = new Topology([at("balancer:1"), at("n2:1")], false, true);
+
+  expect(topology.learn(statusOf("n1", "n3", 1), at("balancer:1"))).toBe(false);
+  expect(topology.addresses.map(({ host }) => host)).toEqual(["n2", "balancer"]);
+  expect(topology.readNodes.map(({ address }) => address.host)).toEqual(["n2"]);
+  expect(topology.learn(statusOf("n1", "n2", 2), at("balancer:1"))).toBe(true);
+  expect(topology.leader?.host).toBe("n2");
+});
+
+test("such a client tries the leader's own address after five redirects, and keeps to its URL while that fails", () => {
+  const topology = new Topology([at("balancer:1")], false, true);
+
+  const tried = Array.from({ length: 12 }, () => {
+    topology.follow(at("n3:1"));
+    const next = topology.next();
+    topology.doubt(next);
+    return next.host;
+  });
+
+  const round = [...Array(5).fill("balancer"), "n3"];
+  expect(tried).toEqual([...round, ...round]);
+  expect(topology.addresses).toEqual([at("balancer:1")]);
+});
+
+test("such a client uses all reported addresses once one of them has answered", () => {
+  const topology = new Topology([at("n1:1")], false, true);
+
+  topology.learn(statusOf("n3", "n3", 1), at("n3:1"));
+  topology.follow(at("n2:1"));
+
+  expect(topology.addresses.map(({ host }) => host)).toEqual(["n1", "n2", "n3"]);
+  expect(topology.next().host).toBe("n2");
+});

@@ -26,8 +26,13 @@ export class ServerCluster {
     return new ServerCluster(new Map(servers));
   }
 
+  /** Of the nodes that live. */
+  get ports(): number[] {
+    return [...this.#servers.values()].map(({ port }) => port);
+  }
+
   connect(database = "default"): Promise<ConnectedDatabase> {
-    const hosts = [...this.#servers.values()].map(({ port }) => `127.0.0.1:${port}`);
+    const hosts = this.ports.map((port) => `127.0.0.1:${port}`);
     return connectPatiently(`kvs://${hosts.join()}/${database}`);
   }
 
@@ -41,10 +46,13 @@ export class ServerCluster {
   /** Ends the process of whoever leads, as SIGKILL does. The others go on. */
   async killLeader(): Promise<void> {
     const client = await this.connect();
-    await client.kv.get("anything"); // answered by a leader
-    const leader = await client.cluster().getLeader();
-    await this.#servers.get(leader!.name)!.kill();
-    this.#servers.delete(leader!.name);
+    let leader;
+    while (leader === undefined) {
+      await client.kv.get("anything"); // answered by a leader, which a busy machine may depose at once
+      leader = await client.cluster().getLeader();
+    }
+    await this.#servers.get(leader.name)!.kill();
+    this.#servers.delete(leader.name);
     await client.close();
   }
 

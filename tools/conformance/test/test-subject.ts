@@ -11,6 +11,8 @@ const TRIES_MAX = 3;
 export interface Subject {
   /** What of a case's context it has: `reopen` if what was written outlives the closing, `connect` if it has connections. */
   readonly offers: readonly (keyof CaseContext)[];
+  /** Default: all. */
+  readonly cases?: readonly ConformanceCase[];
   start?(): Promise<void>;
   stop?(): Promise<void>;
   /** Names of cases that do not hold for it yet; it is an error if one of them does. */
@@ -34,7 +36,7 @@ export interface SubjectStore {
 export function testSubject(subject: Subject): void {
   beforeAll(async () => subject.start?.());
   afterAll(async () => subject.stop?.());
-  for (const [number, each] of ALL_CASES.entries()) {
+  for (const [number, each] of (subject.cases ?? ALL_CASES).entries()) {
     if (each.needs !== undefined && !subject.offers.includes(each.needs)) continue;
     const isGap = subject.gaps?.includes(each.name) === true;
     test(each.name, { fails: isGap }, async () => {

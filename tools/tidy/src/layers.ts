@@ -76,7 +76,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   client: pure(["env", "codec", "protocol"], {
     testImports: [...ABOVE_SIM, "query", "server"],
     externals: ["zod"],
-    areas: [wiring("env", "codec", "protocol")],
+    areas: [
+      // It runs in browsers.
+      { folder: "wiring/web/", imports: ["env", "codec", "protocol"], externals: [] },
+      wiring("env", "codec", "protocol"),
+    ],
   }),
   mongodb: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
   http: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
@@ -161,6 +165,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "mongodb",
     "mongodb-memory-server",
     "node:*",
+    "zod/mini",
   ],
   // mongodb is for its tests.
   "apps/memory-server": ["mongodb", "node:*"],
@@ -178,7 +183,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "tools/chaos": ["bson", "commander", "node:*"],
   "tools/conformance": ["commander", "kvsdb", "node:*", "zod", "zod/mini"],
   "tools/console": ["axe-core", "playwright-core", "node:*"],
-  "tools/devtools": ["esbuild", "node:*"],
+  "tools/devtools": ["esbuild", "node:*", "playwright-core"],
   "tools/mutants": ["@stryker-mutator/instrumenter", "commander", "node:*", "vitest"],
   "tools/oracle": ["bson", "commander", "mongodb", "node:*"],
   "tools/released": ["msgpackr", "node:*"],

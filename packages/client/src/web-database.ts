@@ -1,0 +1,54 @@
+import { type Environment } from "@kvs/env";
+import { type Database, type Identity, badArgument, protocolError } from "@kvs/protocol";
+import { type ClientOptions } from "./client-options.ts";
+import { ClientDatabase, openClient } from "./open-client.ts";
+import { RemoteExecutor } from "./remote-executor.ts";
+
+/** Options of `connect` over a platform's WebSocket. The platform decides about TLS, and nothing is compressed. */
+export type WebClientOptions = Omit<ClientOptions, "tls" | "compression">;
+
+/** A database on a server, or on a cluster, without the calls that administer them. */
+export interface WebDatabase extends Database {
+  /** Who the server takes this client for, as of its newest connection. */
+  whoami(): Identity;
+}
+
+/** As `connectWith`, for an environment whose connections are WebSockets of a browser, or like them. */
+export async function connectWeb(
+  environment: Environment,
+  url: string,
+  options: ClientOptions,
+): Promise<WebDatabase> {
+  // oxlint-disable-next-line typescript/no-unnecessary-condition -- JavaScript may pass null.
+  if (options?.tls !== undefined) {
+    const message =
+      "the platform's WebSocket takes no option tls; for a kvss:// URL, install the authority and any client " +
+      "certificate in the browser or system, or connect from Node.js";
+    throw badArgument("tls", message);
+  }
+  const client = await openClient(environment, url, options, true);
+  return new DataOnlyDatabase(environment, client, new RemoteExecutor(client.dispatcher));
+}
+
+/**
+ * The administration would add 4 KB to every page. Its methods exist, since a bundler gives this class to programs that
+ * were compiled against `ConnectedDatabase`.
+ */
+class DataOnlyDatabase extends ClientDatabase {
+  override users(): never {
+    throw notOnWeb("users");
+  }
+
+  cluster(): never {
+    throw notOnWeb("cluster");
+  }
+
+  operations(): never {
+    throw notOnWeb("operations");
+  }
+}
+
+function notOnWeb(method: string): Error {
+  const message = `the web client has no db.${method}(); use the HTTP API under /v1, or connect from Node.js`;
+  return protocolError("BAD_OPTION", message);
+}

@@ -1,0 +1,35 @@
+import { type Environment, type Network, noTestHooks, noTrace } from "@kvs/env";
+import { rejectWithCallerStack } from "@kvs/protocol";
+import { type WebClientOptions, type WebDatabase, connectWeb } from "../../src/web-database.ts";
+import { WebClock } from "./web-clock.ts";
+import { connectWebSocket } from "./web-connection.ts";
+import { createWebHashes, webRandom } from "./web-crypto.ts";
+
+/**
+ * Connects to the database that a URL names, over the platform's WebSocket: `kvss://host:port/database`. The server's
+ * `network.allowed_origins` must name the origin of a page.
+ *
+ * @throws {KvsError} `CONNECTION_FAILED` if none of the hosts answers, and others that say what is wrong.
+ *
+ * @example
+ * ```ts
+ * const db = await connect("kvss://db.example.com:443/app", { jwt: () => session.token() });
+ * await db.kv.put("greeting", { text: "hello" });
+ * await db.close();
+ * ```
+ */
+export function connect(url: string, options: WebClientOptions = {}): Promise<WebDatabase> {
+  const clock = new WebClock();
+  // A client uses no disk and no ciphers, listens nowhere, and here compresses nothing.
+  const environment = {
+    clock,
+    random: webRandom,
+    network: {
+      connect: (to, { timeoutMs = 5000 } = {}) => connectWebSocket(clock, to, timeoutMs),
+    } as Network,
+    hashes: createWebHashes(clock),
+    trace: noTrace,
+    hooks: noTestHooks,
+  } as Partial<Environment> as Environment;
+  return connectWeb(environment, url, options).catch(rejectWithCallerStack);
+}
