@@ -161,7 +161,7 @@ async function serveNode(
     version: config.version,
     audit: await auditOptionsOf(config),
     ...limitOptions(config),
-    resourceUsage: () => resourceUsageOf(node.store),
+    resourceUsage,
     systemMetrics: () => readSystemMetrics(config.dataDir),
     diagnostics: () => describeProgram(config, config.version, environment.trace),
     probes: {
@@ -209,16 +209,9 @@ function listOf(text: string = ""): string[] {
   return text === "" ? [] : text.split(",").map((item) => item.trim());
 }
 
-function resourceUsageOf(store: RoleNode["store"]): ResourceUsage {
+function resourceUsage(): ResourceUsage {
   const { user, system } = process.cpuUsage();
-  const { fileBytes, pager } = store.stats();
-  return {
-    processorMs: (user + system) / 1000,
-    memoryBytes: process.memoryUsage.rss(),
-    diskBytes: fileBytes,
-    cacheHits: pager.hits,
-    cacheMisses: pager.misses,
-  };
+  return { processorMs: (user + system) / 1000, memoryBytes: process.memoryUsage.rss() };
 }
 
 function memoryStatus(config: ServerConfig): CheckStatus {

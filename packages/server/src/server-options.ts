@@ -69,7 +69,7 @@ export interface ServerOptions {
   /** Metrics that only the hosting program can read, such as those of its process. It is called at each scrape. */
   readonly systemMetrics?: (() => Promise<readonly MetricFamily[]>) | undefined;
   /**
-   * What the process and its store use. It is called every five seconds, for the history of the last hour. A server keeps
+   * What the process uses. It is called every five seconds, for the history of the last hour. A server keeps
    * that history if it has this option or an HTTP API.
    */
   readonly resourceUsage?: (() => ResourceUsage) | undefined;

@@ -10,9 +10,15 @@ const [GET, PUT, WATCH] = [10, 11, 90].map((code) => requestKind(code)!);
 
 function makeNode(startMs = 1_000_000) {
   const cluster = new SoleNode("n1", () => "n1:5000");
-  const node = { status: cluster.status(), usage: {} as ResourceUsage, nowMs: startMs };
+  const node = {
+    status: cluster.status(),
+    usage: {} as ResourceUsage & { cacheHits?: number; cacheMisses?: number },
+    nowMs: startMs,
+  };
   cluster.status = (): ClusterStatus => node.status;
   const metrics = new ServerMetrics();
+  metrics.registry.total("kvs_storage_cache_hits_total", "", () => node.usage.cacheHits ?? 0);
+  metrics.registry.total("kvs_storage_cache_misses_total", "", () => node.usage.cacheMisses ?? 0);
   const monitor = new NodeMonitor({
     clock: { wallMs: () => node.nowMs } as Clock,
     registry: metrics.registry,

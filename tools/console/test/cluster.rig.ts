@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { type Locator, type Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { checkLook, openConsole } from "./browser.ts";
-import { type TestServer, startCluster, startServer, temporaryFolder } from "./servers.ts";
+import { ADMIN, type TestServer, startCluster, startServer, temporaryFolder } from "./servers.ts";
 
 /** A busy machine must not cause elections of its own. */
 const CALM = ["--election-timeout", "3s"];
@@ -13,8 +13,8 @@ interface Node extends TestServer {
 }
 
 /** Three nodes, the leader first. */
-async function startNodes(): Promise<[Node, Node, Node]> {
-  const servers = await startCluster({ flags: CALM });
+async function startNodes(hasLogin = false): Promise<[Node, Node, Node]> {
+  const servers = await startCluster({ flags: CALM, hasLogin });
   const nodes = servers.map((server, at): Node => Object.assign({ name: NAMES[at]! }, server));
   const { leaderName } = await servers[0]!.call<{ leaderName: string }>("GET /cluster");
   const isLeader = ({ name }: Node): number => Number(name === leaderName);
@@ -34,8 +34,8 @@ function event(page: Page, text: string | RegExp): Promise<void> {
 }
 
 test("a follower's page shows a failover, the loss of the quorum, and the recovery", async () => {
-  const [leader, serving, other] = await startNodes();
-  const page = await openConsole(`${serving.origin}/#/nodes`);
+  const [leader, serving, other] = await startNodes(true);
+  const page = await openConsole(`${serving.origin}/#/nodes`, { as: ADMIN });
   await health(page, `The cluster is healthy, and ${leader.name} leads it.`);
   await health(page, "It survives the loss of any one node, or of any one zone (a, b, c).");
   await rowOf(page, other.name)
@@ -110,6 +110,7 @@ test("a button hands leadership over, and the charts show each node's work", asy
 
   await expect.poll(work).toEqual(NAMES.map((name) => (name === other.name ? isBusy : "0/s")));
   expect(await figures("Memory")).toEqual(NAMES.map(() => expect.stringMatching(/[MG]iB$/)));
+  expect(await figures("Data on disk")).toEqual(NAMES.map(() => expect.stringMatching(/iB$/)));
   await checkLook(page, "cluster-charts");
 });
 
@@ -153,4 +154,18 @@ test("the page of backups shows the window, and the command for a time in it", a
   await page.getByRole("slider").press("Home");
   await page.getByText(/--at 20\d\d-/).waitFor();
   await checkLook(page, "cluster-backups");
+});
+
+test("a user without the rights of a monitor sees the nodes, and is told which rights are missing", async () => {
+  const server = await startServer({ hasLogin: true });
+  const as = { user: "ada", password: ADMIN.password };
+  await server.call("PUT /users/ada", { password: as.password, roles: ["read@shop"] });
+
+  const page = await openConsole(`${server.origin}/#/nodes`, { as });
+
+  await health(page, "The server is running.");
+  for (const right of ["health", "metrics"])
+    await page.getByRole("alert").getByText(right).waitFor();
+  await page.getByRole("link", { name: "Backups" }).click();
+  await page.getByRole("alert").getByText("backups").waitFor();
 });

@@ -10,11 +10,6 @@ export interface ResourceUsage {
   readonly processorMs?: number;
   /** Its resident memory. */
   readonly memoryBytes?: number;
-  /** The length of the store's files. */
-  readonly diskBytes?: number;
-  /** Look-ups in the page cache so far. */
-  readonly cacheHits?: number;
-  readonly cacheMisses?: number;
 }
 
 /** One reading. */
@@ -24,6 +19,9 @@ export interface Totals extends ResourceUsage {
   readonly writes: number;
   readonly errors: number;
   readonly connections: number;
+  readonly diskBytes: number | undefined;
+  readonly cacheHits: number;
+  readonly cacheMisses: number;
   /** The reads and writes in each bucket of `SECONDS_BOUNDS`. */
   readonly durations: readonly number[];
 }
@@ -77,7 +75,13 @@ export function readTotals(
     errors += sumOf(registry, `kvs_${name}_commands_failed_total`, (labels) => !!workOf(labels));
     connections += sumOf(registry, `kvs_${name}_connections`);
   }
-  return { ...usage, ...counts, monotonicMs, errors, connections, durations };
+  const storage = {
+    // A server whose databases are not those of a node has no metrics of storage.
+    diskBytes: sumOf(registry, "kvs_storage_size_bytes") || undefined,
+    cacheHits: sumOf(registry, "kvs_storage_cache_hits_total"),
+    cacheMisses: sumOf(registry, "kvs_storage_cache_misses_total"),
+  };
+  return { ...usage, ...counts, ...storage, monotonicMs, errors, connections, durations };
 }
 
 function histogramsOf(registry: Metrics, name: string): readonly HistogramSeries[] {
