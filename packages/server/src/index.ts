@@ -62,6 +62,7 @@ export { Server } from "./server.ts";
 export { type ServerErrorCode } from "./server-error.ts";
 export {
   type PeerDoor,
+  type JoinGuard,
   type PeerListener,
   DEFAULT_LIMITS,
   type ServerLimits,

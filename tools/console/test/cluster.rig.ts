@@ -5,7 +5,7 @@ import { checkLook, openConsole } from "./browser.ts";
 import { ADMIN, type TestServer, startCluster, startServer, temporaryFolder } from "./servers.ts";
 
 /** A busy machine must not cause elections of its own. */
-const CALM = ["--election-timeout", "3s"];
+const CALM = ["--election-timeout", "6s"];
 const NAMES = ["n1", "n2", "n3"];
 
 interface Node extends TestServer {

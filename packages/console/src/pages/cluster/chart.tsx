@@ -20,6 +20,8 @@ const COLOURS = {
     lines: ["#8aa9ff", "#f5a756", "#4fd1bd", "#ee8fdc", "#b6bdc9", "#dcd05a", "#63cdf5"],
   },
 };
+/** In seconds. Whole minutes keep the labels short. */
+const TIME_STEPS = [60, 120, 300, 600, 900, 1800];
 const BINARY_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 const WHOLE_STEPS = Array.from({ length: 12 }, (_, power) =>
   [1, 2, 5].map((step) => step * 10 ** power),
@@ -94,13 +96,13 @@ function optionsOf(props: () => ChartProps, width: number): UPlot.Options {
   return {
     width,
     height: HEIGHT,
-    padding: [8, 14, 0, 0],
+    padding: [8, 20, 0, 0],
     legend: { show: false },
     cursor: { sync: { key: "cluster" }, y: false, drag: { x: false, y: false } },
     series: [{}, ...lines],
     scales: { y: { range: (_, _low, high) => [0, topOf(figure, high)] } },
     axes: [
-      { ...axis, size: 24, space: 70, values: clockTimes },
+      { ...axis, size: 24, space: 44, incrs: TIME_STEPS, values: clockTimes },
       {
         ...axis,
         size: 62,
@@ -121,8 +123,7 @@ function topOf({ name, topMin }: Figure, high: number | null): number {
 }
 
 function clockTimes(_: UPlot, seconds: number[]): string[] {
-  const end = seconds.every((each) => each % 60 === 0) ? -3 : undefined;
-  return seconds.map((each) => formatTime(1000 * each).slice(-8, end));
+  return seconds.map((each) => formatTime(1000 * each).slice(-8, -3));
 }
 
 /** A value between two gaps has no line, and would be invisible. */

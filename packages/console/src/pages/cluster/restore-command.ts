@@ -2,7 +2,7 @@
 import type { BackupOverview } from "@kvs/protocol";
 import { formatTime } from "../../ui/format.ts";
 
-export type Ranges = NonNullable<BackupOverview["window"]>["ranges"];
+type Ranges = NonNullable<BackupOverview["window"]>["ranges"];
 
 /** A date and a time, which are local unless they name a zone. */
 const TIME = /^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?) ?(Z|[+-]\d\d:\d\d)?$/;
