@@ -398,9 +398,15 @@ importers:
       '@kvs/codec':
         specifier: workspace:*
         version: link:../../packages/codec
+      '@kvs/console':
+        specifier: workspace:*
+        version: link:../../packages/console
       '@kvs/env':
         specifier: workspace:*
         version: link:../../packages/env
+      '@kvs/http':
+        specifier: workspace:*
+        version: link:../../packages/http
       '@kvs/node':
         specifier: workspace:*
         version: link:../../packages/node
@@ -1416,6 +1422,12 @@ importers:
       '@kvs/client':
         specifier: workspace:*
         version: link:../../packages/client
+      '@kvs/kvsctl-app':
+        specifier: workspace:*
+        version: link:../../apps/kvsctl
+      '@kvs/query':
+        specifier: workspace:*
+        version: link:../../packages/query
       '@kvs/server-app':
         specifier: workspace:*
         version: link:../../apps/server

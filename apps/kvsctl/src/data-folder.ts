@@ -6,9 +6,14 @@
  */
 import { type Environment, KvsError, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { type Database, REQUEST_FORMATS, checkDatabaseName } from "@kvs/protocol";
+import {
+  type Database,
+  type HostedDatabase,
+  REQUEST_FORMATS,
+  checkDatabaseName,
+} from "@kvs/protocol";
 import { openEngine } from "@kvs/query";
-import { findStoppedNode } from "@kvs/server";
+import { type ServerOptions, findStoppedNode } from "@kvs/server";
 import { CopyOnWriteDisk } from "@kvs/server/backup";
 import { encryptionOf, keysOf } from "./commands/encryption.ts";
 import { MEMORY_BYTES, openAlone, requireData } from "./commands/stopped-data.ts";
@@ -19,17 +24,21 @@ export interface DataFolder {
   /** Nobody needs to close the database. */
   open(name: string): Promise<Database>;
   close(): Promise<void>;
+  /** The options of a `Server` for a folder that is writable. */
+  readonly served: Pick<ServerOptions, "databases" | "clusterControl" | "nodeId">;
 }
 
 export interface FolderAccess {
   /** Whether the data of one node of a cluster will do, which may lack the newest writes. */
   readonly mayBeStale: boolean;
   readonly isWritable?: boolean | undefined;
+  /** As `Environment.slowQueryMs`. */
+  readonly slowQueryMs?: number;
 }
 
 /** @throws {CommandFailure} if the folder is missing, in use, encrypted and without its keys, or that of one node of several. */
 export async function openFolder(flags: FolderFlags, access: FolderAccess): Promise<DataFolder> {
-  const real = createNodeEnvironment();
+  const real = { ...createNodeEnvironment(), slowQueryMs: access.slowQueryMs };
   const folder = await openOn(
     access.isWritable === true ? real : { ...real, disk: new CopyOnWriteDisk(real.disk) },
     flags,
@@ -70,17 +79,18 @@ async function openOn(
   }
   if (log !== undefined && memberCount === 1) {
     const node = await openAlone(environment, flags);
-    return { open: (name) => node.open(name), close: () => node.close() };
+    const served = { databases: node, clusterControl: node, nodeId: node.name };
+    return { open: (name) => node.open(name), close: () => node.close(), served };
   }
   const options = { ...store, ...encryption, memoryBytes: MEMORY_BYTES };
   const opened = await openEngine(environment, options);
-  return {
-    open(name) {
-      checkDatabaseName(name);
-      return Promise.resolve(opened.engine.database(name));
-    },
-    close: () => opened.close(),
+  const { engine } = opened;
+  const open = (name: string): Promise<HostedDatabase> => {
+    checkDatabaseName(name);
+    return Promise.resolve(engine.database(name));
   };
+  const databases = { open, lockWaits: () => engine.lockWaits(), replica: engine.replica };
+  return { open, close: () => opened.close(), served: { databases } };
 }
 
 /** A write would seem to succeed, and be gone when the command ends. A transaction that has only read may commit. */

@@ -2,6 +2,7 @@ import { Argument, Command, InvalidArgumentError, Option } from "commander";
 import { addAccountCommands } from "./account-commands.ts";
 import { addAuditCommands } from "./audit-commands.ts";
 import { addBackupCommands } from "./backup-commands.ts";
+import { addConsoleCommand } from "./console-command.ts";
 import type { DeleteFlags, ReplaceFlags } from "./commands/change-documents.ts";
 import type { AddFlags } from "./commands/cluster.ts";
 import type { FindFlags } from "./commands/documents.ts";
@@ -96,6 +97,7 @@ export function createProgram(version: string): Command {
   program.commandsGroup("Backups:");
   addBackupCommands(program, { invocationOf, keyOptions, count, defaultDataDir: DEFAULT_DATA_DIR });
   program.commandsGroup("Data directory of a stopped server:");
+  addConsoleCommand(program, invocationOf, offline);
   addOfflineCommands(program);
   program.commandsGroup("More:");
   addTransactionCommands(program);

@@ -88,6 +88,7 @@ ${shellPathLine()}${exports}  kvsctl put greeting '{"hello":"world"}'
   kill -9 ${leader.pid}          # ${others}
   kvsctl cluster status
 ${security?.advice ?? ""}
+Console: http${security ? "s" : ""}://127.0.0.1:${nodes.find((node) => node !== leader)?.port ?? leader.port}/
 Data and logs: ${folder}
 Ctrl-C stops everything and removes them.`);
 }

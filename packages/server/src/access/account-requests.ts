@@ -103,7 +103,7 @@ export class AccountRequests {
   #require(): Accounts {
     if (this.#accounts !== undefined) return this.#accounts;
     const message =
-      "this server keeps no accounts: its databases are not those of a ReplicatedNode";
+      "this server keeps no accounts: it serves the databases of a program, and not those of kvs-server or a ReplicatedNode";
     throw protocolError("PROTOCOL_BAD_REQUEST", message);
   }
 }
