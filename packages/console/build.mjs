@@ -6,7 +6,7 @@
  *     style-HASH.css.gz     every CSS file under `src`, in the order of `STYLE_FOLDERS`
  *     icon-HASH.svg.gz
  *
- * It is JavaScript because `npm install` of a git URL runs it inside `node_modules`, where Node.js strips no types.
+ * The build of the package `kvsdb` calls it too, also during `npm install` of a git URL.
  */
 import { hash } from "node:crypto";
 import { mkdirSync, readFileSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -95,5 +95,5 @@ ${preloads.join("\n")}
 `;
 }
 
-if (realpathSync(process.argv[1]) === import.meta.filename)
+if (realpathSync(process.argv[1] ?? ".") === import.meta.filename)
   await buildConsole(resolve(process.argv[2]));

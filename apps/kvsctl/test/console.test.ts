@@ -13,8 +13,8 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 interface RunningConsole {
   readonly origin: string;
   /** The codes of the links that it has printed. */
-  codes(): string[];
-  ask(line: string, bearer?: string, body?: string): Promise<Response>;
+  codes(this: void): string[];
+  ask(this: void, line: string, bearer?: string, body?: string): Promise<Response>;
   /** Uses the first link. */
   logIn(): Promise<string>;
   stop(signal: NodeJS.Signals): Promise<Ending>;

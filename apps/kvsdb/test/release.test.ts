@@ -6,6 +6,7 @@ import { type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { gunzipSync } from "node:zlib";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 
@@ -324,6 +325,31 @@ test("the second start of its server takes the bytecode that the first has saved
 
   expect(written).not.toEqual([]);
   expect(await startAndStop()).toEqual(written);
+});
+
+test("its server has the console, which takes less than 2 MB and comes with its libraries' licences", async () => {
+  const dist = join(user, "node_modules", "kvsdb", "dist");
+  const server = await ServerProcess.start({
+    dataDir: join(folder, "console"),
+    program: [join(dist, "kvs-server.js")],
+  });
+  onTestFinished(async () => void (await server.stop()));
+
+  const page = await (await fetch(`http://127.0.0.1:${server.port}/`)).text();
+  const script = await fetch(
+    `http://127.0.0.1:${server.port}/${/<script .*src="(.*?)"/.exec(page)![1]}`,
+  );
+
+  expect(script.status).toBe(200);
+  const names = await readdir(join(dist, "console"));
+  const files = await Promise.all(names.map((name) => readFile(join(dist, "console", name))));
+  const unpacked = files.map((bytes, at) =>
+    names[at]!.endsWith(".gz") ? gunzipSync(bytes) : bytes,
+  );
+  expect(Buffer.concat(unpacked).length).toBeLessThan(2_000_000);
+  const licences = await readFile(join(dist, "THIRD-PARTY-LICENSES.txt"), "utf8");
+  for (const library of ["preact", "@codemirror/view", "uplot"])
+    expect(licences).toContain(`\n${library} `);
 });
 
 test("no module of its server is wrapped for loading late, which makes variables of constants", async () => {

@@ -11,7 +11,9 @@ import {
 } from "@kvs/env";
 import { createNodeEnvironment, createThreadedCompressors, createThreadedNetwork } from "@kvs/node";
 import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./command-line.ts";
+import { isEverywhere } from "./contradictions.ts";
 import { RecentLog } from "./diagnostics.ts";
+import { hasConsole } from "./http-settings.ts";
 import { loadConfig } from "./load-config.ts";
 import { createLog } from "./log.ts";
 import { makeMemoryBudget, splitMemory } from "./request-memory.ts";
@@ -168,6 +170,9 @@ function greet(config: ServerConfig, { port, mongodbPort }: RunningServer): void
   const isUsual = port === SETTINGS.port.fallback && s === "";
   const urlLine = isUsual ? "" : `  export KVS_URL=${url}${authority}\n`;
   const mongodbUri = `mongodb://${config.host}:${mongodbPort}${s === "" ? "" : "/?tls=true"}`;
+  const consoleLine = hasConsole(config)
+    ? `Console: http${s}://${hostForBrowsers(config.host)}:${port}/\n`
+    : "";
   // A standby would refuse the write.
   const examples = config.standbyOf
     ? "  kvsctl standby status"
@@ -175,7 +180,7 @@ function greet(config: ServerConfig, { port, mongodbPort }: RunningServer): void
   process.stdout.write(`
 KVS is ready at ${url}${mongodbPort === undefined ? "" : ` and ${mongodbUri}`}
 Data: ${config.dataDir}   Health: http${s}://${config.host}:${port}/health
-
+${consoleLine}
 In another terminal:
 ${shellPathLine()}${urlLine}${examples}
   kvsctl --help
@@ -183,6 +188,12 @@ ${shellPathLine()}${urlLine}${examples}
 Ctrl-C stops it.
 
 `);
+}
+
+/** A browser does not open the address that stands for all addresses. */
+function hostForBrowsers(host: string): string {
+  if (isEverywhere(host)) return "localhost";
+  return host.includes(":") ? `[${host}]` : host;
 }
 
 function isTerminal(): boolean {

@@ -20,7 +20,7 @@ test("the link of kvsctl console opens every page for a program's folder, in one
   const ended = once(child, "close");
   onTestFinished(async () => void (child.kill("SIGKILL"), await ended));
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const nextLink = async (): Promise<string> => JSON.parse((await lines.next()).value).url;
+  const nextLink = async (): Promise<string> => JSON.parse((await lines.next()).value!).url;
   const link = await nextLink();
 
   const page = await openConsole(link);

@@ -22,6 +22,10 @@ interface AuditRecord {
   readonly outcome?: string;
   readonly user?: string;
   readonly address?: string;
+  readonly method?: string;
+  readonly database?: string;
+  readonly change?: object;
+  readonly details?: object;
 }
 
 interface Found {
@@ -42,7 +46,7 @@ const NOT_IN_SUMMARY = new Set(
     " ",
   ),
 );
-const SUMMARY_CHARACTERS_MAX = 160;
+const SUMMARY_CHARACTERS_MAX = 300;
 
 const COLUMNS: readonly Column<AuditRecord>[] = [
   { title: "Time", cell: ({ time }) => formatTime(Date.parse(time)) },
@@ -58,7 +62,7 @@ const COLUMNS: readonly Column<AuditRecord>[] = [
   {
     title: "Details",
     kind: "wide",
-    cell: (record) => <span class="muted">{summaryOf(record)}</span>,
+    cell: (record) => <div class="access-summary muted">{summaryOf(record)}</div>,
   },
 ];
 
@@ -181,14 +185,23 @@ function Records({ page: { records, next }, isNewest }: { page: Found; isNewest:
   );
 }
 
-/** As JSON where a text could pass for several members. */
+/** One line, in which `change` and `details` give their members. A text that could pass for several members is quoted. */
 function summaryOf(record: AuditRecord): string {
-  const text = Object.entries(record)
-    .filter(([name]) => !NOT_IN_SUMMARY.has(name))
+  const { change, details, method, database, ...others } = record;
+  // Requests about the whole server name the database `default`, which says nothing.
+  const isOfServer =
+    change !== undefined || record.action === "accounts" || record.action === "auditRecords";
+  return [change, { database: isOfServer ? undefined : database }, others, details, { method }]
+    .flatMap((members) =>
+      Object.entries(members ?? {}).filter(
+        ([name]) => members === change || !NOT_IN_SUMMARY.has(name),
+      ),
+    )
+    .filter(([, value]) => value !== undefined)
     .map(
       ([name, value]) =>
         `${name}=${typeof value === "string" && /^[\w.@-]+$/.test(value) ? value : JSON.stringify(value)}`,
     )
-    .join(" ");
-  return text.length > SUMMARY_CHARACTERS_MAX ? `${text.slice(0, SUMMARY_CHARACTERS_MAX)}…` : text;
+    .join(" ")
+    .slice(0, SUMMARY_CHARACTERS_MAX);
 }
