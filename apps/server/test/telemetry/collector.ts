@@ -10,9 +10,9 @@ interface MessageType {
   toObject(message: object, options: object): never;
 }
 
-const { collector: definitions } = createRequire(import.meta.url)(
-  "otlp-definitions/build/src/generated/root.js",
-).opentelemetry.proto;
+const require = createRequire(import.meta.url);
+const { collector: definitions } = require("otlp-definitions/build/src/generated/root.js")
+  .opentelemetry.proto;
 const TRACES: MessageType = definitions.trace.v1.ExportTraceServiceRequest;
 const METRICS: MessageType = definitions.metrics.v1.ExportMetricsServiceRequest;
 
