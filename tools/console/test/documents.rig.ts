@@ -106,9 +106,11 @@ test("Cancel stops a slow query on the server", async () => {
 
   await find(page, slow);
   await expect.poll(() => operationsOf(server)).toContain("find");
+  const kill = page.waitForResponse(/\/v1\/operations\/\d+/);
   await button(page, "Cancel").click();
 
   await page.getByText("The query was canceled.").waitFor();
+  expect((await kill).status()).toBe(204);
   await expect.poll(() => operationsOf(server)).toEqual([]);
 });
 

@@ -16,13 +16,13 @@ export function valueCompletion(vocabulary: () => Vocabulary): Extension {
   const source = ({ state, pos, explicit }: CompletionContext): CompletionResult | null => {
     if (pos > TEXT_MAX) return null;
     const { typed, suggestions } = suggestionsAt(state.sliceDoc(0, pos), vocabulary());
-    if (typed === 0 && !explicit) return null;
+    if (suggestions.length === 0 || (typed === 0 && !explicit)) return null;
     // A name that is being corrected has its colon already.
     const hasColon = /^\s*:/.test(state.sliceDoc(pos, pos + 10));
     const options = suggestions.map((each) =>
       hasColon ? { ...each, apply: each.apply.replace(/: $/, "") } : each,
     );
-    return { from: pos - typed, options };
+    return { from: pos - typed, options, validFor: /^[\p{L}\p{N}_$.]+$/u };
   };
   return [
     autocompletion({ override: [source], icons: false }),
