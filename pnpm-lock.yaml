@@ -462,9 +462,6 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
       mongodb:
         specifier: 'catalog:'
         version: 7.10.1

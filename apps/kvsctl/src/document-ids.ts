@@ -62,7 +62,7 @@ function isArgument(id: DocumentValue): boolean {
 }
 
 /** The exact document. */
-export function getById(documents: Documents, id: DocumentValue): Promise<object | undefined> {
+function getById(documents: Documents, id: DocumentValue): Promise<object | undefined> {
   return isArgument(id)
     ? documents.get(id, { exact: true })
     : documents.findOne(filterOf(id), { exact: true });

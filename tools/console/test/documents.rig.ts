@@ -189,6 +189,24 @@ test.each([
   },
 );
 
+test("objects that look like Extended JSON are shown, and an edit does not change their type", async () => {
+  const server = await startServer();
+  const things = (await server.connect("shop")).collection("things");
+  const ada = { _id: "a", name: "Ada", ref: { $oid: "ab".repeat(12) } };
+  await things.insertMany([ada, { _id: "b", day: { $date: "1st of May" } }]);
+  const page = await openConsole(`${server.origin}/#/data/shop/things`);
+  const dialog = page.getByRole("dialog");
+
+  await cell(page, '{ $date: "1st of May" }').waitFor();
+  await cell(page, "Ada").click();
+  await button(dialog, "Edit").click();
+  await button(dialog, "Review changes").click();
+  await button(dialog, "Save").click();
+
+  await dialog.getByRole("alert").getByText("saving would change it").waitFor();
+  expect(await things.get("a")).toEqual(ada);
+});
+
 test("an insert whose answer is lost is sent again, and happens once", async () => {
   const [page, server] = await openThings([{ name: "Ada" }]);
   await page.route(

@@ -18,7 +18,15 @@ export function exactBody(value: unknown): string {
 
 /** The options of a call whose answer holds stored values. A number of the API beyond 32 bits arrives as a `bigint`. */
 export function exactAnswer<T = DocumentValue>(): CallOptions<T> {
-  return { query: { format: "canonical" }, read: (text) => fromJson(text, undefined, true) as T };
+  return { query: { format: "canonical" }, read: (text) => readCanonical(text) as T };
+}
+
+/** The canonical form writes no date as a text, so this is a stored object, and its text need not be a date. */
+const DATE_LOOKALIKE = /\{"\$date":"(?:[^"\\]|\\.)*"\}/g;
+
+function readCanonical(text: string): DocumentValue {
+  if (!text.includes('{"$date":"')) return fromJson(text, undefined, true);
+  return fromJson(text.replaceAll(DATE_LOOKALIKE, '{"$$literal":$&}'));
 }
 
 /** `crypto.randomUUID` is missing on a page that another machine serves over plain HTTP. */

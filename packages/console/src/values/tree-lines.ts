@@ -2,7 +2,7 @@
 import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
 
 /** A branch shows so many of its parts at first, and so many more at each request. */
-export const PARTS_STEP = 100;
+const PARTS_STEP = 100;
 
 /** By the `id` of a line: how many parts of its branch are shown. 0 is a closed branch. */
 export type Openings = ReadonlyMap<string, number>;

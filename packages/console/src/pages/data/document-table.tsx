@@ -131,7 +131,7 @@ function Heading({
   );
 }
 
-export function Cell({ value }: { readonly value: DocumentValue | undefined }): VNode {
+function Cell({ value }: { readonly value: DocumentValue | undefined }): VNode {
   if (value === undefined) return <td />;
   const type = bsonTypeOf(value);
   return (

@@ -1,5 +1,5 @@
 /** Reads and writes one document or one key. A change names the version that it has seen, and happens once however often it is sent. */
-import { type DocumentValue, isDocument, memberOf, toPlain } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, isDocument, memberOf, toPlain } from "@kvs/codec";
 import { ApiError, isApiError } from "../../api/api-error.ts";
 import { type Answer, type Api, type CallOptions, path } from "../../api/api.ts";
 import {
@@ -83,9 +83,36 @@ export function storedDocument(writer: Writer, name: CollectionName, id: Documen
       if (!isDocument(value)) throw new Error('a document is an object, such as {name: "Ada"}');
       if (!areSame(memberOf(value, "_id"), id))
         throw new Error("the _id of a document cannot be changed; insert a copy with the new _id");
+      if (base !== undefined && (await isMisread(writer.api, name, stored, base))) {
+        const cause =
+          'this document has an object that looks like a type of Extended JSON, such as {"$oid": "…"}';
+        throw new Error(`${cause}, and saving would change it; use kvsctl update`);
+      }
       return stored.write(value, base);
     },
   };
+}
+
+/** Extended JSON cannot tell such an object from the value that it spells. The server can: the document then differs from what was read. */
+async function isMisread(
+  api: Api,
+  name: CollectionName,
+  stored: Stored,
+  base: Versioned,
+): Promise<boolean> {
+  const body = exactBody({ filter: filterOfWhole(base.value) });
+  // If the question cannot be asked, as for a very long document, the write goes ahead.
+  const answer = await api
+    .post<{ count: number }>(`${collectionPath(name)}/count`, { body })
+    .catch(() => undefined);
+  if (answer?.count !== 0) return false;
+  const now = await stored.read();
+  return now?.version === base.version && areSame(now?.value, base.value);
+}
+
+function filterOfWhole(document: DocumentValue): object {
+  const id = memberOf(document as AnyDocument, "_id");
+  return { _id: { $eq: id }, $expr: { $eq: ["$$ROOT", { $literal: document }] } };
 }
 
 function storedAt(writer: Writer, to: string, ttlMs?: number): Stored {
@@ -120,13 +147,12 @@ function conditionOf(base: Versioned | undefined): Record<string, string> {
 
 /** An id such as an object has no URL, and so its document no `ETag`. Its writes demand the whole old document instead. */
 function storedByFilter(writer: Writer, name: CollectionName, id: DocumentValue): Stored {
-  const byId = { _id: { $eq: id } };
   const change = async (
     route: string,
     base: Versioned,
     replacement?: DocumentValue,
   ): Promise<void> => {
-    const filter = { ...byId, $expr: { $eq: ["$$ROOT", { $literal: base.value }] } };
+    const filter = filterOfWhole(base.value);
     const body = exactBody({ filter, replacement });
     const { value } = await writer.send<{ matchedCount?: number; deletedCount?: number }>(
       "POST",
@@ -138,7 +164,7 @@ function storedByFilter(writer: Writer, name: CollectionName, id: DocumentValue)
   };
   return {
     async read(signal = new AbortController().signal) {
-      const query = { filter: byId, limit: 1 };
+      const query = { filter: { _id: { $eq: id } }, limit: 1 };
       const [value] = (await findPage(writer.api, name, query, signal)).documents;
       return value && { value, version: undefined };
     },
