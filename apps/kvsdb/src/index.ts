@@ -15,7 +15,7 @@ import {
   Timestamp,
   UUID,
 } from "@kvs/codec";
-import { type KeyProvider } from "@kvs/env";
+import { type KeyProvider, KvsError } from "@kvs/env";
 import { MongoMemoryReplSet, MongoMemoryServer } from "@kvs/memory-server-app";
 import type * as Query from "@kvs/query";
 import { type EmbeddedDatabase, type KeySource, type OpenOptions } from "@kvs/query";
@@ -72,7 +72,15 @@ export async function open(
  */
 export async function connect(url: string, options?: ClientOptions): Promise<ConnectedDatabase> {
   const client = await import("@kvs/client");
-  return client.connect(url, options);
+  const connecting = client.connect(url, options);
+  return process.versions["bun"] === undefined ? connecting : connecting.catch(adviseOnBun);
+}
+
+/** The `node:http` of Bun 1.3 takes the answer that opens a WebSocket for a refusal. */
+function adviseOnBun(error: unknown): never {
+  if (!(error instanceof KvsError) || error.details["reported"] !== "NET_REJECTED") throw error;
+  const message = 'the Node.js client got no connection in Bun; import connect from "kvsdb/web"';
+  throw new KvsError("CONNECTION_FAILED", message, { outcome: "none", cause: error });
 }
 
 /**

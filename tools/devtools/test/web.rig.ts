@@ -30,6 +30,12 @@ const CHROMIUM_FLAGS = [
 ];
 const ADMIN = { user: "ada", password: "a long password" };
 const SECRET = Buffer.alloc(32, 7);
+/** Neither runtime looks for updates or sends reports. */
+const QUIET = {
+  DENO_NO_UPDATE_CHECK: "1",
+  DO_NOT_TRACK: "1",
+  BUN_RUNTIME_TRANSPILER_CACHE_PATH: "0",
+};
 const RESULT = { names: ["page", "grace", "ada"], total: 6, lastByte: 3, isEachOnce: true };
 
 let project: UserProject;
@@ -187,13 +193,8 @@ test.each([
     ["run", "--cached-only", "--allow-net=127.0.0.1", "--allow-read=.", "--allow-env"],
   ],
   ["bun", "kvsdb/web", ["run", "--no-install"]],
-  ["bun", "kvsdb", ["run", "--no-install"]],
 ] as const)("%s works with %s through a failover, and ends", async (name, entry, words) => {
-  const quiet = { DENO_NO_UPDATE_CHECK: "1", DENO_DIR: project.path("deno"), DO_NOT_TRACK: "1" };
-  const options = {
-    cwd: project.path("web"),
-    env: { ...quiet, BUN_RUNTIME_TRANSPILER_CACHE_PATH: "0" },
-  };
+  const options = { cwd: project.path("web"), env: { ...QUIET, DENO_DIR: project.path("deno") } };
 
   const result = await throughFailover(async (settings) => {
     const running = run(
@@ -206,4 +207,19 @@ test.each([
   });
 
   expect(result).toEqual(RESULT);
+});
+
+test("in Bun, the connect of plain kvsdb says which entry to take", async () => {
+  const { port } = await startServer();
+  const words = [
+    "run",
+    "--no-install",
+    "program.js",
+    "kvsdb",
+    JSON.stringify({ url: `kvs://127.0.0.1:${port}` }),
+  ];
+
+  await expect(run(PROGRAMS.bun, words, { cwd: project.path("web"), env: QUIET })).rejects.toThrow(
+    /KvsError: CONNECTION_FAILED: .* from "kvsdb\/web"/,
+  );
 });
