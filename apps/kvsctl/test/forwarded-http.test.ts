@@ -59,4 +59,11 @@ test("over TLS a follower passes an HTTP write on under its caller's name, which
   expect(forwarded.map(({ status }) => status)).toEqual([200, 403]);
   expect(forged.map(({ status }) => status)).toEqual([401, 403, 403]);
   expect(decodeUtf8((await ask(leader, "GET /databases/shop/keys/k", root)).body!)).toBe("2\n");
+
+  // The token itself is not passed on, so the other node learns of its logout from the principal alone.
+  const { token } = JSON.parse(decodeUtf8((await ask(1 - leader, "POST /login", root)).body!));
+  const session = { headers: { authorization: `Bearer ${token}` } };
+  expect((await ask(1 - leader, KEY, session, "4")).status).toBe(200);
+  await ask(1 - leader, "POST /logout", session);
+  expect((await ask(leader, "GET /me", session)).status).toBe(401);
 });

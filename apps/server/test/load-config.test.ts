@@ -22,6 +22,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   tlsRevokedFile: ["revoked.pem", "revoked.pem", "{}"],
   tlsRequireClientCertificate: ["true", true, "always"],
   httpApi: ["off", "off", "sometimes"],
+  console: ["off", "off", "sometimes"],
   mongodbPort: ["27017", 27_017, "on"],
   mongodbAddress: ["db1.example:27017", "db1.example:27017", "[]"],
   mongodbOtherSite: ["w1:27017,w2:27017", "w1:27017,w2:27017", "{}"],
