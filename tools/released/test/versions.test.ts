@@ -1,7 +1,10 @@
+import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
 import { type DocumentValue, Double, ObjectId, newestFormat } from "@kvs/codec";
 import { noTestHooks } from "@kvs/env";
@@ -30,6 +33,8 @@ import { PATIENCE_MS, RunningNodes, whoeverLeads } from "./running-nodes.ts";
 
 type Open = (path: string) => Promise<Database>;
 type Connect = (url: string, options?: ClientOptions) => Promise<ConnectedDatabase>;
+
+const KVSCTL = fileURLToPath(new URL("../../../apps/kvsctl/bin/kvsctl.js", import.meta.url));
 
 let released: ReleasedProgram;
 let releasedServer: string;
@@ -206,6 +211,19 @@ function testRefusalsOfFirstRelease(): void {
     const found = await things.find({ sort: ["_id", "desc"], limit: 0 }).toArray();
     expect(found).toEqual([{ _id: "a" }, { _id: "B" }]);
     await database.close();
+  });
+
+  test("kvsctl sets and removes members on a released server, which has no updates", async () => {
+    const server = await ServerProcess.start({ dataDir: folder, program: [releasedServer] });
+    onTestFinished(() => endAll([server]));
+    await using database = await connect(server.url, { timeoutMs: PATIENCE_MS });
+    await database.collection("things").insert({ _id: "a", n: 1, note: "x" });
+
+    const words = ["update", "things", "a", '{"$set":{"n":2},"$unset":{"note":""}}'];
+    const options = ["--url", server.url, "--timeout", String(PATIENCE_MS)];
+    await promisify(execFile)(process.execPath, [KVSCTL, ...words, ...options]);
+
+    expect(await database.collection("things").get("a")).toEqual({ _id: "a", n: 2 });
   });
 
   test("a released client that is over a limit gets an error that it can act on", async () => {

@@ -65,7 +65,8 @@ export function update(
     const result = await documents
       .updateOne(filterOf(named), change, options)
       .catch(async (error: unknown) => {
-        const isOld = isKvsError(error, "PROTOCOL_UNKNOWN_CODE");
+        // The first release takes a numbered write that it does not know for a malformed request.
+        const isOld = isKvsError(error, "PROTOCOL_UNKNOWN_CODE", "PROTOCOL_BAD_REQUEST");
         const hasOptions = Object.keys(options).length > 0;
         if (!isOld || hasOptions || typeof named !== "string" || !isOfMembers(change)) throw error;
         return { matchedCount: await replaceMembers(documents, named, change), upsertedCount: 0 };
