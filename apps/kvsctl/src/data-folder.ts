@@ -14,7 +14,7 @@ import {
 } from "@kvs/protocol";
 import { openEngine } from "@kvs/query";
 import { type ServerOptions, findStoppedNode } from "@kvs/server";
-import { CopyOnWriteDisk } from "@kvs/server/backup";
+import { CLUSTER_DATABASE, CopyOnWriteDisk } from "@kvs/server/backup";
 import { encryptionOf, keysOf } from "./commands/encryption.ts";
 import { MEMORY_BYTES, openAlone, requireData } from "./commands/stopped-data.ts";
 import { type Guard, guardedDatabase } from "./guarded-database.ts";
@@ -90,8 +90,19 @@ async function openOn(
     return Promise.resolve(engine.database(name));
   };
   const databases = { open, lockWaits: () => engine.lockWaits(), replica: engine.replica };
-  return { open, close: () => opened.close(), served: { databases } };
+  return {
+    open: async (name) => guardedDatabase(environment, await open(name), hideOwn),
+    close: () => opened.close(),
+    served: { databases },
+  };
 }
+
+/** A server does not list the database in which a cluster keeps its members and accounts. */
+const hideOwn: Guard = (request, context, inner) => {
+  if (request.type !== "databases") return inner.execute(request, context);
+  const listed = Promise.resolve(inner.execute(request, context));
+  return listed.then((names) => names.filter((name) => name !== CLUSTER_DATABASE));
+};
 
 /** A write would seem to succeed, and be gone when the command ends. A transaction that has only read may commit. */
 const refuseWrites: Guard = (request, context, inner) => {

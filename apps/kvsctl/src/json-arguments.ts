@@ -55,6 +55,7 @@ export async function readText(file: string): Promise<string> {
 }
 
 function parseJson(text: string, wanted: string): DocumentValue {
+  if (text.trim() === "") throw unexpected(text, wanted);
   const notes: ReadNotes = { losses: [] };
   try {
     const value = fromJson(text, notes);

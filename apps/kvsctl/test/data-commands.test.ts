@@ -78,6 +78,7 @@ describe("queries", () => {
     ]);
     expect(await values("find", "copy")).toEqual(PEOPLE);
     expect(await failure("aggregate", "people", "none.json")).toContain("no file none.json");
+    expect(await failure("aggregate", "people", write("empty.json", ""))).toMatch(/not nothing\n$/);
     expect(await failure("aggregate", "people", "[1]")).toContain("expected a pipeline such as");
   });
 

@@ -76,6 +76,10 @@ test("a server grows to three nodes, loses one, and is recovered from the last",
   await stop("n3");
   await stop("n1");
 
+  const list = ["databases", "--data-dir", "n3"];
+  expect((await kvsctl.run(list, { cwd: folder })).stderr).toContain("--consistency local");
+  expect(await run("", ...list, "--consistency", "local")).toBe("default");
+
   const recover = ["cluster", "recover", "--data-dir", "n3"];
   expect(await run("", ...recover)).toMatch(/WARNING[^]*LOST FOR GOOD[^]*Nothing was changed/);
   expect(await run("", ...recover, "--accept-loss")).toContain("Done: n3 is a cluster of one");
