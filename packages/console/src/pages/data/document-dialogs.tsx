@@ -85,7 +85,7 @@ function InsertDialog({
       <ValueEditor
         autofocus
         label="Document"
-        placeholder='{name: "Ada", born: ISODate("1815-12-10")}'
+        placeholder='such as {name: "Ada", born: ISODate("1815-12-10")}'
         fields={fields}
         value={text}
         onValue={setText}

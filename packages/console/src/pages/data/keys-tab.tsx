@@ -234,7 +234,7 @@ function KeyDialog({ database, entry, onChange, onClose }: KeyDialogProps): VNod
         <strong aria-hidden="true">Value</strong>
         <ValueEditor
           label="Value"
-          placeholder='"a text", 42 or {dark: true}'
+          placeholder='such as "a text", 42 or {dark: true}'
           value={text}
           onValue={setText}
           onSubmit={put.run}

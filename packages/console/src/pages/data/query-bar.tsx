@@ -11,9 +11,9 @@ import { FILTER_OPERATORS } from "../../values/completions.ts";
 import { BadValue, readObject } from "../../values/read-value.ts";
 
 const PARTS = [
-  { part: "filter", label: "Filter", placeholder: '{name: "Ada", born: {$lt: 1900}}' },
-  { part: "sort", label: "Sort", placeholder: "{born: -1}" },
-  { part: "projection", label: "Projection", placeholder: "{name: 1}" },
+  { part: "filter", label: "Filter", placeholder: "such as {born: {$lt: 1900}}" },
+  { part: "sort", label: "Sort", placeholder: "such as {born: -1}" },
+  { part: "projection", label: "Projection", placeholder: "such as {name: 1}" },
 ] as const;
 
 type Part = (typeof PARTS)[number]["part"];
