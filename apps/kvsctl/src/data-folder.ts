@@ -34,6 +34,8 @@ export interface FolderAccess {
   readonly isWritable?: boolean | undefined;
   /** As `Environment.slowQueryMs`. */
   readonly slowQueryMs?: number;
+  /** What to do if a running server has the folder open. */
+  readonly wayToServer?: string;
 }
 
 /** @throws {CommandFailure} if the folder is missing, in use, encrypted and without its keys, or that of one node of several. */
@@ -47,7 +49,7 @@ export async function openFolder(flags: FolderFlags, access: FolderAccess): Prom
     if (!isKvsError(error, "DISK_LOCKED")) throw error;
     const { owner } = error.details;
     const who = owner === undefined ? "a server or a program" : `process ${owner}`;
-    const advice = "stop it first, or if it is a server, leave out --data-dir to ask it";
+    const advice = `stop it first, or if it is a server, ${access.wayToServer ?? "leave out --data-dir to ask it"}`;
     throw new CommandFailure(`${who} has ${flags.dataDir} open; ${advice}`, { cause: error });
   });
   if (access.isWritable === true) return folder;

@@ -86,7 +86,9 @@ test("a server's folder is refused while the server runs, and stays the server's
   const options = { dataDir: join(folder, "served"), flags: ["--encryption-key-file", keyFile] };
   const first = await ServerProcess.start(options);
   onTestFinished(async () => void (await first.stop("SIGKILL")));
-  await expect(startConsole("served", "--key-file", keyFile)).rejects.toThrow("has served open");
+  await expect(startConsole("served", "--key-file", keyFile)).rejects.toThrow(
+    /has served open.*its own port/,
+  );
   await first.stop();
   await expect(startConsole("served")).rejects.toThrow("--key-file");
 
