@@ -1308,6 +1308,9 @@ importers:
       mongodb:
         specifier: 'catalog:'
         version: 7.10.1
+      playwright-core:
+        specifier: 'catalog:'
+        version: 1.66.1
     devDependencies:
       '@types/node':
         specifier: 'catalog:'

@@ -130,6 +130,13 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "txn-p99-ms": "99th percentile of transactions with two reads and two writes",
   }),
   ...prefixed("server.wait-beside-", LONG_REQUESTS, "another client's longest wait during "),
+  ...prefixed(
+    "observe.",
+    { get: "reads", put: "durable puts" },
+    "with a scrape each second, the console open and 1 % of the requests traced (at most 500 a second): ",
+  ),
+  "observe.console-first-rows-ms":
+    "time until Chromium, with an empty cache, shows the first rows of a million documents",
   "observe.http-get": "reads of a key through the HTTP API, each caller on a kept connection",
   "observe.http-get-password": "the same with a user and a password in every request",
   "login.event-loop-ms": "time of the server's main thread to connect, log in and close",

@@ -178,6 +178,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "mongodb",
     "msgpackr",
     "node:*",
+    "playwright-core",
     "ws",
   ],
   "tools/chaos": ["bson", "commander", "node:*"],

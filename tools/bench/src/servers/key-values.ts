@@ -52,7 +52,7 @@ export interface KvsKeyValues extends KeyValues {
 /** Starts it, with the keys there; or tells why it cannot be had. */
 export type OpenKeyValues = (context: RunContext) => Promise<KeyValues | string>;
 
-function keyCountOf({ isQuick }: RunContext): number {
+export function keyCountOf({ isQuick }: RunContext): number {
   return isQuick ? KEYS_QUICK : KEYS_FULL;
 }
 
@@ -212,7 +212,7 @@ export const openKvsCluster: OpenKeyValues = async (context) => {
   return kvsKeyValues(database, pid, keyCountOf(context), () => cluster.stop());
 };
 
-function kvsKeyValues(
+export function kvsKeyValues(
   database: ConnectedDatabase,
   pid: number,
   keys: number,
@@ -235,7 +235,7 @@ function kvsKeyValues(
   };
 }
 
-async function loadKvs(database: Database, keys: number): Promise<void> {
+export async function loadKvs(database: Database, keys: number): Promise<void> {
   for (let from = 0; from < keys; from += LOAD_BATCH) {
     await database.kv.batch(
       Array.from({ length: LOAD_BATCH }, (_, at) => ({

@@ -41,8 +41,17 @@ export class KvsServer {
    * @param more Further settings, which win.
    */
   static start(dataFolder: string, ...more: readonly string[]): Promise<KvsServer> {
+    return KvsServer.startWith(dataFolder, {}, ...more);
+  }
+
+  /** As `start`, with further environment variables. */
+  static startWith(
+    dataFolder: string,
+    variables: NodeJS.ProcessEnv,
+    ...more: readonly string[]
+  ): Promise<KvsServer> {
     const program = [...NODE_FLAGS, "--import", PROBE, builtFile("main.js")];
-    return KvsServer.#start([...program, ...settingsFor(dataFolder), ...more], ["ipc"]);
+    return KvsServer.#start([...program, ...settingsFor(dataFolder), ...more], ["ipc"], variables);
   }
 
   /** As `start`, as a shell does it: the program sets its own flags, and cannot be `read`. */
@@ -53,8 +62,10 @@ export class KvsServer {
   static async #start(
     parameters: readonly string[],
     channel: readonly "ipc"[],
+    variables: NodeJS.ProcessEnv = {},
   ): Promise<KvsServer> {
     const server = startChild(process.execPath, parameters, {
+      env: { ...process.env, ...variables },
       stdio: ["ignore", "pipe", "inherit", ...channel],
     });
     try {

@@ -3,22 +3,45 @@ import { type Socket, connect as connectSocket } from "node:net";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
 import { runCallers } from "../load.ts";
+import { consoleFirstRows } from "../measures/console-first-rows.ts";
+import { keyValueLoad } from "../measures/key-value-load.ts";
+import { type KeyLoad, openKvs } from "../servers/key-values.ts";
 import { KvsServer } from "../servers/kvs-server.ts";
+import { openObservedKvs } from "../servers/observed-kvs.ts";
 import { type Measure, type Suite } from "../suite.ts";
 
 const CALLERS = 64;
 const KEYS = 1000;
 const REQUESTS = 40_000;
+/** Five pairs cannot tell a difference of 5 %. */
+const CLOSE_PAIRS = 15;
 const VALUE = { name: "Ada Lovelace", born: 1815, note: "x".repeat(60) };
 
 export const observeSuite: Suite = {
   name: "observe",
-  description: "one server: gets through the HTTP API",
+  description: "one server: the cost of metrics, console and traces; the HTTP API; the console's first rows",
   measures: [
+    observed("get", 200_000),
+    observed("put", 60_000),
     httpGets("observe.http-get.64", false),
     httpGets("observe.http-get-password.64", true),
+    consoleFirstRows(),
   ],
 };
+
+/** A sample lasts a second or more, so that it pays for a scrape and for the console's requests. */
+function observed(operation: KeyLoad["operation"], operations: number): Measure {
+  return keyValueLoad({
+    id: `observe.${operation}.64`,
+    unit: "1/s",
+    operation,
+    callers: CALLERS,
+    operations,
+    samples: CLOSE_PAIRS,
+    open: openObservedKvs,
+    peers: { plain: openKvs },
+  });
+}
 
 function httpGets(id: string, hasLogin: boolean): Measure {
   let server: KvsServer;
