@@ -4,7 +4,8 @@ import type { IncomingHttpHeaders } from "node:http";
 /** Headers as one text for each name, in the order in which they came; repeated ones joined. */
 export function headerMap(headers: IncomingHttpHeaders): ReadonlyMap<string, string> {
   const map = new Map<string, string>();
-  for (const [name, value] of Object.entries(headers)) {
+  for (const name of Object.keys(headers)) {
+    const value = headers[name];
     if (value !== undefined) map.set(name, typeof value === "string" ? value : value.join(", "));
   }
   return map;
@@ -15,7 +16,7 @@ export function headerMap(headers: IncomingHttpHeaders): ReadonlyMap<string, str
  * (RFC 9112, 3.2.2).
  */
 export function splitTarget(target: string): { readonly path: string; readonly query: string } {
-  const local = target.replace(/^https?:\/\/[^/?]*/i, "");
+  const local = target.startsWith("/") ? target : target.replace(/^https?:\/\/[^/?]*/i, "");
   const mark = local.indexOf("?");
   const path = mark === -1 ? local : local.slice(0, mark);
   return { path: path === "" ? "/" : path, query: mark === -1 ? "" : local.slice(mark + 1) };

@@ -258,3 +258,15 @@ test("headers beyond the limit are refused with status 431", async () => {
   const answer = await exchange(port, `GET / HTTP/1.1\r\nX: ${"y".repeat(100_000)}\r\n\r\n`);
   expect(answer).toMatch(/^HTTP\/1\.1 431/);
 });
+
+test("requests that arrive together are all answered, in their order, however many batches they fill", async () => {
+  const { port } = await serve(({ path }) => ({ status: 200, body: Buffer.from(`<${path}>`) }));
+  const paths = Array.from({ length: 150 }, (_, at) => `/${at}`);
+  const requests = paths.map(
+    (path) => `GET ${path} HTTP/1.1\r\nHost: x\r\n${path === "/149" ? "Connection: close\r\n" : ""}\r\n`,
+  );
+
+  const answers = await exchange(port, requests.join(""));
+
+  expect(answers.match(/(?<=<)[^>]*/g)).toEqual(paths);
+});
