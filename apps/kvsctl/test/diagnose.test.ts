@@ -146,7 +146,7 @@ test(
       expect(files.get("nodes/solo/slow-queries.json")).toContain("city $eq");
       expect(files.get("nodes/solo/operations.json")).toContain('"type": "transaction"');
       expect(files.get("nodes/solo/log.jsonl")).toMatch(/a query was slow[^]*UNAUTHENTICATED/);
-      expect(files.get("nodes/solo/metrics.txt")).toContain("process_cpu_seconds_total");
+      expect(files.get("nodes/solo/metrics.txt")).toMatch(/^kvs_slow_queries_total [1-9]/m);
       expect([...files.values()].join()).not.toContain(monitor.split("_")[2]);
     }
     expect([...ofReader.files.keys()]).toEqual(["nodes/solo/cluster.json", "summary.json"]);

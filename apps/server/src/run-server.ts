@@ -37,7 +37,7 @@ import { startReadReplica } from "./read-replica.ts";
 import { splitMemory } from "./request-memory.ts";
 import { compressionOf, nodeOptionsOf } from "./served-data.ts";
 import { type ServerConfig } from "./settings.ts";
-import { readSystemMetrics } from "./system-metrics.ts";
+import { counter, readSystemMetrics } from "./system-metrics.ts";
 import { type ServedTls, followFiles, openTls } from "./tls-settings.ts";
 
 /** Free space below which health warns, and fails: 5 % and 1 % of the disk. */
@@ -78,7 +78,8 @@ export async function runServer(
   given: ServerConfig,
   version?: string,
 ): Promise<RunningServer> {
-  const environment = { ...world, trace: RecentLog.of(world.trace) };
+  const slowQueries = { count: 0 };
+  const environment = { ...world, trace: RecentLog.of(world.trace), slowQueries };
   const config = { ...given, memory: splitMemory(given).cacheBytes };
   const backup = await loadBackup(config);
   const secure = await openTls(environment, config);
@@ -102,7 +103,7 @@ export async function runServer(
         warnOfMissingTarget(environment, node);
       return served.server;
     };
-    const ofData = { ...environment, slowQueryMs };
+    const ofData = { ...environment, slowQueryMs, onSlowQuery: () => void slowQueries.count++ };
     const node = await nodeOptionsOf(environment, config, secure?.tls, backup?.start);
     const site = await (config.readReplica === true
       ? startReadReplica(ofData, config, node, serve)
@@ -131,6 +132,12 @@ export async function runServer(
   }
 }
 
+/** What it keeps outlasts the engines and servers that come and go with a node's role. */
+interface WatchedEnvironment extends Environment {
+  readonly trace: RecentLog;
+  readonly slowQueries: { readonly count: number };
+}
+
 interface ServedNode {
   readonly server: Server;
   readonly mongodbPort: number | undefined;
@@ -138,7 +145,7 @@ interface ServedNode {
 
 /** Opens the ports for a node. Closing the server closes that of the gateway, too. */
 async function serveNode(
-  environment: Environment & { readonly trace: RecentLog },
+  environment: WatchedEnvironment,
   config: ServerConfig & { readonly version: string | undefined },
   secure: ServedTls | undefined,
   node: RoleNode | ReadReplica,
@@ -162,7 +169,10 @@ async function serveNode(
     audit: await auditOptionsOf(config),
     ...limitOptions(config),
     resourceUsage,
-    systemMetrics: () => readSystemMetrics(config.dataDir),
+    systemMetrics: async () => [
+      counter("kvs_slow_queries_total", "Queries that were slow.", environment.slowQueries.count),
+      ...(await readSystemMetrics(config.dataDir)),
+    ],
     diagnostics: () => describeProgram(config, config.version, environment.trace),
     probes: {
       storage: () => (node.store.isPoisoned ? "fail" : "ok"),

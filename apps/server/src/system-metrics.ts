@@ -163,7 +163,7 @@ function readMachine(): MetricFamily[] {
   ];
 }
 
-function counter(name: string, help: string, value: number): MetricFamily {
+export function counter(name: string, help: string, value: number): MetricFamily {
   return { name, help, type: "counter", series: [{ labels: {}, value }] };
 }
 

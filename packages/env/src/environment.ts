@@ -45,6 +45,8 @@ export interface Environment {
   readonly processMemory?: () => ProcessMemory;
   /** A query that takes at least this long is noted in `trace`. Absent: none is. */
   readonly slowQueryMs?: number | undefined;
+  /** Called for each slow query, whatever the level of `trace`. */
+  readonly onSlowQuery?: () => void;
   /**
    * Calls `release` some time after the program has lost `owner`, which `release` must not refer to. Absent in simulations,
    * for garbage collection is not deterministic.

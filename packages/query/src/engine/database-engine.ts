@@ -92,7 +92,7 @@ export class DatabaseEngine implements DatabaseProvider {
     const sortSpace = { memory, decoding, temporaryFile: deps.temporaryFile, whenLost };
     const enable = (feature: Feature): Promise<void> => this.enable(feature);
     const { trace } = environment;
-    const slowQueries = new SlowQueryTable(trace, environment.slowQueryMs);
+    const slowQueries = new SlowQueryTable(trace, environment.slowQueryMs, environment.onSlowQuery);
     const rowParts = {
       clock,
       random,

@@ -41,13 +41,16 @@ export class SlowQueryTable {
   thresholdMs: number | undefined;
   /** The one that was seen last comes last. */
   readonly #shapes = new Map<string, SlowShape>();
+  readonly #onQuery: (() => void) | undefined;
 
-  constructor(trace: Trace, thresholdMs: number | undefined) {
+  constructor(trace: Trace, thresholdMs: number | undefined, onQuery?: () => void) {
+    this.#onQuery = onQuery;
     this.trace = trace;
     this.thresholdMs = thresholdMs;
   }
 
   add(query: Omit<Summary, "count" | "timeMsMax">, latest: Omit<SlowShape, "summary">): void {
+    this.#onQuery?.();
     const key = keyOf(query);
     const before = this.#shapes.get(key)?.summary ?? NONE;
     this.#shapes.delete(key);
