@@ -263,7 +263,8 @@ test("requests that arrive together are all answered, in their order, however ma
   const { port } = await serve(({ path }) => ({ status: 200, body: Buffer.from(`<${path}>`) }));
   const paths = Array.from({ length: 150 }, (_, at) => `/${at}`);
   const requests = paths.map(
-    (path) => `GET ${path} HTTP/1.1\r\nHost: x\r\n${path === "/149" ? "Connection: close\r\n" : ""}\r\n`,
+    (path) =>
+      `GET ${path} HTTP/1.1\r\nHost: x\r\n${path === "/149" ? "Connection: close\r\n" : ""}\r\n`,
   );
 
   const answers = await exchange(port, requests.join(""));

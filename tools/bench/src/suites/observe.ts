@@ -19,7 +19,8 @@ const VALUE = { name: "Ada Lovelace", born: 1815, note: "x".repeat(60) };
 
 export const observeSuite: Suite = {
   name: "observe",
-  description: "one server: the cost of metrics, console and traces; the HTTP API; the console's first rows",
+  description:
+    "one server: the cost of metrics, console and traces; the HTTP API; the console's first rows",
   measures: [
     observed("get", 200_000),
     observed("put", 60_000),
