@@ -45,7 +45,7 @@ export class MonitoredCluster implements AsyncDisposable {
     await using database = await connect(`kvs://${hosts}/${word}`, { timeoutMs: 120_000 });
     await database.kv.put(word, word);
     await database.kv.get(word);
-    await database.collection(word).insert({ _id: word });
+    await database.collection(word).insert({ _id: word }).catch(ignore); // the word may be an earlier one
     await database.collection(word).insert({ _id: word }).catch(ignore);
     const { port, mongodbPort } = this.members[0]!;
     for (const path of [

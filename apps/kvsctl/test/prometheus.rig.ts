@@ -235,7 +235,7 @@ test(
   async () => {
     // The cluster is not overloaded, so another error stands for that one.
     const queries = (await rules()).map((rule) =>
-      rule.query.replace(/ [<>=]=? [\d.e+]+$/, "").replace("OVERLOADED", "DUPLICATE_KEY"),
+      rule.query.replace(/ [<>=]=? [\d.e+]+$/, "").replace("OVERLOADED", "DUPLICATE_ID"),
     );
 
     await expectData(queries);

@@ -28,7 +28,7 @@ export const openObservedKvs: OpenKeyValues = async (context) => {
     OTEL_TRACES_SAMPLER: "parentbased_traceidratio",
     OTEL_TRACES_SAMPLER_ARG: "0.01",
   });
-  const database = await connect(server.url("app"));
+  const database = await connect(server.url("app"), { timeoutMs: 120_000 });
   if (!isLoaded) await loadKvs(database, keyCountOf(context));
   const origin = `http://127.0.0.1:${server.port}`;
   if (typeof browser !== "string") {

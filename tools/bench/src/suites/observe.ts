@@ -57,7 +57,7 @@ function httpGets(id: string, hasLogin: boolean): Measure {
     unit: "1/s",
     prepare: async ({ folder }) => {
       server = await KvsServer.start(join(folder, id));
-      await using db = await connect(server.url("bench"));
+      await using db = await connect(server.url("bench"), { timeoutMs: 120_000 });
       await db.kv.batch(requests.map((_, key) => ({ type: "put", key: `k${key}`, value: VALUE })));
       if (hasLogin) await db.users().create("admin", { password: "bench", roles: ["admin"] });
       return { type: "ready", dispose: () => server.stop() };
