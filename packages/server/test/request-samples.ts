@@ -155,7 +155,11 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   fence: { "": [{ standby: { timeline: "t", disks: ["d"] } }, 5] },
   cancelPromotion: { "": [{ fenceVersion: 5, disks: ["d"] }] },
   discardDiverged: { "": [{}, true] },
-  operations: { "": [{ of: "all" }], "of one's own": [{ of: "own" }] },
+  operations: {
+    "": [{ of: "all" }, { operations: [{ query: "{filter: {a: 1}}" }] }],
+    "of one's own": [{ of: "own" }, { operations: [{ waitsFor: { key: "a" } }] }],
+    "without values": [{ of: "allowed" }, { operations: [{ shape: "{filter: {a: ?}}" }] }],
+  },
   killOperation: { "": [{ id: 7 }, true] },
   connections: { "": [{ of: "all" }], "that one may see": [{ of: "allowed" }] },
   top: { "": [{}] },

@@ -1,6 +1,12 @@
 /** The requests about the work and the indexes of the node that is asked: docs/operating/operations.md. */
 import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/codec";
-import type { ConnectionList, OperationList, SlowQueryList, TopList } from "../api/operations.ts";
+import type {
+  ConnectionList,
+  OperationDescription,
+  OperationList,
+  SlowQueryList,
+  TopList,
+} from "../api/operations.ts";
 import { type AnswerFormat, DOCUMENT, FLAG, NOTHING } from "../wire/answer-formats.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
@@ -93,6 +99,8 @@ export const OPERATION_ROWS: RequestRows<{
   operations: {
     code: 120,
     ...LIST,
+    // The console asks every few seconds, so only a list that shows values is recorded.
+    audit: { ...LIST.audit, isEmpty: ({ operations }) => !operations.some(showsValues) },
     read: (reader) => ({ type: "operations", of: readWhose(reader) }),
     answer: documentAnswer(),
   },
@@ -197,6 +205,10 @@ export const OPERATION_ROWS: RequestRows<{
     answer: documentAnswer(),
   },
 };
+
+function showsValues({ query, command, waitsFor }: OperationDescription): boolean {
+  return (query ?? command ?? waitsFor?.key) !== undefined;
+}
 
 function isOfAll({ of }: { readonly of: Whose }): boolean {
   return of === "all";

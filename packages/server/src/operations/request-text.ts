@@ -33,7 +33,10 @@ export function textOf(
   parts: object | undefined,
 ): RequestText {
   const [shape, query] = [false, true].map((hasValues) => {
-    const text = parts === undefined ? "{}" : new TextWriter(hasValues).write(parts);
+    const write = (value: object): string => new TextWriter(hasValues).write(value);
+    const text = write(parts ?? {});
+    // People and the console find their query by its comment, so that must not be cut off.
+    if (text.endsWith("…")) return write({ comment: undefined, ...parts });
     return text === "{}" ? undefined : text;
   });
   const isPipeline = parts !== undefined && "pipeline" in parts;
