@@ -26,7 +26,20 @@ const DATA: readonly PageEntry[] = [
   },
 ];
 
-const QUERIES: readonly PageEntry[] = [];
+const QUERIES: readonly PageEntry[] = [
+  {
+    name: "slow-queries",
+    title: "Slow queries",
+    icon: "clock",
+    load: async () => (await import("../pages/queries/slow-queries-page.tsx")).SlowQueriesPage,
+  },
+  {
+    name: "operations",
+    title: "Operations",
+    icon: "activity",
+    load: async () => (await import("../pages/queries/operations-page.tsx")).OperationsPage,
+  },
+];
 
 const CLUSTER: readonly PageEntry[] = [
   {

@@ -53,6 +53,7 @@ export function createEditor(
       // CodeMirror adds a style element, which the content security policy accepts only with the page's nonce.
       EditorView.cspNonce.of(document.querySelector<HTMLElement>("link[nonce]")?.nonce ?? ""),
       EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" }),
+      EditorView.domEventHandlers({ beforeinput: typeOverSelection }),
       EditorState.readOnly.of(isReadOnly),
       EditorView.lineWrapping,
       isSingleLine ? [] : lineNumbers(),
@@ -75,4 +76,15 @@ export function createEditor(
     },
     destroy: () => view.destroy(),
   };
+}
+
+/** Chromium would carry the colour of the replaced text over in an inline style, which the content security policy refuses. */
+function typeOverSelection({ inputType, data }: InputEvent, view: EditorView): boolean {
+  const { state } = view;
+  const { from, to } = state.selection.main;
+  if (inputType !== "insertText" || data === null || from === to || state.readOnly) return false;
+  const insert = () => state.update(state.replaceSelection(data), { userEvent: "input.type" });
+  const handlers = state.facet(EditorView.inputHandler);
+  if (!handlers.some((handler) => handler(view, from, to, data, insert))) view.dispatch(insert());
+  return true;
 }

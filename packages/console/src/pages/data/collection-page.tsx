@@ -15,7 +15,21 @@ interface Tab {
 
 const TABS: readonly Tab[] = [
   { id: "documents", title: "Documents" },
-
+  {
+    id: "pipeline",
+    title: "Pipeline",
+    load: async () => (await import("../queries/pipeline-tab.tsx")).PipelineTab,
+  },
+  {
+    id: "explain",
+    title: "Explain",
+    load: async () => (await import("../queries/explain-tab.tsx")).ExplainTab,
+  },
+  {
+    id: "indexes",
+    title: "Indexes",
+    load: async () => (await import("../queries/indexes-tab.tsx")).IndexesTab,
+  },
   {
     id: "changes",
     title: "Changes",

@@ -1,11 +1,12 @@
 import { isDocument, memberOf } from "@kvs/codec";
 import { type VNode } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { type CollectionName, collectionPath, exactBody } from "../../api/documents.ts";
 import { useApi } from "../../api/session.ts";
 import { useAction } from "../../api/use-action.ts";
 import { useFields } from "../../api/use-fields.ts";
 import { Button } from "../../ui/button.tsx";
+import { CodeDialog } from "../../ui/code-dialog.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { ValueEditor } from "../../ui/value-editor.tsx";
@@ -38,7 +39,10 @@ export function DocumentDialog(props: DocumentDialogProps): VNode {
   const [writer] = useState(() => new Writer(api));
   if (task.type === "insert") return <InsertDialog {...props} writer={writer} />;
   if (task.type === "export") return <ExportDialog {...props} />;
-  if (task.type !== "open") return <CodeDialog {...props} />;
+  if (task.type !== "open") {
+    const code = queryAsTypeScript(location, props.name, props.query);
+    return <CodeDialog title="The query in TypeScript" code={code} onClose={props.onClose} />;
+  }
   const { value } = task.row;
   const id = memberOf(value, "_id");
   if (id !== undefined) {
@@ -102,36 +106,5 @@ function InsertDialog({
         </Button>
       </div>
     </DraftDialog>
-  );
-}
-
-function CodeDialog({ name, query, onClose }: DocumentDialogProps): VNode {
-  const code = queryAsTypeScript(location, name, query);
-  const element = useRef<HTMLPreElement>(null);
-  const [said, say] = useState("");
-  // A page that another machine serves over plain HTTP has no clipboard.
-  const copy = async (): Promise<void> => {
-    try {
-      await navigator.clipboard.writeText(code);
-      say("Copied.");
-    } catch {
-      getSelection()?.selectAllChildren(element.current!);
-      say("The code is selected: press Ctrl-C or Cmd-C.");
-    }
-  };
-  return (
-    <Dialog isWide title="The query in TypeScript" onClose={onClose}>
-      <pre ref={element} class="card">
-        {code}
-      </pre>
-      <div class="dialog-buttons">
-        <small class="grow" role="status">
-          {said}
-        </small>
-        <Button kind="primary" icon="copy" onClick={() => void copy()}>
-          Copy
-        </Button>
-      </div>
-    </Dialog>
   );
 }

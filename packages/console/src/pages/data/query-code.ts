@@ -10,11 +10,12 @@ import {
 import { type CollectionName } from "../../api/documents.ts";
 import { type Spelling, printName, printScalar, printValue } from "../../values/print-value.ts";
 
-/** A program that runs a query with the package `kvsdb`. @param server Where the console is served. */
+/** A program that runs a query or a pipeline with the package `kvsdb`. @param server Where the console is served. */
 export function queryAsTypeScript(
   server: { readonly protocol: string; readonly hostname: string; readonly port: string },
   name: CollectionName,
   query: object,
+  method: "find" | "aggregate" = "find",
 ): string {
   const imports = new Set(["connect"]);
   const spelling: Spelling = {
@@ -33,7 +34,7 @@ export function queryAsTypeScript(
   return `import { ${[...imports].toSorted().join(", ")} } from "kvsdb";
 
 const db = await connect(${printScalar(url)});
-const documents = db.collection(${printScalar(name.collection)}).find(${options});
+const documents = db.collection(${printScalar(name.collection)}).${method}(${options});
 for await (const document of documents) console.log(document);
 await db.close();
 `;

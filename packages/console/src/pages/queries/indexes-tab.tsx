@@ -1,0 +1,183 @@
+import { type AnyDocument, type DocumentValue, entriesOf } from "@kvs/codec";
+import { type VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { messageOf } from "../../api/api-error.ts";
+import { type Api, path } from "../../api/api.ts";
+import { type CollectionName, collectionPath, exactAnswer } from "../../api/documents.ts";
+import { useLoad } from "../../api/use-load.ts";
+import { Badge } from "../../ui/badge.tsx";
+import { Button } from "../../ui/button.tsx";
+import { Confirmation } from "../../ui/dialog.tsx";
+import { EmptyState } from "../../ui/empty-state.tsx";
+import { formatBytes, formatCount, formatTime } from "../../ui/format.ts";
+import { Loaded } from "../../ui/loaded.tsx";
+import { Notice } from "../../ui/notice.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+import { preview } from "../../values/print-value.ts";
+import { counted } from "./explanation.ts";
+import { PROGRESS_MS, askUsage, goneMessage } from "./index-builds.ts";
+import { IndexDialog } from "./index-dialog.tsx";
+import { askNodes, itemsOf } from "./nodes.ts";
+import { MissingNodes, Progress } from "./parts.tsx";
+
+const TEXT_CHARACTERS = 200;
+
+interface IndexRow {
+  readonly name: string;
+  readonly key: DocumentValue;
+  readonly isBuilding: boolean;
+  readonly options: readonly (readonly [string, DocumentValue])[];
+  readonly bytes: number;
+  readonly progress: number;
+  /** Summed over the nodes. */
+  readonly readCount: number;
+}
+
+export function IndexesTab(name: CollectionName): VNode {
+  const [isCreating, setCreating] = useState(false);
+  const [dropped, setDropped] = useState<IndexRow>();
+  /** An index whose build has outlasted its dialog. */
+  const [awaited, setAwaited] = useState<string>();
+  const [isBuilding, setBuilding] = useState(false);
+  const list = useLoad(
+    async (api, signal) => ({ ...(await loadIndexes(api, name, signal)), awaited }),
+    [name.database, name.collection],
+    { everyMs: isBuilding ? PROGRESS_MS : undefined },
+  );
+  useEffect(
+    () => setBuilding(list.value?.rows.some((row) => row.isBuilding) === true),
+    [list.value],
+  );
+  const close = (): void => {
+    if (dropped) setAwaited(undefined);
+    setCreating(false);
+    setDropped(undefined);
+    list.reload();
+  };
+  return (
+    <>
+      <div class="row">
+        <p class="muted grow">
+          An index lets a query find its documents without reading the others. Explain suggests one.
+        </p>
+        <Button icon="refresh" label="Refresh" onClick={list.reload} />
+        <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
+          Create index
+        </Button>
+      </div>
+      <Loaded load={list}>
+        {({ rows, failures, sinceMs, awaited: expected }) => (
+          <>
+            <MissingNodes failures={failures} />
+            {expected !== undefined && rows.every((row) => row.name !== expected) && (
+              <Notice kind="danger">{messageOf(goneMessage(expected))}</Notice>
+            )}
+            <Table
+              label="Indexes"
+              rows={rows}
+              keyOf={(row) => row.name}
+              columns={columnsOf(setDropped)}
+              empty={<EmptyState icon="list" title="This collection has no indexes" />}
+            />
+            <small>
+              Queries are counted on all nodes since {formatTime(sinceMs)} at the latest, without
+              look-ups of one _id. Large sizes are estimates.
+            </small>
+          </>
+        )}
+      </Loaded>
+      {isCreating && <IndexDialog name={name} onBuilding={setAwaited} onClose={close} />}
+      {dropped && <DropDialog name={name} index={dropped} onClose={close} />}
+    </>
+  );
+}
+
+async function loadIndexes(api: Api, name: CollectionName, signal: AbortSignal) {
+  const options = { ...exactAnswer<AnyDocument[]>(), signal };
+  const described = await api.get(`${collectionPath(name)}/indexes`, options);
+  const nodes = await askNodes(api, signal, (to) => askUsage(api, name, to));
+  const usages = itemsOf(nodes, ({ indexes }) => indexes);
+  const rows = described.map((description): IndexRow => {
+    const { name: index, key, state, ...rest } = Object.fromEntries(entriesOf(description));
+    const own = usages.filter((usage) => usage.name === index);
+    return {
+      name: index as string,
+      key: key!,
+      isBuilding: state === "building",
+      options: Object.entries(rest).filter(([, value]) => value !== false),
+      bytes: own[0]?.bytes ?? 0,
+      progress: own[0]?.progress ?? 1,
+      readCount: own.reduce((sum, { count }) => sum + count, 0),
+    };
+  });
+  const sinceMs = Math.max(...nodes.answers.map(({ value }) => value.sinceMs));
+  return { rows, failures: nodes.failures, sinceMs };
+}
+
+function columnsOf(drop: (row: IndexRow) => void): Column<IndexRow>[] {
+  return [
+    { title: "Name", cell: ({ name }) => <strong>{name}</strong> },
+    {
+      title: "Fields",
+      kind: "wide",
+      cell: ({ key, options }) => (
+        <div class="row">
+          <code>{preview(key, TEXT_CHARACTERS)}</code>
+          {options.map(([option, value]) => (
+            <Badge key={option}>
+              {value === true ? option : `${option}: ${preview(value, TEXT_CHARACTERS / 4)}`}
+            </Badge>
+          ))}
+        </div>
+      ),
+    },
+    {
+      title: "State",
+      cell: ({ name, isBuilding, progress }) =>
+        isBuilding ? (
+          <Progress label={`Build of ${name}`} share={progress} />
+        ) : (
+          <Badge kind="success">ready</Badge>
+        ),
+    },
+    { title: "Size", kind: "number", cell: ({ bytes }) => formatBytes(bytes) },
+    { title: "Queries", kind: "number", cell: ({ readCount }) => formatCount(readCount) },
+    {
+      title: "Actions",
+      kind: "actions",
+      cell: (row) =>
+        row.name !== "_id_" && (
+          <Button
+            isSmall
+            kind="quiet"
+            icon="trash"
+            label={`Drop ${row.name}`}
+            onClick={() => drop(row)}
+          />
+        ),
+    },
+  ];
+}
+
+function DropDialog(props: {
+  readonly name: CollectionName;
+  readonly index: IndexRow;
+  readonly onClose: () => void;
+}): VNode {
+  const { name, index, onClose } = props;
+  const isUnique = index.options.some(([option]) => option === "unique");
+  return (
+    <Confirmation
+      title={`Drop the index ${index.name}?`}
+      action="Drop index"
+      onClose={onClose}
+      onSubmit={(api) => api.delete(collectionPath(name) + path`/indexes/${index.name}`)}
+    >
+      {index.isBuilding
+        ? "Its build is stopped."
+        : `It was read ${counted(index.readCount, "time")}.`}{" "}
+      Queries of {name.database}.{name.collection} that need it become slower.
+      {isUnique && " Duplicates are no longer refused."}
+    </Confirmation>
+  );
+}

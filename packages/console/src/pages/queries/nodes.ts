@@ -1,0 +1,61 @@
+/** Each node knows only its own operations, slow queries and reads of indexes, so these pages ask all of them. */
+import { type Api } from "../../api/api.ts";
+
+/** A node that is down must not hold up the answers of the others for long. */
+const OTHER_NODE_MS = 10_000;
+
+interface Cluster {
+  readonly nodeName: string;
+  readonly members: readonly { readonly name: string; readonly role: string }[];
+  readonly replicas?: readonly { readonly name: string }[];
+}
+
+export interface NodeAnswers<T> {
+  /** That of the node which serves the console comes first. */
+  readonly answers: readonly { readonly node: string; readonly value: T }[];
+  readonly failures: readonly { readonly node: string; readonly error: unknown }[];
+  readonly isCluster: boolean;
+}
+
+/** The options that send a call to one node. */
+interface ToNode {
+  readonly query: { readonly node: string | undefined };
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Asks every node that holds data. @throws the first error if none answers. */
+export async function askNodes<T>(
+  api: Api,
+  signal: AbortSignal | undefined,
+  ask: (to: ToNode) => Promise<T>,
+): Promise<NodeAnswers<T>> {
+  const { nodeName, members, replicas = [] } = await api.get<Cluster>("/cluster", { signal });
+  const others = [...members.filter(({ role }) => role !== "witness"), ...replicas]
+    .map(({ name }) => name)
+    .filter((name) => name !== nodeName);
+  const limited = AbortSignal.any([
+    AbortSignal.timeout(OTHER_NODE_MS),
+    ...(signal ? [signal] : []),
+  ]);
+  const outcomes = await Promise.allSettled([
+    ask({ query: { node: undefined }, signal }),
+    ...others.map((node) => ask({ query: { node }, signal: limited })),
+  ]);
+  const names = [nodeName, ...others];
+  const answers = outcomes.flatMap((outcome, at) =>
+    outcome.status === "fulfilled" ? [{ node: names[at]!, value: outcome.value }] : [],
+  );
+  const failures = outcomes.flatMap((outcome, at) =>
+    outcome.status === "rejected" ? [{ node: names[at]!, error: outcome.reason as unknown }] : [],
+  );
+  if (answers.length === 0) throw failures[0]!.error;
+  return { answers, failures, isCluster: others.length > 0 };
+}
+
+/** The items of all answers, each with its node. */
+export function itemsOf<T, Item>(
+  { answers }: NodeAnswers<T>,
+  pick: (value: T) => readonly Item[],
+): (Item & { readonly node: string })[] {
+  return answers.flatMap(({ node, value }) => pick(value).map((item) => ({ ...item, node })));
+}
