@@ -25,7 +25,7 @@ export interface TestServer {
   /** `http://127.0.0.1:PORT` */
   readonly origin: string;
   /** A client with all rights. */
-  connect(database?: string): ReturnType<typeof connect>;
+  connect(database?: string, more?: Parameters<typeof connect>[1]): ReturnType<typeof connect>;
   /** Asks the HTTP API with all rights, as in `call("PUT /users/ada", { roles })`. @throws {Error} if it refuses. */
   call<T = unknown>(at: string, body?: unknown): Promise<T>;
   /** Starts it again on its data and its port, after `process.stop()`, with further flags. */
@@ -82,8 +82,11 @@ async function startAt(folder: string, port: number, options: ServerOptions): Pr
   return {
     process,
     origin,
-    async connect(database = "default") {
-      const client = await connect(`kvs://127.0.0.1:${port}/${database}`, hasLogin ? ADMIN : {});
+    async connect(database = "default", more = {}) {
+      const client = await connect(`kvs://127.0.0.1:${port}/${database}`, {
+        ...(hasLogin && ADMIN),
+        ...more,
+      });
       onTestFinished(() => client.close());
       return client;
     },
