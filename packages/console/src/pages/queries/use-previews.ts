@@ -11,7 +11,7 @@ import {
 import { useApi } from "../../api/session.ts";
 import { type Reading } from "./stages.ts";
 
-export const PREVIEW_DOCUMENTS = 5;
+const PREVIEW_DOCUMENTS = 5;
 /** A preview begins without a click, so it must not keep the server busy for long. */
 const PREVIEW_MS = 10_000;
 
