@@ -133,7 +133,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   ...prefixed(
     "observe.",
     { get: "reads", put: "durable puts" },
-    "with a scrape each second, the console open and 1 % of the requests traced (at most 500 a second): ",
+    "with a scrape each second, the console open and 1 % of the requests traced: ",
   ),
   "observe.console-first-rows-ms":
     "time until Chromium, with an empty cache, shows the first rows of a million documents",

@@ -11,7 +11,7 @@ import type * as Sdk from "./sdk.ts";
 import { type Sampling } from "./variables.ts";
 
 /**
- * The most requests that a node traces in a second because their callers ask for it, and the most that it samples itself.
+ * The most requests that a node traces in a second because their callers ask for it, and the most that it samples itself at a ratio of 1.
  * Callers could otherwise crowd out the node's own samples, and the default sampler would trace everything under any load.
  */
 export const TRACED_PER_SECOND = 500;
@@ -55,7 +55,9 @@ export class RequestSampler implements Tracer {
   }
 
   #beginTrace(): SpanParent | undefined {
-    if (Math.random() >= this.#sampling.ratio || !this.#own.tryTake()) return undefined;
+    // A ratio that somebody has chosen is not capped, because counts are estimated from it.
+    const { ratio } = this.#sampling;
+    if (ratio < 1 ? Math.random() >= ratio : !this.#own.tryTake()) return undefined;
     return this.#recorder.below(this.#tracer, this.#sdk.ROOT_CONTEXT);
   }
 

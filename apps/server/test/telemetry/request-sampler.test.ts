@@ -51,6 +51,16 @@ test("callers get only so many traces a second, and leave the node its own", () 
   expect(countOf(SAMPLED)).toBe(TRACED_PER_SECOND);
 });
 
+test("a ratio below 1 holds under any load", () => {
+  const { sampler } = makeSampler({ ratio: 0.5, isParentBased: true });
+
+  const traced = Array.from({ length: 4000 }, () => sampler.sample(undefined)).filter(Boolean);
+
+  // 2,000 are expected, with a standard deviation of 32.
+  expect(traced.length).toBeGreaterThan(1700);
+  expect(traced.length).toBeLessThan(2300);
+});
+
 test("one request has at most 64 spans", () => {
   const request = makeSampler({ ratio: 1, isParentBased: true })
     .sampler.sample(SAMPLED)!
