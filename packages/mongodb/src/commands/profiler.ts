@@ -38,6 +38,8 @@ const TEXT_CHARACTERS_MAX = 500;
 const LEFT_OUT: ReadonlySet<string> = new Set(
   "lsid $clusterTime documents ops applyOps".split(" "),
 );
+/** These commands write to any database. The right to read their own does not cover their variables and errors. */
+const OF_OTHER_DATABASES: ReadonlySet<string> = new Set(["bulkWrite", "applyOps"]);
 
 interface Entry {
   readonly figures: DocumentObject;
@@ -236,12 +238,12 @@ function entryOf(command: Command, reply: Reply, measured: DocumentObject): Entr
   const { name, database, body, caller } = command;
   const names = body.names.filter((each) => !LEFT_OUT.has(each)).slice(0, MEMBERS_MAX);
   const members = shortMembers(body, names);
-  const collection = members[name === "getMore" ? "collection" : name];
+  const collection = collectionIn(name, members);
   const user = caller.principal?.name ?? "";
   const figures = withoutUndefined({
     op: opOf(name),
-    ns: `${database}.${typeof collection === "string" ? collection : "$cmd"}`,
-    command: { [name]: typeof collection === "string" ? collection : 1, $db: database },
+    ns: `${database}.${collection ?? "$cmd"}`,
+    command: { [name]: collection ?? 1, $db: database },
     ...countsOf(name, reply),
     ...measured,
     client: caller.remote?.host,
@@ -250,10 +252,15 @@ function entryOf(command: Command, reply: Reply, measured: DocumentObject): Entr
     user: user === "" ? "" : `${user}@admin`,
   });
   const errMsg = (reply["errmsg"] as string | undefined)?.slice(0, TEXT_CHARACTERS_MAX);
-  const values = encodeDocument(
-    withoutUndefined({ command: members, errMsg: errMsg?.toWellFormed() }),
-  );
+  const own = withoutUndefined({ command: members, errMsg: errMsg?.toWellFormed() });
+  const values = encodeDocument(OF_OTHER_DATABASES.has(name) ? {} : own);
   return { figures, values, bytes: values.length + encodeDocument(figures).length };
+}
+
+/** The collection that a command names. The operand of `filemd5` is the id of a file, which is a user's value. */
+function collectionIn(name: string, members: DocumentObject): string | undefined {
+  const operand = members[name === "getMore" ? "collection" : name];
+  return name !== "filemd5" && typeof operand === "string" ? operand : undefined;
 }
 
 /** What a reply says of the documents that its command has returned or written, or of its failure. */

@@ -130,6 +130,29 @@ test("a monitor changes nothing, and sees values only where it may read", async 
   await expect(monitor.dropCollection("system.profile")).rejects.toMatchObject({ code: 13 });
 });
 
+test("the id of a file and the values for other databases are not shown to those who may not read them", async () => {
+  await world.addUser("ofAdmin", ["monitor", "read@admin"]);
+  const [admin, files] = [await open("admin"), await open("files")];
+  for (const db of [admin, files]) await db.setProfilingLevel("all");
+
+  await files.command({ filemd5: "secret" });
+  await admin.command({
+    bulkWrite: 1,
+    ops: [{ delete: 0, filter: { $expr: { $eq: ["$a", "$$a"] } } }],
+    nsInfo: [{ ns: "files.p" }],
+    let: { a: "secret" },
+  });
+
+  const shown = await Promise.all(
+    ["files", "admin"].map(async (name) =>
+      (await open(name, "ofAdmin")).collection("system.profile").find().toArray(),
+    ),
+  );
+  await admin.setProfilingLevel("off");
+  expect(JSON.stringify(shown)).toMatch(/filemd5.*bulkWrite/);
+  expect(JSON.stringify(shown)).not.toContain("secret");
+});
+
 test("mistakes are refused with MongoDB's numbers", async () => {
   const db = await open("mistakes");
   const refusals: [Document, number][] = [
