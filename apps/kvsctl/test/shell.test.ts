@@ -25,7 +25,7 @@ beforeAll(async () => {
   db = await connect(url(), { timeoutMs: 240_000, connectTimeoutMs: 240_000 });
   await db.collection("users").insertMany([
     { _id: "ada", age: 36, address: { city: "London" }, pets: [{ kind: "cat" }] },
-    { _id: "bob", age: 7, "a\u001B[2J": 1 },
+    { _id: "bob", age: 7, "a\u001B[2J": 1, 'a"+b()+"': 1, "a'": 1, "a\\": 1 },
   ]);
   await db.collection("old notes").insert({ title: "x" });
 });

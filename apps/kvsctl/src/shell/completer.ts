@@ -31,6 +31,9 @@ const NAME = /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u;
 /** A comment, a string that may be unfinished, a name, or any other character but a space. */
 const TOKEN = /\/\/.*|"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|[\p{ID_Continue}$]+|\S/gu;
 
+/** A stored name with one of these could end the string in which it is completed, and go on as code. */
+const ENDS_STRING = /["'\\\n\t]/;
+
 type Completions = [candidates: string[], typed: string];
 
 export class Completer {
@@ -51,7 +54,7 @@ export class Completer {
     clearTimeout(timer);
     const [names, typed] = found ?? [[], ""];
     const fitting = names.filter((name) => name.startsWith(typed) && harmless(name) === name);
-    return [[...new Set(fitting)].filter((name) => !/[\n\t]/.test(name)).toSorted(), typed];
+    return [[...new Set(fitting)].filter((name) => !ENDS_STRING.test(name)).toSorted(), typed];
   }
 
   /** The next completion samples again, because an input may have changed the data. */
