@@ -267,7 +267,7 @@ function kindOf(
   held: string | undefined,
   isFree: boolean,
 ): NonNullable<Route["kind"]> {
-  if (held === undefined) return "work";
+  if (held === undefined) return route.kind ?? "work";
   return (isFree ? route.kind : undefined) ?? "step";
 }
 

@@ -32,7 +32,7 @@ export interface Route {
   readonly takesNode?: true;
   /** Whether it answers with server-sent events. */
   readonly isStream?: true;
-  /** Of a route of a cursor or a transaction: as which kind of command it is limited. Default: `step`. */
+  /** As which kind of command it is limited. Default: `step` within a cursor or a transaction, and otherwise `work`. */
   readonly kind?: Parameters<HttpExchange["begin"]>[0];
   run(this: void, call: Call): Promise<Reply>;
 }

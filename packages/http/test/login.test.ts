@@ -108,6 +108,30 @@ test("a logout ends one token and its streams, and is recorded", async () => {
     });
 });
 
+test("an account over its rate can still log out", async () => {
+  const account = { password: PASSWORD, roles: ["read"] };
+  await world.ask("PUT /users/spent", account, ROOT);
+  const token = await logIn("spent");
+  await world.ask("PATCH /users/spent", { limits: { bytesPerSecond: 1 } }, ROOT);
+  await world.ask("GET /openapi", undefined, token);
+  expect(await me(token)).toBe("429 RATE_LIMITED");
+
+  expect(outcomeOf(await world.ask("POST /logout", undefined, token))).toBe("204");
+
+  expect(await me(token)).toBe("401 UNAUTHENTICATED");
+});
+
+test("a clock that was wrong once does not prolong later tokens", async () => {
+  const yearMs = 365 * 86_400_000;
+  aheadMs += yearMs;
+  await logIn("root");
+  aheadMs -= yearMs;
+
+  const { body } = await world.ask("POST /login", undefined, ROOT);
+
+  expect(body.expiresAtMs - aheadMs - Date.now()).toBeLessThan(9 * 3_600_000);
+});
+
 test("many logouts bring no token back", async () => {
   await addUser("eve");
   const first = await logIn("eve");

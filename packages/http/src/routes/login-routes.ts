@@ -21,6 +21,8 @@ export const LOGIN_ROUTES: readonly Route[] = [
       "Ends the token in the header Authorization, on this node and on the others that it reaches.",
     requests: [],
     answers: { 204: undefined },
+    // Otherwise the thief of a token could keep it alive by using up its account's rate.
+    kind: "release",
     async run({ asked: { caller, exchange } }) {
       await Promise.allSettled(caller.logOut().map((node) => exchange.forward(node)));
       return NO_CONTENT;

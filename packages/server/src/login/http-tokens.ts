@@ -16,6 +16,11 @@ import { type TokenClaims, readToken, signToken } from "./login-token.ts";
 export const HTTP_TOKEN_PREFIX = "kvt_";
 /** A working day. A token earns no other, or a stolen one would never end. */
 const HTTP_TOKEN_MS = 8 * 3_600_000;
+/**
+ * How much later a token may expire so that it differs from the one before. Without this bound, a flood of logins, or a
+ * clock that was once ahead, would prolong the tokens of all users.
+ */
+const LATER_MS_MAX = 10_000;
 /** Of one user. Beyond these, all tokens end that are not newer than the oldest logout. */
 const LOGOUTS_MAX = 100;
 
@@ -42,8 +47,9 @@ export class HttpTokens {
   }
 
   sign(tokenKey: Uint8Array, claims: Omit<TokenClaims, "expiresAtMs">): HttpToken {
-    const nowMs = Math.floor(this.#environment.clock.wallMs());
-    const expiresAtMs = Math.max(nowMs + HTTP_TOKEN_MS, this.#lastExpiryMs + 1);
+    const dueMs = Math.floor(this.#environment.clock.wallMs()) + HTTP_TOKEN_MS;
+    const distinctMs = Math.max(dueMs, this.#lastExpiryMs + 1);
+    const expiresAtMs = distinctMs - dueMs > LATER_MS_MAX ? dueMs : distinctMs;
     this.#lastExpiryMs = expiresAtMs;
     const text = signToken(hashesOf(this.#environment), this.#keyOf(tokenKey), {
       ...claims,
