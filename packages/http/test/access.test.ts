@@ -246,6 +246,20 @@ describe("roles", () => {
   });
 });
 
+test("only those who may learn the size of a collection get the sizes of its indexes", async () => {
+  await world.ask("PUT /roles/dropBox", { grants: [{ access: "write" }] }, ROOT);
+  await world.ask(`PUT ${SHOP}/collections/sized/documents/a`, { n: 1 }, ROOT);
+  const usageFor = async (role: string): Promise<unknown> => {
+    const key = await keyFor(`sizes-${role}`, { roles: [role] });
+    return (await world.ask(`GET ${SHOP}/collections/sized/indexUsage`, undefined, key)).body
+      .indexes;
+  };
+
+  const usage = { name: "_id_", count: expect.any(Number) };
+  expect(await usageFor("read")).toEqual([{ ...usage, bytes: expect.any(Number) }]);
+  expect(await usageFor("dropBox")).toEqual([usage]);
+});
+
 describe("limits", () => {
   test("an account over its rate gets 429 with the time to wait", async () => {
     const slow = await keyFor("slow", { roles: ["read"], limits: { bytesPerSecond: 1 } });

@@ -132,7 +132,7 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
     "admin auditRecords",
   ],
   backups: [{}, "server", "admin backups"],
-  diagnostics: [{}, "server", "admin metrics"],
+  diagnostics: [{}, "server", "admin diagnostics"],
   top: [{}, "server", "admin top"],
   slowQueries: [{}, "server", "admin slowQueries"],
   setSlowQueryThreshold: [{ thresholdMs: undefined }, "server", "admin setSlowQueryThreshold"],

@@ -178,7 +178,7 @@ export const OPERATION_ROUTES: readonly Route[] = [
     answers: {
       200: output({
         sinceMs: NUMBER,
-        indexes: listOf(output({ name: TEXT, count: COUNT, bytes: COUNT }, { progress: NUMBER })),
+        indexes: listOf(output({ name: TEXT, count: COUNT }, { bytes: COUNT, progress: NUMBER })),
       }),
     },
     takesNode: true,

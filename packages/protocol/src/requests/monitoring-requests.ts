@@ -166,7 +166,8 @@ export const MONITORING_ROWS: RequestRows<{
   diagnostics: {
     code: 48,
     ...OF_NODE,
-    targets: [{ scope: "server", operation: "metrics" }],
+    // The right of a scraper, `metrics`, must not cover settings, or a log that names collections and fields.
+    targets: [{ scope: "server" }],
     fields: 0,
     write: () => undefined,
     read: () => ({ type: "diagnostics" }),

@@ -66,6 +66,10 @@ export function shownAnswer(rights: Rights, request: DataRequest, answer: unknow
       )
       .map((each) => shownCollection(rights, each));
   }
+  if (request.type === "indexUsage" && !rights.knowsSizeOf(request.collection)) {
+    const usage = answer as Answers["indexUsage"];
+    return { ...usage, indexes: usage.indexes.map(({ bytes: _bytes, ...shown }) => shown) };
+  }
   if (request.type !== "modify") return answer;
   const { errors } = answer as ModifyAnswer;
   if (errors === undefined) return answer;

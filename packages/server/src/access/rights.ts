@@ -103,6 +103,7 @@ export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<str
           "stats",
           "standbyStatus",
           "backups",
+          "diagnostics",
           "operations",
           "top",
           "slowQueries",

@@ -10,7 +10,7 @@ export interface IndexUsage {
   readonly indexes: readonly {
     readonly name: string;
     readonly count: number;
-    readonly bytes: number;
+    readonly bytes?: number;
     readonly progress?: number;
   }[];
 }

@@ -27,7 +27,7 @@ interface IndexRow {
   readonly key: DocumentValue;
   readonly isBuilding: boolean;
   readonly options: readonly (readonly [string, DocumentValue])[];
-  readonly bytes: number;
+  readonly bytes: number | undefined;
   readonly progress: number;
   /** Summed over the nodes. */
   readonly readCount: number;
@@ -105,7 +105,7 @@ async function loadIndexes(api: Api, name: CollectionName, signal: AbortSignal) 
       key: key!,
       isBuilding: state === "building",
       options: Object.entries(rest).filter(([, value]) => value !== false),
-      bytes: own[0]?.bytes ?? 0,
+      bytes: own[0]?.bytes,
       progress: own[0]?.progress ?? 1,
       readCount: own.reduce((sum, { count }) => sum + count, 0),
     };
@@ -140,7 +140,11 @@ function columnsOf(drop: (row: IndexRow) => void): Column<IndexRow>[] {
           <Badge kind="success">ready</Badge>
         ),
     },
-    { title: "Size", kind: "number", cell: ({ bytes }) => formatBytes(bytes) },
+    {
+      title: "Size",
+      kind: "number",
+      cell: ({ bytes }) => (bytes === undefined ? "" : formatBytes(bytes)),
+    },
     { title: "Queries", kind: "number", cell: ({ readCount }) => formatCount(readCount) },
     {
       title: "Actions",
