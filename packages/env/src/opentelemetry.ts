@@ -1,6 +1,9 @@
 /**
  * Spans that OpenTelemetry records. Nothing of it is imported: the types below are the part of `@opentelemetry/api` 1.x
  * that is used, and its objects come from the application or from the server program.
+ *
+ * The SDK runs the application's samplers and span processors within its calls, and lets their errors through. Such an
+ * error in the middle of a commit would leave its caller unanswered and its keys locked. So it only costs the span.
  */
 import { type Clock } from "./clock.ts";
 import { isKvsError } from "./kvs-error.ts";
@@ -44,11 +47,15 @@ class ApplicationTracer implements Tracer {
   sample(): SpanParent | undefined {
     const api = this.#globals[API_KEY];
     if (api?.trace === undefined) return undefined;
-    const context = api.context?.active();
-    const active = context?.getValue(SPAN_KEY) as OpenTelemetrySpan | undefined;
-    if (active === undefined || (active.spanContext().traceFlags & SAMPLED_FLAG) === 0)
+    try {
+      const context = api.context?.active();
+      const active = context?.getValue(SPAN_KEY) as OpenTelemetrySpan | undefined;
+      if (active === undefined || (active.spanContext().traceFlags & SAMPLED_FLAG) === 0)
+        return undefined;
+      return this.#recorder.below(api.trace.getTracer("kvs"), context!);
+    } catch {
       return undefined;
-    return this.#recorder.below(api.trace.getTracer("kvs"), context!);
+    }
   }
 }
 
@@ -72,7 +79,7 @@ export class SpanRecorder {
     if (seenMs > this.#offsetMs || seenMs < this.#offsetMs - SET_BACK_MS) this.#offsetMs = seenMs;
     const request = { tracer, clock, offsetMs: this.#offsetMs, context, spanCount: 0 };
     return {
-      child: (name, attributes, kind) => begin(request, context, { name, attributes, kind }),
+      child: (name, attributes, kind) => begin(request, undefined, { name, attributes, kind }),
     };
   }
 }
@@ -92,15 +99,22 @@ interface SpanStart {
   readonly kind: SpanKind | undefined;
 }
 
+/** @param parent `undefined` for the span that the request's context holds. */
 function begin(
   request: TracedRequest,
-  parent: OpenTelemetryContext,
+  parent: OpenTelemetrySpan | undefined,
   { name, attributes = {}, kind = "internal" }: SpanStart,
 ): Span | undefined {
   if (request.spanCount++ >= SPANS_MAX) return undefined;
   const options = { kind: KINDS[kind], attributes, startTime: timeOf(request) };
-  const span = request.tracer.startSpan(name, options, parent);
-  return span.isRecording() ? new RecordedSpan(request, span) : undefined;
+  try {
+    const { tracer, context } = request;
+    const within = parent === undefined ? context : context.setValue(SPAN_KEY, parent);
+    const span = tracer.startSpan(name, options, within);
+    return span.isRecording() ? new RecordedSpan(request, span) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function timeOf({ clock, offsetMs }: TracedRequest): number {
@@ -108,33 +122,44 @@ function timeOf({ clock, offsetMs }: TracedRequest): number {
 }
 
 class RecordedSpan implements Span {
+  readonly traceId: string;
+  readonly #spanId: string;
   readonly #request: TracedRequest;
   readonly #span: OpenTelemetrySpan;
 
   constructor(request: TracedRequest, span: OpenTelemetrySpan) {
     this.#request = request;
     this.#span = span;
-  }
-
-  get traceId(): string {
-    return this.#span.spanContext().traceId;
+    const { traceId, spanId } = span.spanContext();
+    this.traceId = traceId;
+    this.#spanId = spanId;
   }
 
   get traceparent(): string {
-    return `00-${this.traceId}-${this.#span.spanContext().spanId}-01`;
+    return `00-${this.traceId}-${this.#spanId}-01`;
   }
 
   child(name: string, attributes?: SpanAttributes, kind?: SpanKind): Span | undefined {
-    const parent = this.#request.context.setValue(SPAN_KEY, this.#span);
-    return begin(this.#request, parent, { name, attributes, kind });
+    return begin(this.#request, this.#span, { name, attributes, kind });
   }
 
   set(attribute: string, value: string | number): void {
-    if (this.#span.isRecording()) this.#span.setAttribute(attribute, value);
+    try {
+      if (this.#span.isRecording()) this.#span.setAttribute(attribute, value);
+    } catch {
+      // The span lacks the attribute.
+    }
   }
 
   end(error?: unknown): void {
-    if (!this.#span.isRecording()) return;
+    try {
+      if (this.#span.isRecording()) this.#end(error);
+    } catch {
+      // The span may be lost.
+    }
+  }
+
+  #end(error: unknown): void {
     if (error !== undefined) {
       // The message of an error may quote a key.
       this.set(
