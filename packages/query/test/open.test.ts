@@ -44,3 +44,10 @@ test.skipIf(!existsSync(OPEN_FILES))(
     rmSync(folder, { recursive: true });
   },
 );
+
+test("a replicated store without its node's files, as a snapshot leaves it, is only read", async () => {
+  await using database = await open(":memory:", { isReplicated: true });
+
+  expect(await database.kv.get("key")).toBeUndefined();
+  await expect(database.kv.put("key", 1)).rejects.toThrow("TXN_READ_ONLY");
+});

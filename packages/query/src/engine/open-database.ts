@@ -175,7 +175,7 @@ export async function openEngine(
   const store = await Store.open(environment, { ...options, ...streaming });
   let backup: RunningBackup | undefined;
   const startBackup = plan && (async (): Promise<void> => void (backup = await plan.start(store)));
-  const opening = openOn(environment, store, path, startBackup);
+  const opening = openOn(environment, store, options, startBackup);
   const engine = await opening.catch(async (error: unknown) => {
     await backup?.close();
     await store.close().catch(() => undefined); // why it cannot be opened says more
@@ -219,10 +219,11 @@ export async function openDatabase(
 async function openOn(
   environment: Environment,
   store: Store,
-  path: string,
+  { path, isReplicated }: StoreOptions,
   startBackup: (() => Promise<void>) | undefined,
 ): Promise<DatabaseEngine> {
-  if (await takeOverFolder(environment, path)) {
+  // A node's store may lie below its folder. Only the cluster's log writes there, not even the expiry of keys.
+  if (isReplicated !== true && (await takeOverFolder(environment, path))) {
     await noteProgramFork(environment, store, path);
     const deps = await engineDependenciesOf(environment, store, path);
     await startBackup?.(); // after the new tree, which would be a gap, and before the engine's first write
