@@ -13,7 +13,7 @@ import {
   checkDatabaseName,
 } from "@kvs/protocol";
 import { openEngine } from "@kvs/query";
-import { type ServerOptions, findStoppedNode } from "@kvs/server";
+import { type ServerOptions, type StoppedNode, findStoppedNode } from "@kvs/server";
 import { CLUSTER_DATABASE, CopyOnWriteDisk } from "@kvs/server/backup";
 import { encryptionOf, keysOf } from "./commands/encryption.ts";
 import { MEMORY_BYTES, openAlone, requireData } from "./commands/stopped-data.ts";
@@ -29,7 +29,7 @@ export interface DataFolder {
 }
 
 export interface FolderAccess {
-  /** Whether the data of one node of a cluster will do, which may lack the newest writes. */
+  /** Whether the data of one node of several, a standby or a read replica will do, which may lack the newest writes. */
   readonly mayBeStale: boolean;
   readonly isWritable?: boolean | undefined;
   /** As `Environment.slowQueryMs`. */
@@ -38,7 +38,7 @@ export interface FolderAccess {
   readonly wayToServer?: string;
 }
 
-/** @throws {CommandFailure} if the folder is missing, in use, encrypted and without its keys, or that of one node of several. */
+/** @throws {CommandFailure} if the folder is missing, in use, encrypted and without its keys, or may lack the newest writes. */
 export async function openFolder(flags: FolderFlags, access: FolderAccess): Promise<DataFolder> {
   const real = { ...createNodeEnvironment(), slowQueryMs: access.slowQueryMs };
   const folder = await openOn(
@@ -61,7 +61,7 @@ export async function openFolder(flags: FolderFlags, access: FolderAccess): Prom
 async function openOn(
   environment: Environment,
   flags: FolderFlags,
-  { mayBeStale, isWritable = false }: FolderAccess,
+  access: FolderAccess,
 ): Promise<DataFolder> {
   const { dataDir } = flags;
   const path = callersPath(dataDir);
@@ -70,16 +70,13 @@ async function openOn(
     const problem = found === undefined ? `there is no folder ${dataDir}` : `${dataDir} is a file`;
     throw new CommandFailure(`${problem}; name the data directory with --data-dir`);
   }
-  const { store, log, memberCount } = await findStoppedNode(environment, path);
+  const stopped = await findStoppedNode(environment, path);
+  const { store, log, memberCount, follower } = stopped;
   await requireData(environment, store.path, flags);
   const encryption = encryptionOf(flags);
   if (encryption.encryption === undefined) await keysOf(environment, store.path, flags); // names the flags if it needs keys
-  if (memberCount > 1 && (isWritable || !mayBeStale)) {
-    const problem = `${dataDir} is that of one node of ${memberCount}, and the newest writes may be on others`;
-    const way = isWritable ? "" : ", or read this node's data with --consistency local";
-    throw new CommandFailure(`${problem}; ask the running cluster${way}`);
-  }
-  if (log !== undefined && memberCount === 1) {
+  refuseStale(dataDir, stopped, access);
+  if (log !== undefined && memberCount === 1 && follower === undefined) {
     const node = await openAlone(environment, flags);
     const served = { databases: node, clusterControl: node, nodeId: node.name };
     return { open: (name) => node.open(name), close: () => node.close(), served };
@@ -97,6 +94,20 @@ async function openOn(
     close: () => opened.close(),
     served: { databases },
   };
+}
+
+/** The data of a node whose cluster has others may lack the newest writes. They are only read, and only on request. */
+function refuseStale(
+  dataDir: string,
+  { follower, memberCount }: StoppedNode,
+  { mayBeStale, isWritable = false }: FolderAccess,
+): void {
+  if (follower === undefined && memberCount <= 1) return;
+  if (mayBeStale && !isWritable) return;
+  const node = follower === undefined ? `one node of ${memberCount}` : `a ${follower}`;
+  const problem = `${dataDir} is that of ${node}, and the newest writes may be on others`;
+  const way = isWritable ? "" : ", or read this node's data with --consistency local";
+  throw new CommandFailure(`${problem}; ask the running cluster${way}`);
 }
 
 /** A server does not list the database in which a cluster keeps its members and accounts. */

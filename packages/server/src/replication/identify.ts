@@ -60,11 +60,11 @@ export async function identify(
 
 /** @throws {KvsError} `SERVER_OTHER_NODE` if the data only follow a cluster, and must not be written. */
 function refuseFollower(file: NodeFile, path: string): void {
-  const isStandby = file.site?.standby !== undefined || file.nextRole !== undefined;
-  if (!isStandby && !file.isReadReplica) return;
-  const what = isStandby
-    ? "a standby; start kvs-server on them, and promote it with: kvsctl standby promote"
-    : "a read replica; start it with --read-replica, or use an empty directory";
+  if (file.follower === undefined) return;
+  const what =
+    file.follower === "standby"
+      ? "a standby; start kvs-server on them, and promote it with: kvsctl standby promote"
+      : "a read replica; start it with --read-replica, or use an empty directory";
   const message = `the data in ${path} are those of ${what}`;
   throw serverError("SERVER_OTHER_NODE", message, { details: { path } });
 }

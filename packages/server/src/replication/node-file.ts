@@ -126,6 +126,12 @@ export class NodeFile {
     return this.#content.isReadReplica === true;
   }
 
+  /** What the node is if its data only follow a cluster, and must not be written. */
+  get follower(): StoppedNode["follower"] {
+    if (this.site?.standby !== undefined || this.nextRole !== undefined) return "standby";
+    return this.isReadReplica ? "read replica" : undefined;
+  }
+
   /** Releases without read replicas would found a cluster on its data, so it takes a format that they refuse. */
   async becomeReadReplica(): Promise<void> {
     await this.raiseFormat(FOLLOWERS.format);
@@ -445,6 +451,8 @@ export interface StoppedNode {
   readonly log: { readonly path: string; readonly id: readonly [number, number] } | undefined;
   /** Members of its cluster, itself among them. */
   readonly memberCount: number;
+  /** Present if its data only follow those of a cluster, and may lack any number of its writes. */
+  readonly follower?: "standby" | "read replica" | undefined;
 }
 
 /** Reads what a data directory says of itself. @throws {KvsError} `SERVER_DAMAGED_NODE`. */
@@ -456,5 +464,5 @@ export async function findStoppedNode(
   if (file === undefined) return { store: { path: directory }, log: undefined, memberCount: 1 };
   const store = { path: file.statePath, isReplicated: true };
   const log = { path: file.logPath, id: file.logId };
-  return { store, log, memberCount: file.members.length };
+  return { store, log, memberCount: file.members.length, follower: file.follower };
 }
