@@ -57,7 +57,9 @@ export class Manual {
     }
     if (path.endsWith(".md")) return this.#addPage(path, this.#read(path));
     if (IMAGE.test(path)) {
-      this.files.set(path, readFileSync(join(this.#root, path)));
+      // The generator takes the first for pages that show the image, and publishes the second for those that link to it.
+      const image = readFileSync(join(this.#root, path));
+      this.files.set(path, image).set(`public/${path}`, image);
       return path;
     }
     // Servers hide files whose names begin with a dot.
