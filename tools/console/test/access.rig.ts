@@ -130,7 +130,18 @@ test("a role with few rights is told what it lacks, and can change its own passw
   await press(page, "Change and log out");
   await page.getByRole("dialog").getByRole("alert").waitFor();
   await page.getByLabel("Old password").fill(ANN.password);
-  await submit(page, "Change and log out");
+  // The server refuses a guess that comes soon after a wrong one.
+  await expect
+    .poll(
+      async () => {
+        await page.evaluate(() =>
+          document.querySelector<HTMLFormElement>("dialog form")?.requestSubmit(),
+        );
+        return page.getByRole("dialog").count();
+      },
+      { interval: 500 },
+    )
+    .toBe(0);
   await logIn(page, { ...ANN, password: "a third long password" });
   await page.getByRole("heading", { name: "Users" }).waitFor();
 });
