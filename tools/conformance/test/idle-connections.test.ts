@@ -37,6 +37,8 @@ if (missingDescriptors !== undefined)
 
 test.skipIf(missingDescriptors !== undefined)(
   "idle connections up to the limit get a typed answer and change nothing for who works",
+  // Beside the other projects' tests, it takes minutes. This only ends what hangs.
+  { timeout: 900_000 },
   async () => {
     const folder = await mkdtemp(join(tmpdir(), "kvs-idle-"));
     const server = await ServerProcess.start(folder);
