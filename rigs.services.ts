@@ -138,8 +138,9 @@ async function makeBucket(endpoint: string): Promise<void> {
   try {
     const { Buckets = [] } = await client.listBuckets({});
     if (Buckets.length === 0) await client.createBucket({ Bucket: "backups" });
-    // SeaweedFS answers before it can store anything.
-    await client.putObject({ Bucket: "backups", Key: "ready", Body: "yes" });
+    // SeaweedFS answers before it can store anything, and its second write may take 20 seconds.
+    for (const Key of ["ready", "ready-again"])
+      await client.putObject({ Bucket: "backups", Key, Body: "yes" });
   } finally {
     client.destroy();
   }
