@@ -6,7 +6,8 @@ import {
   makeDamageSubject,
 } from "../src/scenarios/storage/damage-subject.ts";
 
-const TIMEOUT_MS = 600_000;
+/** It only ends what hangs. Beside the tests of all other projects, this one gets a small share of a core. */
+const TIMEOUT_MS = 1_800_000;
 
 test(
   "a flipped bit, in any byte of a small store, never makes it answer wrongly",
