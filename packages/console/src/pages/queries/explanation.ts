@@ -1,14 +1,9 @@
 /** The answers of `explain` as a tree of steps, and in plain words. docs/plans.md describes their members. */
+import type { IndexAdvice } from "@kvs/protocol";
 import { formatCount } from "../../ui/format.ts";
 import { printName } from "../../values/print-value.ts";
 
 export type IndexKey = Readonly<Record<string, number | string>>;
-
-export interface IndexAdvice {
-  readonly suggestedIndex?: IndexKey;
-  readonly furtherIndexes?: readonly IndexKey[];
-  readonly suggestedCollation?: object;
-}
 
 export interface Plan {
   readonly type: "scan" | "id" | "index" | "union" | "intersection";

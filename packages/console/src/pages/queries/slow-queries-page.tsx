@@ -1,4 +1,5 @@
 import { type AnyDocument } from "@kvs/codec";
+import type { SlowQueryList } from "@kvs/protocol";
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { isApiError, messageOf } from "../../api/api-error.ts";
@@ -19,11 +20,6 @@ import { askNodes, itemsOf } from "./nodes.ts";
 import { CollectionLink, LeftOut, MissingNodes, ROWS_MAX } from "./parts.tsx";
 import { type SlowShape, explainQueryOf, keyOfShape, mergeShapes } from "./slow-shapes.ts";
 import { SuggestedIndex } from "./suggested-index.tsx";
-
-interface SlowQueryList {
-  readonly thresholdMs?: number;
-  readonly queries: readonly Omit<SlowShape, "node">[];
-}
 
 export function SlowQueriesPage(): VNode {
   const list = useLoad(

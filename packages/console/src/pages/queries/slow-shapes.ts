@@ -1,21 +1,10 @@
 import { type AnyDocument, entriesOf } from "@kvs/codec";
+import type { SlowQuery } from "@kvs/protocol";
 import { printLine } from "../../values/print-value.ts";
-import { type IndexAdvice } from "./explanation.ts";
 
 /** An entry of `GET /slowQueries`, with the node that has listed it. */
-export interface SlowShape extends IndexAdvice {
+export interface SlowShape extends SlowQuery {
   readonly node: string;
-  readonly database: string;
-  readonly collection: string;
-  readonly shape: string;
-  readonly count: number;
-  readonly timeMs: number;
-  readonly timeMsMax: number;
-  readonly keysExamined: number;
-  readonly documentsExamined: number;
-  readonly documentsReturned: number;
-  readonly lastAtMs: number;
-  readonly plan: string;
 }
 
 /** Sums up each shape over the nodes, the one with the most time first. Its node, plan and advice are those of its latest query. */

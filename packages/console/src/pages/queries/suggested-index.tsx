@@ -1,3 +1,4 @@
+import type { IndexAdvice } from "@kvs/protocol";
 import { type VNode } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { type CollectionName } from "../../api/documents.ts";
@@ -5,7 +6,7 @@ import { useAction } from "../../api/use-action.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { Button } from "../../ui/button.tsx";
 import { ErrorNotice } from "../../ui/notice.tsx";
-import { type IndexAdvice, keyText } from "./explanation.ts";
+import { keyText } from "./explanation.ts";
 import { PROGRESS_MS, askUsage, createIndex, untilBuilt } from "./index-builds.ts";
 import { Progress } from "./parts.tsx";
 
