@@ -1042,6 +1042,9 @@ importers:
       '@kvs/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@kvs/search':
+        specifier: workspace:*
+        version: link:../search
       '@kvs/txn':
         specifier: workspace:*
         version: link:../txn
@@ -1098,6 +1101,25 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/search:
+    dependencies:
+      '@kvs/codec':
+        specifier: workspace:*
+        version: link:../codec
+      '@kvs/env':
+        specifier: workspace:*
+        version: link:../env
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))

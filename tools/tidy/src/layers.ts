@@ -46,6 +46,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Its tests run the simulator's conformance suites against the real thing.
   node: { imports: ["env"], testImports: ["sim"], externals: ["ws", "node:*"], isPure: false },
   sim: pure(["env", "codec"], { testImports: [] }),
+  search: pure(["env", "codec"]),
   pager: pure(["env", "codec"]),
   wal: pure(["env", "codec"]),
   btree: pure(["env", "codec", "pager"]),
@@ -58,7 +59,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   }),
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], { externals: ["msgpackr/pack", "zod/mini"] }),
-  query: pure(["env", "codec", "txn", "archive", "protocol"], {
+  query: pure(["env", "codec", "txn", "archive", "protocol", "search"], {
     externals: [
       "zod",
       "decimal.js",

@@ -1,0 +1,43 @@
+/** Turns a text into the terms that an index stores and that a query looks up. It keeps no state between texts. */
+export interface Analyzer {
+  /**
+   * Calls `sink` for each token, and allocates nothing for it but the term.
+   *
+   * @returns The number of positions that the text takes, including those of stop words.
+   */
+  analyze(text: string, sink: TokenSink): number;
+  /** Does the same as `analyze`, but yields after every few thousand characters, where the caller may pause. */
+  analyzeInSlices(text: string, sink: TokenSink): Generator<undefined, number, undefined>;
+  /** Folds case and characters as in a term, but neither splits nor stems: for prefixes, wildcards, fuzzy terms and ranges. */
+  normalize(text: string): string;
+}
+
+/**
+ * Receives the tokens of a text.
+ *
+ * @param term Well-formed, not empty, and at most `TERM_CHARACTERS_MAX` long. It may be a slice that keeps the whole text in memory.
+ * @param position Counts from 0 and never falls. A stop word leaves a gap. Tokens at the same position are alternatives.
+ * @param start Where the token begins in the text, in UTF-16 code units.
+ * @param end Where it ends, exclusive.
+ */
+export type TokenSink = (term: string, position: number, start: number, end: number) => void;
+
+/** The arguments of a `TokenSink`. */
+export interface Token {
+  readonly term: string;
+  readonly position: number;
+  readonly start: number;
+  readonly end: number;
+}
+
+/** In UTF-16 code units, as in Lucene's tokenizers. A term therefore has at most 765 bytes of UTF-8, and fits into a key. */
+export const TERM_CHARACTERS_MAX = 255;
+
+/** The tokens of a short text, such as a query. */
+export function tokensOf(analyzer: Analyzer, text: string): Token[] {
+  const tokens: Token[] = [];
+  analyzer.analyze(text, (term, position, start, end) => {
+    tokens.push({ term, position, start, end });
+  });
+  return tokens;
+}
