@@ -10,13 +10,19 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * - `INDEX_BAD_DOCUMENT`: an index cannot hold a document: two of its fields are different arrays, a hashed field is an
  *   array, it names a language that a text index lacks, or it has more than 100,000 keys. Change the document or the index.
  * - `INDEX_DROPPED`: the index was dropped before it was built.
+ * - `INDEX_NOT_FOUND`: a search needs a search or vector index that the collection lacks; create it, or check its name.
+ * - `INDEX_NOT_READY`: the index of a search is still being built; search again when it is ready.
+ * - `INDEX_AMBIGUOUS`: a search names no index, and the collection has several that could serve it; name one.
  */
 export type IndexErrorCode =
   | "DUPLICATE_KEY"
   | "INDEX_BAD_DEFINITION"
   | "INDEX_CONFLICT"
   | "INDEX_BAD_DOCUMENT"
-  | "INDEX_DROPPED";
+  | "INDEX_DROPPED"
+  | "INDEX_NOT_FOUND"
+  | "INDEX_NOT_READY"
+  | "INDEX_AMBIGUOUS";
 
 /** Makes the error; the caller throws it. */
 export function indexError(

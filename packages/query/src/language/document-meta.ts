@@ -11,11 +11,26 @@ import { queryError } from "./query-error.ts";
 
 /** Several documents may share one. Its members are values of documents, because a sort may write them to a file. */
 export type DocumentMeta = {
+  /** Of `$text`. */
   readonly textScore?: number;
+  /** Of `$search`. */
+  readonly searchScore?: number;
+  /** As Atlas gives them: `[{path, score, texts: [{value, type: "hit" | "text"}]}]`. */
+  readonly searchHighlights?: DocumentValue;
+  /** What `searchAfter` and `searchBefore` of `$search` take. */
+  readonly searchSequenceToken?: string;
+  /** Of a `$search` with `scoreDetails`: `{value, description, details}`. */
+  readonly searchScoreDetails?: DocumentValue;
+  /** Of `$vectorSearch`: from 0 to 1, and higher for a nearer vector. */
+  readonly vectorSearchScore?: number;
+  /** Of `$score`, `$rankFusion` and `$scoreFusion`. Where it is absent, `$meta` gives the score of the search. */
+  readonly score?: number;
+  /** Of the same stages, with their option `scoreDetails`. */
+  readonly scoreDetails?: DocumentValue;
 };
 
-/** Gives the value of `{$meta: name}` for a document. @throws {KvsError} `QUERY_BAD_OPERAND` if the document has none. */
-export type MetaReader = (carrier: unknown) => DocumentValue;
+/** Gives the value of `{$meta: name}` for a document. @throws {KvsError} `QUERY_BAD_OPERAND` for a missing text score. */
+export type MetaReader = (carrier: unknown) => DocumentValue | undefined;
 
 const META = Symbol("document meta");
 
@@ -38,9 +53,26 @@ export const META_READERS: Readonly<Record<keyof DocumentMeta, MetaReader>> = {
   textScore(carrier) {
     const score = metaOf(carrier)?.textScore;
     if (score === undefined) throw noScore();
-    return Number.isInteger(score) ? new Double(score) : score;
+    return asDouble(score);
   },
+  searchScore: (carrier) => asDouble(metaOf(carrier)?.searchScore),
+  searchHighlights: (carrier) => metaOf(carrier)?.searchHighlights,
+  searchSequenceToken: (carrier) => metaOf(carrier)?.searchSequenceToken,
+  searchScoreDetails: (carrier) => metaOf(carrier)?.searchScoreDetails,
+  vectorSearchScore: (carrier) => asDouble(metaOf(carrier)?.vectorSearchScore),
+  score: (carrier) => asDouble(scoreOf(metaOf(carrier))),
+  scoreDetails: (carrier) => metaOf(carrier)?.scoreDetails ?? metaOf(carrier)?.searchScoreDetails,
 };
+
+/** The latest score that a stage has given to a document. */
+export function scoreOf(meta: DocumentMeta | undefined): number | undefined {
+  return meta?.score ?? meta?.searchScore ?? meta?.vectorSearchScore ?? meta?.textScore;
+}
+
+/** A score is a double in BSON, also if it is a whole number. */
+export function asDouble(score: number | undefined): DocumentValue | undefined {
+  return Number.isInteger(score) ? new Double(score!) : score;
+}
 
 /** Whether `$meta` stands anywhere in a part of a query, which was checked for its depth. */
 export function asksForMeta(part: unknown): boolean {
