@@ -97,7 +97,11 @@ export {
   type TransactionMode,
   type TransactionOptions,
 } from "./transactions/transaction-options.ts";
-export { type FilteredRead, type RowFilter } from "./transactions/filtered-reads.ts";
+export {
+  type FilteredRead,
+  type PredicateReader,
+  type RowFilter,
+} from "./transactions/filtered-reads.ts";
 export { type TransactionScan } from "./transactions/transaction-scan.ts";
 export {
   type TransactionStats,

@@ -14,11 +14,10 @@ import { SPACE_CATALOG, keyOfRow, rowRange, spaceOfRow, storedDocument } from ".
 import { showValue } from "../language/show-value.ts";
 import { Catalog } from "../indexes/catalog.ts";
 import { flagKeys } from "../indexes/index-changes.ts";
-import { namesOf } from "../indexes/index-definition.ts";
 import type { Index } from "../indexes/index-kind.ts";
 import { IndexKeys, PAUSE } from "../indexes/index-keys.ts";
 import { FIRST_ENTRY } from "../indexes/index-rows.ts";
-import { indexedMembers } from "../indexes/indexed-members.ts";
+import { indexedMembers, namesOf } from "../indexes/indexed-members.ts";
 
 /**
  * Compares each index that is ready with the documents of its collection, as of one moment. Writes may go on.

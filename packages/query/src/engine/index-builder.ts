@@ -14,7 +14,7 @@ import { keyOfRow, rowKey, rowRange } from "../rows/rows.ts";
 import { behindKey } from "../plans/range-reader.ts";
 import { type BuildFailure, type Catalog, type Catalogs, withState } from "../indexes/catalog.ts";
 import { IndexChanges } from "../indexes/index-changes.ts";
-import { namesOf } from "../indexes/index-definition.ts";
+import { namesOf } from "../indexes/indexed-members.ts";
 import type { Index } from "../indexes/index-kind.ts";
 import { progressKey, rowKeyOfEntry, writeFieldKey } from "../indexes/index-rows.ts";
 import { type DocumentChange } from "../rows/write-parts.ts";

@@ -27,10 +27,12 @@ import { type RowStore } from "../rows/row-store.ts";
 import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../rows/rows.ts";
 import { ChoiceCache } from "../plans/choice-cache.ts";
 import { CollectionSchema } from "./collection-schema.ts";
-import { ID_INDEX, compileIndex, namesOf } from "./index-definition.ts";
+import { ID_INDEX, compileIndex } from "./index-definition.ts";
+import { namesOf } from "./indexed-members.ts";
 import type { Index, IndexPlanner, NamedDefinition } from "./index-kind.ts";
 import { kindOf } from "./index-kinds.ts";
 import { IndexReads } from "./index-reads.ts";
+import { PendingCache } from "./packed/pending-documents.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
 export interface CatalogEntry {
@@ -148,6 +150,7 @@ const PREPARED_LOOK_MS = 20;
  */
 export class Catalogs {
   readonly reads: IndexReads;
+  readonly pending: PendingCache;
   readonly #rows: RowStore;
   readonly #current = new Map<number, Catalog>();
   /** What queries have seen last. */
@@ -163,6 +166,7 @@ export class Catalogs {
   constructor(rows: RowStore) {
     this.#rows = rows;
     this.reads = new IndexReads(() => rows.clock.wallMs());
+    this.pending = new PendingCache(rows.clock);
   }
 
   /** Gets the warnings of schemas. */

@@ -6,12 +6,11 @@ import { type RowAccess } from "../rows/row-access.ts";
 import { keyOfRow, rowKey, spaceOfRow, storedDocument } from "../rows/rows.ts";
 import type { DocumentChange, PartSize } from "../rows/write-parts.ts";
 import { showValue } from "../language/show-value.ts";
-import { namesOf } from "./index-definition.ts";
 import type { Index } from "./index-kind.ts";
 import { indexError } from "./index-error.ts";
 import { IndexKeys, type KeyedEntry, type FoundFlags, PAUSE } from "./index-keys.ts";
 import { EMPTY_ARRAY, multikeyFlag, cutKeyFlag, idKeyOfEntry } from "./index-rows.ts";
-import { haveSameMembers, indexedMembers, withIndexedMembers } from "./indexed-members.ts";
+import { haveSameMembers, indexedMembers, withIndexedMembers, namesOf } from "./indexed-members.ts";
 
 /** Entries between two looks at the clock. */
 const SLICE_ENTRIES = 256;

@@ -1,10 +1,4 @@
-import {
-  type DocumentObject,
-  type DocumentValue,
-  MemberNames,
-  compareValues,
-  utf8Length,
-} from "@kvs/codec";
+import { type DocumentObject, type DocumentValue, compareValues, utf8Length } from "@kvs/codec";
 import {
   INDEX_SYNTAX,
   type IndexDefinition,
@@ -53,16 +47,6 @@ export function compileIndex(definition: NamedDefinition, space: number, state: 
   if (filter === undefined || index.members === "all") return index;
   const filtered = pathsOf(filter).map(({ names }) => names[0]!);
   return { ...index, members: new Set([...index.members, ...filtered]) };
-}
-
-/** The top-level members that these indexes read. */
-export function namesOf(indexes: readonly Index[]): MemberNames | "all" {
-  const names = new Set<string>();
-  for (const { members } of indexes) {
-    if (members === "all") return "all";
-    for (const name of members) names.add(name);
-  }
-  return new MemberNames(names);
 }
 
 /**

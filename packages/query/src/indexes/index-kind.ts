@@ -36,6 +36,7 @@ import type { CollectionView } from "../plans/collection-view.ts";
 import type { IndexPlan, PlannedIndex } from "../plans/index-plan.ts";
 import type { PlanSearch, PlannedQuery } from "../plans/plan-search.ts";
 import type { FoundFlags, IndexKeys, KeyedEntry } from "./index-keys.ts";
+import type { Packing } from "./packed/packing.ts";
 
 /** One kind of index. It holds no state. */
 export interface IndexKind {
@@ -49,6 +50,8 @@ export interface IndexKind {
   readonly inheritsCollation: boolean;
   /** Whether a collection can have only one index of this kind. */
   readonly isOnePerCollection: boolean;
+  /** Whether its indexes have `packed`. Queries choose those by name, so a collection may have equal ones. Default: false. */
+  readonly isPacked?: boolean;
 
   /** Whether the path of a field is a pattern, such as `$**`. Any other path is refused if a name in it begins with `$`. */
   isPattern(path: string, order: unknown): boolean;
@@ -120,6 +123,8 @@ export interface Index extends IndexLayout {
   readonly hasCostlyEntries: boolean;
   /** `undefined` if only the operators of its kind read the index. */
   readonly planner: IndexPlanner | undefined;
+  /** Present if its rows hold many documents each: packed/packing.ts. Such an index has no `planner` and no `entries`. */
+  readonly packed?: Packing;
 
   /**
    * The entries of a document that the partial filter lets in. The same entry may come twice. An array of at most one

@@ -1,6 +1,6 @@
 import {
   type AnyDocument,
-  type MemberNames,
+  MemberNames,
   MemberWalk,
   SHORT_DOCUMENT_BYTES,
   type Turns,
@@ -13,6 +13,17 @@ import {
 import { idOf } from "../rows/document-id.ts";
 import { type DecodingMemory } from "../language/decoding-memory.ts";
 import { type StoredDocument, exactInTurns, headOf } from "../language/sort/sorted-runs.ts";
+import type { Index } from "./index-kind.ts";
+
+/** The top-level members that these indexes read. */
+export function namesOf(indexes: readonly Index[]): MemberNames | "all" {
+  const names = new Set<string>();
+  for (const { members } of indexes) {
+    if (members === "all") return "all";
+    for (const name of members) names.add(name);
+  }
+  return new MemberNames(names);
+}
 
 /** The exact members of a document that indexes read, decoded at once. */
 export function indexedMembers(document: StoredDocument, names: MemberNames | "all"): AnyDocument {

@@ -40,7 +40,7 @@ export interface DocumentSource {
 export class CollectionView {
   readonly space: number;
   readonly rows: RowView;
-  readonly #catalogs: Catalogs;
+  readonly catalogs: Catalogs;
   /** Where the catalog is read: a change of it is a conflict whatever a filter matches. */
   readonly #unfiltered: RowView;
 
@@ -48,7 +48,7 @@ export class CollectionView {
     this.#unfiltered = unfiltered;
     this.space = space;
     this.rows = rows;
-    this.#catalogs = catalogs;
+    this.catalogs = catalogs;
   }
 
   /**
@@ -67,20 +67,20 @@ export class CollectionView {
       scan: (range) => rows.scan({ ...range, query }),
       readFirst: (range, limit) => rows.readFirst(range, limit, query),
     };
-    return new CollectionView(space, filtered, this.#catalogs, rows);
+    return new CollectionView(space, filtered, this.catalogs, rows);
   }
 
   /** The same object for as long as the catalog does not change. */
   catalog(): Catalog | Promise<Catalog> {
     const own = newCatalogsOf(this.rows)?.catalogOf(this.space);
-    return own ?? this.#catalogs.seenBy(this.#unfiltered, this.space);
+    return own ?? this.catalogs.seenBy(this.#unfiltered, this.space);
   }
 
   /** Counts a query for the indexes that it reads. Plans on one index follow each other as a rule. */
   noteReads(plans: Plans): void {
     let last: number | undefined;
     for (const plan of plans) {
-      if (plan.index.space !== last && !isScan(plan)) this.#catalogs.reads.add(plan.index.space);
+      if (plan.index.space !== last && !isScan(plan)) this.catalogs.reads.add(plan.index.space);
       last = plan.index.space;
     }
   }

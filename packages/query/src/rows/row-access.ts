@@ -162,6 +162,10 @@ export interface RowView {
   readFirst(range: KeyInterval, limit: number, query?: FilteredRead): readonly Entry[] | undefined;
   /** As `Transaction.noteFilter`. Only a transaction whose reads are validated has it. */
   readonly noteFilter?: ((filter: RowFilter) => FilteredRead | undefined) | undefined;
+  /** As `Transaction.readByPredicate`, until the view is closed. Only a transaction whose reads are validated has it. */
+  readonly readByPredicate?:
+    | ((predicate: RowFilter) => Pick<RowView, "read" | "scan" | "readFirst">)
+    | undefined;
   /** As `Store.estimateRows`: of the newest rows, and no read of a transaction. */
   estimate(range: KeyInterval): number | Promise<number>;
   /** As `RowAccess.created`. */

@@ -7,6 +7,8 @@ import {
   type Evaluator,
   MAIN_TREE,
   type Mutation,
+  type PredicateReader,
+  type RowFilter,
   type ScanOptions,
   type Timestamp,
   type Transaction,
@@ -315,6 +317,11 @@ export class TransactionRows extends ManyFields implements RowAccess {
     const moment = snapshot === undefined ? { mark } : { mark, snapshot };
     const { isolation, readOnly } = this.#transaction.options;
     const isValidated = isolation === "serializable" && !readOnly;
+    let readers: PredicateReader[] | undefined;
+    const readByPredicate = (predicate: RowFilter): PredicateReader => {
+      (readers ??= []).push(this.#transaction.readByPredicate(predicate, mark));
+      return readers.at(-1)!;
+    };
     return {
       read: (row, query) => this.#transaction.read(row, MAIN_TREE, snapshot, mark, query),
       walk: (range) => this.walk({ ...range, ...moment }),
@@ -322,10 +329,14 @@ export class TransactionRows extends ManyFields implements RowAccess {
       readFirst: (range, limit, query) =>
         this.#transaction.readFirst(range, limit, snapshot, query),
       noteFilter: isValidated ? (filter) => this.#transaction.noteFilter(filter) : undefined,
+      readByPredicate: isValidated ? readByPredicate : undefined,
       estimate: (range) => this.#rows.estimate(range),
       hasWrites: mark > 0,
       created: this.created,
-      close: () => snapshot?.close(),
+      close: () => {
+        snapshot?.close();
+        if (readers !== undefined) for (const reader of readers) reader.close();
+      },
     };
   }
 }

@@ -3,7 +3,8 @@ import { describe, expect, test, vi } from "vitest";
 import { type RowAccess } from "../../src/rows/row-access.ts";
 import { FIRST_SPACE, encodeDocumentRow, rowKey } from "../../src/rows/rows.ts";
 import { IndexChanges } from "../../src/indexes/index-changes.ts";
-import { compileIndex, namesOf } from "../../src/indexes/index-definition.ts";
+import { compileIndex } from "../../src/indexes/index-definition.ts";
+import { namesOf } from "../../src/indexes/indexed-members.ts";
 import { IndexKeys, type KeyedEntry } from "../../src/indexes/index-keys.ts";
 import { multikeyFlag } from "../../src/indexes/index-rows.ts";
 

@@ -18,6 +18,7 @@
  */
 import { type TurnBudget, isKvsError } from "@kvs/env";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "../batch-format.ts";
+import { type Entry, type EntryBatch, type ScanRange } from "../scan.ts";
 import { type KeyInterval } from "../short-scan.ts";
 import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";
@@ -50,6 +51,14 @@ export interface RowFilter {
   readonly sizeBytes: number;
   /** Gives the same answer at every call, and true if it cannot tell. It keeps no reference to the bytes. */
   matches(key: Uint8Array, value: Uint8Array): boolean;
+}
+
+/** Reads the main tree as `Transaction.read`, `scanBatches` and `readFirst` do, and notes nothing. Close it. */
+export interface PredicateReader {
+  read(key: Uint8Array): Found | Promise<Found>;
+  scan(range: ScanRange): AsyncGenerator<EntryBatch, void, undefined>;
+  readFirst(range: KeyInterval, limit: number): Entry[] | undefined;
+  close(): void;
 }
 
 /** One query of a transaction. Its caller only hands it back to the transaction, with each read of that query. */

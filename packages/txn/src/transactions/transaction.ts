@@ -9,8 +9,13 @@ import { type Snapshot } from "../snapshots.ts";
 import { type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type CatalogDependency, outdatedCatalog } from "./evaluation.ts";
-import { type FilteredRead, FilteredReads, type RowFilter } from "./filtered-reads.ts";
-import { lockKeyOf } from "./lock-key.ts";
+import {
+  type FilteredRead,
+  FilteredReads,
+  type PredicateReader,
+  type RowFilter,
+} from "./filtered-reads.ts";
+import { lockKeyOf, lockKeyRangeOf } from "./lock-key.ts";
 import type {
   CommittingTransaction,
   PrepareWrites,
@@ -72,6 +77,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /** Whether its commit goes before the writes that were called for earlier: see `claim`. */
   #isUnordered = false;
   #snapshot: Snapshot | undefined;
+  /** Those of its open `PredicateReader`s. */
+  #shared: Set<Snapshot> | undefined;
   /** Whether anybody was told anything as of the snapshot. */
   #hasRead = false;
   #state: "open" | "committing" | "ended" = "open";
@@ -206,6 +213,47 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (this.#reads === undefined) return undefined;
     this.#queries ??= new FilteredReads(this.#context, () => this.#snapshot);
     return this.#queries.add(filter);
+  }
+
+  /**
+   * As `noteFilter`, for a query that reads derived rows which others rewrite without changing their meaning, such as the
+   * segments of a search index. Only a write of a row that matches is a conflict, whatever the query reads.
+   *
+   * The reader keeps its snapshot when the transaction moves to a newer one, where these rows may have another shape.
+   *
+   * @param mark As `TransactionScan.mark`.
+   */
+  readByPredicate(predicate: RowFilter, mark?: number): PredicateReader {
+    this.#use();
+    const { source } = this.#context;
+    const snapshot = this.#takeSnapshot()?.share() ?? source.snapshot();
+    (this.#shared ??= new Set()).add(snapshot);
+    const query = this.noteFilter(predicate);
+    if (query !== undefined) query.isOutdated = true;
+    else this.#reads?.closeRange(this.#reads.openRange({ ...lockKeyRangeOf(predicate.range) }));
+    const toScan = (): ScanSource => ({
+      ...this.#toScan(undefined),
+      reads: undefined,
+      committed: (range) => this.#scanCommitted(range, snapshot),
+    });
+    return {
+      read: (key) => {
+        this.#use();
+        const own = this.#writes.get(lockKeyOf(MAIN_TREE, key), mark);
+        if (own === undefined) return this.#readCommitted(key, MAIN_TREE, snapshot);
+        return own.value && { value: own.value.slice(), version: 0 };
+      },
+      scan: (range) =>
+        scanTransactionBatches(toScan(), mark === undefined ? range : { ...range, mark }),
+      readFirst: (range, limit) =>
+        readFirstInTransaction(toScan(), range, limit, () =>
+          source.readFirst?.(range, limit, { snapshot }),
+        ),
+      close: () => {
+        this.#shared!.delete(snapshot);
+        snapshot.close();
+      },
+    };
   }
 
   /**
@@ -464,7 +512,6 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     this.#endedBy = preparedError(this.id, globalId);
     this.#state = "ended";
     this.#letGo();
-    this.#snapshot?.close();
     this.#context.ended(this, true);
   }
 
@@ -536,8 +583,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     };
   }
 
-  #scanCommitted(range: TransactionScan): ReturnType<TransactionContext["source"]["scanBatches"]> {
-    const snapshot = this.#takeSnapshot();
+  #scanCommitted(
+    range: TransactionScan,
+    snapshot: Snapshot | undefined = this.#takeSnapshot(),
+  ): ReturnType<TransactionContext["source"]["scanBatches"]> {
     const holdsLocks = this.heldKeys !== undefined;
     const options = { ...range, holdsLocks, ...(snapshot !== undefined && { snapshot }) };
     return this.#context.source.scanBatches(options);
@@ -583,6 +632,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   #letGo(): void {
+    this.#snapshot?.close();
+    if (this.#shared !== undefined) for (const snapshot of this.#shared) snapshot.close();
     this.#context.writeMemory?.letGo(this.#heldBytes);
     this.#heldBytes = 0;
   }
@@ -671,7 +722,6 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     if (this.#state === "ended") return;
     this.#state = "ended";
     this.#letGo();
-    this.#snapshot?.close();
     const told = (): KvsError => error ?? endedError(this.id, "ended while this call waited");
     if (this.#joint !== undefined && this.#joint.missing > 0) this.#joint.reject(told());
     this.#context.releaseLocks(this, told);

@@ -1,0 +1,93 @@
+/** How a query reads a packed index. packing.ts has the idea. */
+import { type AnyDocument, SHORT_DOCUMENT_BYTES, type Turns } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import type { RowFilter } from "@kvs/txn";
+import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
+import type { CollectionView } from "../../plans/collection-view.ts";
+import { keyOfRow, rowKey, rowRange, storedDocument } from "../../rows/rows.ts";
+import type { Index } from "../index-kind.ts";
+import { indexedMembers, namesOf } from "../indexed-members.ts";
+import type { PackedRows, Packing } from "./packing.ts";
+import type { PendingDocuments } from "./pending-documents.ts";
+import { packedRows } from "./pending-rows.ts";
+
+/** An index whose kind derives this from a document. */
+export type PackedIndex<Derived = unknown> = Index & { readonly packed: Packing<Derived> };
+
+/** A packed index as one query sees it. It is valid until its `CollectionView` is closed. */
+export interface PackedView<Derived> {
+  /** Leave out what they hold for the ids of `pending`. */
+  readonly rows: PackedRows;
+  readonly pending: PendingDocuments<Derived>;
+  /** A document at the same moment, with a transaction's own writes. Only `PackedQuery.matches` notes this read. */
+  documentOf(idKey: Uint8Array): StoredDocument | undefined | Promise<StoredDocument | undefined>;
+}
+
+export interface PackedQuery {
+  readonly turns: Turns;
+  /**
+   * Whether the query's answer depends on a document that the partial filter lets in. A serializable transaction is in
+   * conflict with a write of such a document, as it was or as it becomes, and with nothing else: neither with packing, nor
+   * with a change of the statistics behind scores.
+   *
+   * It is called only when such a transaction commits after other writes. It may narrow once the answer is known: a search
+   * for the nearest vectors depends only on those that are as near as its last result. A `KvsError` counts as true.
+   *
+   * @param members As `HeldDocument.members`.
+   */
+  matches(members: AnyDocument, idKey: Uint8Array): boolean;
+  /** A further condition that all results meet. */
+  readonly filter?: RowFilter | undefined;
+  /** About the memory that `matches` keeps. Default: 0. */
+  readonly sizeBytes?: number;
+}
+
+/**
+ * Reads what is pending.
+ *
+ * Cost: nothing is read if no commit has come since the last query. Otherwise it reads the state row, the pending rows, and
+ * those pending documents that the last query did not have.
+ *
+ * @throws {KvsError} `MEMORY_LIMIT`; errors of reading.
+ */
+export async function openPacked<Derived>(
+  view: CollectionView,
+  index: PackedIndex<Derived>,
+  query: PackedQuery,
+): Promise<PackedView<Derived>> {
+  const { space } = view;
+  const rows = view.rows.readByPredicate?.(predicateOf(space, index, query)) ?? view.rows;
+  const source = { rows, space, index, turns: query.turns, timestamp: view.rows.timestamp };
+  const pending = await view.catalogs.pending.documentsAt(source);
+  return {
+    rows: packedRows(rows, index.space, pending.generation),
+    pending,
+    documentOf: (idKey) => {
+      const key = rowKey(space, idKey);
+      const found = rows.read(key);
+      if (!(found instanceof Promise)) return found && storedDocument(key, found.value);
+      return found.then((row) => row && storedDocument(key, row.value));
+    },
+  };
+}
+
+/** A document that is too long to test within a turn counts as matching. */
+function predicateOf(space: number, index: Index, query: PackedQuery): RowFilter {
+  const { filter, sizeBytes = 0 } = query;
+  const names = namesOf([index]);
+  return {
+    range: rowRange(space, undefined, undefined),
+    sizeBytes: sizeBytes + (filter?.sizeBytes ?? 0),
+    matches: (key, row) => {
+      if (row.length > SHORT_DOCUMENT_BYTES) return true;
+      if (filter?.matches(key, row) === false) return false;
+      try {
+        const members = indexedMembers(storedDocument(key, row), names);
+        return index.partial?.matches(members) !== false && query.matches(members, keyOfRow(key));
+      } catch (error) {
+        if (!isKvsError(error)) throw error;
+        return true;
+      }
+    },
+  };
+}

@@ -1,0 +1,289 @@
+/**
+ * The documents that are pending in a packed index, in the form that its queries need, and the cache of these forms.
+ *
+ * A query starts from the sets that earlier queries have left, by three rules:
+ *
+ * 1. Views with the same timestamp have the same set.
+ * 2. Within one generation no pending row is changed or deleted, and every change of a document's indexed members adds a
+ *    row. So two sets of one generation differ only in the ids of the rows that one of them lacks.
+ * 3. A derived form holds for as long as its document has the same version. A transaction's own write has no version yet;
+ *    the key of its pending row stands for one.
+ */
+import type { MemberNames, Turns } from "@kvs/codec";
+import { type Clock, KvsError, Mutex, type Timer, scheduleUpkeep } from "@kvs/env";
+import type { Timestamp } from "@kvs/txn";
+import { showValue } from "../../language/show-value.ts";
+import { rowKey } from "../../rows/rows.ts";
+import { namesOf } from "../indexed-members.ts";
+import type { PackedIndex } from "./packed-view.ts";
+import {
+  type PendingRow,
+  type ReadRows,
+  decodeIdKeys,
+  generationOf,
+  heldMembers,
+  nameOfKey,
+  readPendingRows,
+  stateKey,
+} from "./pending-rows.ts";
+
+/** The derived forms of one query. Writers wait long before that, so only a transaction of tens of megabytes reaches it. */
+const SET_BYTES_MAX: number = 192 << 20;
+/** What the cache keeps for all indexes. The latest set may be larger: then it is kept only while queries use it. */
+const CACHE_BYTES_MAX: number = 32 << 20;
+const LARGE_SET_IDLE_MS = 5000;
+/** What a pending id, a row or a set takes beside derived forms. */
+const OVERHEAD_BYTES = 256;
+/** Ids or rows between two looks at the clock, where nothing is derived. */
+const SLICE_IDS = 256;
+
+/**
+ * What is pending at one moment. Queries get the same object for as long as neither this nor the kind's rows change, so a
+ * kind can keep what it has computed from both, for as long as it gets this object.
+ */
+export interface PendingDocuments<Derived> {
+  /** As `PackedRows.generation`. */
+  readonly generation: number;
+  /** All pending ids in their order, also those of deleted documents. What is packed for them does not count. */
+  readonly idKeys: readonly Uint8Array[];
+  /** Those that have a derived form, in the same order. */
+  readonly documents: readonly PendingDocument<Derived>[];
+  has(idKey: Uint8Array): boolean;
+  /** For the kind: what it has computed from this set. It is dropped with the set. */
+  memo: unknown;
+}
+
+export interface PendingDocument<Derived> {
+  readonly idKey: Uint8Array;
+  readonly derived: Derived;
+}
+
+/** Where a query reads. */
+interface PendingSource<Derived> {
+  readonly rows: ReadRows;
+  /** That of the collection. */
+  readonly space: number;
+  readonly index: PackedIndex<Derived>;
+  readonly turns: Turns;
+  /** As `RowView.timestamp`. */
+  readonly timestamp: Timestamp | undefined;
+}
+
+/** The latest sets of the packed indexes of one engine. */
+export class PendingCache {
+  readonly #clock: Clock;
+  /** By the space of the index, the most recently changed last. */
+  readonly #indexes = new Map<number, CachedSets>();
+  #bytes = 0;
+  #timer: Timer | undefined;
+  /** Whether a query has come since the timer was set. */
+  #wasUsed = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** @throws {KvsError} `MEMORY_LIMIT`; errors of reading. */
+  async documentsAt<Derived>(source: PendingSource<Derived>): Promise<PendingDocuments<Derived>> {
+    const { rows, index, timestamp } = source;
+    const cached = this.#setsOf(index.space);
+    this.#wasUsed = true;
+    if (timestamp !== undefined && cached.committed?.seenAt === timestamp)
+      return cached.committed as PendingDocuments<Derived>;
+    const generation = generationOf(await rows.read(stateKey(index.space)));
+    const pendingRows = await readPendingRows(rows, index.space, source.turns);
+    const slot = pendingRows.some(({ version }) => version === 0) ? "own" : "committed";
+    const make = async (): Promise<PendingSet> => {
+      if (cached[slot]?.isOf(generation, pendingRows) === true) return cached[slot];
+      const earlier = [cached[slot], cached[slot === "own" ? "committed" : "own"]];
+      const set = await new SetMaker(source, generation, earlier).make(pendingRows);
+      // A transaction with an old snapshot must not push out what all other queries need.
+      if (slot === "own" || generation >= (cached.committed?.generation ?? 0))
+        this.#keep(index.space, cached, slot, set);
+      return set;
+    };
+    // Queries that come together would each derive the same documents.
+    const waits = slot === "committed" && cached.committed?.isOf(generation, pendingRows) !== true;
+    const set = await (waits ? cached.making.run(make) : make());
+    if (timestamp !== undefined) set.seenAt = timestamp;
+    return set as PendingDocuments<Derived>;
+  }
+
+  #setsOf(space: number): CachedSets {
+    let cached = this.#indexes.get(space);
+    if (cached === undefined) {
+      cached = { committed: undefined, own: undefined, making: new Mutex() };
+      this.#indexes.set(space, cached);
+    }
+    return cached;
+  }
+
+  #keep(space: number, cached: CachedSets, slot: "committed" | "own", set: PendingSet): void {
+    this.#forget(space);
+    cached[slot] = set;
+    if (cached.own !== undefined && cached.own.generation < set.generation) cached.own = undefined;
+    cached.bytes = (cached.committed?.bytes ?? 0) + (cached.own?.bytes ?? 0);
+    this.#indexes.set(space, cached);
+    this.#bytes += cached.bytes;
+    this.#trim(1);
+  }
+
+  #trim(keptCount: number): void {
+    for (const space of this.#indexes.keys()) {
+      if (this.#bytes <= CACHE_BYTES_MAX || this.#indexes.size <= keptCount) break;
+      this.#forget(space);
+    }
+    if (this.#bytes <= CACHE_BYTES_MAX || this.#timer !== undefined) return;
+    this.#wasUsed = false;
+    this.#timer = scheduleUpkeep(this.#clock, LARGE_SET_IDLE_MS, () => {
+      this.#timer = undefined;
+      this.#trim(this.#wasUsed ? 1 : 0);
+    });
+  }
+
+  #forget(space: number): void {
+    this.#bytes -= this.#indexes.get(space)?.bytes ?? 0;
+    this.#indexes.delete(space);
+  }
+}
+
+interface CachedSets {
+  /** The latest set of committed rows alone. */
+  committed: PendingSet | undefined;
+  /** The latest set with a transaction's own rows. */
+  own: PendingSet | undefined;
+  /** What the cache has counted for both. */
+  bytes?: number;
+  readonly making: Mutex;
+}
+
+interface PendingId extends PendingDocument<unknown> {
+  /** By rule 3. `undefined` if nothing names this state of the document. */
+  readonly version: Timestamp | string | undefined;
+  readonly bytes: number;
+}
+
+class PendingSet implements PendingDocuments<unknown> {
+  readonly generation: number;
+  readonly idKeys: Uint8Array[] = [];
+  readonly documents: PendingDocument<unknown>[] = [];
+  memo: unknown = undefined;
+  /** The names of the ids of each row, by the name of the row's key. */
+  readonly rows = new Map<string, readonly string[]>();
+  readonly ids = new Map<string, PendingId>();
+  bytes = OVERHEAD_BYTES;
+  /** The timestamp at which a query last found it. */
+  seenAt: Timestamp | undefined;
+
+  constructor(generation: number) {
+    this.generation = generation;
+  }
+
+  has(idKey: Uint8Array): boolean {
+    return this.ids.size > 0 && this.ids.has(nameOfKey(idKey));
+  }
+
+  isOf(generation: number, rows: readonly PendingRow[]): boolean {
+    return (
+      generation === this.generation &&
+      rows.length === this.rows.size &&
+      rows.every(({ name }) => this.rows.has(name))
+    );
+  }
+}
+
+/** Makes one set, with all that earlier sets can give. */
+class SetMaker<Derived> {
+  readonly #source: PendingSource<Derived>;
+  readonly #set: PendingSet;
+  readonly #earlier: readonly PendingSet[];
+  /** The earlier set to which rule 2 applies. */
+  readonly #base: PendingSet | undefined;
+  readonly #names: MemberNames | "all";
+  /** The ids that rule 2 does not cover, with their keys. */
+  readonly #changed = new Map<string, Uint8Array>();
+  /** The last of the transaction's own rows that lists an id. Their keys rise. */
+  readonly #ownRows = new Map<string, string>();
+
+  constructor(
+    source: PendingSource<Derived>,
+    generation: number,
+    earlier: readonly (PendingSet | undefined)[],
+  ) {
+    this.#source = source;
+    this.#set = new PendingSet(generation);
+    this.#earlier = earlier.filter((set) => set !== undefined);
+    this.#base = this.#earlier.find((set) => set.generation === generation);
+    this.#names = namesOf([source.index]);
+  }
+
+  async make(rows: readonly PendingRow[]): Promise<PendingSet> {
+    const set = this.#set;
+    const { turns, index } = this.#source;
+    const names = await this.#listIds(rows);
+    for (const [at, name] of names.entries()) {
+      const idKey = this.#changed.get(name);
+      const id = idKey === undefined ? this.#base!.ids.get(name)! : await this.#read(name, idKey);
+      if (idKey !== undefined || at % SLICE_IDS === 0) await turns.wait();
+      set.ids.set(name, id);
+      set.idKeys.push(id.idKey);
+      if (id.derived !== undefined) set.documents.push(id);
+      if ((set.bytes += id.bytes) > SET_BYTES_MAX) throw tooMuchPending(index.name, names.length);
+    }
+    return set;
+  }
+
+  /** @returns The names of all ids, in order. */
+  async #listIds(rows: readonly PendingRow[]): Promise<string[]> {
+    const [set, base] = [this.#set, this.#base];
+    const all = new Set<string>();
+    for (const [at, row] of rows.entries()) {
+      const names = base?.rows.get(row.name) ?? this.#noteChanged(decodeIdKeys(row.value));
+      set.rows.set(row.name, names);
+      set.bytes += OVERHEAD_BYTES;
+      for (const name of names) all.add(name);
+      if (row.version === 0) for (const name of names) this.#ownRows.set(name, row.name);
+      if (names.length > 1 || at % SLICE_IDS === 0) await this.#source.turns.wait();
+    }
+    if (base !== undefined) this.#noteLacking(base);
+    return [...all].toSorted();
+  }
+
+  /** The base may be of a later moment, or have rows that a transaction has taken back. */
+  #noteLacking({ rows, ids }: PendingSet): void {
+    for (const [row, names] of rows) {
+      if (this.#set.rows.has(row)) continue;
+      for (const name of names) this.#changed.set(name, ids.get(name)!.idKey);
+    }
+  }
+
+  #noteChanged(idKeys: readonly Uint8Array[]): string[] {
+    return idKeys.map((idKey) => {
+      const name = nameOfKey(idKey);
+      this.#changed.set(name, idKey);
+      return name;
+    });
+  }
+
+  async #read(name: string, listed: Uint8Array): Promise<PendingId> {
+    const { rows, space, index, turns } = this.#source;
+    const key = rowKey(space, listed);
+    const row = await rows.read(key);
+    const version = row?.version === 0 ? this.#ownRows.get(name) : row?.version;
+    for (const { ids } of version === undefined ? [] : this.#earlier)
+      if (ids.get(name)?.version === version) return ids.get(name)!;
+    const idKey = listed.slice(); // a view would keep a whole batch of rows
+    const members =
+      row && (await heldMembers(index, this.#names, { key, value: row.value }, turns));
+    const derived = members && (await index.packed.derive({ idKey, members }, turns));
+    const bytes = OVERHEAD_BYTES + (derived === undefined ? 0 : index.packed.sizeOf(derived));
+    return { idKey, derived, version, bytes };
+  }
+}
+
+function tooMuchPending(index: string, count: number): KvsError<"MEMORY_LIMIT"> {
+  const message =
+    `the search must hold ${count} documents that the index ${showValue(index)} has not packed yet, and they take more than ` +
+    `${SET_BYTES_MAX} bytes of memory; write fewer documents in one transaction, or search again shortly after its commit`;
+  return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { index } });
+}
