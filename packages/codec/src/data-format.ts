@@ -52,6 +52,8 @@ export const COMMIT_STREAM: Feature = {
 export const CLUSTER_BACKUPS: Feature = { name: "continuous backups of clusters", format: 7 };
 /** An older leader would ignore the fence of a planned switch, and keep no log for followers. */
 export const FOLLOWERS: Feature = { name: "standbys and read replicas", format: 8 };
+/** An older program would take such an index for an ordered one, and its writes would not be found. */
+export const SEARCH_INDEXES: Feature = { name: "search indexes", format: 9 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -68,6 +70,7 @@ const FEATURES: readonly Feature[] = [
   COMMIT_STREAM,
   CLUSTER_BACKUPS,
   FOLLOWERS,
+  SEARCH_INDEXES,
 ];
 
 /** The newest format that this program knows. */

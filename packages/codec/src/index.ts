@@ -23,6 +23,7 @@ export {
   NEW_VALUES,
   RETRYABLE_WRITES,
   SCHEMAS,
+  SEARCH_INDEXES,
   USERS,
   WILDCARD_INDEXES,
   newestFormat,

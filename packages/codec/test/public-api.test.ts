@@ -38,6 +38,7 @@ test("the package exports these names", () => {
       "RETRYABLE_WRITES",
       "RegularExpression",
       "SCHEMAS",
+      "SEARCH_INDEXES",
       "SHAPE_OF",
       "SHORT_DOCUMENT_BYTES",
       "SHORT_LIVED_SLAB_BYTES",

@@ -55,7 +55,7 @@ const SIZES: Fields = {
 };
 const INDEX_KEY = described(
   OBJECT,
-  'Fields with 1, -1, "hashed" or "text", the most significant first.',
+  'Fields with 1, -1, "hashed", "text" or "search", the most significant first.',
 );
 const INDEX_OPTIONS: Fields = {
   unique: FLAG,
@@ -68,6 +68,9 @@ const INDEX_OPTIONS: Fields = {
   default_language: TEXT,
   language_override: TEXT,
   wildcardProjection: OBJECT,
+  language: TEXT,
+  definition: OBJECT,
+  analyzerVersion: COUNT,
 };
 const INDEX_STATE: Fields = { name: TEXT, state: choice("building", "ready") };
 const JSON_SCHEMA: Fields = { schema: described(OBJECT, "A JSON Schema.") };

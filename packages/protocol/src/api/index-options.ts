@@ -3,8 +3,8 @@ import { KnownOptions } from "./known-options.ts";
 import { protocolError } from "../protocol-error.ts";
 import { queryDocument } from "../requests/query-document.ts";
 
-/** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`. */
-export type IndexOrder = 1 | -1 | "hashed" | "text";
+/** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`, a search field only searches. */
+export type IndexOrder = 1 | -1 | "hashed" | "text" | "search";
 
 /**
  * The fields of an index, the most significant first: `{ country: 1, size: -1 }`, `"email"`, or a list or `Map` of
@@ -34,7 +34,7 @@ export interface IndexOptions {
   readonly collation?: object;
   /** Writes maintain it, and queries do not use it. `changeCollection` changes this. Default: false. */
   readonly hidden?: boolean;
-  /** Of a text index: how much a word counts in each field, from 1 to 99,999. Default: 1. */
+  /** Of a text or search index: how much a word counts in each field, up to 99,999. Default: 1. */
   readonly weights?: Readonly<Record<string, number>>;
   /** Of a text index: `english` or `none`. Default: `english`. */
   readonly default_language?: string;
@@ -42,6 +42,12 @@ export interface IndexOptions {
   readonly language_override?: string;
   /** Of an index on `"$**"`: the only paths to index, as in `{ attrs: 1 }`, or those to leave out, as in `{ body: 0 }`. */
   readonly wildcardProjection?: Readonly<Record<string, number | boolean | object>>;
+  /** Of a search index: the language of its texts, such as `german`. Default: none, so words are not stemmed. */
+  readonly language?: string;
+  /** Of a search index on `"$**"`: its definition as Atlas Search has it, with `mappings`. `indexes()` always shows one. */
+  readonly definition?: object;
+  /** Of a search index: the version of the analyzers that make its terms. Default: the newest. */
+  readonly analyzerVersion?: number;
   /** Has no effect: every index is built while writes go on. */
   readonly background?: boolean;
 }
@@ -79,7 +85,9 @@ export interface IndexSyntax {
 }
 
 /** The kinds of indexes, as the client, the MongoDB gateway and the parser of filters know them. `@kvs/query` implements them. */
-export const INDEX_SYNTAX: Readonly<Record<"ordered" | "text" | "wildcard", IndexSyntax>> = {
+export const INDEX_SYNTAX: Readonly<
+  Record<"ordered" | "text" | "wildcard" | "search", IndexSyntax>
+> = {
   ordered: {
     hasField: (_path, order) => order === "hashed",
     orders: ["hashed"],
@@ -100,6 +108,12 @@ export const INDEX_SYNTAX: Readonly<Record<"ordered" | "text" | "wildcard", Inde
     options: { wildcardProjection: "any" },
     operators: [],
   },
+  search: {
+    hasField: (_path, order) => order === "search",
+    orders: ["search"],
+    options: { weights: "any", language: "text", definition: "any" },
+    operators: [],
+  },
 };
 
 const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex", {
@@ -115,6 +129,9 @@ const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex"
   default_language: true,
   language_override: true,
   wildcardProjection: true,
+  language: true,
+  definition: true,
+  analyzerVersion: true,
   background: true,
 });
 

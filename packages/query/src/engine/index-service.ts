@@ -326,8 +326,9 @@ function isOfId(definition: NamedDefinition): boolean {
 export function sameAs(entry: CatalogEntry, wanted: NamedDefinition): StoredIndex | undefined {
   if (wanted.name === ID_INDEX.name) throw conflict(ID_INDEX, "other fields", 86);
   const named = living(entry).find(({ definition }) => definition.name === wanted.name);
-  const index = named ?? living(entry).find(({ definition }) => haveSameRows(definition, wanted));
   const kind = kindOf(wanted.key);
+  const others = kind.isPacked === true ? [] : living(entry);
+  const index = named ?? others.find(({ definition }) => haveSameRows(definition, wanted));
   const only = kind.isOnePerCollection
     ? living(entry).find(({ definition }) => kindOf(definition.key) === kind)
     : undefined;

@@ -85,7 +85,10 @@ export function haveSameRows(left: IndexDefinition, right: IndexDefinition): boo
 
 function checkByKind(key: IndexDefinition["key"], given: DocumentObject): IndexDefinition {
   const kind = kindOf(key);
-  for (const other of INDEX_KINDS) if (other !== kind) other.refuseOwnOptions?.(given);
+  const foreign = Object.fromEntries(
+    Object.entries(given).filter(([name]) => !Object.hasOwn(kind.syntax.options, name)),
+  );
+  for (const other of INDEX_KINDS) if (other !== kind) other.refuseOwnOptions?.(foreign);
   return kind.check(key, given);
 }
 

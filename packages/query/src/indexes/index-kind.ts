@@ -65,7 +65,7 @@ export interface IndexKind {
    */
   check(key: IndexDefinition["key"], given: DocumentObject): IndexDefinition;
 
-  /** Is called with the definition of an index of another kind. Throws if that has an option which only this kind takes. */
+  /** Is called with the definition of an index of another kind. Throws if that has an option of this kind which its own kind lacks. */
   refuseOwnOptions?(given: DocumentObject): void;
 
   /** Runs whenever a catalog is read, for a definition that `check` gave. */

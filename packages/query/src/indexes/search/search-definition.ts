@@ -1,0 +1,117 @@
+/** The two forms in which a search index is asked for, and the one form in which it is stored. */
+import { type DocumentObject, type DocumentValue, compareValues, documentOf } from "@kvs/codec";
+import { type IndexDefinition } from "@kvs/protocol";
+import { ANALYZERS_VERSION } from "@kvs/search";
+import { parseCollation } from "../../language/collation/collation.ts";
+import { showValue } from "../../language/show-value.ts";
+import { badDefinition } from "../index-error.ts";
+import { type Mapping, compileMappings, mappingAt, refuseDefinition } from "./mappings.ts";
+import { Options } from "./options.ts";
+
+/** The path that stands for every member of a document. */
+export const EVERY_PATH = "$**";
+
+/** As for a text index. */
+const WEIGHT_MAX = 99_999;
+
+/** What a field with the order 1 is indexed as. */
+const VALUE_TYPES = ["token", "number", "date", "boolean", "objectId", "uuid"];
+
+/**
+ * The stored form always has `definition`. That of the short form, `{title: "search", genre: 1}` with a `language`, is
+ * derived from it.
+ *
+ * @throws {KvsError} `INDEX_BAD_DEFINITION`.
+ */
+export function checkSearchDefinition(
+  key: IndexDefinition["key"],
+  given: DocumentObject,
+): IndexDefinition {
+  const options = new Options(given, "", refuseDefinition);
+  refuseSharedOptions(given);
+  const language = options.text("language");
+  const definition = definitionOf(key, language, given["definition"]);
+  const analyzerVersion =
+    options.integer("analyzerVersion", 1, ANALYZERS_VERSION) ?? ANALYZERS_VERSION;
+  const { root } = compileMappings(definition, analyzerVersion);
+  const weights = options.object("weights");
+  return {
+    key,
+    ...(language !== undefined && { language }),
+    ...(weights !== undefined && { weights: checkWeights(weights, root) }),
+    definition: definition as object,
+    analyzerVersion,
+  };
+}
+
+export function refuseSearchOptions(given: DocumentObject): void {
+  if (given["language"] !== undefined)
+    throw badDefinition("only a search index has language; a text index has default_language");
+  if (given["definition"] !== undefined)
+    throw badDefinition('definition needs a search index or a vector index, as {"$**": "search"}');
+}
+
+function refuseSharedOptions(given: DocumentObject): void {
+  for (const name of ["unique", "sparse"])
+    if (given[name] === true) throw badDefinition(`a search index cannot be ${name}`);
+  if (parseCollation(given["collation"]) !== undefined)
+    throw badDefinition("a search index has no collation; give it a language");
+  if (given["expireAfterSeconds"] !== undefined)
+    throw badDefinition("a search index has no expireAfterSeconds");
+}
+
+function definitionOf(
+  key: IndexDefinition["key"],
+  language: string | undefined,
+  given: DocumentValue | undefined,
+): DocumentValue {
+  const isFullForm = key.length === 1 && key[0]![0] === EVERY_PATH && language === undefined;
+  if (given !== undefined && isFullForm) return given;
+  const isDynamic = key.some(([path]) => path === EVERY_PATH);
+  const fields = key.flatMap(([path, order]): ShortField[] => {
+    if (order !== "search" && order !== 1 && order !== -1)
+      throw badDefinition(`a search index has no ${showValue(order)} field; give "search" or 1`);
+    if (path === EVERY_PATH) return [];
+    const values = isDynamic ? ["string", ...VALUE_TYPES] : VALUE_TYPES;
+    return [{ names: path.split("."), types: order === "search" ? ["string"] : values }];
+  });
+  const derived = {
+    analyzer: `lucene.${language ?? "standard"}`,
+    mappings: documentMapping(fields, isDynamic),
+  };
+  if (given === undefined || compareValues(given, derived) === 0) return derived;
+  throw badDefinition(
+    'with definition, the fields are {"$**": "search"} and there is no language; name both in the definition',
+  );
+}
+
+interface ShortField {
+  /** The rest of its path. */
+  readonly names: readonly string[];
+  readonly types: readonly string[];
+}
+
+function documentMapping(fields: readonly ShortField[], dynamic: boolean): DocumentObject {
+  const members = Array.from(
+    Map.groupBy(fields, ({ names }) => names[0]!),
+    ([name, group]): [string, DocumentValue] => {
+      const inner = group.filter(({ names }) => names.length > 1);
+      const own = group.find(({ names }) => names.length === 1)?.types ?? [];
+      const types: DocumentObject[] = own.map((type) => ({ type }));
+      const beneath = inner.map((each) => ({ ...each, names: each.names.slice(1) }));
+      if (inner.length > 0) types.push({ type: "document", ...documentMapping(beneath, dynamic) });
+      return [name, types.length === 1 ? types[0]! : types];
+    },
+  );
+  return members.length === 0 ? { dynamic } : { dynamic, fields: documentOf(members) };
+}
+
+function checkWeights(weights: Options, root: Mapping): Record<string, number> {
+  const checked = weights.names.toSorted().map((path): [string, number] => {
+    const mapping = mappingAt(root, path);
+    if (path === EVERY_PATH || (mapping?.string ?? mapping?.autocomplete) === undefined)
+      throw weights.error(undefined, `${showValue(path)} is not a text field of the index`);
+    return [path, weights.number(path, 0, WEIGHT_MAX)!];
+  });
+  return documentOf(checked) as Record<string, number>;
+}

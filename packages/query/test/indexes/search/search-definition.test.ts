@@ -1,0 +1,103 @@
+import { expect, test } from "vitest";
+import { checkDefinition } from "../../../src/indexes/index-definition.ts";
+import { newStorage } from "../../fixture.ts";
+import { withThings } from "../fixture.ts";
+
+const ALL = { "$**": "search" } as const;
+
+function defined(definition: object): object {
+  return { definition };
+}
+
+function withField(title: unknown): object {
+  return defined({ mappings: { fields: { title } } });
+}
+
+function check(fields: object, options: object): object {
+  return checkDefinition({ key: Object.entries(fields), ...options });
+}
+
+const MANY_FIELDS = Object.fromEntries(
+  Array.from({ length: 1001 }, (_, at) => [`f${at}`, { type: "number" }]),
+);
+
+test.each<[string, object, object]>([
+  ["cannot be unique", ALL, { unique: true }],
+  ["has no collation", ALL, { collation: { locale: "de" } }],
+  ["has no expireAfterSeconds", { a: "search" }, { expireAfterSeconds: 1 }],
+  ['has no "hashed" field', { a: "search", b: "hashed" }, {}],
+  ['has no "text" field', { a: "search", b: "text" }, {}],
+  ["begins with $", { "a.$**": "search" }, {}],
+  ['"b" is not a text field', { a: "search", b: 1 }, { weights: { b: 2 } }],
+  ["at weights.a: expected a number from 0", { a: "search" }, { weights: { a: -1 } }],
+  ["only a search index has language", { a: "text" }, { language: "german" }],
+  ["definition needs a search index", { a: 1 }, defined({})],
+  ["with definition, the fields are", { a: "search" }, defined({ mappings: { dynamic: true } })],
+  ["at analyzerVersion", ALL, { analyzerVersion: 99 }],
+  ["at definition: mappings is required", ALL, defined({})],
+  ['"mapings" is unknown; did you mean "mappings"?', ALL, defined({ mapings: {} })],
+  ["does not support synonyms", ALL, defined({ mappings: {}, synonyms: [{ name: "s" }] })],
+  ["mappings.dynamic: expected true, false", ALL, defined({ mappings: { dynamic: "yes" } })],
+  ['typeSets has no "t"', ALL, defined({ mappings: { dynamic: { typeSet: "t" } } })],
+  ["give either include or exclude", ALL, defined({ mappings: {}, storedSource: {} })],
+  ["a name has no dot", ALL, defined({ mappings: { fields: { "a.b": { type: "string" } } } })],
+  ["more than 1000 fields", ALL, defined({ mappings: { fields: MANY_FIELDS } })],
+  ['fields.title: expected an object, not "string"', ALL, withField("string")],
+  ['title.type: "strng" is no type; did you mean "string"?', ALL, withField({ type: "strng" })],
+  ['does not support the type "geo"', ALL, withField({ type: "geo" })],
+  ['the type "embeddedDocuments"', ALL, withField({ type: "embeddedDocuments" })],
+  ["create a vector index", ALL, withField({ type: "knnVector", dimensions: 3 })],
+  [
+    'title[1].type: the field is "date" twice',
+    ALL,
+    withField([{ type: "date" }, { type: "date" }]),
+  ],
+  ['did you mean "analyzer"?', ALL, withField({ type: "string", analyser: "lucene.english" })],
+  ["title.normalizer: expected", ALL, withField({ type: "token", normalizer: "upper" })],
+  ["16 is above maxGrams", ALL, withField({ type: "autocomplete", minGrams: 16 })],
+])("a definition is refused with the words: %s", (words, fields, options) => {
+  expect(() => check(fields, options)).toThrow(words);
+  expect(() => check(fields, options)).toThrow(
+    expect.objectContaining({ code: "INDEX_BAD_DEFINITION" }),
+  );
+});
+
+test.each<[object, object]>([
+  [ALL, {}],
+  [ALL, { language: "german", weights: { "a.b": 2.5 } }],
+  [{ title: "search", "about.text": "search", about: 1, 7: "search" }, {}],
+  [{ ...ALL, "shop.city": 1 }, {}],
+  [ALL, withField([{ type: "string", multi: { raw: { type: "string" } } }, { type: "token" }])],
+  [ALL, withField([{ type: "stringFacet" }, { type: "numberFacet" }, { type: "number" }])],
+  [ALL, defined({ mappings: { dynamic: true }, storedSource: { include: ["a"] }, synonyms: [] })],
+])("the index %j with %j keeps its stored form when that is checked again", (fields, options) => {
+  const stored = check(fields, options);
+
+  expect(checkDefinition(stored as never)).toEqual(stored);
+});
+
+test("the short form is listed with its definition, and equal indexes may have two names", async () => {
+  await withThings(newStorage(), async ({ things }) => {
+    const fields = { title: "search", "about.text": "search" } as const;
+    await things.createIndex(fields, { name: "one", language: "german" });
+    await things.createIndex(fields, { name: "one", language: "german" });
+    await things.createIndex(fields, { name: "two", language: "german" });
+
+    const [, one, two] = await things.indexes();
+
+    expect(two).toEqual({ ...one, name: "two" });
+    expect(one!.definition).toEqual({
+      analyzer: "lucene.german",
+      mappings: {
+        dynamic: false,
+        fields: {
+          title: { type: "string" },
+          about: { type: "document", dynamic: false, fields: { text: { type: "string" } } },
+        },
+      },
+    });
+    await expect(things.createIndex(fields, { name: "one" })).rejects.toMatchObject({
+      code: "INDEX_CONFLICT",
+    });
+  });
+});
