@@ -1048,6 +1048,9 @@ importers:
       '@kvs/txn':
         specifier: workspace:*
         version: link:../txn
+      '@kvs/vector':
+        specifier: workspace:*
+        version: link:../vector
       '@noble/hashes':
         specifier: 'catalog:'
         version: 2.5.1
@@ -1229,6 +1232,19 @@ importers:
       '@kvs/sim':
         specifier: workspace:*
         version: link:../sim
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/vector:
+    dependencies:
+      '@kvs/env':
+        specifier: workspace:*
+        version: link:../env
+    devDependencies:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2

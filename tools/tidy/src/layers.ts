@@ -54,12 +54,13 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   archive: pure(["env", "codec", "txn"], {
     areas: [{ ...wiring("env", "codec", "txn"), externals: ["node:*", "croner"] }],
   }),
+  vector: pure(["env", "codec"], { testImports: [] }),
   raft: pure(["env", "codec", "wal"], {
     areas: [{ folder: "src/core/", imports: ["env"], externals: [] }],
   }),
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], { externals: ["msgpackr/pack", "zod/mini"] }),
-  query: pure(["env", "codec", "txn", "archive", "protocol", "search"], {
+  query: pure(["env", "codec", "txn", "archive", "protocol", "search", "vector"], {
     externals: [
       "zod",
       "decimal.js",

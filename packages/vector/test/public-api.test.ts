@@ -1,0 +1,15 @@
+import { expect, test } from "vitest";
+import * as api from "../src/index.ts";
+
+test("the package exports these names", () => {
+  expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
+    [
+      "Centroids",
+      "DIMENSIONS_MAX",
+      "KMeans",
+      "TopK",
+      "VectorMemory",
+      "VectorSpace",
+    ]
+  `);
+});
