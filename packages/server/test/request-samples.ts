@@ -88,6 +88,7 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
     "with bypassValidation": [{ ...pipeline, into: "d", bypassValidation: true }, true],
   },
   createIndex: { "": [{ collection, definition: encoded }, { name: "a_1" }] },
+  replaceIndex: { "": [{ collection, definition: encoded }, { name: "a_1" }] },
   awaitIndex: { "": [{ collection, id: 1 }, true] },
   dropIndex: { "": [{ collection, name: "a_1" }, false] },
   indexes: { "": [{ collection }] },

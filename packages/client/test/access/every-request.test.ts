@@ -74,6 +74,13 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
     "read find",
   ],
   createIndex: [{ collection, definition: rules }, "collection", "admin createIndex", "read find"],
+  replaceIndex: [
+    { collection, definition: rules },
+    "collection",
+    "admin createIndex",
+    "admin dropIndex",
+    "read find",
+  ],
   awaitIndex: [{ collection, id: 99 }, "collection", "admin createIndex", "read find"],
   dropIndex: [{ collection, name: "a_1" }, "collection", "admin dropIndex"],
   indexes: [{ collection }, "collection", "read indexes"],

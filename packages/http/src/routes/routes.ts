@@ -35,6 +35,7 @@ export const ROUTES: readonly CompleteRoute[] = Object.values(ROUTES_BY_TAG)
 export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   fetch: "fetchEnvelope gives the same document with its version",
   watchAll: "it gives MongoDB's events, to MongoDB's drivers",
+  replaceIndex: "it serves updateSearchIndex of MongoDB's port",
   copy: "kvsctl backup checks the copy as it saves it",
   validate: "it may take longer than a request over HTTP; MongoDB's port has it",
   diagnostics: "kvsctl diagnose collects it from all nodes",

@@ -47,6 +47,7 @@ test("all that changes data is a write", () => {
     "change-collection",
     "drop-database",
     "set-change-retention",
+    "replace-index",
   ]);
 });
 

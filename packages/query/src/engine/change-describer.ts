@@ -221,8 +221,13 @@ export class ChangeDescriber {
       const { state, definition } = index;
       const earlier = before?.indexes.find((each) => each.space === index.space);
       const named = { ...place, index: definition.name };
-      if (state === "dropping")
-        return earlier?.state === state ? [] : [{ op: "dropIndex", ...named }];
+      if (state === "dropping") {
+        // The name of an index that is replaced lives on.
+        const isNamed = entry.indexes.some(
+          (each) => each.state !== state && each.definition.name === definition.name,
+        );
+        return earlier?.state === state || isNamed ? [] : [{ op: "dropIndex", ...named }];
+      }
       const isNew = before
         ? earlier === undefined
         : state === "building" || this.#newSpaces.has(index.space);

@@ -26,6 +26,7 @@ import {
   type Catalogs,
   type StoredIndex,
   living,
+  withDropped,
   withOwnCollation,
   withState,
 } from "../indexes/catalog.ts";
@@ -95,7 +96,7 @@ export class IndexService {
   /** @throws {KvsError} `INDEX_BAD_DEFINITION`, `INDEX_CONFLICT`, `CLUSTER_VERSION`; as `Catalogs.change`. */
   create(
     database: string,
-    request: RequestOf<"createIndex">,
+    request: RequestOf<"createIndex" | "replaceIndex">,
     context: RequestContext,
   ): Promise<Answers["createIndex"]> {
     return whileMoved(() => this.#create(database, request, context));
@@ -103,7 +104,7 @@ export class IndexService {
 
   async #create(
     database: string,
-    request: RequestOf<"createIndex">,
+    request: RequestOf<"createIndex" | "replaceIndex">,
     { write, executedAt, principal }: RequestContext,
   ): Promise<Answers["createIndex"]> {
     const { collection } = request;
@@ -113,8 +114,11 @@ export class IndexService {
     const { entry } = await this.#catalogs.current(space);
     const definition = asked(entry);
     const { name } = definition;
-    if (executedAt !== undefined) return { name, id: earlierId(entry, definition) };
-    let index = sameAs(entry, definition);
+    const isReplacing = request.type === "replaceIndex";
+    const compared = (found: CatalogEntry): CatalogEntry =>
+      isReplacing ? withoutReplaced(found, definition) : found;
+    if (executedAt !== undefined) return { name, id: earlierId(compared(entry), definition) };
+    let index = sameAs(compared(entry), definition);
     if (index === undefined) {
       await this.#rows.enable(kindOf(definition.key).feature);
       const fresh: StoredIndex = {
@@ -124,8 +128,8 @@ export class IndexService {
       };
       const add = (found: CatalogEntry): CatalogEntry | undefined => {
         this.#spaces.requireNamed(space, collection);
-        index = sameAs(found, definition);
-        return index === undefined ? withIndex(found, fresh) : undefined;
+        index = sameAs(compared(found), definition);
+        return index === undefined ? withIndex(withoutBuildOf(found, name), fresh) : undefined;
       };
       if (await this.#catalogs.change(space, add, write)) this.#noteCreator(fresh.space, principal);
       index ??= fresh;
@@ -200,8 +204,8 @@ export class IndexService {
       if (space === undefined) return false;
       const without = (entry: CatalogEntry): CatalogEntry | undefined => {
         this.#spaces.requireNamed(space, collection);
-        const index = living(entry).find(({ definition }) => definition.name === name);
-        return index && withState(entry, index.space, index.state, "dropping");
+        const named = living(entry).filter(({ definition }) => definition.name === name);
+        return named.length === 0 ? undefined : withDropped(entry, named);
       };
       return this.#catalogs.change(space, without, write);
     });
@@ -252,7 +256,7 @@ export class IndexService {
  * @throws {KvsError} `INDEX_BAD_DEFINITION`.
  */
 export function askedIndex(
-  request: RequestOf<"createIndex">,
+  request: RequestOf<"createIndex" | "replaceIndex">,
 ): ((entry: CatalogEntry) => NamedDefinition) | undefined {
   const {
     collection,
@@ -274,6 +278,23 @@ export function askedIndex(
 
 function accountOf(principal: RequestContext["principal"]): string {
   return JSON.stringify([principal?.type, principal?.name, principal?.keyId]);
+}
+
+/** The entry without the indexes that `wanted` replaces: those of its name, except the latest if that is the same index. */
+function withoutReplaced(entry: CatalogEntry, wanted: NamedDefinition): CatalogEntry {
+  const named = living(entry).filter(({ definition }) => definition.name === wanted.name);
+  const latest = named.at(-1);
+  const isSame = latest !== undefined && haveSameRows(latest.definition, wanted);
+  return withDropped(entry, isSame ? named.slice(0, -1) : named);
+}
+
+/** A replacement ends an earlier build under its name, so a name has at most one ready index and one build. */
+function withoutBuildOf(entry: CatalogEntry, name: string): CatalogEntry {
+  const named = living(entry).filter(({ definition }) => definition.name === name);
+  return withDropped(
+    entry,
+    named.filter(({ state }) => state === "building"),
+  );
 }
 
 /** Of the index that an earlier copy of a request has made; 0 if it is gone. */

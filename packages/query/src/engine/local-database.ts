@@ -62,6 +62,7 @@ export class LocalDatabase extends ExecutorDatabase {
 
 type OwnRequests =
   | "createIndex"
+  | "replaceIndex"
   | "awaitIndex"
   | "dropIndex"
   | "setSchema"
@@ -119,6 +120,13 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     request: RequestOf<"createIndex">,
     context: RequestContext,
   ): Promise<Answers["createIndex"]> {
+    return this.#deps.indexes.create(this.#name, request, context);
+  }
+
+  replaceIndex(
+    request: RequestOf<"replaceIndex">,
+    context: RequestContext,
+  ): Promise<Answers["replaceIndex"]> {
     return this.#deps.indexes.create(this.#name, request, context);
   }
 

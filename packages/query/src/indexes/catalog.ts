@@ -367,7 +367,10 @@ export class Catalogs {
   }
 }
 
-/** The entry with an index in another state; `undefined` if it is not in the state `from`. */
+/**
+ * The entry with an index in another state; `undefined` if it is not in the state `from`. An index that becomes ready drops the
+ * one of the same name, which it was built to replace.
+ */
 export function withState(
   entry: CatalogEntry,
   space: number,
@@ -376,10 +379,18 @@ export function withState(
 ): CatalogEntry | undefined {
   const index = entry.indexes.find((each) => each.space === space);
   if (index?.state !== from) return undefined;
-  return {
-    ...entry,
-    indexes: entry.indexes.map((each) => (each === index ? { ...each, state: to } : each)),
-  };
+  const indexes = entry.indexes.map((each) => (each === index ? { ...each, state: to } : each));
+  const isReplaced = (each: StoredIndex): boolean =>
+    to === "ready" && each !== index && each.definition.name === index.definition.name;
+  return withDropped({ ...entry, indexes }, living(entry).filter(isReplaced));
+}
+
+/** The entry in which these of its indexes are being dropped. */
+export function withDropped(entry: CatalogEntry, dropped: readonly StoredIndex[]): CatalogEntry {
+  const indexes = entry.indexes.map((each): StoredIndex =>
+    dropped.includes(each) ? { ...each, state: "dropping" } : each,
+  );
+  return { ...entry, indexes };
 }
 
 /** The entry of a collection that is dropped. */
