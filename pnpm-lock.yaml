@@ -1241,6 +1241,9 @@ importers:
 
   packages/vector:
     dependencies:
+      '@kvs/codec':
+        specifier: workspace:*
+        version: link:../codec
       '@kvs/env':
         specifier: workspace:*
         version: link:../env

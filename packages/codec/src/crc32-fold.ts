@@ -1,4 +1,4 @@
-import { varintLength, writeVarint } from "./varint.ts";
+import { instantiateWasm, wasmAccess } from "./wasm.ts";
 
 /**
  * Shortens a message to some 300 bytes with the same CRC-32, sixteen bytes at a time.
@@ -32,12 +32,12 @@ export class Crc32Folder {
 
   /** `undefined` where the process has no WebAssembly, no vectors, or no address space for its memory. */
   static create(): Crc32Folder | undefined {
-    try {
-      const { Instance, Module } = (globalThis as unknown as Globals).WebAssembly;
-      return new Crc32Folder(new Instance(new Module(assemble())).exports);
-    } catch {
-      return undefined;
-    }
+    const code = xorBehindCode();
+    const exports = instantiateWasm(
+      { xorBehind: { parameters: ["i32", "i32", "i32"], locals: [], results: [], code } },
+      MESSAGE + FOLDED_BYTES_MAX,
+    );
+    return exports && new Crc32Folder(exports);
   }
 
   /**
@@ -82,19 +82,7 @@ interface FoldExports {
   readonly memory: { readonly buffer: ArrayBuffer };
 }
 
-/** What is used of the global, whose types come only with those of browsers. */
-interface Globals {
-  readonly WebAssembly: {
-    readonly Module: new (bytes: Uint8Array) => object;
-    readonly Instance: new (module: object) => { readonly exports: FoldExports };
-  };
-}
-
-// The binary format: WebAssembly Core Specification 2.0, chapter 5.
-const MAGIC_AND_VERSION = [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
-const SECTION = { type: 1, function: 3, memory: 5, export: 7, code: 10 } as const;
-const TYPE = { function: 0x60, i32: 0x7f, none: 0x40 } as const;
-const EXPORT = { function: 0, memory: 2 } as const;
+// The instructions: WebAssembly Core Specification 2.0, section 5.4.
 const OP = {
   loop: [0x03],
   end: [0x0b],
@@ -108,34 +96,16 @@ const OP = {
   v128Store: [0xfd, 0x0b],
   v128Xor: [0xfd, 0x51],
 } as const;
-const UNALIGNED = 0;
-
-/** A module with `FoldExports`, and one page of 64 KiB. */
-function assemble(): Uint8Array {
-  const exports = [
-    [...name("xorBehind"), EXPORT.function, 0],
-    [...name("memory"), EXPORT.memory, 0],
-  ];
-  const noLocals = 0;
-  const atLeastOnePage = [0, 1];
-  return Uint8Array.from([
-    ...MAGIC_AND_VERSION,
-    ...section(SECTION.type, [[TYPE.function, 3, TYPE.i32, TYPE.i32, TYPE.i32, 0]]),
-    ...section(SECTION.function, [[0]]),
-    ...section(SECTION.memory, [atLeastOnePage]),
-    ...section(SECTION.export, exports),
-    ...section(SECTION.code, [sized([noLocals, ...xorBehindCode(), ...OP.end])]),
-  ]);
-}
+const NO_RESULT = 0x40;
 
 function xorBehindCode(): number[] {
   const [target, source, end] = [0, 1, 2];
   return [
-    [...OP.loop, TYPE.none],
+    [...OP.loop, NO_RESULT],
     get(target),
     load(target, 0),
     ...EXPONENTS.flatMap((exponent) => [load(source, exponent), OP.v128Xor]),
-    [...OP.v128Store, UNALIGNED, 0],
+    wasmAccess(OP.v128Store, 0),
     advance(target),
     advance(source),
     [...get(target), ...get(end), ...OP.i32LtU, ...OP.brIf, 0],
@@ -148,27 +118,9 @@ function get(local: number): number[] {
 }
 
 function load(local: number, offset: number): number[] {
-  return [...get(local), ...OP.v128Load, UNALIGNED, ...varint(offset)];
+  return [...get(local), ...wasmAccess(OP.v128Load, offset)];
 }
 
 function advance(local: number): number[] {
   return [...get(local), ...OP.i32Const, VECTOR_BYTES, ...OP.i32Add, ...OP.localSet, local];
-}
-
-function section(id: number, items: readonly (readonly number[])[]): number[] {
-  return [id, ...sized([items.length, ...items.flat()])];
-}
-
-function name(text: string): number[] {
-  return sized(Array.from(text, (character) => character.charCodeAt(0)));
-}
-
-function sized(bytes: readonly number[]): number[] {
-  return [...varint(bytes.length), ...bytes];
-}
-
-function varint(value: number): number[] {
-  const bytes = new Uint8Array(varintLength(value));
-  writeVarint(bytes, 0, value);
-  return [...bytes];
 }

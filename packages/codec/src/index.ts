@@ -143,3 +143,4 @@ export {
 export { JsonParser, type JsonRules } from "./json/parse-json.ts";
 export { fromJson, fromJsonOrText } from "./json/read-json.ts";
 export { type ExtendedJson, toJson } from "./json/write-json.ts";
+export { type WasmFunction, instantiateWasm, wasmAccess } from "./wasm.ts";

@@ -18,6 +18,8 @@ export interface Kernels {
    * squared rounding errors, in units of the scale.
    */
   readonly round: (length: number, scale: number) => number;
+  /** Writes `int8s * scale + second` to `first`, computed in 32 bits and kept finite. The int8 lie at `address`. */
+  readonly widen: (address: number, length: number, scale: number) => void;
   /**
    * Writes to `dots` the dot products of `query` with `count` vectors of int8, which begin `strideBytes` apart at `address`.
    * It may read and write `SCAN_ROWS - 1` vectors too many. The vectors need no padding, since that of the query cancels what follows them.
@@ -55,6 +57,8 @@ export const ADDRESS: Readonly<Record<Region, number>> = {
 
 /** Adding this to a float64 below 2^51 rounds it to an integer, which then stands in the low bits of the sum. */
 export const ROUNDER: number = 1.5 * 2 ** 52;
+
+export const FLOAT32_MAX: number = (2 - 2 ** -23) * 2 ** 127;
 
 /** The kernels in plain JavaScript, over a new memory of that size. */
 export function plainKernels(memoryBytes: number): Kernels {
@@ -103,6 +107,12 @@ export function plainKernels(memoryBytes: number): Kernels {
         sums[i & 3]! += (exact - code) * (exact - code);
       }
       return total();
+    },
+    widen(address, length, scale) {
+      for (let i = 0; i < length; i++) {
+        const value = Math.fround(bytes[address + i]! * scale) + floats[DIMENSIONS_MAX + i]!;
+        floats[i] = Math.max(-FLOAT32_MAX, Math.min(value, FLOAT32_MAX));
+      }
     },
     scan(address, count, strideBytes, length) {
       for (let row = 0, at = address; row < count; row++, at += strideBytes) {

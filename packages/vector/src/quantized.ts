@@ -89,12 +89,16 @@ export class Quantizer {
   decode(block: Uint8Array, origin: Float32Array | undefined): Float32Array {
     const { dimensions, recordBytes } = this;
     const vectors = new Float32Array(countOf(block, recordBytes) * dimensions);
-    const view = new DataView(block.buffer, block.byteOffset, block.length);
-    for (let at = 0, to = 0; at < block.length; at += recordBytes) {
-      const scale = view.getFloat32(at + SCALE, true);
-      for (let i = 0; i < dimensions; i++) {
-        const value = scale * view.getInt8(at + CODES + i) + (origin?.[i] ?? 0);
-        vectors[to++] = Math.max(-FLOAT32_MAX, Math.min(value, FLOAT32_MAX));
+    const { kernels, view } = this.memory;
+    const widened = new Float32Array(kernels.buffer, ADDRESS.first, dimensions);
+    const partBytes = this.partCount * recordBytes;
+    this.setOrigin(origin);
+    for (let start = 0, to = 0; start < block.length; start += partBytes) {
+      const part = block.subarray(start, start + partBytes);
+      const address = this.memory.stage(part);
+      for (let at = address; at < address + part.length; at += recordBytes, to += dimensions) {
+        kernels.widen(at + CODES, this.length, view.getFloat32(at + SCALE, true));
+        vectors.set(widened, to);
       }
     }
     return vectors;
@@ -234,7 +238,6 @@ const CODE_MAX = 127;
 /** A smaller scale would lose precision as a float32, and codes could then exceed their range. */
 const FLOAT32_NORMAL_MIN = 2 ** -126;
 const FLOAT32_MIN = 2 ** -149;
-const FLOAT32_MAX = (2 - 2 ** -23) * 2 ** 127;
 /** With this factor, a number does not shrink when it is stored as a float32. */
 const ROUND_UP = 1 + 2 ** -22;
 /** More than the relative error of a sum of 8,192 float64. */

@@ -1,6 +1,7 @@
 import { assert } from "@kvs/env";
 import { BlockCache } from "./block-cache.ts";
 import { ADDRESS, DIMENSIONS_MAX, type Kernels, SCAN_ROWS, plainKernels } from "./kernels.ts";
+import { simdKernels } from "./simd-kernels.ts";
 
 export interface VectorMemoryOptions {
   /** The size of `cache`, at most 1 GiB; 0 by default. The system provides the memory only as the cache fills. */
@@ -18,6 +19,8 @@ export interface VectorMemoryOptions {
 export class VectorMemory {
   /** Blocks that stay between queries. A scan reads them in place, and has to copy any other block first. */
   readonly cache: BlockCache;
+  /** False where the process has no WebAssembly or no address space for it. Results are then the same, but take longer. */
+  readonly usesSimd: boolean;
   /** @internal */
   readonly kernels: Kernels;
   /** @internal */
@@ -30,7 +33,9 @@ export class VectorMemory {
     assert(cacheBytes >= 0 && cacheBytes <= CACHE_BYTES_MAX, "a cache has at most 1 GiB");
     const cacheAddress = ADDRESS.end + STAGE_BYTES;
     const memoryBytes = cacheAddress + cacheBytes + SCAN_ROWS * 2 * DIMENSIONS_MAX;
-    this.kernels = plainKernels(memoryBytes);
+    const simd = simdKernels(memoryBytes);
+    this.usesSimd = simd !== undefined;
+    this.kernels = simd ?? plainKernels(memoryBytes);
     const { buffer } = this.kernels;
     this.view = new DataView(buffer);
     this.#bytes = new Uint8Array(buffer);

@@ -1,0 +1,30 @@
+import { createRandom } from "@kvs/env";
+import { expect, test } from "vitest";
+import { VectorMemory } from "../src/index.ts";
+
+test("a key gives its newest block or nothing, and the latest blocks stay", () => {
+  const { cache } = new VectorMemory({ cacheBytes: 20_000 });
+  const random = createRandom(1);
+  const newest = new Map<string, Uint8Array>();
+  let previous = "0";
+
+  for (let round = 0; round < 1000; round++) {
+    const key = String(round === 0 ? 0 : random.below(30));
+    newest.set(key, random.fill(new Uint8Array(random.below(5000))));
+    cache.set(key, newest.get(key)!);
+
+    const kept = [...newest].filter(([name]) => cache.get(name) !== undefined);
+    expect(kept.every(([name, block]) => Buffer.compare(cache.get(name)!, block) === 0)).toBe(true);
+    expect(kept.map(([name]) => name)).toEqual(expect.arrayContaining([key, previous]));
+    previous = key;
+  }
+});
+
+test("a block that is larger than the cache is handed back, and its key is forgotten", () => {
+  const { cache } = new VectorMemory({ cacheBytes: 2000 });
+  const block = new Uint8Array(2001);
+  cache.set("a", new Uint8Array(1));
+
+  expect(cache.set("a", block)).toBe(block);
+  expect(cache.get("a")).toBeUndefined();
+});
