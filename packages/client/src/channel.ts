@@ -40,7 +40,7 @@ import {
   requestRanges,
   withTraceNote,
 } from "@kvs/protocol";
-import { connectionFailed } from "./client-error.ts";
+import { type FailureExplainer, connectionFailed } from "./client-error.ts";
 import { type LoginSteps } from "./client-login.ts";
 import { type HostAddress, describeHost, wireUrl } from "./connection-url.ts";
 
@@ -70,6 +70,7 @@ export interface ChannelTarget {
   readonly mayCompress: boolean;
   /** How long an answer may be on its way without a sign of life, where the network does not count the bytes that arrive. */
   readonly unseenFrameMs: number;
+  readonly explainFailure: FailureExplainer | undefined;
   readonly timeoutMs: number;
   /** Ids of earlier connections to this node that are dead. */
   readonly replaces: readonly string[];
@@ -108,13 +109,16 @@ export async function openChannel(
     const url = wireUrl(target.address, tls !== undefined);
     connection = await environment.network.connect(url, { timeoutMs, ...(tls && { tls }) });
   } catch (cause) {
-    throw connectionFailed(address, cause);
+    throw connectionFailed(address, cause, target.explainFailure);
   }
   return new Promise((resolve, reject) => {
     const channel = new Channel(environment, target.address, connection, handlers);
     channel.greet(target, {
       welcomed: () => resolve(channel),
-      refused: (error) => reject(isOfNetwork(error) ? connectionFailed(address, error) : error),
+      refused: (error) =>
+        reject(
+          isOfNetwork(error) ? connectionFailed(address, error, target.explainFailure) : error,
+        ),
     });
   });
 }

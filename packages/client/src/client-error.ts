@@ -48,12 +48,18 @@ export function clientClosed(): KvsError<ClientErrorCode> {
   return new KvsError("CLIENT_CLOSED", message, { outcome: "none" });
 }
 
+/** Says why a connection failed and what to do, if it knows more than the error's own message. */
+export type FailureExplainer = (address: string, cause: KvsError) => string | undefined;
+
 /** `CONNECTION_FAILED`, with advice for the user. */
-export function connectionFailed(address: string, cause: unknown): KvsError<ClientErrorCode> {
-  // A platform's WebSocket hides the cause, and its error has advice of its own.
-  const advice = isKvsError(cause) ? cause.details["advice"] : undefined;
-  const message =
-    advice === undefined ? explain(address, cause) : `no connection to ${address}: ${advice}`;
+export function connectionFailed(
+  address: string,
+  cause: unknown,
+  explainer: FailureExplainer | undefined,
+): KvsError<ClientErrorCode> {
+  const message = isKvsError(cause)
+    ? (explainer?.(address, cause) ?? explain(address, cause))
+    : `no connection to ${address}`;
   const details = isKvsError(cause) ? { address, reported: cause.code } : { address };
   const options = { outcome: "none", retryable: true, cause, details } as const;
   return new KvsError("CONNECTION_FAILED", message, options);
@@ -76,15 +82,20 @@ export function primaryMissing(standby: string, address: string): KvsError<Clien
   return new KvsError("CONNECTION_FAILED", message, options);
 }
 
-function explain(address: string, cause: unknown): string {
-  if (!isKvsError(cause)) return `no connection to ${address}`;
+/** A platform's WebSocket hides the cause, and its error has advice of its own. */
+function explain(address: string, { code, details, message }: KvsError): string {
+  if (code === "NET_TIMEOUT")
+    return `${address} did not answer in time; check host and port, and firewalls between`;
+  return `no connection to ${address}: ${details["advice"] ?? message}`;
+}
+
+/** For a network that tells its failures apart, as the sockets of Node.js do. */
+export function explainSocketFailure(address: string, cause: KvsError): string | undefined {
   switch (cause.code) {
     case "NET_REFUSED":
       return `no server answers at ${address}; start one with \`npm start\`, or check host and port`;
     case "NET_UNREACHABLE":
       return `no way leads to ${address}; check the name of the host, and the network`;
-    case "NET_TIMEOUT":
-      return `${address} did not answer in time; check host and port, and firewalls between`;
     case "NET_TLS":
       return cause.details["isPlainPort"] === true
         ? `the server at ${address} does not speak TLS; write kvs://, or turn its network.encryption on`
@@ -100,7 +111,7 @@ function explain(address: string, cause: unknown): string {
         ? `the server at ${address} has as many connections as it takes; try again later`
         : `what answers at ${address} is no KVS server, or is just closing; check host and port`;
     default:
-      return `no connection to ${address}: ${cause.message}`;
+      return undefined;
   }
 }
 

@@ -7,6 +7,7 @@ import {
   REQUEST_TIMEOUT_MS,
   REQUEST_TIMEOUT_MS_MAX,
   badArgument,
+  checkFlag,
   checkInteger,
   checkListener,
   describeGiven,
@@ -116,14 +117,9 @@ export function resolveClientOptions(given: ClientOptions, inUrl?: ClientLocatio
   if (typeof settings.name !== "string") {
     throw badArgument("name", `name is a text, not ${describeGiven(settings.name)}`);
   }
-  requireFlag("compression", settings.compression);
-  requireFlag("directConnection", settings.directConnection);
+  checkFlag("compression", settings.compression);
+  checkFlag("directConnection", settings.directConnection);
   return { ...settings, consistency, maxStalenessMs, ...resolveLocation(options, inUrl) };
-}
-
-function requireFlag(name: string, given: unknown): void {
-  if (typeof given === "boolean") return;
-  throw badArgument(name, `${name} is true or false, not ${describeGiven(given)}`);
 }
 
 function resolveLocation(options: ClientLocation, inUrl: ClientLocation = {}): ClientLocation {

@@ -8,6 +8,7 @@ import {
   TracedExecutor,
   type Users,
 } from "@kvs/protocol";
+import { explainSocketFailure } from "./client-error.ts";
 import { type ClientOptions } from "./client-options.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { ClientDatabase, type OpenClient, openClient } from "./open-client.ts";
@@ -29,7 +30,8 @@ export async function connectWith(
   url: string,
   options: ClientOptions = {},
 ): Promise<ConnectedDatabase> {
-  return new RemoteDatabase(environment, await openClient(environment, url, options, false));
+  const transport = { explainFailure: explainSocketFailure };
+  return new RemoteDatabase(environment, await openClient(environment, url, options, transport));
 }
 
 /** A database on a server, or on a cluster. */

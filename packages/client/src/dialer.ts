@@ -1,5 +1,6 @@
 import { type Environment } from "@kvs/env";
-import { type Channel, type ChannelHandlers, openChannel } from "./channel.ts";
+import { type Channel, type ChannelHandlers, type ChannelTarget, openChannel } from "./channel.ts";
+import { type FailureExplainer } from "./client-error.ts";
 import { type ClientLogin, type LoginSteps } from "./client-login.ts";
 import { type TlsSource } from "./client-tls.ts";
 import { type HostAddress, describeHost } from "./connection-url.ts";
@@ -12,6 +13,7 @@ interface DialerOptions {
   readonly login: ClientLogin;
   readonly settings: { readonly compression: boolean; readonly timeoutMs: number };
   readonly isWeb?: boolean;
+  readonly explainFailure?: FailureExplainer;
 }
 
 /**
@@ -24,8 +26,7 @@ export class Dialer {
   readonly #clientName: string;
   readonly #tls: TlsSource;
   readonly #login: ClientLogin;
-  readonly #mayCompress: boolean;
-  readonly #unseenFrameMs: number;
+  readonly #transport: Pick<ChannelTarget, "mayCompress" | "unseenFrameMs" | "explainFailure">;
   /** Ids of connections that broke, by address. */
   readonly #broken = new Map<string, readonly string[]>();
 
@@ -33,16 +34,19 @@ export class Dialer {
     environment: Environment,
     database: string,
     clientName: string,
-    { tls, login, settings, isWeb = false }: DialerOptions,
+    { tls, login, settings, isWeb = false, explainFailure }: DialerOptions,
   ) {
     this.#environment = environment;
     this.#database = database;
     this.#clientName = clientName;
     this.#tls = tls;
     this.#login = login;
-    this.#mayCompress = settings.compression && !isWeb;
-    // The other half of the timeout is left for a second attempt.
-    this.#unseenFrameMs = isWeb ? settings.timeoutMs / 2 : 0;
+    this.#transport = {
+      mayCompress: settings.compression && !isWeb,
+      // The other half of the timeout is left for a second attempt.
+      unseenFrameMs: isWeb ? settings.timeoutMs / 2 : 0,
+      explainFailure,
+    };
   }
 
   /**
@@ -62,7 +66,7 @@ export class Dialer {
     const open = (login: LoginSteps): Promise<Channel> =>
       openChannel(
         this.#environment,
-        { ...target, login, mayCompress: this.#mayCompress, unseenFrameMs: this.#unseenFrameMs },
+        { ...target, login, ...this.#transport },
         {
           ...handlers,
           lost: (lost, cause) => {

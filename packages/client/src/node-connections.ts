@@ -1,7 +1,7 @@
 import { type Environment, type KvsError, isKvsError } from "@kvs/env";
 import { type ClusterStatus } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
-import { anotherLeads, noMember } from "./client-error.ts";
+import { type FailureExplainer, anotherLeads, noMember } from "./client-error.ts";
 import { type ClientLogin } from "./client-login.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type ClientEvent, createNotifier } from "./client-status.ts";
@@ -33,6 +33,7 @@ export interface NodeOptions {
   readonly onEvent: ((event: ClientEvent) => void) | undefined;
   /** True over a platform's WebSocket. Such a client prefers the hosts of its URL, and sees a frame only once it is whole. */
   readonly isWeb?: boolean;
+  readonly explainFailure?: FailureExplainer;
 }
 
 /**

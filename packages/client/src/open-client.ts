@@ -5,6 +5,7 @@ import { type ClientOptions, resolveClientOptions } from "./client-options.ts";
 import { tlsSource } from "./client-tls.ts";
 import { parseConnectionUrl } from "./connection-url.ts";
 import { Dispatcher } from "./dispatcher.ts";
+import type { NodeOptions } from "./node-connections.ts";
 
 /** A client whose first connection is open. */
 export interface OpenClient {
@@ -13,12 +14,12 @@ export interface OpenClient {
   readonly login: ClientLogin;
 }
 
-/** @param isWeb As `NodeOptions.isWeb`. @throws {KvsError} as `connectWith`. */
+/** @throws {KvsError} as `connectWith`. */
 export async function openClient(
   environment: Environment,
   url: string,
   options: ClientOptions,
-  isWeb: boolean,
+  transport: Pick<NodeOptions, "isWeb" | "explainFailure">,
 ): Promise<OpenClient> {
   const target = parseConnectionUrl(url);
   const settings = resolveClientOptions(options, target);
@@ -30,7 +31,7 @@ export async function openClient(
     tls,
     login,
     onEvent: options.onEvent,
-    isWeb,
+    ...transport,
   });
   await dispatcher.open();
   return { database: target.database, dispatcher, login };

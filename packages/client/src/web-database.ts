@@ -26,7 +26,7 @@ export async function connectWeb(
       "certificate in the browser or system, or connect from Node.js";
     throw badArgument("tls", message);
   }
-  const client = await openClient(environment, url, options, true);
+  const client = await openClient(environment, url, options, { isWeb: true });
   return new DataOnlyDatabase(environment, client, new RemoteExecutor(client.dispatcher));
 }
 

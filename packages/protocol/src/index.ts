@@ -85,6 +85,7 @@ export {
   type UpdateManyOptions,
   type UpdateOneOptions,
   type UpdateResult,
+  checkFlag,
 } from "./api/write-options.ts";
 export { CallerStackExecutor, rejectWithCallerStack } from "./api/caller-stack.ts";
 export { type Cursor, type FindQuery, type Hint } from "./api/cursor.ts";

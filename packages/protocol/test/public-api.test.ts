@@ -92,6 +92,7 @@ test("the package exports these names", () => {
       "checkCollectionName",
       "checkCountFilter",
       "checkDatabaseName",
+      "checkFlag",
       "checkFrame",
       "checkGlobalId",
       "checkInteger",

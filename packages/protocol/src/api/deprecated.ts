@@ -75,26 +75,7 @@ export class RawView<E extends Executor = Executor> implements RawAccess {
   ): Promise<string[]> {
     const encoded = documents.map((bytes) => new Encoded(bytes));
     const request = { type: "insert", collection, documents: encoded } as const;
-    return this.#inOrder(request, write, ordered) as string[] | Promise<string[]>;
-  }
-
-  scanRaw(range: RawRange): RawCursor {
-    const entries = new OpenBatches(this.executor.execute({ type: "scan", range }, this.#reads));
-    return {
-      async next(entriesMax, bytesMax) {
-        const { items, isEnd } = await entries.next(entriesMax, bytesMax);
-        return { entries: items, isEnd };
-      },
-      close: () => void entries.close(),
-    };
-  }
-
-  /** Calls `ordered` once later writes can no longer overtake the request. */
-  #inOrder<R extends DataRequest>(
-    request: R,
-    write: NumberedWrite | undefined,
-    ordered: () => void,
-  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    // `ordered` is called once later writes can no longer overtake the request.
     let isOrdered = false;
     const release = (): void => {
       if (!isOrdered) ordered();
@@ -107,7 +88,18 @@ export class RawView<E extends Executor = Executor> implements RawAccess {
     };
     const answer = this.executor.execute(request, { write, hold });
     if (!isHeld) release();
-    return answer;
+    return answer as string[] | Promise<string[]>;
+  }
+
+  scanRaw(range: RawRange): RawCursor {
+    const entries = new OpenBatches(this.executor.execute({ type: "scan", range }, this.#reads));
+    return {
+      async next(entriesMax, bytesMax) {
+        const { items, isEnd } = await entries.next(entriesMax, bytesMax);
+        return { entries: items, isEnd };
+      },
+      close: () => void entries.close(),
+    };
   }
 }
 
