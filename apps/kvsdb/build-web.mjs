@@ -9,6 +9,8 @@
  * 4. Members of enumerations, such as `Token.MAP`, become their numbers.
  * 5. Constants that nothing uses are dropped even if a call makes them, since our modules do nothing when they are loaded.
  *
+ * The minifier also shortens the properties that web-inner-names.mjs lists.
+ *
  * tools/conformance holds the size, and runs its cases on the result.
  */
 import { readFileSync } from "node:fs";
@@ -16,6 +18,7 @@ import { join, relative, sep } from "node:path";
 import { rolldown } from "rolldown";
 import { Visitor, parseSync } from "rolldown/utils";
 import { bundleOptions, root, sources } from "./bundling.mjs";
+import { INNER_NAMES } from "./web-inner-names.mjs";
 
 const here = join(root, "apps", "kvsdb", "src");
 
@@ -42,7 +45,8 @@ export async function bundleWeb() {
   const numbers = new Map();
   const draft = await bundle({ numbers, isCalled: () => true });
   const words = new Set(draft.code.match(/(?<=\.)\w+|\w+(?=[:,}])/g));
-  const final = await bundle({ numbers, isCalled: (method) => words.has(method) });
+  const mangleProps = { include: new RegExp(`^(?:${INNER_NAMES.join("|")})$`) };
+  const final = await bundle({ numbers, isCalled: (method) => words.has(method) }, mangleProps);
   if (final.code.includes("(void 0)("))
     throw new Error("an answer uses a function of zod that apps/kvsdb/src/web/zod-subset.ts lacks");
   return final;
@@ -51,22 +55,24 @@ export async function bundleWeb() {
 /**
  * @param known `isCalled` says whether a method of that name may be called. `numbers` has the members of enumerations, and
  *   gets those that this run meets.
+ * @param mangleProps The draft keeps all names, because it tells which methods are called.
  */
-async function bundle(known) {
+async function bundle(known, mangleProps) {
   const build = await rolldown({
     input: join(here, "web.ts"),
     platform: "browser",
     transform: { ...bundleOptions.transform, target: "es2024" },
     treeshake: { moduleSideEffects: false, propertyReadSideEffects: false },
+    optimization: { inlineConst: { mode: "all", pass: 3 } },
     plugins: [{ name: "web", resolveId, transform: (code, file) => trim(code, file, known) }],
     onLog(level, log) {
       // A schema that is dropped may use more of zod than the substitute has. `bundleWeb` finds one that stays.
       if (log.code !== "IMPORT_IS_UNDEFINED") bundleOptions.onLog(level, log);
     },
   });
-  return (
-    await build.generate({ minify: true, comments: false, codeSplitting: false, topLevelVar: true })
-  ).output[0];
+  const treeshake = { propertyReadSideEffects: false, unknownGlobalSideEffects: false };
+  const minify = { compress: { treeshake }, mangle: true, codegen: true, mangleProps };
+  return (await build.generate({ minify, comments: false, codeSplitting: false })).output[0];
 }
 
 function resolveId(specifier) {
