@@ -72,6 +72,9 @@ catalogs:
     '@opentelemetry/sdk-trace':
       specifier: 3.1.2
       version: 3.1.2
+    '@orama/stemmers':
+      specifier: 3.1.18
+      version: 3.1.18
     '@peculiar/x509':
       specifier: 3.1.0
       version: 3.1.0
@@ -225,6 +228,9 @@ catalogs:
     rolldown:
       specifier: 1.2.19
       version: 1.2.19
+    stemmer:
+      specifier: 2.0.1
+      version: 2.0.1
     tape:
       specifier: 5.10.2
       version: 5.10.2
@@ -317,6 +323,9 @@ importers:
       '@opentelemetry/sdk-trace':
         specifier: 3.1.2
         version: 3.1.2(@opentelemetry/api@1.10.0)
+      '@orama/stemmers':
+        specifier: 3.1.18
+        version: 3.1.18
       '@peculiar/x509':
         specifier: 3.1.0
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
@@ -371,6 +380,9 @@ importers:
       rolldown:
         specifier: 1.2.19
         version: 1.2.19
+      stemmer:
+        specifier: 2.0.1
+        version: 2.0.1
       uplot:
         specifier: 1.6.32
         version: 1.6.32
@@ -1116,6 +1128,15 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      '@orama/stemmers':
+        specifier: 'catalog:'
+        version: 3.1.18
+      porter2:
+        specifier: 'catalog:'
+        version: 1.1.0
+      stemmer:
+        specifier: 'catalog:'
+        version: 2.0.1
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -2928,6 +2949,10 @@ packages:
   '@opentelemetry/semantic-conventions@1.45.0':
     resolution: {integrity: sha512-aOP45mbcOKbQVvFWfQmgoOPT8R2iwbbbgl83k4CujGV9BrJhFr3qG55MFpwFs4YLabpuW3HhzUY9eQxPlDqaZw==}
     engines: {node: '>=14'}
+
+  '@orama/stemmers@3.1.18':
+    resolution: {integrity: sha512-xXs5fpiUvBs4jJZtnayJmUSomdxxiwwwvTbAzPHSyI6geLM7bxXHgpVlYz4JeMBycHX8bHF7j9m7F35BxhuZ8g==}
+    engines: {node: '>= 20.0.0'}
 
   '@oxc-parser/binding-android-arm-eabi@0.156.0':
     resolution: {integrity: sha512-RMq7DKNzEp1T51QKNLTn0NryNEt2IYfh7mZBlIdi2Ju52ltOEDMeIXv0XBpA6dL7j7ChjlcovtGcc1Jv4qMipg==}
@@ -6174,6 +6199,10 @@ packages:
   std-env@4.3.0:
     resolution: {integrity: sha512-OtU/EgQ1kIm5KwqQpBC6ZEMXrZRui11w8zgfTWp8cdO9B8OaPsbA8bTHO2P+HNo1VlUTGMVBwPhydu6poeXiag==}
 
+  stemmer@2.0.1:
+    resolution: {integrity: sha512-bkWvSX2JR4nSZFfs113kd4C6X13bBBrg4fBKv2pVdzpdQI2LA5pZcWzTFNdkYsiUNl13E4EzymSRjZ0D55jBYg==}
+    hasBin: true
+
   stop-iteration-iterator@1.1.0:
     resolution: {integrity: sha512-eLoXW/DHyl62zxY4SCaIgnRhuMr6ri4juEYARS8E6sCEqzKpOiE521Ucofdx+KnDZl5xmvGYaaKCk5FEOxJCoQ==}
     engines: {node: '>= 0.4'}
@@ -7921,6 +7950,8 @@ snapshots:
       '@opentelemetry/semantic-conventions': 1.45.0
 
   '@opentelemetry/semantic-conventions@1.45.0': {}
+
+  '@orama/stemmers@3.1.18': {}
 
   '@oxc-parser/binding-android-arm-eabi@0.156.0':
     optional: true
@@ -11116,6 +11147,8 @@ snapshots:
   standard-as-callback@2.1.0: {}
 
   std-env@4.3.0: {}
+
+  stemmer@2.0.1: {}
 
   stop-iteration-iterator@1.1.0:
     dependencies:

@@ -80,6 +80,8 @@ catalog:
   oxlint: 1.94.0
   oxlint-tsgolint: 7.0.2007
   porter2: 1.1.0
+  stemmer: 2.0.1
+  "@orama/stemmers": 3.1.18
   publint: 0.3.25
   re2js: 2.10.0
   rolldown: 1.2.19

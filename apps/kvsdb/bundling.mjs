@@ -112,6 +112,8 @@ export function licencesOf(modules) {
   const libraries = new Map();
   for (const module of modules) {
     const match = /^\0?(.*[/\\]node_modules[/\\](?:@[^/\\]+[/\\])?[^/\\]+)[/\\]/.exec(module);
+    if (module.endsWith("stop-words.ts"))
+      libraries.set("~data", readFileSync(join(root, "packages/search/LICENSES.txt"), "utf8"));
     if (match === null) continue;
     const folder = match[1];
     const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));

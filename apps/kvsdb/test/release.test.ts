@@ -28,6 +28,8 @@ const LIBRARIES = [
   "query/node_modules/decimal.js",
   "query/node_modules/porter2",
   "query/node_modules/re2js",
+  "search/node_modules/@orama/stemmers",
+  "search/node_modules/stemmer",
   "server/node_modules/ipaddr.js",
   "server/node_modules/jose",
   "protocol/node_modules/msgpackr",

@@ -5,7 +5,19 @@ export {
   type TokenSink,
   tokensOf,
 } from "./analysis/analyzer.ts";
-export { ANALYZERS_VERSION, analyzerOf } from "./analysis/analyzers.ts";
+export type { AnalyzerErrorCode } from "./analysis/analyzer-error.ts";
+export { ANALYZERS_VERSION, type AnalyzerOptions, analyzerOf } from "./analysis/analyzers.ts";
+export { type AutocompleteOptions, autocompleteAnalyzers } from "./analysis/autocomplete.ts";
+export type { PatternCompiler } from "./analysis/custom-analyzer.ts";
+export { LANGUAGES, type Language, type StemmerName, stemOf } from "./analysis/stemmers.ts";
+export { stopWordsOf } from "./analysis/stop-words.ts";
+export type { Pattern } from "./analysis/tokenizers.ts";
+export {
+  type Highlight,
+  type HighlightRequest,
+  highlight,
+  highlightInSlices,
+} from "./highlight/highlight.ts";
 export type {
   AnalyzedDocument,
   AnalyzedField,

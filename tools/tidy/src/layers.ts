@@ -46,7 +46,9 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Its tests run the simulator's conformance suites against the real thing.
   node: { imports: ["env"], testImports: ["sim"], externals: ["ws", "node:*"], isPure: false },
   sim: pure(["env", "codec"], { testImports: [] }),
-  search: pure(["env", "codec"]),
+  search: pure(["env", "codec"], {
+    externals: ["@orama/stemmers", "node:module", "porter2", "stemmer"],
+  }),
   pager: pure(["env", "codec"]),
   wal: pure(["env", "codec"]),
   btree: pure(["env", "codec", "pager"]),

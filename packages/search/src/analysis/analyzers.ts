@@ -1,26 +1,60 @@
-import { assert } from "@kvs/env";
-import { type Analyzer } from "./analyzer.ts";
+import type { Analyzer } from "./analyzer.ts";
+import { badAnalyzer, quoted } from "./analyzer-error.ts";
+import { BUILT_IN } from "./built-in.ts";
+import { type PatternCompiler, customAnalyzer } from "./custom-analyzer.ts";
+import { DefinitionReader } from "./definition-reader.ts";
 
 /** Terms are stored, so an index records the version of the analyzers that made them. A change of any term needs the next one. */
 export const ANALYZERS_VERSION = 1;
 
-/** The analyzer of that name. */
-export function analyzerOf(name: string, version: number): Analyzer {
-  assert(version === ANALYZERS_VERSION, "the version of the analyzers is known");
-  assert(name.startsWith("lucene."), "the analyzer is one of Lucene's");
-  return STANDARD;
+export interface AnalyzerOptions {
+  /** The member `analyzers` of an index definition of Atlas Search, unchecked. */
+  readonly analyzers?: unknown;
+  /** Without it, custom analyzers cannot have regular expressions. */
+  readonly compilePattern?: PatternCompiler;
 }
 
-const STANDARD: Analyzer = {
-  analyze(text, sink) {
-    let position = 0;
-    for (const { 0: word, index } of text.matchAll(/(?:[\p{L}\p{N}]|\b['.]\b){1,120}/gu))
-      sink(word.toLowerCase(), position++, index, index + word.length);
-    return position;
-  },
-  *analyzeInSlices(text, sink) {
-    yield;
-    return this.analyze(text, sink);
-  },
-  normalize: (text) => text.toLowerCase(),
-};
+const CUSTOM_ANALYZERS_MAX = 64;
+const NAME_CHARACTERS_MAX = 128;
+
+/**
+ * The built-in analyzer of that name, such as `lucene.german`, or the custom one. Each call checks and compiles all custom
+ * analyzers, so keep the result.
+ *
+ * ```ts
+ * const analyzers = [{ name: "tags", tokenizer: { type: "keyword" }, tokenFilters: [{ type: "lowercase" }] }];
+ * tokensOf(analyzerOf("tags", ANALYZERS_VERSION, { analyzers }), "New York"); // one token, "new york"
+ * ```
+ *
+ * @throws {KvsError} `SEARCH_BAD_ANALYZER`.
+ */
+export function analyzerOf(name: string, version: number, options: AnalyzerOptions = {}): Analyzer {
+  if (version !== ANALYZERS_VERSION)
+    throw badAnalyzer(
+      `this program has the analyzers of version ${ANALYZERS_VERSION}, not those of version ${version}`,
+    );
+  const custom = customAnalyzers(options);
+  const analyzer = custom.get(name) ?? BUILT_IN.get(name)?.();
+  if (analyzer !== undefined) return analyzer;
+  const names = [...Array.from(custom.keys(), quoted), ...BUILT_IN.keys()];
+  throw badAnalyzer(`there is no analyzer ${quoted(name)}; use one of ${names.join(", ")}`);
+}
+
+function customAnalyzers({ analyzers, compilePattern }: AnalyzerOptions): Map<string, Analyzer> {
+  const custom = new Map<string, Analyzer>();
+  if (analyzers === undefined) return custom;
+  const list = new DefinitionReader({ analyzers }, "definition").objects(
+    "analyzers",
+    CUSTOM_ANALYZERS_MAX,
+  );
+  for (const definition of list) {
+    const name = definition.string("name", NAME_CHARACTERS_MAX);
+    if (/^(?:$|(?:lucene|builtin|mongodb)\.)/.test(name))
+      throw definition.refusal(
+        'name must not be empty, or begin with "lucene.", "builtin." or "mongodb."',
+      );
+    if (custom.has(name)) throw definition.refusal(`another analyzer is named ${quoted(name)} too`);
+    custom.set(name, customAnalyzer(definition, compilePattern));
+  }
+  return custom;
+}

@@ -1,0 +1,102 @@
+/** Mappings of characters. Each gives the same result under every Node.js: see characters.ts. */
+import { EMOJI, IS_FOLDED_AWAY, UNASSIGNED, classOf, pairsOf, propertiesOf } from "./characters.ts";
+import { once } from "./once.ts";
+import { LOWER_CASE, PLAIN_LETTERS } from "./unicode-data.ts";
+
+export type NormalForm = "NFC" | "NFD" | "NFKC" | "NFKD";
+
+const BEYOND_ASCII = /[\u0080-\uffff]/;
+/** No character below the first combining mark composes with another. */
+const MAY_COMPOSE = /[\u0300-\uffff]/;
+
+/** The well-formed NFC of a text. Every token starts in this form, so composed and decomposed texts find each other. */
+export function composed(text: string): string {
+  return MAY_COMPOSE.test(text) ? normalized(text.toWellFormed(), "NFC") : text;
+}
+
+/** Unicode promises that the normal forms of assigned characters never change. Newer characters are therefore left as they are. */
+export function normalized(text: string, form: NormalForm): string {
+  let result = "";
+  let from = 0;
+  let at = 0;
+  for (const character of text) {
+    if (isNewer(character.codePointAt(0)!)) {
+      result += text.slice(from, at).normalize(form) + character;
+      from = at + character.length;
+    }
+    at += character.length;
+  }
+  return result + text.slice(from).normalize(form);
+}
+
+/** Unicode keeps whole blocks for future emoji, and their code points have that class already. */
+function isNewer(point: number): boolean {
+  const kind = classOf(point);
+  return kind === UNASSIGNED || (kind === EMOJI && point >= 0x1_f2_60);
+}
+
+/** Maps each character by itself, as Lucene does: a final Σ becomes σ, and İ becomes i. */
+export function lowerCase(text: string): string {
+  return BEYOND_ASCII.test(text) ? mapped(text, lowerCaseMap()) : text.toLowerCase();
+}
+
+/** Replaces the characters that have a look-alike in ASCII, and leaves the others. */
+export function asciiFolded(text: string): string {
+  if (!BEYOND_ASCII.test(text)) return text;
+  let result = "";
+  for (const character of text) {
+    const plain = withoutMarks(character);
+    if (!BEYOND_ASCII.test(plain) && !plain.startsWith(" ")) result += plain;
+    else result += character;
+  }
+  return result;
+}
+
+/** Removes the differences of case, accents, width and ligatures in all scripts, much as ICU's folding for search does. */
+export function fullyFolded(text: string): string {
+  if (!BEYOND_ASCII.test(text)) return text.toLowerCase();
+  return composed(lowerCase(withoutMarks(text)).replaceAll("ς", "σ"));
+}
+
+/** Maps full-width ASCII and half-width Katakana to their usual forms. */
+export function widthFolded(text: string): string {
+  return composed(
+    text.replaceAll(/[\uff01-\uff5e\uff65-\uff9f]+/g, (run) => run.normalize("NFKC")),
+  );
+}
+
+function withoutMarks(text: string): string {
+  let result = "";
+  for (const character of normalized(text, "NFKD")) {
+    if ((propertiesOf(character.codePointAt(0)!) & IS_FOLDED_AWAY) === 0) result += character;
+  }
+  return mapped(result, plainMap());
+}
+
+function mapped(text: string, map: ReadonlyMap<number, string>): string {
+  let result = "";
+  for (const character of text) result += map.get(character.codePointAt(0)!) ?? character;
+  return result;
+}
+
+const lowerCaseMap = once(() => mapOf(LOWER_CASE));
+
+/** In each group, the first character stands for the rest. */
+const SPELLED_OUT =
+  "ßss ẞSS æae ÆAE œoe ŒOE þth ÞTH ðd ÐD ƉD ŋn ŊN ĸq əa ƏA ɛe ƐE ɔo ƆO ‘' ’' ‚' ‛' ′' ‹' ›' “\" ”\" „\" «\" »\" ‐- ‒- –- —- ⁄/";
+
+const plainMap = once(() => {
+  const map = mapOf(PLAIN_LETTERS);
+  for (const group of SPELLED_OUT.split(" ")) map.set(group.charCodeAt(0), group.slice(1));
+  return map;
+});
+
+function mapOf(data: string): Map<number, string> {
+  const map = new Map<number, string>();
+  let point = 0;
+  for (const [step, distance] of pairsOf(data)) {
+    point += step;
+    map.set(point, String.fromCodePoint(point + distance));
+  }
+  return map;
+}
