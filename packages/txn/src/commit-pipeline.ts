@@ -111,6 +111,8 @@ const FOOTPRINT_BYTES_MAX: number = 1 << 20;
 export class CommitPipeline {
   /** Writes that have begun and not ended. Whoever closes the store waits for them. */
   readonly inFlight: InFlightWrites = new InFlightWrites();
+  /** See `Transactions.observeWrites`. */
+  observer: ((lockKeys: readonly string[]) => void) | undefined = undefined;
   readonly #deps: CommitPipelineDependencies;
   readonly #blindWrites: BlindWrites;
   readonly #turns: TurnBudget;
@@ -655,6 +657,7 @@ export class CommitPipeline {
 
   #publish(entry: WindowEntry, version: Timestamp): void {
     this.#deps.window.settle(entry, version);
+    this.observer?.(entry.lockKeys);
   }
 
   /** Invariant 5. */
@@ -665,6 +668,7 @@ export class CommitPipeline {
     const isKnown = typeof version === "number";
     window.settle(entry, isKnown ? version : source.publishedTs);
     this.#doubtfulTs = Math.max(this.#doubtfulTs, isKnown ? version : Infinity);
+    this.observer?.(entry.lockKeys);
   }
 
   /** Whether a batch may be applied whose writer was told that nobody knows whether it is durable. */

@@ -18,6 +18,8 @@ import type { Index } from "../indexes/index-kind.ts";
 import { IndexKeys, PAUSE } from "../indexes/index-keys.ts";
 import { FIRST_ENTRY } from "../indexes/index-rows.ts";
 import { indexedMembers, namesOf } from "../indexes/indexed-members.ts";
+import { PackedSnapshot } from "../indexes/packed/packed-snapshot.ts";
+import type { PackedIndex } from "../indexes/packed/packed-view.ts";
 
 /**
  * Compares each index that is ready with the documents of its collection, as of one moment. Writes may go on.
@@ -32,6 +34,7 @@ export async function checkIndexes(store: Store): Promise<string[]> {
   const rows: CheckedRows["rows"] = {
     read: (key) => store.getEntry(key, { snapshot }),
     scan: (range) => store.scanBatches({ ...range, snapshot }),
+    readFirst: (range, limit) => store.readFirst(range, limit, { snapshot }),
   };
   try {
     const problems: string[] = [];
@@ -98,7 +101,7 @@ async function isDamaged({ key, value }: Entry, { turns }: DocumentSource): Prom
 
 /** Rows as of one moment, and what is called between two steps of the work. */
 interface CheckedRows {
-  readonly rows: Pick<RowView, "read" | "scan">;
+  readonly rows: Pick<RowView, "read" | "scan" | "readFirst">;
   readonly pause: () => Promise<void> | undefined;
 }
 
@@ -107,6 +110,10 @@ async function checkIndex(
   space: number,
   index: Index,
 ): Promise<{ readonly entryCount: number; readonly problem: string | undefined }> {
+  if (index.packed !== undefined) {
+    const turns = { wait: checked.pause };
+    return new PackedSnapshot(checked.rows, space, index as PackedIndex, turns).check();
+  }
   let entryCount = 0;
   for await (const { count } of checked.rows.scan(rowRange(index.space, FIRST_ENTRY, undefined))) {
     entryCount += count;

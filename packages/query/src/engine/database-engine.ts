@@ -242,6 +242,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#transactions.close(reason);
     this.#spaces.close(reason);
     this.#watchers.close();
+    this.#indexes.stopPacking();
     await this.#transactions.inFlight.idle();
     await this.#changes.idle(); // a transaction is in flight only until it is in that queue
     const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper];

@@ -35,11 +35,11 @@ const DOUBT_MS = 10;
 /** Failed builds that a catalog remembers. */
 const FAILURES_MAX = 8;
 /** The errors of a commit with too many entries, or too many bytes. */
-const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE"] as const;
+const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE", "TXN_VALUE_TOO_LARGE"] as const;
 
 /**
  * The work that the indexes of one collection need in the background, a slice at a time: building, freeing the space of
- * dropped ones and of a dropped collection, removing expired documents.
+ * dropped ones and of a dropped collection, removing expired documents. `IndexPacker` builds the packed indexes.
  * All that it knows is in the store, so any leader goes on where the last stopped.
  *
  *   building ──all documents done──▶ ready ──dropIndex──▶ dropping ──all rows removed──▶ gone
@@ -85,7 +85,7 @@ export class IndexBuilder {
       await this.#rows.write([], () => [], undefined, UNORDERED); // ends when they are durable, or says why not
       return DOUBT_MS;
     }
-    const building = indexes.find(({ state }) => state === "building");
+    const building = indexes.find(({ state, packed }) => state === "building" && !packed);
     const dropping = indexes.find(({ state }) => state === "dropping");
     // A build may be waiting for a lock, or for the room that a dropped index takes.
     if (dropping !== undefined) await this.#remove(dropping);
@@ -103,46 +103,18 @@ export class IndexBuilder {
     if (clock.monotonicMs() - this.#expiredMs < (this.#expiryPauseMs?.() ?? 0)) return EXPIRY_MS;
     let isBehind = false;
     for (const index of expiring) {
-      if (await this.#fitting((count) => this.#expire(index, count))) isBehind = true;
+      if (await fitting(this.#sliceRows, (count) => this.#expire(index, count))) isBehind = true;
     }
     if (isBehind) return 0;
     this.#expiredMs = clock.monotonicMs();
     return EXPIRY_MS;
   }
 
-  /** Few bytes of documents can have more entries than a commit holds: then it takes fewer of them. */
-  async #fitting<T>(writeSlice: (count: number) => Promise<T>): Promise<T> {
-    for (let count = this.#sliceRows; ; count = Math.ceil(count / 4)) {
-      try {
-        return await writeSlice(count);
-      } catch (error) {
-        if (count === 1 || !isKvsError(error, ...TOO_LARGE)) throw error;
-      }
-    }
-  }
-
   async #buildOrFail(index: Index): Promise<void> {
     try {
-      await this.#fitting((count) => this.#build(index, count));
+      await fitting(this.#sliceRows, (count) => this.#build(index, count));
     } catch (error) {
-      if (!doesNotFit(error)) throw error;
-      const { code, details } = error;
-      const failure: BuildFailure = {
-        space: index.space,
-        name: index.name,
-        code,
-        message: withoutCode(error),
-        details,
-      };
-      await this.#catalogs.change(this.#space, (entry) => {
-        const failed = withState(entry, index.space, "building", "dropping");
-        return (
-          failed && {
-            ...failed,
-            failures: [...(entry.failures ?? []), failure].slice(-FAILURES_MAX),
-          }
-        );
-      });
+      await failBuild(this.#catalogs, this.#space, index, error);
     }
   }
 
@@ -300,6 +272,44 @@ export class IndexBuilder {
     }
     return slice;
   }
+}
+
+/** Few bytes of documents can have more entries than a commit holds: then it takes fewer than `countMax` of them. */
+export async function fitting<T>(
+  countMax: number,
+  writeSlice: (count: number) => Promise<T>,
+): Promise<T> {
+  for (let count = countMax; ; count = Math.ceil(count / 4)) {
+    try {
+      return await writeSlice(count);
+    } catch (error) {
+      if (count === 1 || !isKvsError(error, ...TOO_LARGE)) throw error;
+    }
+  }
+}
+
+/** Drops an index that is being built, if the error says that a document does not fit. Throws any other error. */
+export async function failBuild(
+  catalogs: Catalogs,
+  space: number,
+  index: Index,
+  error: unknown,
+): Promise<void> {
+  if (!doesNotFit(error)) throw error;
+  const { code, details } = error;
+  const failure: BuildFailure = {
+    space: index.space,
+    name: index.name,
+    code,
+    message: withoutCode(error),
+    details,
+  };
+  await catalogs.change(space, (entry) => {
+    const failed = withState(entry, index.space, "building", "dropping");
+    return (
+      failed && { ...failed, failures: [...(entry.failures ?? []), failure].slice(-FAILURES_MAX) }
+    );
+  });
 }
 
 function maintains({ maintained }: Catalog, index: Index): boolean {

@@ -22,6 +22,7 @@ import { type RowStore } from "../rows/row-store.ts";
 import { type SpaceList, whileMoved } from "../indexes/space-list.ts";
 import { showValue } from "../language/show-value.ts";
 import {
+  type Catalog,
   type CatalogEntry,
   type Catalogs,
   type StoredIndex,
@@ -31,6 +32,7 @@ import {
   withState,
 } from "../indexes/catalog.ts";
 import { IndexBuilder } from "./index-builder.ts";
+import { IndexPacker } from "./index-packer.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../indexes/index-definition.ts";
 import type { NamedDefinition } from "../indexes/index-kind.ts";
 import { kindOf } from "../indexes/index-kinds.ts";
@@ -53,10 +55,13 @@ export class IndexService {
   readonly #hooks: TestHooks;
   /** By the space of the collection. */
   readonly #tasks = new Map<number, BackgroundTask>();
+  /** By the space of the index, with that of its collection. */
+  readonly #packers = new Map<number, { readonly space: number; readonly packer: IndexPacker }>();
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
   /** The accounts that have begun the latest builds, by the space of the index. */
   readonly #creators = new Map<number, string>();
+  #isPacking = true;
   #isStopped = false;
 
   constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks) {
@@ -75,10 +80,18 @@ export class IndexService {
     for (const space of await this.#catalogs.spaces()) this.#keepUp(space);
   }
 
+  /** Call it before waiting for the writes in flight, which may be waiting for a packer. */
+  stopPacking(): void {
+    this.#isPacking = false;
+    for (const { packer } of this.#packers.values()) void packer.stop();
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.stopPacking();
     for (const wake of this.#waiting) wake();
-    await Promise.all(Array.from(this.#tasks.values(), (task) => task.stop()));
+    const packing = Array.from(this.#packers.values(), ({ packer }) => packer.task);
+    await Promise.all([...this.#tasks.values(), ...packing].map((task) => task.stop()));
   }
 
   /** Waits until the rows of the collections and indexes that were dropped so far are deleted, or that has failed. */
@@ -224,7 +237,7 @@ export class IndexService {
       });
     }
     // The build goes on once there is room, or the disk works again; its caller is not left waiting for that.
-    const stuck = this.#tasks.get(space)?.failure;
+    const stuck = this.#builderOf(space, id)?.failure;
     if (
       isKvsError(stuck) &&
       (stuck.code === "DISK_FULL" || (!stuck.retryable && stuck.outcome === "none"))
@@ -233,12 +246,17 @@ export class IndexService {
     return false;
   }
 
+  #builderOf(space: number, id: number): BackgroundTask | undefined {
+    return this.#packers.get(id)?.packer.task ?? this.#tasks.get(space);
+  }
+
   #keepUp(space: number): void {
     if (this.#isStopped) return;
     let task = this.#tasks.get(space);
     if (task === undefined) {
       const builder = new IndexBuilder(this.#rows, this.#catalogs, space, this.#hooks);
       task = new BackgroundTask(this.#rows.clock, async () => {
+        if (!builder.isGone) this.#keepPacked(await this.#catalogs.current(space));
         const delayMs = await builder.step();
         if (builder.isGone && this.#tasks.delete(space)) this.#catalogs.forget(space);
         return delayMs;
@@ -246,6 +264,24 @@ export class IndexService {
       this.#tasks.set(space, task);
     }
     task.wake();
+  }
+
+  /** Gives each packed index of a collection its packer. One whose index is gone ends by itself when it is woken. */
+  #keepPacked({ space, packed }: Catalog): void {
+    for (const [id, { space: of, packer }] of this.#packers)
+      if (of === space && !packed.some((index) => index.space === id)) packer.task.wake();
+    for (const index of this.#isPacking ? packed : []) {
+      if (this.#packers.has(index.space)) continue;
+      const onGone = (): void => void this.#packers.delete(index.space);
+      const deps = {
+        rows: this.#rows,
+        catalogs: this.#catalogs,
+        hooks: this.#hooks,
+        space,
+        onGone,
+      };
+      this.#packers.set(index.space, { space, packer: new IndexPacker(deps, index) });
+    }
   }
 }
 

@@ -3,6 +3,7 @@ import { type Evaluation, type Mutation } from "@kvs/txn";
 import { replacedMark } from "../rows/change-log-rows.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
 import { IndexChanges } from "../indexes/index-changes.ts";
+import { PendingWrites } from "../indexes/packed/pending-writes.ts";
 import { REPLACEMENT_NOTE } from "../language/update/update-trace.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { decodeDocumentRow } from "../rows/rows.ts";
@@ -33,7 +34,7 @@ const AT_ONCE_MAX = 1024;
  *
  * @param changes Of documents whose keys the write has locked.
  * @returns No promise where the collection has no index or schema, and nothing has to be turned on.
- * @throws {KvsError} `CLUSTER_VERSION`, `SCHEMA_VIOLATION`, `COLLECTION_MOVED`; as `IndexChanges`.
+ * @throws {KvsError} `CLUSTER_VERSION`, `SCHEMA_VIOLATION`, `COLLECTION_MOVED`; as `IndexChanges` and `PendingWrites`.
  */
 export function mutationsFor(
   target: CollectionRows,
@@ -86,8 +87,28 @@ async function withIndexes(
   catalog: Catalog,
   changes: readonly DocumentChange[],
 ): Promise<Evaluation> {
-  const secondary = new IndexChanges(target.rows, catalog.maintained, catalog.members);
+  if (catalog.packed.length > 0) return withPackedIndexes(target, catalog, changes);
+  const secondary = new IndexChanges(target.rows, catalog.unpacked, catalog.members);
   await secondary.find(changes, target.part);
+  return {
+    catalog,
+    mutations: marked(target, changes),
+    secondary: secondary.keys.length === 0 ? undefined : secondary,
+  };
+}
+
+async function withPackedIndexes(
+  target: CollectionRows,
+  catalog: Catalog,
+  changes: readonly DocumentChange[],
+): Promise<Evaluation> {
+  const { rows, catalogs, part } = target;
+  const { unpacked, members } = catalog;
+  const entries = unpacked.length === 0 ? undefined : new IndexChanges(rows, unpacked, members);
+  if (entries !== undefined) await entries.find(changes, part);
+  else if (part !== undefined) for (const change of changes) part.addDocument(change);
+  const secondary = new PendingWrites(rows, catalogs.backlogs, entries);
+  for (const index of catalog.packed) await secondary.list(index, changes);
   return {
     catalog,
     mutations: marked(target, changes),

@@ -5,7 +5,7 @@ import {
   encodeDocument,
   toPlain,
 } from "@kvs/codec";
-import { type ErrorDetails, KvsError, type Trace, sleep } from "@kvs/env";
+import { type ErrorDetails, KvsError, ManyFields, type Trace, sleep } from "@kvs/env";
 import {
   type CreateCollectionOptions,
   type GatewayCollectionOptions,
@@ -32,6 +32,8 @@ import { namesOf } from "./indexed-members.ts";
 import type { Index, IndexPlanner, NamedDefinition } from "./index-kind.ts";
 import { kindOf } from "./index-kinds.ts";
 import { IndexReads } from "./index-reads.ts";
+import { Backlogs } from "./packed/backlog.ts";
+import type { PackedIndex } from "./packed/packed-view.ts";
 import { PendingCache } from "./packed/pending-documents.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
@@ -71,7 +73,7 @@ export interface BuildFailure {
 }
 
 /** One version of a collection's entry, compiled. */
-export class Catalog {
+export class Catalog extends ManyFields {
   /** The space of the collection. */
   readonly space: number;
   readonly key: Uint8Array;
@@ -79,9 +81,12 @@ export class Catalog {
   readonly version: Timestamp;
   readonly entry: CatalogEntry;
   readonly indexes: readonly Index[];
-  /** The indexes that writes maintain, and the members of a document that these read. */
+  /** The indexes that writes maintain. */
   readonly maintained: readonly Index[];
+  /** Those of them that have entries, and the members of a document that these read; and the others. */
+  readonly unpacked: readonly Index[];
   readonly members: MemberNames | "all";
+  readonly packed: readonly PackedIndex[];
   /** The indexes that are built. They are sorted by name, so the order of their creation decides no plan. */
   readonly ready: readonly Index[];
   /** Those of them that queries use. */
@@ -97,6 +102,7 @@ export class Catalog {
   #rules: readonly CollectionSchema[] | undefined;
 
   constructor(space: number, row: VersionedValue | undefined) {
+    super();
     this.space = space;
     this.key = catalogKey(space);
     this.version = row?.version ?? 0;
@@ -110,7 +116,9 @@ export class Catalog {
     this.visible = this.ready.filter(({ definition }) => definition.hidden !== true);
     this.planners = this.visible.flatMap(({ planner }) => planner ?? []);
     this.maintained = this.indexes.filter(({ state }) => state !== "dropping");
-    this.members = namesOf(this.maintained);
+    this.unpacked = this.maintained.filter(({ packed }) => packed === undefined);
+    this.members = namesOf(this.unpacked);
+    this.packed = this.maintained.filter((each): each is PackedIndex => each.packed !== undefined);
   }
 
   /** Its schema and its validator. They are compiled at the first write: queries do not need them. */
@@ -151,6 +159,7 @@ const PREPARED_LOOK_MS = 20;
 export class Catalogs {
   readonly reads: IndexReads;
   readonly pending: PendingCache;
+  readonly backlogs: Backlogs;
   readonly #rows: RowStore;
   readonly #current = new Map<number, Catalog>();
   /** What queries have seen last. */
@@ -167,6 +176,7 @@ export class Catalogs {
     this.#rows = rows;
     this.reads = new IndexReads(() => rows.clock.wallMs());
     this.pending = new PendingCache(rows.clock);
+    this.backlogs = new Backlogs(rows);
   }
 
   /** Gets the warnings of schemas. */

@@ -144,7 +144,10 @@ export function chooseIndex(indexes: readonly Index[], wanted: WantedIndex): Ind
   const candidates =
     name === undefined
       ? narrowed(built, (each) => each.name === DEFAULT_NAME)
-      : visible.filter((each) => each.name === name);
+      : narrowed(
+          visible.filter((each) => each.name === name),
+          ({ state }) => state === "ready",
+        );
   const [index, other] = candidates;
   if (index === undefined) throw missingIndex(indexes, wanted);
   if (other !== undefined) {

@@ -7,6 +7,7 @@ import {
   type Span,
   type Timer,
   TurnBudget,
+  assert,
   scheduleUpkeep,
   sleep,
 } from "@kvs/env";
@@ -384,6 +385,24 @@ export class Transactions extends ManyFields {
     } finally {
       this.#watches.delete(watch);
     }
+  }
+
+  /**
+   * Tells one listener of the locked keys that commits have written, or may have written, until the returned function is
+   * called. The listener must not use the store.
+   *
+   * @param keyBytes Only keys of the main tree with this length are told, so that all others cost next to nothing.
+   */
+  observeWrites(keyBytes: number, listener: (key: Uint8Array) => void): () => void {
+    assert(this.#pipeline.observer === undefined, "writes have one observer");
+    const { length } = lockKeyOf(MAIN_TREE, new Uint8Array(keyBytes));
+    this.#pipeline.observer = (lockKeys) => {
+      for (const lockKey of lockKeys) {
+        if (lockKey.length === length && treeOfLockKey(lockKey) === MAIN_TREE)
+          listener(keyOfLockKey(lockKey));
+      }
+    };
+    return () => void (this.#pipeline.observer = undefined);
   }
 
   /** A key of the range that a prepared transaction has read or may write at any time, as people call it; else `undefined`. */

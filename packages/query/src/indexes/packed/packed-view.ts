@@ -6,10 +6,10 @@ import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { CollectionView } from "../../plans/collection-view.ts";
 import { keyOfRow, rowKey, rowRange, storedDocument } from "../../rows/rows.ts";
 import type { Index } from "../index-kind.ts";
-import { indexedMembers, namesOf } from "../indexed-members.ts";
+import { indexedMembers } from "../indexed-members.ts";
 import type { PackedRows, Packing } from "./packing.ts";
 import type { PendingDocuments } from "./pending-documents.ts";
-import { packedRows } from "./pending-rows.ts";
+import { decodedNames, packedRows } from "./pending-rows.ts";
 
 /** An index whose kind derives this from a document. */
 export type PackedIndex<Derived = unknown> = Index & { readonly packed: Packing<Derived> };
@@ -21,6 +21,8 @@ export interface PackedView<Derived> {
   readonly pending: PendingDocuments<Derived>;
   /** A document at the same moment, with a transaction's own writes. Only `PackedQuery.matches` notes this read. */
   documentOf(idKey: Uint8Array): StoredDocument | undefined | Promise<StoredDocument | undefined>;
+  /** As `PackContext.shared`. */
+  shared<T>(key: string, make: () => T): T;
 }
 
 export interface PackedQuery {
@@ -35,7 +37,7 @@ export interface PackedQuery {
    *
    * @param members As `HeldDocument.members`.
    */
-  matches(members: AnyDocument, idKey: Uint8Array): boolean;
+  matches(members: AnyDocument, idKey: Uint8Array, stored: StoredDocument): boolean;
   /** A further condition that all results meet. */
   readonly filter?: RowFilter | undefined;
   /** About the memory that `matches` keeps. Default: 0. */
@@ -62,6 +64,7 @@ export async function openPacked<Derived>(
   return {
     rows: packedRows(rows, index.space, pending.generation),
     pending,
+    shared: (key, make) => view.catalogs.pending.shared(key, make),
     documentOf: (idKey) => {
       const key = rowKey(space, idKey);
       const found = rows.read(key);
@@ -74,7 +77,7 @@ export async function openPacked<Derived>(
 /** A document that is too long to test within a turn counts as matching. */
 function predicateOf(space: number, index: Index, query: PackedQuery): RowFilter {
   const { filter, sizeBytes = 0 } = query;
-  const names = namesOf([index]);
+  const names = decodedNames(index);
   return {
     range: rowRange(space, undefined, undefined),
     sizeBytes: sizeBytes + (filter?.sizeBytes ?? 0),
@@ -82,8 +85,11 @@ function predicateOf(space: number, index: Index, query: PackedQuery): RowFilter
       if (row.length > SHORT_DOCUMENT_BYTES) return true;
       if (filter?.matches(key, row) === false) return false;
       try {
-        const members = indexedMembers(storedDocument(key, row), names);
-        return index.partial?.matches(members) !== false && query.matches(members, keyOfRow(key));
+        const stored = storedDocument(key, row);
+        const members = indexedMembers(stored, names);
+        return (
+          index.partial?.matches(members) !== false && query.matches(members, keyOfRow(key), stored)
+        );
       } catch (error) {
         if (!isKvsError(error)) throw error;
         return true;

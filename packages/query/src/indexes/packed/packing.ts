@@ -18,6 +18,8 @@
 import type { AnyDocument, Turns } from "@kvs/codec";
 import type { Random } from "@kvs/env";
 import type { Entry, VersionedValue } from "@kvs/txn";
+import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
+import type { CollectionView } from "../../plans/collection-view.ts";
 
 /**
  * What a kind adds to an `Index` to be packed. Its `entries` is never called.
@@ -30,13 +32,15 @@ import type { Entry, VersionedValue } from "@kvs/txn";
 export interface Packing<Derived = unknown> {
   /** The most that `pack` wants at once: documents, and their encoded bytes. It gets at least one document. */
   readonly slice: { readonly documents: number; readonly bytes: number };
+  /** True if the kind reads the bytes of `stored`. Then `members` may have only the `_id`, and nothing else is decoded. */
+  readonly readsBytes?: boolean;
 
   /**
    * Is asked by every write and by the build, and must be quick. `pack` and `derive` must take all that it accepts.
    *
    * @throws {KvsError} `INDEX_BAD_DOCUMENT`: `refused` of index-keys.ts names the document.
    */
-  validate?(members: AnyDocument): void;
+  validate?(members: AnyDocument, stored: StoredDocument): void;
 
   /** Its result is cached and shared by queries, which must not change it. `undefined`: the index holds nothing of it. */
   derive(document: HeldDocument, turns: Turns): Derived | undefined | Promise<Derived | undefined>;
@@ -54,7 +58,7 @@ export interface Packing<Derived = unknown> {
 
   /**
    * One bounded slice of the kind's own work. It is called after packing and when a leader starts, until it returns `undefined`.
-   * Calls of `pack` come between those of `maintain`. A new index is ready once this has returned `undefined` after the last document.
+   * Calls of `pack` come between those of `maintain`. A new index waits for its end, unless writes keep coming.
    *
    * @returns `undefined` if there is nothing to do. Finding that out should take a read or two.
    */
@@ -70,12 +74,15 @@ export interface HeldDocument {
   readonly idKey: Uint8Array;
   /** Exact values of at least `_id` and the index's `members`. */
   readonly members: AnyDocument;
+  /** The whole document. Its bytes may be a view of a larger buffer. */
+  readonly stored: StoredDocument;
 }
 
-/** `members` is `undefined` if the document is deleted, or the partial filter leaves it out. */
+/** `members` and `stored` are `undefined` if the document is deleted, or the partial filter leaves it out. */
 export interface PackedDocument {
   readonly idKey: Uint8Array;
   readonly members: AnyDocument | undefined;
+  readonly stored: StoredDocument | undefined;
 }
 
 /** The rows of a kind in one index, as of one moment. Their keys are given without the space, and begin with 01 or more. */
@@ -111,6 +118,10 @@ export interface PackContext {
   readonly random: Random;
   /** True in some simulations and tests: the kind should use tiny limits, so that few documents reach all of its states. */
   readonly hasTinyLimits: boolean;
+  /** The documents at the moment of `rows`, whatever the partial filter says. A build has not validated those ahead of it. */
+  readonly collection: CollectionView;
+  /** What all indexes and queries of this engine share under a key, such as a cache. The first call makes it. */
+  shared<T>(key: string, make: () => T): T;
   /** As `PackedDocument.members`, at the moment of `rows`. For a pending id, this is not what is packed. */
   membersOf(idKey: Uint8Array): Promise<AnyDocument | undefined>;
 }

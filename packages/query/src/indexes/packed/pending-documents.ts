@@ -13,15 +13,15 @@ import type { MemberNames, Turns } from "@kvs/codec";
 import { type Clock, KvsError, Mutex, type Timer, scheduleUpkeep } from "@kvs/env";
 import type { Timestamp } from "@kvs/txn";
 import { showValue } from "../../language/show-value.ts";
-import { rowKey } from "../../rows/rows.ts";
-import { namesOf } from "../indexed-members.ts";
+import { keyOfRow, rowKey } from "../../rows/rows.ts";
 import type { PackedIndex } from "./packed-view.ts";
 import {
   type PendingRow,
   type ReadRows,
   decodeIdKeys,
+  decodedNames,
   generationOf,
-  heldMembers,
+  heldDocument,
   nameOfKey,
   readPendingRows,
   stateKey,
@@ -74,6 +74,7 @@ export class PendingCache {
   readonly #clock: Clock;
   /** By the space of the index, the most recently changed last. */
   readonly #indexes = new Map<number, CachedSets>();
+  readonly #shared = new Map<string, unknown>();
   #bytes = 0;
   #timer: Timer | undefined;
   /** Whether a query has come since the timer was set. */
@@ -107,6 +108,12 @@ export class PendingCache {
     const set = await (waits ? cached.making.run(make) : make());
     if (timestamp !== undefined) set.seenAt = timestamp;
     return set as PendingDocuments<Derived>;
+  }
+
+  /** As `PackContext.shared`. */
+  shared<T>(key: string, make: () => T): T {
+    if (!this.#shared.has(key)) this.#shared.set(key, make());
+    return this.#shared.get(key) as T;
   }
 
   #setsOf(space: number): CachedSets {
@@ -214,7 +221,7 @@ class SetMaker<Derived> {
     this.#set = new PendingSet(generation);
     this.#earlier = earlier.filter((set) => set !== undefined);
     this.#base = this.#earlier.find((set) => set.generation === generation);
-    this.#names = namesOf([source.index]);
+    this.#names = decodedNames(source.index);
   }
 
   async make(rows: readonly PendingRow[]): Promise<PendingSet> {
@@ -272,10 +279,9 @@ class SetMaker<Derived> {
     const version = row?.version === 0 ? this.#ownRows.get(name) : row?.version;
     for (const { ids } of version === undefined ? [] : this.#earlier)
       if (ids.get(name)?.version === version) return ids.get(name)!;
-    const idKey = listed.slice(); // a view would keep a whole batch of rows
-    const members =
-      row && (await heldMembers(index, this.#names, { key, value: row.value }, turns));
-    const derived = members && (await index.packed.derive({ idKey, members }, turns));
+    const idKey = keyOfRow(key); // a view of the listed key would keep a whole batch of rows
+    const held = row && (await heldDocument(index, this.#names, { key, value: row.value }, turns));
+    const derived = held && (await index.packed.derive(held, turns));
     const bytes = OVERHEAD_BYTES + (derived === undefined ? 0 : index.packed.sizeOf(derived));
     return { idKey, derived, version, bytes };
   }

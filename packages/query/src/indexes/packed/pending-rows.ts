@@ -1,25 +1,31 @@
 /**
  * The rows that all packed indexes have, in the space of the index.
  *
- *   progress  key    00 03                                 as in index-rows.ts
- *   state     key    00 04                                 value: the generation (varint)
- *   pending   key    00 05 time (6) count (4) random (6)   value: for each document, a length (varint) and its id key
- *             key    01 and above                          the rows of the kind
+ *   progress  key    00 03    as in index-rows.ts
+ *   state     key    00 04
+ *             value  the generation (varint)
+ *   pending   key    00 05 time (6) count (4) origin (6) documents (2) bytes (4), big-endian
+ *             value  for each document, a length (varint) and its id key
+ *             key    01 and above: the rows of the kind
  *
  * Format: docs/formats/pending-rows.md.
  */
-import { type AnyDocument, ByteReader, ByteWriter, type MemberNames, type Turns } from "@kvs/codec";
+import { ByteReader, ByteWriter, type MemberNames, type Turns } from "@kvs/codec";
 import type { Entry, KeyInterval, Mutation, ScanRange, VersionedValue } from "@kvs/txn";
 import type { RowView } from "../../rows/row-access.ts";
-import { SPACE_BYTES, rowKey, rowRange, storedDocument } from "../../rows/rows.ts";
+import { SPACE_BYTES, keyOfRow, rowKey, rowRange, storedDocument } from "../../rows/rows.ts";
 import type { Index } from "../index-kind.ts";
-import { withIndexedMembers } from "../indexed-members.ts";
-import type { PackedRange, PackedRows } from "./packing.ts";
+import { namesOf, withIndexedMembers } from "../indexed-members.ts";
+import type { HeldDocument, PackedRange, PackedRows } from "./packing.ts";
 
 const STATE = Uint8Array.of(0, 4);
 const PENDING = Uint8Array.of(0, 5);
 const BEHIND_PENDING = Uint8Array.of(0, 6);
 const FIRST_OF_KIND = Uint8Array.of(1);
+/** Of a pending row's key, with its space. */
+export const PENDING_KEY_BYTES = 28;
+const DOCUMENTS_AT = 22;
+const BYTES_AT = 24;
 
 /** What packed indexes read of a view. */
 export type ReadRows = Pick<RowView, "read" | "scan" | "readFirst">;
@@ -56,23 +62,25 @@ export async function readPendingRows(
   return found;
 }
 
+/** What is decoded of a document for a packed index. */
+export function decodedNames(index: Index): MemberNames | "all" {
+  const needsNone = index.packed?.readsBytes === true && index.partial === undefined;
+  return namesOf(needsNone ? [] : [index]);
+}
+
 /**
- * The members of a document's row; `undefined` if the partial filter leaves it out. They take no share of the memory for
- * decoding: the write has shown that they fit, and a writer that waits for the packer may hold that memory.
+ * The document of a row; `undefined` if the partial filter leaves it out. It takes no share of the memory for decoding:
+ * its write has shown that it fits, and a writer that waits for the packer may hold that memory.
  */
-export function heldMembers(
+export function heldDocument(
   { partial }: Index,
   names: MemberNames | "all",
   { key, value }: Pick<Entry, "key" | "value">,
   turns: Turns,
-): Promise<AnyDocument | undefined> {
-  const held = (members: AnyDocument): AnyDocument | undefined =>
-    partial?.matches(members) === false ? undefined : members;
-  return withIndexedMembers(
-    storedDocument(key, value),
-    names,
-    { turns, decoding: undefined },
-    held,
+): Promise<HeldDocument | undefined> {
+  const stored = storedDocument(key, value);
+  return withIndexedMembers(stored, names, { turns, decoding: undefined }, (members) =>
+    partial?.matches(members) === false ? undefined : { idKey: keyOfRow(key), members, stored },
   );
 }
 
@@ -95,12 +103,53 @@ export function pendingRange(space: number): KeyInterval {
   return rowRange(space, PENDING, BEHIND_PENDING);
 }
 
-/** @param unique 16 bytes that no other write has. */
-export function pendingKey(space: number, unique: Uint8Array): Uint8Array {
-  const key = new Uint8Array(SPACE_BYTES + PENDING.length + unique.length);
-  key.set(rowKey(space, PENDING));
-  key.set(unique, SPACE_BYTES + PENDING.length);
+/** Some documents, and their encoded bytes. */
+export interface Amount {
+  readonly documents: number;
+  readonly bytes: number;
+}
+
+/** The key of a new pending row. It tells the leader what the row adds to the backlog, without a read. */
+export function pendingKey(
+  space: number,
+  {
+    timeMs,
+    count,
+    origin,
+  }: { readonly timeMs: number; readonly count: number; readonly origin: number },
+  { documents, bytes }: Amount,
+): Uint8Array {
+  const key = new Uint8Array(PENDING_KEY_BYTES);
+  key.set(PENDING, SPACE_BYTES);
+  writeNumber(key, 0, SPACE_BYTES, space);
+  writeNumber(key, 6, 12, timeMs);
+  writeNumber(key, 12, 16, count);
+  writeNumber(key, 16, DOCUMENTS_AT, origin);
+  writeNumber(key, DOCUMENTS_AT, BYTES_AT, documents);
+  writeNumber(key, BYTES_AT, PENDING_KEY_BYTES, bytes);
   return key;
+}
+
+/** @param key One of `PENDING_KEY_BYTES` in the space of an index. */
+export function isPendingKey(key: Uint8Array): boolean {
+  return key[SPACE_BYTES] === PENDING[0] && key[SPACE_BYTES + 1] === PENDING[1];
+}
+
+/** What the row with this key had when it was written. */
+export function amountOf(key: Uint8Array): Amount {
+  const documents = readNumber(key, DOCUMENTS_AT, BYTES_AT);
+  return { documents, bytes: readNumber(key, BYTES_AT, PENDING_KEY_BYTES) };
+}
+
+function writeNumber(bytes: Uint8Array, from: number, to: number, number: number): void {
+  for (let at = to - 1, rest = number; at >= from; at--, rest = Math.floor(rest / 0x100))
+    bytes[at] = rest % 0x100;
+}
+
+function readNumber(bytes: Uint8Array, from: number, to: number): number {
+  let number = 0;
+  for (let at = from; at < to; at++) number = number * 0x100 + bytes[at]!;
+  return number;
 }
 
 export function encodeIdKeys(idKeys: readonly Uint8Array[]): Uint8Array {

@@ -1,0 +1,190 @@
+/** How much is pending in the packed indexes of the engine that evaluates writes, and the wait of writers when that is too much. */
+import { type Clock, KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { showValue } from "../../language/show-value.ts";
+import type { RowStore } from "../../rows/row-store.ts";
+import { spaceOfRow } from "../../rows/rows.ts";
+import {
+  type Amount,
+  PENDING_KEY_BYTES,
+  amountOf,
+  isPendingKey,
+  pendingKey,
+} from "./pending-rows.ts";
+
+/** Writers fill one slice while the packer packs another. More would only make queries slower. */
+const SLICES_MAX = 2;
+/** A writer gives up when the packer has failed for so long, or when it has itself waited for so long. */
+const FAILING_MS_MAX = 3000;
+const WAIT_MS_MAX = 60_000;
+
+/** The backlogs of the indexes that have a packer, and the source of keys for pending rows. */
+export class Backlogs {
+  readonly #rows: RowStore;
+  /** By the space of the index. */
+  readonly #backlogs = new Map<number, Backlog>();
+  #stopObserving: (() => void) | undefined;
+  /** What tells this engine's keys from those of all others. */
+  #origin: number | undefined;
+  #timeMs = 0;
+  #count = 0;
+
+  constructor(rows: RowStore) {
+    this.#rows = rows;
+  }
+
+  /** Of all indexes. A document counts once for each write that has listed it. */
+  get documentCount(): number {
+    let count = 0;
+    for (const backlog of this.#backlogs.values()) count += backlog.amount.documents;
+    return count;
+  }
+
+  of(space: number): Backlog | undefined {
+    return this.#backlogs.get(space);
+  }
+
+  /** From now on the backlog hears of each commit of a pending row, whether a write, a transaction or a decision makes it. */
+  add(space: number, backlog: Backlog): void {
+    this.#backlogs.set(space, backlog);
+    this.#stopObserving ??= this.#rows.transactions.observeWrites(PENDING_KEY_BYTES, (key) => {
+      if (isPendingKey(key)) this.#backlogs.get(spaceOfRow(key))?.add(amountOf(key));
+    });
+  }
+
+  remove(space: number): void {
+    this.#backlogs.get(space)?.release();
+    this.#backlogs.delete(space);
+    if (this.#backlogs.size > 0) return;
+    this.#stopObserving?.();
+    this.#stopObserving = undefined;
+  }
+
+  /** The keys of one engine rise, also if its clock goes back. */
+  newKey(space: number, amount: Amount): Uint8Array {
+    const { clock, uuids } = this.#rows;
+    // Not from `random`, which a test may have seeded alike in every process.
+    const origin = (this.#origin ??= Number.parseInt(uuids.next().slice(-12), 16));
+    const nowMs = Math.floor(clock.wallMs());
+    if (nowMs > this.#timeMs || ++this.#count === 2 ** 32)
+      [this.#timeMs, this.#count] = [Math.max(nowMs, this.#timeMs + 1), 0];
+    return pendingKey(space, { timeMs: this.#timeMs, count: this.#count, origin }, amount);
+  }
+}
+
+/** What is pending in one index. It is an estimate that each step of the packer corrects. */
+export class Backlog {
+  readonly #clock: Clock;
+  readonly #indexName: string;
+  readonly #slice: Amount;
+  readonly #onGrowth: () => void;
+  /** What the packer's latest snapshot had and it has not packed, and what was committed since. */
+  #counted: Amount = NOTHING;
+  #added: Amount = NOTHING;
+  #failure: { readonly error: KvsError; readonly sinceMs: number } | undefined;
+  /** Settles when the packer has ended a step. */
+  #step: PromiseWithResolvers<void> | undefined;
+  #isReleased = false;
+
+  constructor(clock: Clock, indexName: string, slice: Amount, onGrowth: () => void) {
+    this.#clock = clock;
+    this.#indexName = indexName;
+    this.#slice = slice;
+    this.#onGrowth = onGrowth;
+  }
+
+  get amount(): Amount {
+    return sum(this.#counted, this.#added);
+  }
+
+  /** Whether so many slices are pending. */
+  fills(slices: number): boolean {
+    const { documents, bytes } = this.amount;
+    return documents >= slices * this.#slice.documents || bytes >= slices * this.#slice.bytes;
+  }
+
+  add(amount: Amount): void {
+    this.#added = sum(this.#added, amount);
+    this.#onGrowth();
+  }
+
+  /** The packer takes a snapshot now. */
+  beginCount(): void {
+    [this.#counted, this.#added] = [this.amount, NOTHING];
+  }
+
+  /** So much of that snapshot is pending still. */
+  endCount(amount: Amount): void {
+    this.#counted = amount;
+  }
+
+  /** @param error Why the step has failed, if it has. */
+  endStep(error?: unknown): void {
+    const sinceMs = this.#failure?.sinceMs ?? this.#clock.monotonicMs();
+    this.#failure = isKvsError(error) ? { error, sinceMs } : undefined;
+    this.#step?.resolve();
+    this.#step = undefined;
+  }
+
+  /** Nobody packs any more, so nobody is to wait. */
+  release(): void {
+    this.#isReleased = true;
+    this.endStep();
+  }
+
+  /**
+   * Waits while too much is pending. The caller may hold locks of documents and its queue position: the packer needs neither.
+   *
+   * @throws {KvsError} `TXN_OVERLOADED` (retryable); `DISK_FULL`.
+   */
+  untilRoom(): Promise<void> | undefined {
+    return this.#isFull() ? this.#wait() : undefined;
+  }
+
+  #isFull(): boolean {
+    return !this.#isReleased && this.fills(SLICES_MAX);
+  }
+
+  async #wait(): Promise<void> {
+    const late = Promise.withResolvers<"late">();
+    const timer = this.#clock.schedule(WAIT_MS_MAX, () => late.resolve("late"));
+    try {
+      while (this.#isFull()) {
+        const { error, sinceMs = Infinity } = this.#failure ?? {};
+        if (this.#clock.monotonicMs() - sinceMs >= FAILING_MS_MAX) throw this.#refusal(error);
+        this.#step ??= Promise.withResolvers();
+        if ((await Promise.race([this.#step.promise, late.promise])) === "late")
+          throw this.#refusal(undefined);
+      }
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  #refusal(cause: KvsError | undefined): KvsError {
+    const why =
+      cause === undefined
+        ? `has made no room for ${WAIT_MS_MAX / 1000} s; write more slowly`
+        : `cannot pack them: ${withoutCode(cause)}`;
+    const message = `the index ${showValue(this.#indexName)} has ${this.amount.documents} pending documents, and ${why}`;
+    const details = { index: this.#indexName };
+    if (isKvsError(cause, "DISK_FULL", "WAL_DISK_FULL"))
+      return new KvsError(cause.code, message, {
+        outcome: "none",
+        retryable: cause.retryable,
+        details,
+        cause,
+      });
+    return new KvsError("TXN_OVERLOADED", message, {
+      outcome: "none",
+      retryable: true,
+      details,
+      cause,
+    });
+  }
+}
+
+const NOTHING: Amount = { documents: 0, bytes: 0 };
+
+function sum(left: Amount, right: Amount): Amount {
+  return { documents: left.documents + right.documents, bytes: left.bytes + right.bytes };
+}

@@ -1,0 +1,174 @@
+import type { MemberNames, Turns } from "@kvs/codec";
+import type { Entry, Mutation } from "@kvs/txn";
+import { keyOfRow, rowKey, rowRange } from "../../rows/rows.ts";
+import { behindKey } from "../../plans/range-reader.ts";
+import type { PackedIndex } from "./packed-view.ts";
+import type { CheckResult, HeldDocument, PackedDocument, PackedRows } from "./packing.ts";
+import {
+  type Amount,
+  type ReadRows,
+  amountOf,
+  decodeIdKeys,
+  decodedNames,
+  encodeIdKeys,
+  generationOf,
+  heldDocument,
+  nameOfKey,
+  packedRows,
+  pendingRange,
+  stateKey,
+} from "./pending-rows.ts";
+
+/** Documents for `Packing.pack`, and what is committed with its writes. */
+export interface Slice {
+  readonly documents: readonly PackedDocument[];
+  readonly mutations: readonly Mutation[];
+}
+
+export interface PendingSlice extends Slice {
+  /** What stays pending. */
+  readonly rest: Amount;
+}
+
+/** A packed index and its collection as of one moment, for the packer and for checks. */
+export class PackedSnapshot {
+  readonly #rows: ReadRows;
+  readonly #space: number;
+  readonly #index: PackedIndex;
+  readonly #turns: Turns;
+  readonly #names: MemberNames | "all";
+
+  /** @param space That of the collection. */
+  constructor(rows: ReadRows, space: number, index: PackedIndex, turns: Turns) {
+    this.#rows = rows;
+    this.#space = space;
+    this.#index = index;
+    this.#turns = turns;
+    this.#names = decodedNames(index);
+  }
+
+  async packedRows(): Promise<PackedRows> {
+    const { space } = this.#index;
+    return packedRows(this.#rows, space, generationOf(await this.#rows.read(stateKey(space))));
+  }
+
+  async documentOf(idKey: Uint8Array): Promise<PackedDocument & { readonly bytes: number }> {
+    const key = rowKey(this.#space, idKey);
+    const row = await this.#rows.read(key);
+    const held = row && (await this.#held({ key, value: row.value }));
+    const bytes = row?.value.length ?? 0;
+    return { idKey, members: held?.members, stored: held?.stored, bytes };
+  }
+
+  /** The documents of the oldest pending rows, and the deletion of these rows. A row that does not fit keeps its other ids. */
+  async pendingSlice(limit: Amount): Promise<PendingSlice> {
+    const documents = new Map<string, PackedDocument>();
+    const mutations: Mutation[] = [];
+    const rest = { documents: 0, bytes: 0 };
+    let bytes = 0;
+    // Rows count too: one document that is written again and again has many.
+    const hasRoom = (): boolean =>
+      Math.max(documents.size, mutations.length) < limit.documents && bytes < limit.bytes;
+    const take = async (key: Uint8Array, idKeys: readonly Uint8Array[]): Promise<boolean> => {
+      let count = 0;
+      for (; count < idKeys.length && hasRoom(); count++) {
+        const name = nameOfKey(idKeys[count]!);
+        if (documents.has(name)) continue;
+        const document = await this.documentOf(idKeys[count]!);
+        documents.set(name, document);
+        bytes += document.bytes;
+        await this.#turns.wait();
+      }
+      const others = idKeys.slice(count);
+      mutations.push(
+        others.length === 0
+          ? { type: "delete", key }
+          : { type: "put", key, value: encodeIdKeys(others) },
+      );
+      return others.length === 0;
+    };
+    for await (const batch of this.#rows.scan(pendingRange(this.#index.space))) {
+      for (let at = 0; at < batch.count; at++) {
+        const key = batch.key(at);
+        if (hasRoom() && (await take(key, decodeIdKeys(batch.value(at))))) continue;
+        const amount = amountOf(key);
+        rest.documents += amount.documents;
+        rest.bytes += amount.bytes;
+      }
+      await this.#turns.wait();
+    }
+    const names = [...documents.keys()].toSorted();
+    return { documents: names.map((name) => documents.get(name)!), mutations, rest };
+  }
+
+  /**
+   * The next documents of a build.
+   *
+   * @param after The id key of the last document that the build has done.
+   * @returns With the id key of the last row that was read, if there was one, and whether more may follow.
+   * @throws {KvsError} `INDEX_BAD_DOCUMENT`.
+   */
+  async buildSlice(
+    after: Uint8Array | undefined,
+    limit: Amount,
+  ): Promise<{ documents: HeldDocument[]; last: Uint8Array | undefined; isFull: boolean }> {
+    const range = rowRange(this.#space, undefined, undefined);
+    const gte = after === undefined ? range.gte : behindKey(rowKey(this.#space, after));
+    const documents: HeldDocument[] = [];
+    let [count, bytes] = [0, 0];
+    let last: Uint8Array | undefined;
+    for await (const batch of this.#rows.scan({ gte, lt: range.lt, limit: limit.documents })) {
+      for (let at = 0; at < batch.count; at++) {
+        const row = { key: batch.key(at), value: batch.value(at) };
+        const held = await this.#held(row);
+        if (held !== undefined) {
+          this.#index.packed.validate?.(held.members, held.stored);
+          documents.push(held);
+        }
+        last = keyOfRow(row.key);
+        bytes += row.value.length;
+        if (++count === limit.documents || bytes >= limit.bytes)
+          return { documents, last, isFull: true };
+        await this.#turns.wait();
+      }
+    }
+    return { documents, last, isFull: false };
+  }
+
+  /** Has the kind compare its rows with the documents that are not pending. */
+  async check(): Promise<CheckResult> {
+    const pending = new Set<string>();
+    for await (const batch of this.#rows.scan(pendingRange(this.#index.space))) {
+      for (let at = 0; at < batch.count; at++)
+        for (const idKey of decodeIdKeys(batch.value(at))) pending.add(nameOfKey(idKey));
+      await this.#turns.wait();
+    }
+    const isPending = (idKey: Uint8Array): boolean => pending.has(nameOfKey(idKey));
+    return this.#index.packed.check({
+      rows: await this.packedRows(),
+      turns: this.#turns,
+      documents: () => this.#documentsExcept(isPending),
+      isPending,
+    });
+  }
+
+  async *#documentsExcept(
+    isLeftOut: (idKey: Uint8Array) => boolean,
+  ): AsyncGenerator<readonly HeldDocument[], void, undefined> {
+    for await (const batch of this.#rows.scan(rowRange(this.#space, undefined, undefined))) {
+      const documents: HeldDocument[] = [];
+      for (let at = 0; at < batch.count; at++) {
+        const key = batch.key(at);
+        if (isLeftOut(keyOfRow(key))) continue;
+        const held = await this.#held({ key, value: batch.value(at) });
+        if (held !== undefined) documents.push(held);
+        await this.#turns.wait();
+      }
+      yield documents;
+    }
+  }
+
+  #held(row: Pick<Entry, "key" | "value">): ReturnType<typeof heldDocument> {
+    return heldDocument(this.#index, this.#names, row, this.#turns);
+  }
+}

@@ -1,0 +1,105 @@
+import { type AnyDocument, type MemberNames, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
+import type { Mutation, SecondaryWrites } from "@kvs/txn";
+import type { RowAccess } from "../../rows/row-access.ts";
+import { keyOfRow, storedDocument } from "../../rows/rows.ts";
+import type { DocumentChange } from "../../rows/write-parts.ts";
+import {
+  haveSameMembers,
+  indexedMembers,
+  namesOf,
+  withIndexedMembers,
+} from "../indexed-members.ts";
+import type { Backlogs } from "./backlog.ts";
+import type { PackedIndex } from "./packed-view.ts";
+import { decodedNames, encodeIdKeys } from "./pending-rows.ts";
+
+/** Of one pending row. The packer takes whole rows where it can. */
+const ROW_IDS_MAX = 256;
+/** Documents between two looks at the clock. */
+const SLICE_DOCUMENTS = 32;
+
+/** What one write adds to the packed indexes of its collection: rule 1 of packing.ts. Nothing is read or analyzed. */
+export class PendingWrites implements SecondaryWrites {
+  readonly keys: Uint8Array[];
+  readonly #rows: RowAccess;
+  readonly #backlogs: Backlogs;
+  readonly #others: SecondaryWrites | undefined;
+  readonly #mutations: Mutation[] = [];
+
+  /** @param others The entries of the collection's other indexes. */
+  constructor(rows: RowAccess, backlogs: Backlogs, others: SecondaryWrites | undefined) {
+    this.#rows = rows;
+    this.#backlogs = backlogs;
+    this.#others = others;
+    this.keys = others === undefined ? [] : [...others.keys];
+  }
+
+  /**
+   * Lists the documents whose members in the index change, once the index has room for them. Deletes do not wait: they
+   * are the remedy for a full disk, which stops the packer.
+   *
+   * @throws {KvsError} `INDEX_BAD_DOCUMENT`, `MEMORY_LIMIT`; as `Backlog.untilRoom`.
+   */
+  async list(index: PackedIndex, changes: readonly DocumentChange[]): Promise<void> {
+    const { budget } = this.#rows;
+    const [compared, decoded] = [namesOf([index]), decodedNames(index)];
+    let idKeys: Uint8Array[] = [];
+    let bytes = 0;
+    let hasPuts = false;
+    for (const [at, change] of changes.entries()) {
+      if (at % SLICE_DOCUMENTS === SLICE_DOCUMENTS - 1) await budget.wait();
+      if (change.type === "put") {
+        if (change.before !== undefined && (await this.#keepsMembers(change, compared))) continue;
+        const validating = this.#validate(index, change, decoded);
+        if (validating !== undefined) await validating;
+        bytes += change.value.length;
+        hasPuts = true;
+      }
+      if (idKeys.push(keyOfRow(change.key)) < ROW_IDS_MAX && bytes < index.packed.slice.bytes)
+        continue;
+      this.#addRow(index, idKeys, bytes);
+      [idKeys, bytes] = [[], 0];
+    }
+    this.#addRow(index, idKeys, bytes);
+    if (hasPuts) await this.#backlogs.of(index.space)?.untilRoom();
+  }
+
+  async mutations(): Promise<readonly Mutation[]> {
+    if (this.#others === undefined) return this.#mutations;
+    return this.#mutations.concat(await this.#others.mutations());
+  }
+
+  #keepsMembers(
+    { key, before, value }: DocumentChange & { readonly type: "put" },
+    names: MemberNames | "all",
+  ): Promise<boolean> {
+    const [was, is] = [storedDocument(key, before!), storedDocument(key, value)];
+    return haveSameMembers(was.data, is.data, names, this.#rows.budget);
+  }
+
+  /** A long document is decoded even if the kind refuses none, so that the packer never meets one that has no room in memory. */
+  #validate(
+    { packed, partial }: PackedIndex,
+    { key, value }: DocumentChange & { readonly type: "put" },
+    names: MemberNames | "all",
+  ): Promise<void> | undefined {
+    const isShort = value.length <= SHORT_DOCUMENT_BYTES;
+    if (isShort && packed.validate === undefined) return undefined;
+    const stored = storedDocument(key, value);
+    const validate = (members: AnyDocument): void => {
+      if (partial?.matches(members) !== false) packed.validate?.(members, stored);
+    };
+    const { budget: turns, sortSpace } = this.#rows;
+    if (!isShort)
+      return withIndexedMembers(stored, names, { turns, decoding: sortSpace.decoding }, validate);
+    validate(indexedMembers(stored, names));
+    return undefined;
+  }
+
+  #addRow({ space }: PackedIndex, idKeys: readonly Uint8Array[], bytes: number): void {
+    if (idKeys.length === 0) return;
+    const key = this.#backlogs.newKey(space, { documents: idKeys.length, bytes });
+    this.keys.push(key);
+    this.#mutations.push({ type: "put", key, value: encodeIdKeys(idKeys) });
+  }
+}
