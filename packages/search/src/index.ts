@@ -41,3 +41,10 @@ export type {
   TermCount,
   TopOptions,
 } from "./scoring/searcher.ts";
+export type { CheckReport, ExpectedDocuments, IndexProblem } from "./postings/check.ts";
+export type { InvertedIndexErrorCode } from "./postings/index-error.ts";
+export { InvertedIndex, type InvertedIndexOptions } from "./postings/inverted-index.ts";
+export type { WriteOptions } from "./postings/limits.ts";
+export { PageCache } from "./postings/page-cache.ts";
+export { PendingDocuments } from "./postings/pending-documents.ts";
+export { matches } from "./scoring/matches.ts";

@@ -1,0 +1,313 @@
+import { DocumentRecord } from "../postings/document-record.ts";
+import type { IndexState, SegmentView } from "../postings/index-state.ts";
+import type { Loader } from "../postings/loader.ts";
+import { PENDING_SEGMENT } from "../postings/manifest.ts";
+import type { StatisticsChange } from "../postings/statistics.ts";
+import { encodeText } from "../postings/term-key.ts";
+import { FieldScores } from "./bm25.ts";
+import { Dictionary } from "./dictionary.ts";
+import { clausesOf } from "./matches.ts";
+import { Planner } from "./planner.ts";
+import type { Query } from "./query.ts";
+import { NO_FLOOR, type Scorer } from "./scorers.ts";
+import type {
+  AllOptions,
+  Hit,
+  Match,
+  Rank,
+  SearchWork,
+  Searcher,
+  TermCount,
+  TopOptions,
+} from "./searcher.ts";
+import { termTestOf } from "./term-sets.ts";
+
+/** `all` gives so many matches at a time. */
+const BATCH_MATCHES = 512;
+
+/** Searches the segments one after the other, in the order of their documents. So a later match loses every tie. */
+export class IndexSearcher implements Searcher {
+  readonly documentCount: number;
+  readonly work: SearchWork;
+  readonly #loader: Loader;
+  readonly #state: IndexState;
+  readonly #views: readonly SegmentView[];
+  readonly #pendingStatistics: StatisticsChange | undefined;
+  readonly #dictionary: Dictionary;
+  readonly #planner: Planner;
+  readonly #scores = new Map<string, FieldScores>();
+
+  constructor(
+    loader: Loader,
+    state: IndexState,
+    views: readonly SegmentView[],
+    pendingStatistics: StatisticsChange | undefined,
+  ) {
+    this.documentCount = views.reduce(
+      (count, { info }) => count + info.size - info.deletedCount,
+      0,
+    );
+    this.work = loader.work;
+    this.#loader = loader;
+    this.#state = state;
+    this.#views = views;
+    this.#pendingStatistics = pendingStatistics;
+    const dictionary = (this.#dictionary = new Dictionary(loader, views));
+    this.#planner = new Planner({
+      loader,
+      views,
+      dictionary,
+      scoresOf: (field) => this.#scoresOf(field),
+    });
+  }
+
+  async #scoresOf(field: string): Promise<FieldScores> {
+    let scores = this.#scores.get(field);
+    if (scores === undefined) {
+      const name = encodeText(field);
+      const stored = await this.#state.statistics(this.#loader, name);
+      scores = new FieldScores(
+        this.#pendingStatistics?.applied(name, stored) ?? stored,
+        this.documentCount,
+      );
+      this.#scores.set(field, scores);
+    }
+    return scores;
+  }
+
+  async top(query: Query, { limit, after }: TopOptions): Promise<Hit[]> {
+    const plan = await this.#planner.plan(query, true);
+    if (limit < 1) return [];
+    const best = new BestMatches(limit);
+    for (const [at, view] of this.#views.entries()) {
+      const scorer = plan(at);
+      if (scorer === undefined) continue;
+      const ceiling = {
+        score: after?.score ?? Infinity,
+        ordinal: after ? await this.#ordinalAfter(at, after) : 0,
+      };
+      await this.#collect(view, scorer, best, ceiling);
+    }
+    const ranked = best.ranked();
+    const hits: Hit[] = [];
+    return this.#loader.run(() => {
+      while (hits.length < ranked.length) {
+        this.#loader.spend(16);
+        const { view, ordinal, score } = ranked[hits.length]!;
+        const record = this.#record(view, ordinal);
+        hits.push({ id: record.id, number: this.#numberOf(view, record), score });
+      }
+      return hits;
+    });
+  }
+
+  /** @param ceiling Matches with a higher score, or with that score and a lower ordinal, are left out. */
+  #collect(
+    view: SegmentView,
+    scorer: Scorer,
+    best: BestMatches,
+    ceiling: Omit<Candidate, "view" | "order">,
+  ): Promise<void> {
+    const loader = this.#loader;
+    const { deleted, info } = view;
+    let from = 0;
+    let end = 0;
+    let bound = 0;
+    /** Moves to the next window that may hold something of use. */
+    const nextWindow = (): boolean => {
+      for (; from < info.size; from = end) {
+        loader.spend(8);
+        end = Math.min(scorer.windowEnd(from), info.size);
+        bound = scorer.bound(end);
+        if (bound <= best.floor) continue;
+        scorer.demand(best.floor);
+        return true;
+      }
+      return false;
+    };
+    const offer = (ordinal: number): void => {
+      const score = Math.fround(scorer.score());
+      loader.work.documentsScored++;
+      if (score <= best.floor || score > ceiling.score) return;
+      if (score === ceiling.score && ordinal < ceiling.ordinal) return;
+      best.add(view, ordinal, score);
+      if (bound <= best.floor) from = end;
+      else scorer.demand(best.floor);
+    };
+    return loader.run(() => {
+      while (from < end || nextWindow()) {
+        loader.spend(2);
+        const ordinal = scorer.seek(from, end);
+        from = Math.min(ordinal + 1, end);
+        if (ordinal < end && deleted?.has(ordinal) !== true) offer(ordinal);
+      }
+    });
+  }
+
+  /** The first ordinal of a segment whose number is above that of a rank. */
+  async #ordinalAfter(at: number, { number }: Rank): Promise<number> {
+    const view = this.#views[at]!;
+    if (number >= view.info.endNumber) return view.info.size;
+    if (number < (this.#views[at - 1]?.info.endNumber ?? 0)) return 0;
+    let low = 0;
+    let high = view.info.size;
+    return this.#loader.run(() => {
+      while (low < high) {
+        const middle = (low + high) >> 1;
+        if (this.#numberOf(view, this.#record(view, middle)) > number) high = middle;
+        else low = middle + 1;
+      }
+      return low;
+    });
+  }
+
+  #record({ segment }: SegmentView, ordinal: number): DocumentRecord {
+    return new DocumentRecord(segment.record(this.#loader, ordinal));
+  }
+
+  #numberOf({ info }: SegmentView, { number }: DocumentRecord): number {
+    return info.id === PENDING_SEGMENT ? this.#state.nextNumber + number : number;
+  }
+
+  async count(query: Query, limit = Infinity): Promise<number> {
+    if (query.type === "all") return Math.min(this.documentCount, limit);
+    const plan = await this.#planner.plan(query, false);
+    let count = 0;
+    for (const [at, view] of this.#views.entries()) {
+      const scorer = count < limit ? plan(at) : undefined;
+      if (scorer !== undefined) await this.#visit(view, scorer, 0, () => ++count < limit);
+    }
+    return count;
+  }
+
+  async *all(query: Query, options: AllOptions = {}): AsyncGenerator<Match[], void, undefined> {
+    const plan = await this.#planner.plan(query, options.scores === true);
+    const names = (options.values ?? []).map(encodeText);
+    let batch: Match[] = [];
+    for (const [at, view] of this.#views.entries()) {
+      const scorer = plan(at);
+      if (scorer === undefined) continue;
+      const add = (ordinal: number): boolean => {
+        this.#loader.spend(16);
+        const record = this.#record(view, ordinal);
+        const values = names.map((name) => record.values(name));
+        const score = Math.fround(scorer.score());
+        if (options.scores === true) this.work.documentsScored++;
+        return (
+          batch.push({ id: record.id, number: this.#numberOf(view, record), score, values }) <
+          BATCH_MATCHES
+        );
+      };
+      for (let from = 0; from < view.info.size;) {
+        from = await this.#visit(view, scorer, from, add);
+        if (batch.length < BATCH_MATCHES) continue;
+        yield batch;
+        batch = [];
+      }
+    }
+    if (batch.length > 0) yield batch;
+  }
+
+  /**
+   * Visits the matches in a segment from an ordinal on, for as long as `visit` returns true. That runs within an attempt.
+   *
+   * @returns Where to go on.
+   */
+  #visit(
+    { deleted, info }: SegmentView,
+    scorer: Scorer,
+    first: number,
+    visit: (ordinal: number) => boolean,
+  ): Promise<number> {
+    let from = first;
+    return this.#loader.run(() => {
+      for (; from < info.size; from++) {
+        this.#loader.spend(2);
+        from = scorer.seek(from, info.size);
+        if (from < info.size && deleted?.has(from) !== true && !visit(from)) return from + 1;
+      }
+      return from;
+    });
+  }
+
+  complete(field: string, prefix: string, limit: number): Promise<TermCount[]> {
+    return this.#dictionary.complete(field, prefix, limit);
+  }
+
+  fields(prefix = ""): Promise<string[]> {
+    return this.#dictionary.fields(prefix);
+  }
+
+  async termsOf(root: Query): Promise<(field: string, term: string) => boolean> {
+    const tests = new Map<string, ((term: string) => boolean)[]>();
+    const queries = [root];
+    for (const query of queries) {
+      queries.push(
+        ...clausesOf(query.type === "boolean" ? { ...query, mustNot: undefined } : query),
+      );
+      if (!("field" in query) || query.type === "exists") continue;
+      const { field } = query;
+      const anyOf = (terms: readonly string[]): ((term: string) => boolean) =>
+        termTestOf({ type: "terms", field, terms });
+      const ofField = tests.get(field) ?? [];
+      tests.set(field, ofField);
+      if (query.type === "term") ofField.push(anyOf([query.term]));
+      else if (query.type === "phrase") ofField.push(anyOf(query.terms));
+      else if (query.type !== "fuzzy") ofField.push(termTestOf(query));
+      else ofField.push(anyOf((await this.#planner.similar(query)).map(({ term }) => term)));
+    }
+    return (field, term) => tests.get(field)?.some((test) => test(term)) ?? false;
+  }
+}
+
+interface Candidate {
+  readonly view: SegmentView;
+  readonly ordinal: number;
+  readonly score: number;
+  /** Counts the candidates as they were found. */
+  readonly order: number;
+}
+
+/** The best matches so far, in a heap whose root is the worst of them. */
+class BestMatches {
+  /** The score that a match must exceed to be added. */
+  floor = NO_FLOOR;
+  readonly #limit: number;
+  readonly #heap: Candidate[] = [];
+  #added = 0;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  add(view: SegmentView, ordinal: number, score: number): void {
+    const heap = this.#heap;
+    const candidate = { view, ordinal, score, order: this.#added++ };
+    let at = 0;
+    if (heap.length < this.#limit) {
+      for (
+        at = heap.length;
+        at > 0 && byRank(candidate, heap[(at - 1) >> 1]!) > 0;
+        at = (at - 1) >> 1
+      ) {
+        heap[at] = heap[(at - 1) >> 1]!;
+      }
+    } else {
+      for (let child = 1; child < heap.length; at = child, child = 2 * at + 1) {
+        if (child + 1 < heap.length && byRank(heap[child + 1]!, heap[child]!) > 0) child++;
+        if (byRank(heap[child]!, candidate) < 0) break;
+        heap[at] = heap[child]!;
+      }
+    }
+    heap[at] = candidate;
+    if (heap.length >= this.#limit) this.floor = heap[0]!.score;
+  }
+
+  ranked(): Candidate[] {
+    return this.#heap.toSorted(byRank);
+  }
+}
+
+function byRank(left: Candidate, right: Candidate): number {
+  return right.score - left.score || left.order - right.order;
+}

@@ -1,0 +1,79 @@
+import { unreachable } from "@kvs/env";
+import type { AnalyzedDocument, AnalyzedField } from "../postings/analyzed-document.ts";
+import { PhraseCounter } from "./phrase.ts";
+import type { BooleanQuery, PhraseQuery, Query } from "./query.ts";
+import { termTestOf } from "./term-sets.ts";
+
+/**
+ * Whether a search would find a document, without an index. A fuzzy query has no `maxExpansions` here, because that depends on the
+ * other documents. So a search may miss a document that this accepts, and under `mustNot` find one that this refuses.
+ */
+export function matches(query: Query, document: AnalyzedDocument): boolean {
+  if ("field" in query) {
+    const field = document.fields.find(({ name }) => name === query.field);
+    return field !== undefined && matchesField(query, field);
+  }
+  switch (query.type) {
+    case "all":
+      return true;
+    case "none":
+      return false;
+    case "boolean":
+      return matchesBoolean(query, document);
+    case "disMax":
+      return query.queries.some((clause) => matches(clause, document));
+    case "boost":
+    case "constant":
+      return matches(query.query, document);
+    default:
+      return unreachable(query, "query");
+  }
+}
+
+function matchesField(query: Extract<Query, { field: string }>, field: AnalyzedField): boolean {
+  if (query.type === "exists") return true;
+  if (query.type === "term") return field.terms.includes(query.term);
+  if (query.type === "phrase") return matchesPhrase(query, field);
+  return field.terms.some(termTestOf(query));
+}
+
+function matchesPhrase(query: PhraseQuery, { terms, positions }: AnalyzedField): boolean {
+  if (query.terms.length === 0 || !query.terms.every((term) => terms.includes(term))) return false;
+  if (query.terms.length === 1) return true;
+  if (positions === undefined) return false;
+  const counter = new PhraseCounter(query);
+  for (const [index, wanted] of query.terms.entries()) {
+    for (let at = terms.indexOf(wanted); at >= 0; at = terms.indexOf(wanted, at + 1)) {
+      counter.places[index]!.add(positions[at]!);
+    }
+  }
+  return counter.count() > 0;
+}
+
+function matchesBoolean(query: BooleanQuery, document: AnalyzedDocument): boolean {
+  const { must = [], filter = [], should = [], mustNot = [] } = query;
+  const test = (clause: Query): boolean => matches(clause, document);
+  const minimum = minimumOf(query);
+  if (!must.every(test) || !filter.every(test) || mustNot.some(test)) return false;
+  return minimum === 0 || should.filter(test).length >= minimum;
+}
+
+/** How many clauses of `should` must match. */
+export function minimumOf({
+  must = [],
+  filter = [],
+  minimumShouldMatch = 0,
+}: BooleanQuery): number {
+  return Math.max(minimumShouldMatch, must.length + filter.length === 0 ? 1 : 0);
+}
+
+/** The clauses of a query that combines others. */
+export function clausesOf(query: Query): readonly Query[] {
+  if (query.type === "boolean") {
+    return [query.must, query.should, query.filter, query.mustNot].flatMap(
+      (clauses) => clauses ?? [],
+    );
+  }
+  if (query.type === "disMax") return query.queries;
+  return "query" in query ? [query.query] : [];
+}

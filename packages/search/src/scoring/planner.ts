@@ -1,0 +1,258 @@
+import { assert, unreachable } from "@kvs/env";
+import { indexError } from "../postings/index-error.ts";
+import type { SegmentView } from "../postings/index-state.ts";
+import type { Loader } from "../postings/loader.ts";
+import { PostingsCursor } from "../postings/postings-cursor.ts";
+import { encodeText, fieldKey, termKeys } from "../postings/term-key.ts";
+import { Bm25, type FieldScores } from "./bm25.ts";
+import type { Dictionary, Ordinals, SimilarTerm, TermEntries } from "./dictionary.ts";
+import { clausesOf, minimumOf } from "./matches.ts";
+import { PhraseCounter, PhraseScorer } from "./phrase.ts";
+import type { BooleanQuery, FuzzyQuery, PhraseQuery, Query, TermSetQuery } from "./query.ts";
+import {
+  AllScorer,
+  AnyScorer,
+  ConstantScorer,
+  type Matcher,
+  type Scorer,
+  TermScorer,
+} from "./scorers.ts";
+
+/** The most leaves of a query. Each term of a phrase counts as one. */
+export const CLAUSES_MAX = 1024;
+const DEPTH_MAX = 256;
+/** The most terms that the fuzzy clauses of a query may stand for together, since each is scored by itself. */
+const FUZZY_TERMS_MAX = 16_384;
+/** Greater boosts count as this one, so that no sum of scores overflows a 32-bit float. */
+const BOOST_MAX = 1e30;
+const UNSCORED = new Bm25(0, new Float32Array(256));
+
+/** Makes the scorer of a query for the segment with this index, or `undefined` if nothing can match there. It reads no row. */
+export type Plan = (segment: number) => Scorer | undefined;
+
+export interface PlannerSources {
+  readonly loader: Loader;
+  readonly views: readonly SegmentView[];
+  readonly dictionary: Dictionary;
+  scoresOf(field: string): Promise<FieldScores>;
+}
+
+/**
+ * Looks up the terms of queries and their statistics. A clause that stands for many terms is expanded once, however often it is
+ * planned: a search may ask for hits, then for more hits, and then for a count.
+ *
+ * A `boost` is the factor of all scores of a clause. If it is 0, nothing is read that only scores need.
+ */
+export class Planner {
+  readonly #sources: PlannerSources;
+  readonly #expanded = new WeakMap<TermSetQuery, readonly Ordinals[]>();
+  readonly #similar = new WeakMap<FuzzyQuery, readonly SimilarTerm[]>();
+  #fuzzyTerms = 0;
+
+  constructor(sources: PlannerSources) {
+    this.#sources = sources;
+  }
+
+  plan(query: Query, isScored: boolean): Promise<Plan> {
+    checkSize(query);
+    this.#fuzzyTerms = 0;
+    return this.#plan(query, isScored ? 1 : 0);
+  }
+
+  async similar(query: FuzzyQuery): Promise<readonly SimilarTerm[]> {
+    const terms = this.#similar.get(query) ?? (await this.#sources.dictionary.similar(query));
+    this.#similar.set(query, terms);
+    return terms;
+  }
+
+  async #plan(query: Query, boost: number): Promise<Plan> {
+    if ("field" in query) return this.#leaf(query, boost);
+    switch (query.type) {
+      case "all":
+        return (at) =>
+          new ConstantScorer(
+            { cost: this.#sources.views[at]!.info.size, seek: (target) => target },
+            boost,
+          );
+      case "none":
+        return () => undefined;
+      case "boolean":
+        return this.#boolean(query, boost);
+      case "disMax":
+        return anyOf(await this.#planEach(query.queries, boost), 1, query.tieBreaker ?? 0);
+      case "boost":
+        return this.#plan(query.query, boosted(boost, query.boost));
+      case "constant": {
+        const plan = await this.#plan(query.query, 0);
+        return (at) => constant(plan(at), boosted(boost, query.score));
+      }
+      default:
+        return unreachable(query, "query");
+    }
+  }
+
+  async #planEach(queries: readonly Query[] | undefined, boost: number): Promise<Plan[]> {
+    const plans: Plan[] = [];
+    for (const query of queries ?? []) plans.push(await this.#plan(query, boost));
+    return plans;
+  }
+
+  async #boolean(query: BooleanQuery, boost: number): Promise<Plan> {
+    const minimum = minimumOf(query);
+    const required = [
+      ...(await this.#planEach(query.must, boost)),
+      ...(await this.#planEach(query.filter, 0)),
+    ];
+    const needsShould = minimum > 0 || boost > 0;
+    const clauses = minimum > 1 ? query.should : query.should?.flatMap(alternativesOf);
+    const should = anyOf(
+      needsShould ? await this.#planEach(clauses, boost) : [],
+      Math.max(1, minimum),
+      1,
+    );
+    const mustNot = anyOf(await this.#planEach(query.mustNot, 0), 1, 1);
+    if (minimum > 0) required.push(should);
+    return (at) => {
+      const scorers = scorersOf(required, at);
+      if (scorers.length < required.length) return undefined;
+      const optional = minimum > 0 ? undefined : should(at);
+      const excluded = mustNot(at);
+      if (scorers.length === 1 && optional === undefined && excluded === undefined)
+        return scorers[0];
+      return new AllScorer(scorers, optional, excluded);
+    };
+  }
+
+  async #leaf(query: Extract<Query, { field: string }>, boost: number): Promise<Plan> {
+    const { dictionary } = this.#sources;
+    if (query.type === "term") return this.#term(query.field, query.term, boost);
+    if (query.type === "phrase") return this.#phrase(query, boost);
+    if (query.type === "fuzzy") return this.#fuzzy(query, boost);
+    if (query.type === "exists") {
+      const entries = await dictionary.find(fieldKey(query.field));
+      return (at) => constant(this.#postings(entries, at), boost);
+    }
+    const found = this.#expanded.get(query) ?? (await dictionary.expand(query));
+    this.#expanded.set(query, found);
+    return (at) => constant(found[at]!.matcher(), boost);
+  }
+
+  async #term(field: string, term: string, boost: number): Promise<Plan> {
+    const entries = await this.#sources.dictionary.find(termKeys(field) + encodeText(term));
+    return this.#scored(entries, await this.#bm25(field, [entries], boost));
+  }
+
+  async #phrase(query: PhraseQuery, boost: number): Promise<Plan> {
+    const { field, terms } = query;
+    if (terms.length === 0) return () => undefined;
+    if (terms.length === 1) return this.#term(field, terms[0]!, boost);
+    const found: TermEntries[] = [];
+    for (const term of terms)
+      found.push(await this.#sources.dictionary.find(termKeys(field) + encodeText(term)));
+    const bm25 = await this.#bm25(field, found, boost);
+    const counter = new PhraseCounter(query);
+    return (at) => {
+      if (found.some((entries) => entries[at] === undefined)) return undefined;
+      return new PhraseScorer(
+        found.map((entries) => this.#postings(entries, at)!),
+        counter,
+        bm25,
+      );
+    };
+  }
+
+  /** A misspelling is rarer than the word, and would score more by its own frequency. So all terms take the highest one. */
+  async #fuzzy(query: FuzzyQuery, boost: number): Promise<Plan> {
+    const terms = await this.similar(query);
+    if ((this.#fuzzyTerms += terms.length) > FUZZY_TERMS_MAX) {
+      const message =
+        `the fuzzy terms of the search match more than ${FUZZY_TERMS_MAX} terms of the index together; ` +
+        "lower maxExpansions, or search for fewer words or in fewer fields";
+      throw indexError("SEARCH_TOO_MANY_TERMS", message, { limit: FUZZY_TERMS_MAX });
+    }
+    const scores = await this.#sources.scoresOf(query.field);
+    const idf = scores.idf(terms.reduce((most, { count }) => Math.max(most, count), 0));
+    const plans = terms.map(({ entries, similarity }) =>
+      this.#scored(entries, scores.score(boost * Math.max(0, similarity), idf)),
+    );
+    return anyOf(plans, 1, 1);
+  }
+
+  async #bm25(field: string, terms: readonly TermEntries[], boost: number): Promise<Bm25> {
+    if (boost === 0 || terms[0]!.every((entry) => entry === undefined)) return UNSCORED;
+    const scores = await this.#sources.scoresOf(field);
+    let idf = 0;
+    for (const entries of terms) idf += scores.idf(await this.#sources.dictionary.count(entries));
+    return scores.score(boost, idf);
+  }
+
+  #scored(entries: TermEntries, bm25: Bm25): Plan {
+    return (at) => {
+      const postings = this.#postings(entries, at);
+      return bm25.weight === 0 ? constant(postings, 0) : postings && new TermScorer(postings, bm25);
+    };
+  }
+
+  #postings(entries: TermEntries, at: number): PostingsCursor | undefined {
+    const { loader, views } = this.#sources;
+    const entry = entries[at];
+    return entry && new PostingsCursor(loader, views[at]!.segment).open(entry);
+  }
+}
+
+function boosted(boost: number, factor: number): number {
+  assert(factor >= 0, "a boost or a constant score is at least 0");
+  return Math.min(boost * Math.min(factor, BOOST_MAX), BOOST_MAX);
+}
+
+function constant(matcher: Matcher | undefined, score: number): Scorer | undefined {
+  return matcher && new ConstantScorer(matcher, score);
+}
+
+function anyOf(plans: readonly Plan[], minimum: number, share: number): Plan {
+  return (at) => {
+    const scorers = scorersOf(plans, at);
+    if (scorers.length < minimum) return undefined;
+    return scorers.length === 1 ? scorers[0] : new AnyScorer(scorers, minimum, share);
+  };
+}
+
+function scorersOf(plans: readonly Plan[], at: number): Scorer[] {
+  const scorers: Scorer[] = [];
+  for (const plan of plans) {
+    const scorer = plan(at);
+    if (scorer !== undefined) scorers.push(scorer);
+  }
+  return scorers;
+}
+
+/** The clauses whose sum a query is. In one flat list, more of them can be found not to be essential. */
+function alternativesOf(query: Query): readonly Query[] {
+  if (query.type === "boost") {
+    return alternativesOf(query.query).map((clause) => ({ ...query, query: clause }));
+  }
+  if (query.type !== "boolean") return [query];
+  const { should = [] } = query;
+  const isSum = minimumOf(query) === 1 && clausesOf(query).length === should.length;
+  return isSum ? should.flatMap(alternativesOf) : [query];
+}
+
+function checkSize(root: Query): void {
+  let leaves = 0;
+  const visit = (query: Query, depth: number): void => {
+    const clauses = clausesOf(query);
+    if (clauses.length === 0) leaves += query.type === "phrase" ? query.terms.length : 1;
+    if (leaves > CLAUSES_MAX) {
+      const message =
+        `the search has more than ${CLAUSES_MAX} clauses, where each word counts once for each field; ` +
+        "search for fewer words, or in fewer fields";
+      throw indexError("SEARCH_TOO_MANY_CLAUSES", message, { limit: CLAUSES_MAX });
+    }
+    if (depth > DEPTH_MAX) {
+      const message = `the clauses of the search are nested more than ${DEPTH_MAX} deep; nest them less`;
+      throw indexError("SEARCH_TOO_MANY_CLAUSES", message, { limit: DEPTH_MAX });
+    }
+    for (const clause of clauses) visit(clause, depth + 1);
+  };
+  visit(root, 0);
+}
