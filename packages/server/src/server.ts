@@ -19,6 +19,7 @@ import {
 import {
   ServerMetrics,
   addClusterMetrics,
+  addIndexMetrics,
   addTransactionMetrics,
 } from "./observe/server-metrics.ts";
 import { addBackupMetrics, reportBackup } from "./observe/backup-health.ts";
@@ -289,6 +290,9 @@ export class Server extends ManyFields implements AsyncDisposable {
     }
     if (databases.transactionFigures !== undefined) {
       addTransactionMetrics(this.#metrics.registry, () => databases.transactionFigures!());
+    }
+    if (databases.pendingDocuments !== undefined) {
+      addIndexMetrics(this.#metrics.registry, () => databases.pendingDocuments!());
     }
   }
 

@@ -174,6 +174,8 @@ export interface DatabaseProvider {
   open(name: string): Promise<HostedDatabase>;
   /** Statistics of the transactions of all its databases, if available. */
   transactionFigures?(): TransactionFigures;
+  /** The documents that its search and vector indexes have yet to pack. Only a node that writes counts them. */
+  pendingDocuments?(): number;
   /** The waits for locks in all its databases. Without it, the list of operations shows none. */
   lockWaits?(): readonly HostedLockWait[];
   /** Without it, the times of a gateway are those of the wall clock. */

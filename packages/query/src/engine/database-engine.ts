@@ -209,6 +209,11 @@ export class DatabaseEngine implements DatabaseProvider {
     return this.#transactions.stats();
   }
 
+  /** As `DatabaseProvider.pendingDocuments`. */
+  pendingDocuments(): number {
+    return this.#spaces.catalogs.backlogs.documentCount;
+  }
+
   /** As `DatabaseProvider.lockWaits`. */
   lockWaits(): readonly HostedLockWait[] {
     return this.#transactions.lockWaits();

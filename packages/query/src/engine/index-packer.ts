@@ -214,7 +214,8 @@ export class IndexPacker {
         random: rows.random,
         hasTinyLimits: this.#hasTinyLimits,
         collection: new CollectionView(space, view, catalogs),
-        shared: (key, make) => catalogs.pending.shared(key, make),
+        isBuilding: index.state === "building" && !this.#isWalked,
+        shared: catalogs.pending.shared,
         membersOf: async (idKey) => (await snapshot.documentOf(idKey)).members,
       };
       return await body({ snapshot, context });

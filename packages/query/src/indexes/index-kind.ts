@@ -12,6 +12,7 @@
  *    ask for it. The client, the MongoDB gateway and the parser of filters read that row.
  * 2. Write an `IndexKind` in a folder beside `ordered/` and `text/`. If its keys are values in their order, followed by the
  *    id, then `IndexKeys` writes its entries, `PlanSearch` finds its bounds, and the costs and readers in plans/ serve it.
+ *    If a row must hold many documents, give its indexes a `Packing` (packed/packing.ts) in place of entries.
  * 3. List it in `INDEX_KINDS`, and give it the next format number (codec's data-format.ts) as its `feature`.
  *
  * Every kind keeps these rules:

@@ -310,10 +310,12 @@ describe("when two slices are pending", () => {
       const writes = tagged(16, "red", 100).map((document) => things.insert(document));
       await sleep(environment.clock, 10_000);
       expect(await things.count()).toBe(2 * SLICE - 1);
+      expect(opened.engine.pendingDocuments()).toBe(2 * SLICE + 1);
       packer.release();
 
       expect(await Promise.all(writes)).toHaveLength(16);
       await untilPacked(opened);
+      expect(opened.engine.pendingDocuments()).toBe(0);
     }));
 
   test("a writer that holds its lock does not keep another index from being built", () =>

@@ -185,6 +185,13 @@ export function lagOf({ members, commitIndex }: ClusterStatus): number {
   return Math.max(0, ...lags);
 }
 
+/** Adds the metric of search and vector indexes. */
+export function addIndexMetrics(registry: Metrics, pendingDocuments: () => number): void {
+  const help =
+    "Written documents that search and vector indexes have yet to pack; 0 on a node that does not lead.";
+  registry.gauge("kvs_index_pending_documents", help, pendingDocuments);
+}
+
 /** Adds metrics of transactions, both those of clients and those of this process. */
 export function addTransactionMetrics(registry: Metrics, figures: () => TransactionFigures): void {
   registry.gauge("kvs_transactions", "Transactions that are open.", () => figures().open);

@@ -318,6 +318,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return this.#deps.replica.engine.transactionFigures();
   }
 
+  pendingDocuments(): number {
+    return this.#deps.replica.engine.pendingDocuments();
+  }
+
   storageFigures(): StorageFigures {
     return { store: this.store.stats(), raftLog: this.#deps.log.stats() };
   }

@@ -7,7 +7,7 @@ import type { CollectionView } from "../../plans/collection-view.ts";
 import { keyOfRow, rowKey, rowRange, storedDocument } from "../../rows/rows.ts";
 import type { Index } from "../index-kind.ts";
 import { indexedMembers } from "../indexed-members.ts";
-import type { PackedRows, Packing } from "./packing.ts";
+import type { PackedRows, Packing, Shared } from "./packing.ts";
 import type { PendingDocuments } from "./pending-documents.ts";
 import { decodedNames, packedRows } from "./pending-rows.ts";
 
@@ -21,8 +21,7 @@ export interface PackedView<Derived> {
   readonly pending: PendingDocuments<Derived>;
   /** A document at the same moment, with a transaction's own writes. Only `PackedQuery.matches` notes this read. */
   documentOf(idKey: Uint8Array): StoredDocument | undefined | Promise<StoredDocument | undefined>;
-  /** As `PackContext.shared`. */
-  shared<T>(key: string, make: () => T): T;
+  readonly shared: Shared;
 }
 
 export interface PackedQuery {
@@ -64,7 +63,7 @@ export async function openPacked<Derived>(
   return {
     rows: packedRows(rows, index.space, pending.generation),
     pending,
-    shared: (key, make) => view.catalogs.pending.shared(key, make),
+    shared: view.catalogs.pending.shared,
     documentOf: (idKey) => {
       const key = rowKey(space, idKey);
       const found = rows.read(key);

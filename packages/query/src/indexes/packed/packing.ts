@@ -43,7 +43,11 @@ export interface Packing<Derived = unknown> {
   validate?(members: AnyDocument, stored: StoredDocument): void;
 
   /** Its result is cached and shared by queries, which must not change it. `undefined`: the index holds nothing of it. */
-  derive(document: HeldDocument, turns: Turns): Derived | undefined | Promise<Derived | undefined>;
+  derive(
+    document: HeldDocument,
+    turns: Turns,
+    shared: Shared,
+  ): Derived | undefined | Promise<Derived | undefined>;
 
   /** About the memory of what `derive` gave, in bytes. */
   sizeOf(derived: Derived): number;
@@ -110,6 +114,9 @@ export type PackedWrite =
   | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: "delete"; readonly key: Uint8Array };
 
+/** Gives what all indexes and queries of one engine share under a key, such as a cache. The first call makes it. */
+export type Shared = <T>(key: string, make: () => T) => T;
+
 /** One step of the packer. */
 export interface PackContext {
   readonly rows: PackedRows;
@@ -120,8 +127,9 @@ export interface PackContext {
   readonly hasTinyLimits: boolean;
   /** The documents at the moment of `rows`, whatever the partial filter says. A build has not validated those ahead of it. */
   readonly collection: CollectionView;
-  /** What all indexes and queries of this engine share under a key, such as a cache. The first call makes it. */
-  shared<T>(key: string, make: () => T): T;
+  /** True while a build has documents ahead of it. */
+  readonly isBuilding: boolean;
+  readonly shared: Shared;
   /** As `PackedDocument.members`, at the moment of `rows`. For a pending id, this is not what is packed. */
   membersOf(idKey: Uint8Array): Promise<AnyDocument | undefined>;
 }

@@ -15,6 +15,7 @@ import type { Timestamp } from "@kvs/txn";
 import { showValue } from "../../language/show-value.ts";
 import { keyOfRow, rowKey } from "../../rows/rows.ts";
 import type { PackedIndex } from "./packed-view.ts";
+import type { Shared } from "./packing.ts";
 import {
   type PendingRow,
   type ReadRows,
@@ -97,7 +98,7 @@ export class PendingCache {
     const make = async (): Promise<PendingSet> => {
       if (cached[slot]?.isOf(generation, pendingRows) === true) return cached[slot];
       const earlier = [cached[slot], cached[slot === "own" ? "committed" : "own"]];
-      const set = await new SetMaker(source, generation, earlier).make(pendingRows);
+      const set = await new SetMaker(source, generation, earlier, this.shared).make(pendingRows);
       // A transaction with an old snapshot must not push out what all other queries need.
       if (slot === "own" || generation >= (cached.committed?.generation ?? 0))
         this.#keep(index.space, cached, slot, set);
@@ -110,11 +111,10 @@ export class PendingCache {
     return set as PendingDocuments<Derived>;
   }
 
-  /** As `PackContext.shared`. */
-  shared<T>(key: string, make: () => T): T {
+  readonly shared: Shared = <T>(key: string, make: () => T): T => {
     if (!this.#shared.has(key)) this.#shared.set(key, make());
     return this.#shared.get(key) as T;
-  }
+  };
 
   #setsOf(space: number): CachedSets {
     let cached = this.#indexes.get(space);
@@ -202,6 +202,7 @@ class PendingSet implements PendingDocuments<unknown> {
 /** Makes one set, with all that earlier sets can give. */
 class SetMaker<Derived> {
   readonly #source: PendingSource<Derived>;
+  readonly #shared: Shared;
   readonly #set: PendingSet;
   readonly #earlier: readonly PendingSet[];
   /** The earlier set to which rule 2 applies. */
@@ -216,7 +217,9 @@ class SetMaker<Derived> {
     source: PendingSource<Derived>,
     generation: number,
     earlier: readonly (PendingSet | undefined)[],
+    shared: Shared,
   ) {
+    this.#shared = shared;
     this.#source = source;
     this.#set = new PendingSet(generation);
     this.#earlier = earlier.filter((set) => set !== undefined);
@@ -281,7 +284,7 @@ class SetMaker<Derived> {
       if (ids.get(name)?.version === version) return ids.get(name)!;
     const idKey = keyOfRow(key); // a view of the listed key would keep a whole batch of rows
     const held = row && (await heldDocument(index, this.#names, { key, value: row.value }, turns));
-    const derived = held && (await index.packed.derive(held, turns));
+    const derived = held && (await index.packed.derive(held, turns, this.#shared));
     const bytes = OVERHEAD_BYTES + (derived === undefined ? 0 : index.packed.sizeOf(derived));
     return { idKey, derived, version, bytes };
   }
