@@ -48,3 +48,21 @@ export type { WriteOptions } from "./postings/limits.ts";
 export { PageCache } from "./postings/page-cache.ts";
 export { PendingDocuments } from "./postings/pending-documents.ts";
 export { matches } from "./scoring/matches.ts";
+export type { Clause, GroupClause, LeafClause, RangeClause, WordClause } from "./syntax/clause.ts";
+export {
+  type LuceneSyntaxOptions,
+  type SyntaxErrorCode,
+  parseLuceneSyntax,
+} from "./syntax/lucene-syntax.ts";
+export { type QueryOptions, type QueryScope, queryOf } from "./syntax/query-of.ts";
+export { type SearchBoxOptions, parseSearchBox } from "./syntax/search-box.ts";
+export {
+  type Fuzziness,
+  type TextField,
+  type WordsOptions,
+  anyOf,
+  phraseQuery,
+  weighted,
+  wildcardQuery,
+  wordsQuery,
+} from "./syntax/text-queries.ts";

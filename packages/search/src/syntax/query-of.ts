@@ -1,0 +1,190 @@
+/** Analyzes a parsed query for the fields that it searches. */
+import { unreachable } from "@kvs/env";
+import type { Token } from "../analysis/analyzer.ts";
+import type { Query } from "../scoring/query.ts";
+import type { Clause, GroupClause, LeafClause, RangeClause, WordClause } from "./clause.ts";
+import {
+  type TextField,
+  allOf,
+  anyOf,
+  phraseQuery,
+  weighted,
+  wildcardQuery,
+  wordsOf,
+} from "./text-queries.ts";
+
+/** What the names in a query stand for. */
+export interface QueryScope {
+  /** The fields of text that a name stands for; those of `undefined` are the default. */
+  fieldsOf(name: string | undefined): readonly TextField[];
+  /** Compiles a regular expression that must match a whole term. Without it, such a clause matches nothing. */
+  regexpQuery?(field: string, pattern: string): Query;
+  /** What else a clause matches, such as the numbers of a range. */
+  otherQuery?(clause: LeafClause): Query | undefined;
+}
+
+export interface QueryOptions {
+  /** Whether all terms of a word such as "e-mail" must match, or any of them. */
+  readonly match: "all" | "any";
+  /** Whether a word also matches with typos: one from four characters on, and two from eight. Default: false. */
+  readonly typos?: boolean | undefined;
+  /** Words are left out once the query has about so many terms. Default: no limit. */
+  readonly termsMax?: number | undefined;
+}
+
+/** Few, because each is read from the index. The nearest are taken. */
+const TYPO_EXPANSIONS = 16;
+/** So that a word as it was typed counts more than a rarer one that only looks like it. */
+const TYPO_WEIGHT = 0.4;
+
+/** The query of a clause. A word must be in one of its fields, so different words may be in different fields. */
+export function queryOf(clause: Clause, scope: QueryScope, options: QueryOptions): Query {
+  return new Builder(scope, options).build(clause) ?? { type: "none" };
+}
+
+class Builder {
+  readonly #scope: QueryScope;
+  readonly #options: QueryOptions;
+  #termsLeft: number;
+  /** An excluded word is taken as it was typed. */
+  #exclusions = 0;
+
+  constructor(scope: QueryScope, options: QueryOptions) {
+    this.#scope = scope;
+    this.#options = options;
+    this.#termsLeft = options.termsMax ?? Infinity;
+  }
+
+  build(clause: Clause): Query | undefined {
+    if (clause.type === "all") return clause;
+    if (clause.type === "boost") return weighted(this.build(clause.clause), clause.boost);
+    if (clause.type === "group") return this.#group(clause);
+    const queries = this.#scope.fieldsOf(clause.field).map((field) => this.#leaf(clause, field));
+    return anyOf([...queries, this.#scope.otherQuery?.(clause)]);
+  }
+
+  #group(group: GroupClause): Query | undefined {
+    const built = (clauses: readonly Clause[]): Query[] =>
+      clauses.flatMap((clause) => this.build(clause) ?? []);
+    const must = built(group.must.filter((clause) => !this.#isStopWord(clause)));
+    const should = built([...group.should, ...group.must.filter((each) => this.#isStopWord(each))]);
+    this.#exclusions++;
+    const mustNot = built(group.mustNot);
+    this.#exclusions--;
+    if (mustNot.length === 0 && must.length === 0) return anyOf(should);
+    if (mustNot.length === 0 && should.length === 0) return allOf(must);
+    if (must.length + should.length > 0) return { type: "boolean", must, should, mustNot };
+    const hasOnlyExclusions = group.must.length + group.should.length === 0;
+    return hasOnlyExclusions ? { type: "boolean", must: [{ type: "all" }], mustNot } : undefined;
+  }
+
+  /** A word that one of its fields drops cannot be required: a document may have it in just that field. */
+  #isStopWord(clause: Clause): boolean {
+    if (clause.type !== "word") return false;
+    const fields = this.#scope.fieldsOf(clause.field);
+    return fields.some(({ analyzer }) => wordsOf(analyzer, clause.text).length === 0);
+  }
+
+  #leaf(clause: LeafClause, field: TextField): Query | undefined {
+    const { name, analyzer, weight } = field;
+    switch (clause.type) {
+      case "word":
+        return weighted(this.#word(clause, field), weight);
+      case "phrase":
+        return this.#phrase(field, clause.text, clause.slop);
+      case "fuzzy": {
+        const { maxEdits } = clause;
+        const term = analyzer.normalize(clause.text);
+        return inBothFields(field, (each) => ({ type: "fuzzy", field: each, term, maxEdits }));
+      }
+      case "wildcard":
+        return inBothFields(field, (each) =>
+          wildcardQuery({ name: each, analyzer }, clause.pattern),
+        );
+      case "regexp":
+        return weighted(this.#scope.regexpQuery?.(name, clause.pattern) ?? NONE, weight);
+      case "range":
+        return weighted(rangeQuery(field, clause), weight);
+      case "exists":
+        return { type: "exists", field: name };
+      default:
+        return unreachable(clause);
+    }
+  }
+
+  #phrase(field: TextField, text: string, slop: number): Query | undefined {
+    const words = wordsOf(field.analyzer, text);
+    const kept = words.slice(0, Math.max(this.#termsLeft, 0));
+    this.#termsLeft -= kept.length;
+    const end = kept.length === words.length ? text.length : (kept.at(-1)?.[0]!.end ?? 0);
+    return phraseQuery(field, text.slice(0, end).toWellFormed(), slop);
+  }
+
+  #word({ text, isPrefix }: WordClause, field: TextField): Query | undefined {
+    const words = wordsOf(field.analyzer, text);
+    const queries = words.map((tokens) =>
+      anyOf(tokens.map((each) => this.#term(each, text, field))),
+    );
+    if (isPrefix === true) {
+      // The beginning of a word may be a stop word: "the" of "theory".
+      const last = words.at(-1)?.[0];
+      const typed = last === undefined ? text : text.slice(last.start, last.end);
+      queries.push(anyOf([queries.pop(), this.#prefix(field, typed)]));
+    }
+    return this.#options.match === "all" || this.#exclusions > 0 ? allOf(queries) : anyOf(queries);
+  }
+
+  #term({ term, start, end }: Token, text: string, field: TextField): Query | undefined {
+    if (!this.#spend(1)) return undefined;
+    const exact: Query = { type: "term", field: field.name, term };
+    if (this.#options.typos !== true || this.#exclusions > 0) return exact;
+    const word = field.analyzer.normalize(text.slice(start, end).toWellFormed());
+    const maxEdits = /\d/u.test(word) ? 0 : Math.min(Math.floor(word.length / 4), 2);
+    if (maxEdits === 0 || !this.#spend(2)) return exact;
+    const typos = inBothFields({ ...field, weight: TYPO_WEIGHT }, (each) => ({
+      type: "fuzzy",
+      field: each,
+      term: word,
+      maxEdits,
+      maxExpansions: TYPO_EXPANSIONS,
+    }));
+    return anyOf([exact, typos]);
+  }
+
+  /** It is a range, because a range may cover any number of terms, and one letter begins many. */
+  #prefix(field: TextField, typed: string): Query | undefined {
+    const gte = field.analyzer.normalize(typed.toWellFormed());
+    if (!/[\p{L}\p{N}]/u.test(gte) || !this.#spend(2)) return undefined;
+    const lt = `${gte}\u{10FFFF}`;
+    return inBothFields({ ...field, weight: 1 }, (each) => ({
+      type: "range",
+      field: each,
+      gte,
+      lt,
+    }));
+  }
+
+  #spend(terms: number): boolean {
+    this.#termsLeft -= terms;
+    return this.#termsLeft >= 0;
+  }
+}
+
+const NONE: Query = { type: "none" };
+
+/** Looks for a pattern among the stems of a field and among its whole words. */
+function inBothFields(field: TextField, make: (name: string) => Query): Query {
+  const { name, unstemmed, weight } = field;
+  if (unstemmed === undefined) return weighted(make(name), weight);
+  return weighted({ type: "disMax", queries: [make(name), make(unstemmed)] }, weight);
+}
+
+function rangeQuery({ name, analyzer }: TextField, range: RangeClause): Query {
+  const { from, to } = range;
+  return {
+    type: "range",
+    field: name,
+    ...(from !== undefined && { [range.includesFrom ? "gte" : "gt"]: analyzer.normalize(from) }),
+    ...(to !== undefined && { [range.includesTo ? "lte" : "lt"]: analyzer.normalize(to) }),
+  };
+}
