@@ -68,7 +68,7 @@ test("each word may be in any field, and a word that one field drops is optional
 test("any text gives a query within the limit of terms", () => {
   const piece = fc.oneof(
     fc.constantFrom(...'wine w * " “ - OR | ( \\ \ud83d 東京 \0'.split(" "), " ", " "),
-    fc.string({ unit: "binary", maxLength: 3 }),
+    fc.integer({ min: 0, max: 0xffff }).map((code) => String.fromCharCode(code)),
   );
   const options = fc.record({
     match: fc.constantFrom("all", "any"),

@@ -1,25 +1,26 @@
 /**
  * Atlas Search's definition of an index, checked and compiled: which paths are indexed, and how.
  *
- * A path has up to four kinds of fields in the inverted index. The names of the fields are stored, so they never change.
+ * A path has these fields in the inverted index. Their names are stored, so they never change.
  *
  *   string:PATH          the terms of its strings, with positions
  *   multi:NAME:PATH      the same by another analyzer
  *   autocomplete:PATH    the beginnings, ends or parts of its words
+ *   words:FIELD          the words of one of the first two that differ from their stems, for prefixes and typos
  *   value:PATH           its tokens, numbers, dates, booleans, ids and nulls, as value keys
  */
-import { type DocumentValue } from "@kvs/codec";
+import { type DocumentValue, toPlain } from "@kvs/codec";
 import { isKvsError, withoutCode } from "@kvs/env";
-import { type Analyzer, analyzerOf } from "@kvs/search";
+import { type Analyzer, analyzerOf, autocompleteAnalyzers } from "@kvs/search";
+import { type Projection, parseProjection } from "../../language/projection/parse-projection.ts";
 import { showValue } from "../../language/show-value.ts";
 import { badDefinition } from "../index-error.ts";
 import { Options, type Refusal, adviceOf } from "./options.ts";
 
 /** How one path is indexed. */
 export interface Mapping {
-  readonly string?: TextMapping;
-  readonly multi?: ReadonlyMap<string, TextMapping>;
-  readonly autocomplete?: TextMapping;
+  /** Those of the types `string` and `autocomplete`, and of `multi`. */
+  readonly texts: readonly TextMapping[];
   readonly token?: { readonly isLowercase: boolean };
   /** The types other than strings whose values are indexed. */
   readonly values: ReadonlySet<ValueType>;
@@ -30,23 +31,30 @@ export interface Mapping {
 }
 
 export interface TextMapping {
+  /** Stands before the path in the name of its field: `string:`. */
+  readonly prefix: string;
+  readonly analyzerName: string;
   readonly analyzer: Analyzer;
   readonly searchAnalyzer: Analyzer;
   /** Longer strings are left out. */
   readonly charactersMax: number;
+  readonly isStemmed: boolean;
+  /** About how many times more terms a text gives than it has words. */
+  readonly cost: number;
 }
 
 export type ValueType = "number" | "date" | "boolean" | "objectId" | "uuid";
 
-/** What `returnStoredSource` gives of a document, beside its `_id`. */
-export interface StoredSource {
-  readonly isIncluded: boolean;
-  readonly paths: readonly string[];
-}
-
 export interface Mappings {
   readonly root: Mapping;
-  readonly storedSource: StoredSource | undefined;
+  /** Those that the definition names. */
+  readonly paths: readonly string[];
+  /** Whether documents can add paths. */
+  readonly isDynamic: boolean;
+  /** The highest `cost` of any text. */
+  readonly costMax: number;
+  /** What `returnStoredSource` gives of a document. */
+  readonly storedSource: Projection | undefined;
 }
 
 /** The most paths that a definition names, and that dynamic mappings find in one document. */
@@ -61,6 +69,17 @@ const UNSUPPORTED_TYPES = ["geo", "embeddedDocuments", "knnVector", "vector"];
 const STRING_OPTIONS =
   "type analyzer searchAnalyzer ignoreAbove indexOptions store norms similarity".split(" ");
 
+const STANDARD = "lucene.standard";
+const UNSTEMMED_ANALYZERS: ReadonlySet<string> = new Set(
+  "standard simple whitespace keyword".split(" ").map((name) => `lucene.${name}`),
+);
+/** Each of them analyzes every string of the field once more. */
+const MULTI_MAX = 16;
+/** Each character of a word gives up to so many terms. */
+const GRAM_CHARACTERS_MAX = 100;
+
+export const AUTOCOMPLETE = "autocomplete:";
+
 export const refuseDefinition: Refusal = (at, problem) =>
   badDefinition(at === "" ? problem : `at ${at}: ${problem}`);
 
@@ -74,11 +93,11 @@ export function compileMappings(definition: DocumentValue, analyzerVersion: numb
   if (options.objects("synonyms").length > 0) throw options.unsupported("synonyms", "synonyms");
   options.integer("numPartitions", 1, 4);
   const mappings = options.object("mappings") ?? options.missing("mappings");
-  const root = new MappingReader(options, analyzerVersion).document(
-    mappings.only(["dynamic", "fields"]),
-    0,
-  );
-  return { root: { values: new Set(), ...root }, storedSource: storedSourceOf(options) };
+  const reader = new MappingReader(options, analyzerVersion);
+  const members = reader.document(mappings.only(["dynamic", "fields"]), "");
+  const { paths, isDynamic, costMax } = reader;
+  const root = { texts: [], values: new Set<ValueType>(), ...members };
+  return { root, paths, isDynamic, costMax, storedSource: storedSourceOf(options) };
 }
 
 /** The mapping of a dotted path; `undefined` if the index leaves the path out. */
@@ -88,48 +107,56 @@ export function mappingAt(root: Mapping, path: string): Mapping | undefined {
   return mapping;
 }
 
-type Draft = { -readonly [Name in keyof Mapping]: Mapping[Name] } & { values: Set<ValueType> };
+type Draft = { -readonly [Name in keyof Mapping]: Mapping[Name] } & {
+  texts: TextMapping[];
+  values: Set<ValueType>;
+};
 
 class MappingReader {
+  readonly paths: string[] = [];
+  isDynamic = false;
+  costMax = 1;
   readonly #definition: Options;
   readonly #version: number;
   readonly #analyzers = new Map<string, Analyzer>();
-  readonly #text: TextMapping;
   readonly #typeSets = new Map<string, Mapping>();
   readonly #everyType: Mapping;
-  #paths = 0;
 
   constructor(definition: Options, version: number) {
     this.#definition = definition;
     this.#version = version;
-    const analyzer = this.#analyzer(definition, "analyzer") ?? this.#named("lucene.standard");
-    const searchAnalyzer = this.#analyzer(definition, "searchAnalyzer") ?? analyzer;
-    this.#text = { analyzer, searchAnalyzer, charactersMax: Infinity };
-    this.#everyType = recursive({ string: this.#text, values: new Set(VALUE_TYPES) });
+    // The first analyzer that is asked for has all custom ones checked.
+    this.#analyzer(definition, "analyzers", STANDARD);
+    const texts = [this.#text(definition, "string:")];
+    this.#everyType = recursive({ texts, values: new Set(VALUE_TYPES) });
     for (const typeSet of definition.objects("typeSets")) {
       const name = typeSet.only(["name", "types"]).text("name") ?? typeSet.missing("name");
-      const mapping = this.#field(typeSet.objects("types"), 0);
+      const mapping = this.#field(typeSet.objects("types"), "");
       if (mapping.fields !== undefined)
         throw typeSet.error("types", 'a typeSet cannot have the type "document"');
       this.#typeSets.set(name, recursive(mapping));
     }
   }
 
-  /** @param length That of the object's path, with the dot after it. */
-  document(options: Options, length: number): Pick<Mapping, "fields" | "dynamic"> {
+  /** @param prefix The object's path, with a dot after it. */
+  document(options: Options, prefix: string): Pick<Mapping, "fields" | "dynamic"> {
     const given = options.object("fields");
     const fields = new Map<string, Mapping>();
     for (const name of given?.names ?? []) {
+      const path = prefix + name;
       if (name === "" || name.startsWith("$"))
         throw given!.error(undefined, `${showValue(name)} cannot be the name of a field`);
+      if (path.length > PATH_CHARACTERS_MAX)
+        throw given!.error(undefined, `a path has more than ${PATH_CHARACTERS_MAX} characters`);
       if (name.includes("."))
         throw given!.error(name, 'a name has no dot; nest it in a field of the type "document"');
-      if (++this.#paths > PATHS_MAX) throw given!.error(name, `more than ${PATHS_MAX} fields`);
-      if (length + name.length > PATH_CHARACTERS_MAX)
-        throw given!.error(undefined, `a path has more than ${PATH_CHARACTERS_MAX} characters`);
-      fields.set(name, this.#field(given!.objects(name), length + name.length + 1));
+      if (this.paths.push(path) > PATHS_MAX)
+        throw given!.error(name, `the index has more than ${PATHS_MAX} fields`);
+      fields.set(name, this.#field(given!.objects(name), path));
     }
-    return { fields, dynamic: this.#dynamic(options) };
+    const dynamic = this.#dynamic(options);
+    this.isDynamic ||= dynamic !== undefined;
+    return { fields, dynamic };
   }
 
   #dynamic(options: Options): Mapping | undefined {
@@ -143,15 +170,18 @@ class MappingReader {
     throw dynamic.error("typeSet", `typeSets has no ${showValue(name)}`);
   }
 
-  #field(types: readonly Options[], length: number): Draft {
-    const mapping: Draft = { values: new Set() };
+  #field(types: readonly Options[], path: string): Draft {
+    const mapping: Draft = { texts: [], values: new Set() };
     const seen = new Set<string>();
     for (const options of types) {
       const type = options.text("type") ?? options.missing("type");
       if (seen.has(type)) throw options.error("type", `the field is ${showValue(type)} twice`);
       seen.add(type);
       if (type === "document")
-        Object.assign(mapping, this.document(options.only(["type", "dynamic", "fields"]), length));
+        Object.assign(
+          mapping,
+          this.document(options.only(["type", "dynamic", "fields"]), `${path}.`),
+        );
       else this.#addType(mapping, type, options);
     }
     return mapping;
@@ -160,11 +190,11 @@ class MappingReader {
   #addType(mapping: Draft, given: string, options: Options): void {
     const type = Object.hasOwn(FACET_TYPES, given) ? FACET_TYPES[given as "dateFacet"] : given;
     if (type === "string") {
-      mapping.string = this.#string(options.only([...STRING_OPTIONS, "multi"]));
+      mapping.texts.push(this.#string(options.only([...STRING_OPTIONS, "multi"]), "string:"));
       const multi = options.object("multi");
-      if (multi !== undefined) mapping.multi = this.#multi(multi);
+      if (multi !== undefined) mapping.texts.push(...this.#multi(multi));
     } else if (type === "autocomplete") {
-      mapping.autocomplete = this.#autocomplete(options);
+      mapping.texts.push(this.#autocomplete(options));
     } else if (type === "token") {
       options.only(given === "token" ? ["type", "normalizer"] : ["type"]);
       const isLowercase = options.choice("normalizer", ["none", "lowercase"]) === "lowercase";
@@ -176,7 +206,7 @@ class MappingReader {
     } else throw unknownType(type, options);
   }
 
-  #string(options: Options): TextMapping {
+  #string(options: Options, prefix: string): TextMapping {
     // The index always has positions, and highlights read the document.
     options.accept({
       indexOptions: ["docs", "freqs", "positions", "offsets"],
@@ -185,28 +215,34 @@ class MappingReader {
     if (options.choice("norms", ["include", "omit"]) === "omit")
       throw options.unsupported("norms", "scores without the lengths of fields");
     checkSimilarity(options);
-    const analyzer = this.#analyzer(options, "analyzer");
+    return this.#text(options, prefix);
+  }
+
+  /** A field that names its own analyzer does not take the index's `searchAnalyzer`. */
+  #text(options: Options, prefix: string): TextMapping {
+    const source = options.text("analyzer") === undefined ? this.#definition : options;
+    const analyzerName = source.text("analyzer") ?? STANDARD;
+    const searchName = options.text("searchAnalyzer") ?? source.text("searchAnalyzer");
     return {
-      analyzer: analyzer ?? this.#text.analyzer,
-      searchAnalyzer:
-        this.#analyzer(options, "searchAnalyzer") ?? analyzer ?? this.#text.searchAnalyzer,
+      prefix,
+      analyzerName,
+      analyzer: this.#analyzer(source, "analyzer", analyzerName),
+      searchAnalyzer: this.#analyzer(options, "searchAnalyzer", searchName ?? analyzerName),
       charactersMax: options.integer("ignoreAbove", 0) ?? Infinity,
+      isStemmed: analyzerName.startsWith("lucene.") && !UNSTEMMED_ANALYZERS.has(analyzerName),
+      cost: 1,
     };
   }
 
-  #multi(options: Options): Map<string, TextMapping> {
-    const multi = new Map<string, TextMapping>();
-    for (const name of options.names) {
-      if (!/^[^:]{1,32}$/u.test(name))
-        throw options.error(undefined, `a name has 1 to 32 characters and no colon`);
-      if (++this.#paths > PATHS_MAX) throw options.error(name, `more than ${PATHS_MAX} fields`);
-      const each = options
-        .object(name)!
-        .only(STRING_OPTIONS)
-        .accept({ type: ["string"] });
-      multi.set(name, this.#string(each));
-    }
-    return multi;
+  #multi(options: Options): TextMapping[] {
+    if (options.names.length > MULTI_MAX)
+      throw options.error(undefined, `a field has at most ${MULTI_MAX} further analyzers`);
+    return options.names.map((name) => {
+      if (!/^[^:]{1,64}$/u.test(name))
+        throw options.error(undefined, "a name has 1 to 64 characters and no colon");
+      const each = options.object(name)!.only(STRING_OPTIONS);
+      return this.#string(each.accept({ type: ["string"] }), `multi:${name}:`);
+    });
   }
 
   #autocomplete(options: Options): TextMapping {
@@ -223,32 +259,37 @@ class MappingReader {
     };
     if (grams.minGrams > grams.maxGrams)
       throw options.error("minGrams", `${grams.minGrams} is above maxGrams, ${grams.maxGrams}`);
-    const analyzer = this.#analyzer(options, "analyzer") ?? this.#named("lucene.standard");
-    return { analyzer, searchAnalyzer: analyzer, charactersMax: Infinity };
+    const analyzerName = options.text("analyzer") ?? STANDARD;
+    const base = this.#analyzer(options, "analyzer", analyzerName);
+    const { index, query } = autocompleteAnalyzers(base, grams);
+    const lengths = grams.maxGrams - grams.minGrams + 1;
+    const cost = grams.tokenization === "nGram" ? 6 * lengths : lengths;
+    this.costMax = Math.max(this.costMax, cost);
+    return {
+      prefix: AUTOCOMPLETE,
+      analyzerName,
+      analyzer: index,
+      searchAnalyzer: query,
+      charactersMax: Infinity,
+      isStemmed: false,
+      cost,
+    };
   }
 
-  #analyzer(options: Options, option: string): Analyzer | undefined {
-    const name = options.text(option);
+  /** @param option The one that an error names. */
+  #analyzer(options: Options, option: string, name: string): Analyzer {
+    const known = this.#analyzers.get(name);
+    if (known !== undefined) return known;
+    const analyzers = toPlain(this.#definition.value("analyzers") ?? []);
     try {
-      return name === undefined ? undefined : this.#named(name);
+      const analyzer = analyzerOf(name, this.#version, { analyzers });
+      this.#analyzers.set(name, analyzer);
+      return analyzer;
     } catch (error) {
       throw isKvsError(error) ? options.error(option, withoutCode(error)) : error;
     }
   }
-
-  #named(name: string): Analyzer {
-    let analyzer = this.#analyzers.get(name);
-    if (analyzer === undefined) {
-      void this.#definition;
-      analyzer = analyzerOf(name, this.#version);
-      this.#analyzers.set(name, analyzer);
-    }
-    return analyzer;
-  }
 }
-
-/** Each character of a word gives up to so many terms. */
-const GRAM_CHARACTERS_MAX = 100;
 
 /** Makes a mapping apply to the members of objects, too, at any depth. */
 function recursive(mapping: Draft): Mapping {
@@ -277,12 +318,13 @@ function checkSimilarity(options: Options): void {
   if (type !== "bm25") throw similarity!.unsupported("type", `the similarity ${showValue(type)}`);
 }
 
-function storedSourceOf(definition: Options): StoredSource | undefined {
+function storedSourceOf(definition: Options): Projection | undefined {
   const value = definition.value("storedSource") ?? false;
-  if (typeof value === "boolean") return value ? { isIncluded: false, paths: [] } : undefined;
+  if (typeof value === "boolean") return value ? parseProjection({}) : undefined;
   const options = definition.object("storedSource")!.only(["include", "exclude"]);
   const [name, other] = options.names;
   if (name === undefined || other !== undefined)
     throw options.error(undefined, "give either include or exclude");
-  return { isIncluded: name === "include", paths: options.texts(name)! };
+  const paths = options.texts(name)!.filter((path) => name === "include" || path !== "_id");
+  return parseProjection(new Map(paths.map((path) => [path, name === "include"])));
 }

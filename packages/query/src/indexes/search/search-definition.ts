@@ -109,7 +109,7 @@ function documentMapping(fields: readonly ShortField[], dynamic: boolean): Docum
 function checkWeights(weights: Options, root: Mapping): Record<string, number> {
   const checked = weights.names.toSorted().map((path): [string, number] => {
     const mapping = mappingAt(root, path);
-    if (path === EVERY_PATH || (mapping?.string ?? mapping?.autocomplete) === undefined)
+    if (path === EVERY_PATH || mapping?.texts[0] === undefined)
       throw weights.error(undefined, `${showValue(path)} is not a text field of the index`);
     return [path, weights.number(path, 0, WEIGHT_MAX)!];
   });

@@ -1,24 +1,160 @@
-import type { DocumentValue } from "@kvs/codec";
-import type { Index, IndexBase } from "../index-kind.ts";
+/** Joins the mappings of a search index, the inverted index of `@kvs/search`, and the packer. */
+import { type DocumentValue, type Turns, compareBytes, decodeValueKey } from "@kvs/codec";
+import {
+  type AnalyzedDocument,
+  type DocumentChange,
+  InvertedIndex,
+  PageCache,
+  PendingDocuments,
+  type Searcher,
+} from "@kvs/search";
+import { inTurns } from "../../language/filter/lookaround.ts";
+import { showValue } from "../../language/show-value.ts";
+import { refused } from "../index-keys.ts";
+import type { IndexBase, IndexLayout } from "../index-kind.ts";
+import type { PackedIndex, PackedView } from "../packed/packed-view.ts";
+import type {
+  CheckContext,
+  CheckResult,
+  PackContext,
+  PackedDocument,
+  Packing,
+} from "../packed/packing.ts";
 import { type Mappings, compileMappings } from "./mappings.ts";
+import { DocumentValues, analyze } from "./search-document.ts";
+import { weightsOf } from "./search-paths.ts";
 
 /** A compiled search index. */
-export interface SearchIndex extends Index {
+export interface SearchIndex extends PackedIndex<AnalyzedDocument> {
   readonly mappings: Mappings;
+  readonly weights: ReadonlyMap<string, number>;
+  /** It holds only caches. All search indexes of an engine share that of the pages. */
+  inverted(engine: Pick<PackContext, "shared">): InvertedIndex;
 }
 
+/** The terms of so much ordinary text take about 20 MB while they are packed. */
+const SLICE = { documents: 8192, bytes: 4 << 20 };
+/** About what a term with its position, and a field, take in memory. Frequent terms share their strings. */
+const TERM_BYTES = 32;
+const FIELD_BYTES = 256;
+const CHECK_CACHE_BYTES: number = 4 << 20;
+
 export function compileSearchIndex(base: IndexBase): SearchIndex {
-  const { definition, analyzerVersion } = base.definition;
+  const { definition, analyzerVersion, weights } = base.definition;
   const mappings = compileMappings(definition as DocumentValue, analyzerVersion!);
   const { root } = mappings;
+  const layout = { ...base, fields: [], isSparse: false };
+  let made: InvertedIndex | undefined;
+  const inverted: SearchIndex["inverted"] = (engine) =>
+    (made ??= new InvertedIndex({ cache: engine.shared("search pages", () => new PageCache()) }));
   return {
-    ...base,
-    fields: [],
-    isSparse: false,
+    ...layout,
     members: root.dynamic === undefined ? new Set(root.fields!.keys()) : "all",
     hasCostlyEntries: true,
     planner: undefined,
     entries: () => [],
+    packed: packingOf(layout, mappings, inverted),
     mappings,
+    weights: weightsOf(weights),
+    inverted,
   };
+}
+
+function packingOf(
+  layout: IndexLayout,
+  mappings: Mappings,
+  inverted: SearchIndex["inverted"],
+): Packing<AnalyzedDocument> {
+  const { root, costMax } = mappings;
+  return {
+    slice: { documents: SLICE.documents, bytes: Math.ceil(SLICE.bytes / costMax) },
+    validate(members) {
+      const { problem } = new DocumentValues(root, members);
+      if (problem !== undefined) throw refused(layout, members, problem, 2);
+    },
+    derive: ({ members }, turns) => inTurns(analyze(new DocumentValues(root, members)), turns),
+    sizeOf: ({ fields }) =>
+      fields.reduce((bytes, { terms }) => bytes + FIELD_BYTES + terms.length * TERM_BYTES, 0),
+    async pack(context, documents) {
+      const { rows, turns } = context;
+      const changes = await inTurns(changesOf(mappings, documents), turns);
+      return inverted(context).replace(rows, changes, turns, context);
+    },
+    maintain: (context) => inverted(context).maintain(context.rows, context.turns, context),
+    check: (context) => check(mappings, context),
+  };
+}
+
+/** Yields after about every few thousand characters. */
+function* changesOf(
+  { root }: Mappings,
+  documents: readonly PackedDocument[],
+): Generator<undefined, DocumentChange[], undefined> {
+  const changes: DocumentChange[] = [];
+  for (const { idKey, members } of documents) {
+    const values = members && new DocumentValues(root, members);
+    changes.push({ id: idKey, document: values && (yield* analyze(values)) });
+    if (changes.length % 16 === 0 || (values?.characters ?? 0) > 512) yield;
+  }
+  return changes;
+}
+
+async function check(mappings: Mappings, context: CheckContext): Promise<CheckResult> {
+  const { rows, turns } = context;
+  async function* documents(): AsyncGenerator<DocumentChange[]> {
+    for await (const some of context.documents()) yield inTurns(changesOf(mappings, some), turns);
+  }
+  const inverted = new InvertedIndex({ cache: new PageCache(CHECK_CACHE_BYTES) });
+  const { documentCount, problem } = await inverted.check(rows, turns, {
+    documents: documents(),
+    isPending: (id) => context.isPending(id),
+  });
+  const subject = problem?.id === undefined ? "" : ` ${showValue(decodeValueKey(problem.id))}`;
+  return { entryCount: documentCount, problem: problem && problem.text + subject };
+}
+
+/** What the queries of one set of pending documents share. */
+interface Memo {
+  pending?: Promise<PendingDocuments>;
+  fieldNames?: readonly string[];
+}
+
+/** Searches the packed and the pending documents together. */
+export async function openSearcher(
+  index: SearchIndex,
+  view: PackedView<AnalyzedDocument>,
+  turns: Turns,
+): Promise<Searcher> {
+  const pending = view.pending.idKeys.length === 0 ? undefined : await invertPending(view, turns);
+  return index.inverted(view).open(view.rows, turns, pending);
+}
+
+async function invertPending(
+  view: PackedView<AnalyzedDocument>,
+  turns: Turns,
+): Promise<PendingDocuments> {
+  const memo = memoOf(view);
+  // The query that began the work may have been killed meanwhile. This one then does it anew.
+  const shared = memo.pending && (await memo.pending.catch(() => undefined));
+  if (shared !== undefined) return shared;
+  const { idKeys, documents } = view.pending;
+  let next = 0;
+  const changes = idKeys.map((id): DocumentChange => {
+    const isHeld = next < documents.length && compareBytes(documents[next]!.idKey, id) === 0;
+    return { id, document: isHeld ? documents[next++]!.derived : undefined };
+  });
+  return (memo.pending = PendingDocuments.of(changes, turns));
+}
+
+/** The names of all fields that documents have. */
+export async function fieldNamesOf(
+  view: PackedView<AnalyzedDocument>,
+  searcher: Searcher,
+): Promise<readonly string[]> {
+  return (memoOf(view).fieldNames ??= await searcher.fields());
+}
+
+function memoOf({ pending }: PackedView<AnalyzedDocument>): Memo {
+  pending.memo ??= {};
+  return pending.memo as Memo;
 }

@@ -1,11 +1,13 @@
 import { SEARCH_INDEXES } from "@kvs/codec";
 import { INDEX_SYNTAX } from "@kvs/protocol";
-import type { IndexKind } from "../index-kind.ts";
+import type { RankedKind } from "../ranked-search.ts";
+import { openSearch } from "./search-cursor.ts";
 import { EVERY_PATH, checkSearchDefinition, refuseSearchOptions } from "./search-definition.ts";
-import { compileSearchIndex } from "./search-index.ts";
+import { type SearchIndex, compileSearchIndex } from "./search-index.ts";
+import { parseSearchStage } from "./search-stage.ts";
 
 /** The search index: an inverted index of `@kvs/search` in packed rows. It serves `$search` and `$searchMeta`. */
-export const SEARCH_KIND: IndexKind = {
+export const SEARCH_KIND: RankedKind = {
   name: "search",
   syntax: INDEX_SYNTAX.search,
   feature: SEARCH_INDEXES,
@@ -16,4 +18,10 @@ export const SEARCH_KIND: IndexKind = {
   check: checkSearchDefinition,
   refuseOwnOptions: refuseSearchOptions,
   compile: compileSearchIndex,
+  stages: ["$search", "$searchMeta"],
+  example: '{title: "search"}',
+  parseStage(name, operand, at) {
+    const stage = parseSearchStage(name, operand, at);
+    return { open: (index, context) => openSearch(stage, index as SearchIndex, context) };
+  },
 };

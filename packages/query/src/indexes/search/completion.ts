@@ -1,0 +1,91 @@
+/**
+ * Completes what a user has begun to type. The terms of the index are stems without case, which nobody wants to read. So it
+ * searches for the text with its last word as a prefix, and takes the words from the documents that it finds.
+ */
+import type { DocumentValue, Turns } from "@kvs/codec";
+import { inTurns } from "../../language/filter/lookaround.ts";
+import type { Options } from "./options.ts";
+import type { DocumentValues } from "./search-document.ts";
+import type { PathField } from "./search-paths.ts";
+
+export interface Completion {
+  /** Has the operator that finds the documents. */
+  readonly holder: Options;
+  /** The finished words, and the beginning of the last one. */
+  readonly head: string;
+  readonly prefix: string;
+  readonly limit: number;
+  /** Whether it gives whole texts, such as titles, in place of words. */
+  readonly isWhole: boolean;
+}
+
+/** It looks at so many documents, and at so many characters of each text: a user waits for it after each key. */
+export const COMPLETION_DOCUMENTS_MAX = 200;
+const TEXT_CHARACTERS_MAX = 16_384;
+/** No list of suggestions can show a longer text. */
+const SHOWN_CHARACTERS_MAX = 512;
+
+export function parseCompletion(stage: Options): Completion | undefined {
+  const options = stage.object("complete")?.only(["query", "path", "limit", "whole"]);
+  if (options === undefined) return undefined;
+  stage.only(["complete"]);
+  const typed = options.text("query") ?? options.missing("query");
+  const words = typed.slice(0, SHOWN_CHARACTERS_MAX).toWellFormed().trimEnd();
+  const prefix = /[\p{L}\p{N}\p{M}]*$/u.exec(words)![0];
+  const path = options.value("path");
+  const searchBox = { query: words, prefix: true, ...(path !== undefined && { path }) };
+  return {
+    holder: stage.within({ searchBox }, "complete"),
+    head: words.slice(0, words.length - prefix.length),
+    prefix,
+    limit: options.integer("limit", 1, 100) ?? 10,
+    isWhole: options.flag("whole") ?? false,
+  };
+}
+
+/** Gathers completions from the documents that the search finds. */
+export class Completions {
+  readonly #completion: Completion;
+  readonly #fields: readonly PathField[];
+  /** In how many documents each one is. */
+  readonly #counts = new Map<string, number>();
+
+  constructor(completion: Completion, fields: readonly PathField[]) {
+    this.#completion = completion;
+    this.#fields = fields;
+  }
+
+  async add(document: DocumentValues, turns: Turns): Promise<void> {
+    const found = new Set<string>();
+    for (const field of this.#fields)
+      for (const text of document.paths.get(field.path)?.texts ?? [])
+        await inTurns(this.#addText(found, field, text.slice(0, TEXT_CHARACTERS_MAX)), turns);
+    for (const text of found) this.#counts.set(text, (this.#counts.get(text) ?? 0) + 1);
+  }
+
+  /** The most frequent first, and of those the shortest. */
+  result(): DocumentValue {
+    const best = [...this.#counts].toSorted(
+      ([left, leftCount], [right, rightCount]) =>
+        rightCount - leftCount || left.length - right.length || (left < right ? -1 : 1),
+    );
+    const completions = best.slice(0, this.#completion.limit);
+    return { completions: completions.map(([text, count]) => ({ text, count })) };
+  }
+
+  #addText(
+    found: Set<string>,
+    field: PathField,
+    text: string,
+  ): Generator<undefined, number, undefined> {
+    const { head, prefix, isWhole } = this.#completion;
+    const { analyzer } = field.mapping;
+    const sought = analyzer.normalize(prefix);
+    return analyzer.analyzeInSlices(text, (_term, _position, start, end) => {
+      const word = text.slice(start, end).toWellFormed();
+      if (sought === "" || !analyzer.normalize(word).startsWith(sought)) return;
+      const shown = isWhole ? text : head + word.toLowerCase();
+      if (shown.length <= SHOWN_CHARACTERS_MAX) found.add(shown);
+    });
+  }
+}

@@ -1,0 +1,477 @@
+/** Translates the operators of `$search` into a query of terms. To add one, give it a function and a line in `OPERATORS`. */
+import { type DocumentValue, isDate, isDocument } from "@kvs/codec";
+import { isKvsError, withoutCode } from "@kvs/env";
+import {
+  type Fuzziness,
+  type Query,
+  type QueryScope,
+  anyOf,
+  parseLuceneSyntax,
+  parseSearchBox,
+  phraseQuery,
+  queryOf,
+  tokensOf,
+  weighted,
+  wildcardQuery,
+  wordsQuery,
+} from "@kvs/search";
+import { toDouble } from "../../language/expression/arithmetic.ts";
+import { queryError } from "../../language/query-error.ts";
+import { showValue } from "../../language/show-value.ts";
+import { AUTOCOMPLETE, type Mapping } from "./mappings.ts";
+import type { Options } from "./options.ts";
+import { compileRegexp } from "./regexp-query.ts";
+import { DocumentValues, VALUE } from "./search-document.ts";
+import type { SearchIndex } from "./search-index.ts";
+import { type PathField, SearchPaths, isString } from "./search-paths.ts";
+import {
+  type Bounds,
+  equalsQuery,
+  fieldTypeOf,
+  holds,
+  rangeQuery,
+  typedValuesQuery,
+} from "./value-queries.ts";
+
+/** What `near` adds to the score of a document: `weight × pivot / (pivot + distance)`. */
+export interface Nearness {
+  readonly field: string;
+  readonly type: string;
+  readonly origin: number;
+  readonly pivot: number;
+  readonly weight: number;
+}
+
+/** The factor by which a clause's score enters the whole; `undefined` if that depends on which other clauses match. */
+interface Share {
+  readonly factor: number | undefined;
+  /** Whether every match of the whole query matches this clause. */
+  readonly isRequired: boolean;
+}
+
+interface Operator {
+  /** Beside `score`. */
+  readonly options: string;
+  translate(options: Options, translation: Translation, share: Share): Query | undefined;
+}
+
+const OPERATORS: Readonly<Record<string, Operator>> = {
+  autocomplete: { options: "query path fuzzy tokenOrder", translate: autocomplete },
+  compound: { options: "must should filter mustNot minimumShouldMatch", translate: compound },
+  equals: { options: "path value", translate: equals },
+  exists: { options: "path", translate: exists },
+  in: { options: "path value", translate: oneOf },
+  moreLikeThis: { options: "like", translate: moreLikeThis },
+  near: { options: "path origin pivot", translate: near },
+  phrase: { options: "query path slop", translate: phrase },
+  queryString: { options: "query defaultPath defaultOperator", translate: queryString },
+  range: { options: "path gt gte lt lte", translate: range },
+  regex: { options: "query path allowAnalyzedField", translate: regex },
+  searchBox: { options: "query path matchCriteria fuzzy prefix", translate: searchBox },
+  text: { options: "query path fuzzy matchCriteria", translate: text },
+  wildcard: { options: "query path allowAnalyzedField", translate: wildcard },
+};
+
+export const OPERATOR_NAMES: readonly string[] = Object.keys(OPERATORS);
+export const UNSUPPORTED_OPERATORS: readonly string[] =
+  "embeddedDocument geoShape geoWithin hasAncestor hasRoot knnBeta search span term vectorSearch".split(
+    " ",
+  );
+
+const NONE: Query = { type: "none" };
+/** Scores are 32-bit floats, which end at about 1e38. */
+const FACTOR_MAX = 1e9;
+const NESTED_BOOSTS_MAX = 1e21;
+/** The inverted index takes 1,024 clauses. */
+const TERMS_MAX = 1000;
+/** Characters of all texts of a query, each counted once for each of its fields. They are analyzed within one turn. */
+const WORK_MAX: number = 256 << 10;
+/** What a text counts as beside its characters. */
+const TEXT_WORK = 32;
+/** A search box looks into so many fields, so that three words with typos fit into `TERMS_MAX`. */
+const BOX_FIELDS_MAX = 100;
+/** `moreLikeThis` searches for so many terms, the most frequent of its documents. */
+const LIKE_TERMS_MAX = 100;
+/** Each may take milliseconds to compile. */
+const REGEXPS_MAX = 32;
+
+/** One operator with all those within it, for one index. */
+export class Translation {
+  readonly query: Query;
+  readonly index: SearchIndex;
+  readonly paths: SearchPaths;
+  /** The fields of text that it searches, by their names. */
+  readonly searched: Map<string, PathField> = new Map();
+  readonly nearness: Nearness[] = [];
+  readonly #regexps = new Map<string, (field: string) => Query>();
+  #work = 0;
+
+  /**
+   * @param holder Has one operator, and perhaps other options. Without it, every document matches.
+   * @param fieldNames Those that wildcards find in a dynamic mapping.
+   * @throws {KvsError} `QUERY_…`.
+   */
+  constructor(holder: Options | undefined, index: SearchIndex, fieldNames: readonly string[]) {
+    this.index = index;
+    this.paths = new SearchPaths(index, fieldNames);
+    const share = { factor: 1, isRequired: true };
+    this.query = holder === undefined ? { type: "all" } : this.translate(holder, share);
+    if (boostOf(this.query) > NESTED_BOOSTS_MAX)
+      throw holder!.error(undefined, `nested boosts multiply to more than ${NESTED_BOOSTS_MAX}`);
+  }
+
+  translate(holder: Options, share: Share): Query {
+    const name = operatorOf(holder);
+    const operator = OPERATORS[name]!;
+    const options = holder.object(name)!;
+    options.only([...operator.options.split(" "), "score"], ["synonyms"]);
+    const score = options.object("score")?.only(["boost", "constant"], ["function", "embedded"]);
+    if (score !== undefined && score.names.length !== 1)
+      throw score.error(undefined, "give either boost or constant");
+    const [boost, constant] = [factorOf(score, "boost") ?? 1, factorOf(score, "constant")];
+    const factor = constant === undefined ? share.factor && share.factor * boost : 0;
+    const query = operator.translate(options, this, { ...share, factor }) ?? NONE;
+    if (constant === undefined) return weighted(query, boost);
+    return { type: "constant", query, score: constant };
+  }
+
+  /** Any of the queries for each text of `query` in each field of `path`. */
+  eachText(
+    options: Options,
+    fields: readonly PathField[],
+    make: (field: PathField, text: string) => Query | undefined,
+  ): Query | undefined {
+    const texts = options.texts("query") ?? options.missing("query");
+    return anyOf(
+      texts.flatMap((each) => this.use(fields, each.length).map((field) => make(field, each))),
+    );
+  }
+
+  /** Notes that a text of this length is searched for in these fields. */
+  use(fields: readonly PathField[], characters: number): readonly PathField[] {
+    this.#work += fields.length * (characters + TEXT_WORK);
+    if (this.#work > WORK_MAX) {
+      const message = "the search has too much text for its number of fields; use fewer of either";
+      throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
+    }
+    for (const field of fields) this.searched.set(field.name, field);
+    return fields;
+  }
+
+  regexp(options: Options, field: string, pattern: string): Query {
+    let make = this.#regexps.get(pattern);
+    if (make === undefined) {
+      if (this.#regexps.size === REGEXPS_MAX)
+        throw options.error("query", `a search has at most ${REGEXPS_MAX} regular expressions`);
+      this.#regexps.set(pattern, (make = compileRegexp(pattern, `${options.at}.query`)));
+    }
+    return make(field);
+  }
+
+  stringFields(options: Options): PathField[] {
+    if (options.value("path") === undefined) options.missing("path");
+    return this.paths.stringFields(options, "path");
+  }
+
+  /** Any of the queries for each path of `path`, which must hold the types of `values`. */
+  eachPath(
+    options: Options,
+    values: readonly DocumentValue[],
+    make: (path: string, mapping: Mapping) => Query,
+  ): Query | undefined {
+    const queries = (options.texts("path") ?? options.missing("path")).map((path) => {
+      const mapping = this.paths.mappingAt(path);
+      const other = values.find((value) => !holds(mapping, value));
+      if (mapping !== undefined && other === undefined) return make(path, mapping);
+      throw this.paths.unindexed(`${options.at}.path`, path, fieldTypeOf(other ?? null));
+    });
+    return queries.length === 1 ? queries[0] : { type: "disMax", queries };
+  }
+}
+
+/** The name of the only operator among some options. */
+export function operatorOf(holder: Options): string {
+  const [name, other] = holder.names.filter((each) => Object.hasOwn(OPERATORS, each));
+  if (name === undefined)
+    throw holder.error(undefined, `an operator is required: ${OPERATOR_NAMES.join(", ")}`);
+  if (other === undefined) return name;
+  throw holder.error(
+    undefined,
+    `there are two operators, ${name} and ${other}; join them by compound`,
+  );
+}
+
+/** The most by which the boosts of a query multiply a score on its way. */
+function boostOf(query: Query): number {
+  if (query.type === "boost") return Math.max(query.boost, 1) * boostOf(query.query);
+  if (query.type === "constant") return Math.max(query.score, boostOf(query.query));
+  if (query.type === "disMax") return query.queries.reduce(higherBoost, 1);
+  if (query.type !== "boolean") return 1;
+  const { must = [], should = [], filter = [], mustNot = [] } = query;
+  return [must, should, filter, mustNot].flat().reduce(higherBoost, 1);
+}
+
+function higherBoost(boost: number, query: Query): number {
+  return Math.max(boost, boostOf(query));
+}
+
+function factorOf(score: Options | undefined, name: string): number | undefined {
+  const options = score?.object(name)?.only(["value"], ["path", "undefined"]);
+  return options && (options.number("value", 0, FACTOR_MAX) ?? options.missing("value"));
+}
+
+function compound(options: Options, translation: Translation, share: Share): Query {
+  const clauses = (name: string, factor: number | undefined): Query[] =>
+    options.objects(name).map((holder) =>
+      translation.translate(holder.only(OPERATOR_NAMES, UNSUPPORTED_OPERATORS), {
+        factor,
+        isRequired: share.isRequired && name === "must",
+      }),
+    );
+  const factor = share.isRequired || share.factor === 0 ? share.factor : undefined;
+  const [must, should] = [clauses("must", factor), clauses("should", factor)];
+  const [filter, mustNot] = [clauses("filter", 0), clauses("mustNot", 0)];
+  const minimumShouldMatch = options.integer("minimumShouldMatch", 0, should.length);
+  if (must.length + should.length + filter.length === 0) {
+    if (mustNot.length === 0)
+      throw options.error(undefined, "give a clause in must, should, filter or mustNot");
+    filter.push({ type: "all" });
+  }
+  return { type: "boolean", must, should, filter, mustNot, minimumShouldMatch };
+}
+
+function text(options: Options, translation: Translation): Query | undefined {
+  const match = options.choice("matchCriteria", ["any", "all"]) ?? "any";
+  const fuzzy = fuzzinessOf(options);
+  return translation.eachText(options, translation.stringFields(options), (field, words) =>
+    wordsQuery(field, words, { match, fuzzy }),
+  );
+}
+
+function fuzzinessOf(options: Options): Fuzziness | undefined {
+  const fuzzy = options.object("fuzzy")?.only(["maxEdits", "prefixLength", "maxExpansions"]);
+  return (
+    fuzzy && {
+      maxEdits: fuzzy.integer("maxEdits", 1, 2) ?? 2,
+      prefixLength: fuzzy.integer("prefixLength", 0),
+      maxExpansions: fuzzy.integer("maxExpansions", 1, 1000),
+    }
+  );
+}
+
+function phrase(options: Options, translation: Translation): Query | undefined {
+  const slop = options.integer("slop", 0) ?? 0;
+  return translation.eachText(options, translation.stringFields(options), (field, words) =>
+    phraseQuery(field, words, slop),
+  );
+}
+
+function autocomplete(options: Options, translation: Translation): Query | undefined {
+  const { paths } = translation;
+  const path = options.text("path") ?? options.missing("path");
+  const texts = paths.mappingAt(path)?.texts ?? [];
+  const [mapping, whole] = [
+    texts.find((each) => each.prefix === AUTOCOMPLETE),
+    texts.find(isString),
+  ];
+  if (mapping === undefined) throw paths.unindexed(`${options.at}.path`, path, "autocomplete");
+  const isSequential = options.choice("tokenOrder", ["any", "sequential"]) === "sequential";
+  const words = { match: "any", fuzzy: fuzzinessOf(options) } as const;
+  return translation.eachText(options, [paths.field(path, mapping)], (field, typed) => {
+    const tokens = tokensOf(field.analyzer, typed);
+    const inOrder = tokens.length > 1 ? sequence(field, typed, words.fuzzy) : undefined;
+    const any = isSequential && tokens.length > 1 ? undefined : wordsQuery(field, typed, words);
+    const query = anyOf([any, inOrder]);
+    // As in Atlas, whole words count more if the path is also a `string`.
+    const exact = whole && wordsQuery(paths.field(path, whole), typed, { match: "any" });
+    return query && exact ? { type: "boolean", must: [query], should: [exact] } : query;
+  });
+}
+
+/** The field has runs of a few words as single terms. Only there can the last word be shorter than `minGrams`, or have typos. */
+function sequence(field: PathField, typed: string, fuzzy: Fuzziness | undefined): Query {
+  const run = tokensOf(field.analyzer, typed).map(({ start, end }) => typed.slice(start, end));
+  const term = field.analyzer.normalize(run.join(" "));
+  const queries = [phraseQuery(field, typed, 0)!];
+  if (fuzzy !== undefined)
+    queries.push(weighted({ type: "fuzzy", field: field.name, term, ...fuzzy }, field.weight));
+  else if (term.length >= run.join(" ").length)
+    queries.push(weighted({ type: "term", field: field.name, term }, field.weight));
+  return { type: "disMax", queries };
+}
+
+function wildcard(options: Options, translation: Translation): Query | undefined {
+  return translation.eachText(options, patternFields(options, translation), wildcardQuery);
+}
+
+function regex(options: Options, translation: Translation): Query | undefined {
+  return translation.eachText(options, patternFields(options, translation), (field, pattern) =>
+    weighted(translation.regexp(options, field.name, pattern), field.weight),
+  );
+}
+
+/** A pattern is compared with terms. In an analyzed field these are single words, which surprises whoever expects the whole text. */
+function patternFields(options: Options, translation: Translation): PathField[] {
+  const fields = translation.stringFields(options);
+  if (options.flag("allowAnalyzedField") === true) return fields;
+  const analyzed = fields.find(({ mapping }) =>
+    /^lucene\.(?!keyword$)/u.test(mapping.analyzerName),
+  );
+  if (analyzed === undefined) return fields;
+  throw options.error(
+    "path",
+    `${showValue(analyzed.path)} is analyzed, so the pattern would be compared with single words; ` +
+      "set allowAnalyzedField: true, or index it with lucene.keyword",
+  );
+}
+
+function queryString(options: Options, translation: Translation): Query {
+  const { paths } = translation;
+  const typed = options.text("query") ?? options.missing("query");
+  const match = options.choice("defaultOperator", ["or", "and"]) === "and" ? "all" : "any";
+  const defaults = paths.stringFields(options, "defaultPath");
+  const fieldsOf = (name: string | undefined): PathField[] => {
+    if (name === undefined) return defaults;
+    if (name.includes("*")) return paths.wildcardFields(name);
+    const mapping = paths.mappingAt(name);
+    if (mapping === undefined) throw paths.unindexed(`${options.at}.query`, name);
+    return mapping.texts.filter(isString).map((each) => paths.field(name, each));
+  };
+  const scope: QueryScope = {
+    fieldsOf: (name) => translation.use(fieldsOf(name), 0),
+    regexpQuery: (field, pattern) => translation.regexp(options, field, pattern),
+    otherQuery: (clause) => {
+      const mapping = clause.field === undefined ? undefined : paths.mappingAt(clause.field);
+      return mapping && typedValuesQuery(clause.field!, mapping, clause);
+    },
+  };
+  translation.use(defaults, typed.length);
+  try {
+    return queryOf(parseLuceneSyntax(typed, { match }), scope, { match });
+  } catch (error) {
+    if (!isKvsError(error) || error.code !== "SEARCH_BAD_SYNTAX") throw error;
+    const message = `at ${options.at}.query, ${withoutCode(error)}`;
+    throw queryError("QUERY_BAD_OPERAND", message, { ...error.details, mongoCode: 8 });
+  }
+}
+
+/** No text makes it fail. */
+function searchBox(options: Options, translation: Translation): Query {
+  const typed = options.text("query") ?? options.missing("query");
+  const match = options.choice("matchCriteria", ["all", "any"]) ?? "all";
+  const all = translation.paths.stringFields(options, "path");
+  // Of many fields, those with a weight come first, in case the words are cut.
+  const fields = all
+    .toSorted((left, right) => (right.weight ?? 1) - (left.weight ?? 1))
+    .slice(0, BOX_FIELDS_MAX);
+  translation.use(fields, 0);
+  const clause = parseSearchBox(typed, { match, prefix: options.flag("prefix") });
+  const limits = { match, typos: options.flag("fuzzy"), termsMax: TERMS_MAX };
+  return queryOf(clause, { fieldsOf: () => fields }, limits);
+}
+
+function moreLikeThis(options: Options, translation: Translation): Query | undefined {
+  const { paths, index } = translation;
+  const counts = new Map<string, { readonly query: Query; count: number }>();
+  for (const like of options.list("like") ?? options.missing("like")) {
+    if (!isDocument(like)) throw options.wrong("like", "a document or a list of documents");
+    const found = new DocumentValues(index.mappings.root, like).paths.values();
+    for (const { path, mapping, texts } of found) {
+      const string = mapping.texts.find(isString);
+      if (string === undefined || path === "_id") continue;
+      const words = texts.join("\n");
+      const { name, analyzer, weight } = translation.use(
+        [paths.field(path, string)],
+        words.length,
+      )[0]!;
+      for (const { term } of tokensOf(analyzer, words)) {
+        const key = `${name}\0${term}`;
+        const query = weighted({ type: "term", field: name, term }, weight);
+        counts.set(key, { query, count: (counts.get(key)?.count ?? 0) + 1 });
+      }
+    }
+  }
+  const frequent = [...counts.values()].toSorted((left, right) => right.count - left.count);
+  return anyOf(frequent.slice(0, LIKE_TERMS_MAX).map(({ query }) => query));
+}
+
+function equals(options: Options, translation: Translation): Query | undefined {
+  const value = options.value("value");
+  if (value === undefined) options.missing("value");
+  return anyValue(options, translation, [value]);
+}
+
+function oneOf(options: Options, translation: Translation): Query | undefined {
+  return anyValue(options, translation, options.list("value") ?? options.missing("value"));
+}
+
+function anyValue(
+  options: Options,
+  translation: Translation,
+  values: readonly DocumentValue[],
+): Query | undefined {
+  if (values.some((value) => value !== null && fieldTypeOf(value) === undefined))
+    throw options.wrong("value", "a string, number, date, boolean, ObjectId, UUID or null");
+  return translation.eachPath(options, values, (path, mapping) =>
+    equalsQuery(path, mapping, values),
+  );
+}
+
+function range(options: Options, translation: Translation): Query | undefined {
+  const names = ["gt", "gte", "lt", "lte"].filter((name) => options.value(name) !== undefined);
+  const values = names.map((name) => options.value(name)!);
+  const [type, ...others] = values.map(fieldTypeOf);
+  if (new Set(names.map((name) => name[0])).size !== names.length || names.length === 0)
+    throw options.error(undefined, "give gt or gte, lt or lte, or one of each");
+  if (
+    !["number", "date", "token", "objectId"].includes(type!) ||
+    others.some((each) => each !== type)
+  )
+    throw options.error(
+      undefined,
+      "the bounds are numbers, dates, strings or ObjectIds, of one type",
+    );
+  const bounds: Bounds = Object.fromEntries(names.map((name, at) => [name, values[at]!]));
+  return translation.eachPath(options, values, (path, mapping) =>
+    rangeQuery(path, mapping, bounds, values[0]!),
+  );
+}
+
+function near(options: Options, translation: Translation, { factor }: Share): Query | undefined {
+  const origin = options.value("origin") ?? options.missing("origin");
+  if (isDocument(origin)) throw options.unsupported("origin", "near with a GeoJSON point");
+  const type = fieldTypeOf(origin) ?? "";
+  if (!["number", "date"].includes(type) || !Number.isFinite(magnitudeOf(origin)))
+    throw options.wrong("origin", "a number or a date");
+  const pivot = options.number("pivot", 0, Number.MAX_SAFE_INTEGER) ?? options.missing("pivot");
+  if (pivot === 0) throw options.wrong("pivot", "a number above 0");
+  if (factor === undefined)
+    throw options.unsupported("origin", "near in a compound that stands in should");
+  return translation.eachPath(options, [origin], (path, mapping) => {
+    const field = VALUE + path;
+    if (factor > 0)
+      translation.nearness.push({
+        field,
+        type,
+        origin: magnitudeOf(origin),
+        pivot,
+        weight: factor,
+      });
+    return { type: "constant", query: rangeQuery(path, mapping, {}, origin), score: 0 };
+  });
+}
+
+/** Of a number, or of a date in milliseconds. */
+export function magnitudeOf(value: DocumentValue): number {
+  return isDate(value) ? value.getTime() : toDouble(value as number);
+}
+
+function exists(options: Options, { paths }: Translation): Query {
+  const path = options.text("path") ?? options.missing("path");
+  const mapping = paths.mappingAt(path);
+  if (mapping === undefined) throw paths.unindexed(`${options.at}.path`, path);
+  const should = paths
+    .fieldNamesWithin(path, mapping)
+    .map((field): Query => ({ type: "exists", field }));
+  return { type: "constant", query: { type: "boolean", should }, score: 1 };
+}

@@ -1,0 +1,150 @@
+/** The order of a search's results: `sort`, and the tokens of `searchAfter` and `searchBefore`. */
+import {
+  type DocumentValue,
+  compareBytes,
+  decodeBase64,
+  decodeDocument,
+  encodeBase64,
+  encodeDocument,
+  encodeValueKey,
+  isDocument,
+} from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import type { Options } from "./options.ts";
+
+export interface Order {
+  readonly keys: readonly SortKey[];
+  /** Only results behind this place are given. */
+  readonly after: Place | undefined;
+  /** With `searchBefore`, results come from that place backwards, as in Atlas. */
+  readonly isReversed: boolean;
+}
+
+export interface SortKey {
+  /** `undefined` for the score. */
+  readonly path: string | undefined;
+  readonly direction: number;
+  /** Stands for a missing value and for null. */
+  readonly noData: Uint8Array;
+}
+
+/**
+ * Where a document stands in the order. Ties go by the id, because the number of a document changes when it is packed: a
+ * token with that number would repeat or skip results on the next page.
+ */
+export interface Place {
+  readonly id: Uint8Array;
+  readonly score: number;
+  /** For each key that has a path, the value by which the document sorts. */
+  readonly values: readonly Uint8Array[];
+}
+
+const NULL_KEY = encodeValueKey(null);
+/** No value key begins with 00 or ff. */
+const LOWEST = Uint8Array.of(0);
+const HIGHEST = Uint8Array.of(0xff);
+const BY_SCORE: readonly SortKey[] = [{ path: undefined, direction: -1, noData: LOWEST }];
+const KEYS_MAX = 32;
+
+export function parseOrder(stage: Options): Order {
+  const sort = stage.object("sort");
+  if (sort !== undefined && (sort.names.length === 0 || sort.names.length > KEYS_MAX))
+    throw sort.error(undefined, `give 1 to ${KEYS_MAX} fields`);
+  const keys = sort?.names.map((name) => sortKeyOf(sort, name)) ?? BY_SCORE;
+  const after = placeOf(stage, "searchAfter", keys);
+  const before = placeOf(stage, "searchBefore", keys);
+  if (after !== undefined && before !== undefined)
+    throw stage.error(undefined, "give searchAfter or searchBefore, not both");
+  return { keys, after: after ?? before, isReversed: before !== undefined };
+}
+
+function sortKeyOf(sort: Options, name: string): SortKey {
+  if (!isDocument(sort.value(name)))
+    return { path: name, direction: directionOf(sort, name)!, noData: LOWEST };
+  const options = sort.object(name)!;
+  const direction = directionOf(options, "order");
+  if (options.choice("$meta", ["searchScore"]) !== undefined) {
+    options.only(["$meta", "order"]);
+    return { path: undefined, direction: direction ?? -1, noData: LOWEST };
+  }
+  const isHighest = options.only(["order", "noData"]).choice("noData", ["lowest", "highest"]);
+  return {
+    path: name,
+    direction: direction ?? options.missing("order"),
+    noData: isHighest === "highest" ? HIGHEST : LOWEST,
+  };
+}
+
+function directionOf(options: Options, name: string): number | undefined {
+  const value = options.value(name);
+  if (value === undefined) return undefined;
+  const direction = typeof value === "string" || typeof value === "boolean" ? 0 : Number(value);
+  if (Math.abs(direction) === 1) return direction;
+  throw options.wrong(name, "1 or -1");
+}
+
+/** Whether the best score comes first, and nothing else counts. */
+export function isByScore({ keys, isReversed }: Order): boolean {
+  return !isReversed && keys.length === 1 && keys[0]!.path === undefined && keys[0]!.direction < 0;
+}
+
+/** Of several values, the one that comes first. */
+export function sortValueOf(
+  { direction, noData }: SortKey,
+  values: readonly Uint8Array[],
+): Uint8Array {
+  let first: Uint8Array | undefined;
+  for (const each of values) {
+    const value = each[0] === NULL_KEY[0] ? noData : each;
+    if (first === undefined || direction * compareBytes(value, first) < 0) first = value;
+  }
+  return first ?? noData;
+}
+
+export function comparatorOf({ keys, isReversed }: Order): (left: Place, right: Place) => number {
+  const sign = isReversed ? -1 : 1;
+  return (left, right) => {
+    let at = 0;
+    for (const { path, direction } of keys) {
+      const difference =
+        path === undefined
+          ? left.score - right.score
+          : compareBytes(left.values[at]!, right.values[at++]!);
+      if (difference !== 0) return sign * direction * difference;
+    }
+    return sign * compareBytes(left.id, right.id);
+  };
+}
+
+/** What `{$meta: "searchSequenceToken"}` gives. */
+export function tokenOf({ score, id, values }: Place): string {
+  return encodeBase64(encodeDocument([score, id, ...values]));
+}
+
+function placeOf(stage: Options, name: string, keys: readonly SortKey[]): Place | undefined {
+  const token = stage.text(name);
+  if (token === undefined) return undefined;
+  const [score, id, ...values] = partsOf(token);
+  const isPlace =
+    typeof score === "number" &&
+    Number.isFinite(score) &&
+    id instanceof Uint8Array &&
+    values.length === keys.filter(({ path }) => path !== undefined).length &&
+    values.every((value) => value instanceof Uint8Array);
+  if (isPlace) return { score, id, values };
+  throw stage.error(
+    name,
+    'this is no {$meta: "searchSequenceToken"} of a search with the same sort',
+  );
+}
+
+function partsOf(token: string): readonly DocumentValue[] {
+  const bytes = decodeBase64(token);
+  try {
+    const parts = bytes && decodeDocument(bytes, { maxBytes: 1 << 20 });
+    return Array.isArray(parts) ? parts : [];
+  } catch (error) {
+    if (isKvsError(error)) return [];
+    throw error;
+  }
+}

@@ -1,0 +1,316 @@
+/**
+ * One run of `$search` or `$searchMeta`.
+ *
+ * 1. The operator is translated into a query of terms, and the index is opened with its pending documents.
+ * 2. `Ranking` gives the ids of the matches in order. Counts, facets and sorts need no documents either.
+ * 3. Only the documents that are returned are read, and those that a `filter` must test.
+ */
+import { type AnyDocument, type DocumentValue, Long, documentOf, toHex } from "@kvs/codec";
+import { type AnalyzedDocument, type Match, type Query, type Searcher, matches } from "@kvs/search";
+import { type DocumentMeta, asDouble, withMeta } from "../../language/document-meta.ts";
+import { toEnd } from "../../language/filter/lookaround.ts";
+import { projectStored } from "../../language/projection/project-in-turns.ts";
+import { queryError } from "../../language/query-error.ts";
+import { showValue } from "../../language/show-value.ts";
+import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
+import { namesOf, withIndexedMembers } from "../indexed-members.ts";
+import { type PackedView, openPacked } from "../packed/packed-view.ts";
+import type { RankedContext, RankedCursor } from "../ranked-search.ts";
+import { COMPLETION_DOCUMENTS_MAX, type Completion, Completions } from "./completion.ts";
+import { type Facet, counterOf, requireValues } from "./facets.ts";
+import { Highlighter } from "./highlights.ts";
+import { HitFilter } from "./hit-filter.ts";
+import { Translation } from "./operators.ts";
+import { type Place, tokenOf } from "./order.ts";
+import { Ranking } from "./ranking.ts";
+import { DocumentValues, VALUE, analyze } from "./search-document.ts";
+import { type SearchIndex, fieldNamesOf, openSearcher } from "./search-index.ts";
+import type { SearchStage } from "./search-stage.ts";
+
+const BATCH_DOCUMENTS_MAX = 128;
+const BATCH_BYTES_MAX: number = 1 << 20;
+/** About what a query of terms takes for as long as a serializable transaction keeps it. */
+const PREDICATE_BYTES = 4096;
+/** A document with more text is not analyzed within a commit; it counts as a match. */
+const PREDICATE_CHARACTERS_MAX = 32_768;
+
+/** @throws {KvsError} `QUERY_…` if the stage does not fit the index. */
+export async function openSearch(
+  stage: SearchStage,
+  index: SearchIndex,
+  context: RankedContext,
+): Promise<RankedCursor> {
+  const { view, turns, filter } = context;
+  let translation = new Translation(stage.holder, index, []);
+  checkPaths(stage, translation);
+  const packed = await openPacked(view, index, {
+    turns,
+    matches: (members) => wouldMatch(stage, translation, members),
+    filter: filter?.rowFilter,
+    sizeBytes: PREDICATE_BYTES,
+  });
+  const searcher = await openSearcher(index, packed, turns);
+  if (translation.paths.dependsOnFieldNames)
+    translation = new Translation(stage.holder, index, await fieldNamesOf(packed, searcher));
+  const { highlighting } = stage;
+  const highlighter =
+    highlighting !== undefined && context.metaNames.has("searchHighlights")
+      ? new Highlighter(highlighting, translation, await searcher.termsOf(translation.query))
+      : undefined;
+  return new SearchCursor({ stage, translation, packed, searcher, highlighter }, context);
+}
+
+function checkPaths(
+  { facets, order, options, returnsStoredSource }: SearchStage,
+  { paths, index }: Translation,
+): void {
+  for (const facet of facets ?? []) requireValues(paths, facet);
+  for (const { path } of order.keys)
+    if (path !== undefined)
+      requireValues(paths, { at: `${options.at}.sort`, path, sample: undefined });
+  if (returnsStoredSource && index.mappings.storedSource === undefined)
+    throw options.error("returnStoredSource", "the definition of the index has no storedSource");
+}
+
+/** The predicate of a serializable search. A wildcard also finds the paths that only the written document has. */
+function wouldMatch(stage: SearchStage, translation: Translation, members: AnyDocument): boolean {
+  const { index, query, paths } = translation;
+  const values = new DocumentValues(index.mappings.root, members);
+  if (values.characters > PREDICATE_CHARACTERS_MAX) return true;
+  const document = toEnd(analyze(values));
+  if (matches(query, document)) return true;
+  if (!paths.dependsOnFieldNames) return false;
+  const names = document.fields.map(({ name }) => name);
+  return matches(new Translation(stage.holder, index, names).query, document);
+}
+
+interface OpenedSearch {
+  readonly stage: SearchStage;
+  readonly translation: Translation;
+  readonly packed: PackedView<AnalyzedDocument>;
+  readonly searcher: Searcher;
+  readonly highlighter: Highlighter | undefined;
+}
+
+/** Matches that the filter keeps, with their documents. */
+type Found<Item> = readonly (readonly [Item, StoredDocument])[];
+
+class SearchCursor implements RankedCursor {
+  readonly #search: OpenedSearch;
+  readonly #context: RankedContext;
+  readonly #filter: HitFilter | undefined;
+  readonly #ranking: Ranking;
+  #page: Iterator<Place, undefined> = [].values();
+  /** Of `wanted`, so many are still to be given. No more documents are read until the reader asks again. */
+  #missing: number;
+
+  constructor(search: OpenedSearch, context: RankedContext) {
+    const { stage, searcher, translation } = search;
+    const { turns, filter, metaNames } = context;
+    const wanted = stage.completion === undefined ? context.wanted : COMPLETION_DOCUMENTS_MAX;
+    const needsPlaces = metaNames.has("searchSequenceToken");
+    this.#search = search;
+    this.#context = context;
+    this.#filter = filter && new HitFilter(filter);
+    this.#ranking = new Ranking(searcher, translation, {
+      order: stage.order,
+      wanted,
+      needsPlaces,
+      turns,
+    });
+    this.#missing = wanted;
+  }
+
+  async next(): Promise<readonly StoredDocument[] | undefined> {
+    const found = await this.#nextFound();
+    if (found === undefined) return undefined;
+    const { stage, translation, highlighter } = this.#search;
+    const { turns } = this.#context;
+    const source = stage.returnsStoredSource ? translation.index.mappings.storedSource : undefined;
+    const results: StoredDocument[] = [];
+    for (const [place, document] of found) {
+      const searchHighlights =
+        highlighter &&
+        (await this.#withValues(document, (each) => highlighter.highlightsOf(each, turns)));
+      const result =
+        source === undefined
+          ? document
+          : { id: undefined, data: await projectStored(source, document, turns) };
+      results.push(withMeta(result, this.#metaOf(place, searchHighlights)));
+    }
+    return results;
+  }
+
+  async meta(): Promise<DocumentValue> {
+    const { stage, searcher, translation } = this.#search;
+    const { completion, facets, count } = stage;
+    if (completion !== undefined) return this.#complete(completion);
+    if (facets !== undefined) return this.#facets(facets);
+    const total =
+      this.#filter === undefined
+        ? await searcher.count(translation.query, count.limit)
+        : await this.#countKept(count.limit);
+    return { count: { [count.type]: new Long(total) } };
+  }
+
+  explain(): Readonly<Record<string, string | number | boolean>> {
+    const { translation, packed, searcher } = this.#search;
+    return {
+      query: shapeOf(translation.query),
+      method: this.#ranking.method,
+      pendingDocuments: packed.pending.idKeys.length,
+      ...searcher.work,
+    };
+  }
+
+  close(): void {
+    this.#context.examined.keysExamined += this.#search.searcher.work.documentsScored;
+  }
+
+  async #nextFound(): Promise<Found<Place> | undefined> {
+    const limit =
+      this.#missing > 0 ? Math.min(this.#missing, BATCH_DOCUMENTS_MAX) : BATCH_DOCUMENTS_MAX;
+    let found = await this.#read(this.#page, limit);
+    if (found === undefined) {
+      this.#page = (await this.#ranking.next()).values();
+      found = await this.#read(this.#page, limit);
+      if (found === undefined) return this.#ranking.isDone ? undefined : [];
+    }
+    this.#missing -= found.length;
+    return found;
+  }
+
+  /** Reads up to `limit` documents. @returns `undefined` if the matches have ended before the first. */
+  async #read<Item extends { readonly id: Uint8Array }>(
+    items: Iterator<Item, undefined>,
+    limit: number,
+  ): Promise<Found<Item> | undefined> {
+    const { turns, examined } = this.#context;
+    const found: [Item, StoredDocument][] = [];
+    for (let bytes = 0; found.length < limit && bytes < BATCH_BYTES_MAX;) {
+      const item = items.next().value;
+      if (item === undefined) break;
+      if (this.#filter?.mayKeep(item.id) === false) continue;
+      const read = this.#search.packed.documentOf(item.id);
+      const document = read instanceof Promise ? await read : read;
+      if (document === undefined) throw this.#damaged(item.id);
+      found.push([item, document]);
+      bytes += document.data.length;
+    }
+    examined.documentsExamined += found.length;
+    await turns.wait();
+    if (found.length === 0) return undefined;
+    if (this.#filter === undefined) return found;
+    const kept = new Set(await this.#filter.keep(found.map(([, document]) => document)));
+    return found.filter(([, document]) => kept.has(document));
+  }
+
+  async #countKept(limit: number): Promise<number> {
+    const { searcher, translation } = this.#search;
+    let total = 0;
+    for await (const batch of searcher.all(translation.query)) {
+      total += (await this.#kept(batch)).length;
+      if (total >= limit) return limit;
+    }
+    return total;
+  }
+
+  /** It looks at every match, so its count is exact. */
+  async #facets(facets: readonly Facet[]): Promise<DocumentValue> {
+    const { stage, searcher, translation } = this.#search;
+    const { turns } = this.#context;
+    const counters = facets.map(counterOf);
+    const values = facets.map(({ path }) => VALUE + path);
+    let total = 0;
+    for await (const batch of searcher.all(translation.query, { values })) {
+      const kept = await this.#kept(batch);
+      total += kept.length;
+      for (const [at, counter] of counters.entries())
+        for (const match of kept) counter.add(match.values[at]!);
+      await turns.wait();
+    }
+    const results: [string, DocumentValue][] = [];
+    for (const [at, { name }] of facets.entries())
+      results.push([name, { buckets: await counters[at]!.buckets(turns) }]);
+    return { count: { [stage.count.type]: new Long(total) }, facet: documentOf(results) };
+  }
+
+  /** The matches that the filter keeps. */
+  async #kept(batch: readonly Match[]): Promise<readonly Match[]> {
+    const filter = this.#filter;
+    if (filter === undefined) return batch;
+    const kept: Match[] = [];
+    const rest = batch.values();
+    while (!filter.knowsIds) {
+      const found = await this.#read(rest, BATCH_DOCUMENTS_MAX);
+      if (found === undefined) break;
+      for (const [match] of found) kept.push(match);
+    }
+    for (const match of rest) if (filter.mayKeep(match.id)) kept.push(match);
+    return kept;
+  }
+
+  async #complete(completion: Completion): Promise<DocumentValue> {
+    const completions = new Completions(completion, [
+      ...this.#search.translation.searched.values(),
+    ]);
+    while (this.#missing > 0) {
+      const found = await this.#nextFound();
+      if (found === undefined) break;
+      for (const [, document] of found)
+        await this.#withValues(document, (values) => completions.add(values, this.#context.turns));
+    }
+    return completions.result();
+  }
+
+  #withValues<T>(
+    document: StoredDocument,
+    use: (values: DocumentValues) => Promise<T>,
+  ): Promise<T> {
+    const { index } = this.#search.translation;
+    const { turns, sortSpace } = this.#context;
+    return withIndexedMembers(
+      document,
+      namesOf([index]),
+      { turns, decoding: sortSpace.decoding },
+      (members) => use(new DocumentValues(index.mappings.root, members)),
+    );
+  }
+
+  #metaOf(place: Place, searchHighlights: DocumentValue | undefined): DocumentMeta {
+    const searchScore = place.score;
+    return {
+      searchScore,
+      ...(searchHighlights !== undefined && { searchHighlights }),
+      ...(this.#context.metaNames.has("searchSequenceToken") && {
+        searchSequenceToken: tokenOf(place),
+      }),
+      ...(this.#search.stage.hasScoreDetails && {
+        searchScoreDetails: {
+          value: asDouble(searchScore)!,
+          description: shapeOf(this.#search.translation.query),
+          details: [],
+        },
+      }),
+    };
+  }
+
+  #damaged(id: Uint8Array): Error {
+    const message = `the search index ${showValue(this.#search.translation.index.name)} lists the document with the key ${toHex(id)}, which does not exist; drop the index and create it again`;
+    return queryError("QUERY_DAMAGED_ROW", message);
+  }
+}
+
+/** A query much as Lucene prints it, but without its terms: explanations reach logs. */
+function shapeOf(query: Query): string {
+  if ("field" in query) return `${query.type}(${query.field})`;
+  if (query.type === "boost") return `${shapeOf(query.query)}^${query.boost}`;
+  if (query.type === "constant") return `${shapeOf(query.query)}^=${query.score}`;
+  if (query.type === "disMax") return `(${query.queries.map(shapeOf).join(" | ")})`;
+  if (query.type !== "boolean") return query.type;
+  const signs = { must: "+", filter: "#", should: "", mustNot: "-" } as const;
+  const clauses = Object.entries(signs).flatMap(([name, sign]) =>
+    (query[name as keyof typeof signs] ?? []).map((each) => sign + shapeOf(each)),
+  );
+  return `(${clauses.join(" ")})${query.minimumShouldMatch ? `~${query.minimumShouldMatch}` : ""}`;
+}

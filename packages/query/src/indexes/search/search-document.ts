@@ -1,0 +1,222 @@
+/** What a search index holds of a document. The result is stored, so it stays the same for ever. */
+import {
+  type AnyDocument,
+  Binary,
+  type DocumentValue,
+  bsonTypeOf,
+  encodeValueKey,
+  isDocument,
+  memberOf,
+  toHex,
+} from "@kvs/codec";
+import type { AnalyzedDocument, AnalyzedField, TokenSink } from "@kvs/search";
+import { membersOf } from "../index-keys.ts";
+import {
+  type Mapping,
+  PATHS_MAX,
+  PATH_CHARACTERS_MAX,
+  type TextMapping,
+  type ValueType,
+} from "./mappings.ts";
+
+/** What a document has at one path, with its arrays flattened. */
+export interface PathValues {
+  readonly path: string;
+  readonly mapping: Mapping;
+  readonly texts: string[];
+  /** Those of the field `value:PATH`. */
+  readonly values: DocumentValue[];
+}
+
+/** The most text that is indexed of one document. Its terms take about 40 MB while they are packed. */
+const CHARACTERS_MAX: number = 4 << 20;
+/** A number, a date or an id counts as a word. */
+const VALUE_CHARACTERS = 8;
+/** Only a custom analyzer that makes n-grams reaches this. The rest of such a field is left out. */
+const FIELD_TERMS_MAX: number = 2 << 20;
+/** As in Atlas. A longer token is cut. */
+const TOKEN_CHARACTERS_MAX = 8181;
+/** Between the strings of an array, so that no phrase spans two of them. */
+const POSITION_GAP = 100;
+/** A dynamic mapping takes a longer array of numbers for an embedding, each of whose numbers would be a term of its own. */
+const DYNAMIC_NUMBERS_MAX = 100;
+/** A shorter text is analyzed without a pause. */
+const SLICE_CHARACTERS = 4096;
+
+/** Finds the indexed values of a document, and whether the index can hold them. */
+export class DocumentValues {
+  readonly paths: Map<string, PathValues> = new Map();
+  /** Why the index cannot hold the document. `paths` is then incomplete. */
+  problem: string | undefined;
+  /** About the work of analyzing it. */
+  characters = 0;
+
+  constructor(root: Mapping, members: AnyDocument) {
+    this.#addMembers(members, root, "");
+  }
+
+  #addMembers(object: AnyDocument, { fields, dynamic }: Mapping, prefix: string): void {
+    if (dynamic === undefined) {
+      for (const [name, mapping] of fields ?? [])
+        this.#add(memberOf(object, name), mapping, prefix + name);
+      return;
+    }
+    for (const [name, value] of membersOf(object)) {
+      if (this.problem !== undefined) return;
+      const mapping = fields?.get(name);
+      if (mapping !== undefined || !isEmbedding(value))
+        this.#add(value, mapping ?? dynamic, prefix + name);
+    }
+  }
+
+  /** The depth of documents bounds the recursion. */
+  #add(value: DocumentValue | undefined, mapping: Mapping, path: string): void {
+    if (value === undefined || this.problem !== undefined) return;
+    if (typeof value === "string") this.#addText(value, mapping, path);
+    else if (Array.isArray(value))
+      for (const element of value as DocumentValue[]) this.#add(element, mapping, path);
+    else if (isDocument(value)) this.#addMembers(value, mapping, `${path}.`);
+    else if (value === null || mapping.values.has(valueTypeOf(value)!))
+      this.#at(path, mapping, VALUE_CHARACTERS).values.push(value);
+  }
+
+  #addText(text: string, mapping: Mapping, path: string): void {
+    if (mapping.texts.length > 0) {
+      let characters = 1;
+      for (const { charactersMax, cost } of mapping.texts)
+        if (text.length <= charactersMax) characters += text.length * cost;
+      this.#at(path, mapping, characters).texts.push(text);
+    }
+    if (mapping.token === undefined) return;
+    const token = tokenOf(text, mapping);
+    this.#at(path, mapping, Math.max(token.length, VALUE_CHARACTERS)).values.push(token);
+  }
+
+  #at(path: string, mapping: Mapping, characters: number): PathValues {
+    this.characters += characters;
+    if (this.characters > CHARACTERS_MAX)
+      this.problem = `its indexed fields are longer than ${CHARACTERS_MAX} characters, where autocomplete counts many times`;
+    let found = this.paths.get(path);
+    if (found !== undefined) return found;
+    this.paths.set(path, (found = { path, mapping, texts: [], values: [] }));
+    if (this.paths.size > PATHS_MAX)
+      this.problem = `it has more than ${PATHS_MAX} different paths; name the fields to index in place of a dynamic mapping`;
+    if (path.length > PATH_CHARACTERS_MAX)
+      this.problem = `one of its paths has more than ${PATH_CHARACTERS_MAX} characters`;
+    return found;
+  }
+}
+
+/** Yields where the caller may pause. */
+export function* analyze({
+  paths,
+}: DocumentValues): Generator<undefined, AnalyzedDocument, undefined> {
+  const fields: AnalyzedField[] = [];
+  for (const { path, mapping, texts, values } of paths.values()) {
+    for (const textMapping of texts.length > 0 ? mapping.texts : []) {
+      const field = new FieldBuilder(textMapping);
+      for (const text of texts) {
+        if (text.length > textMapping.charactersMax) continue;
+        field.begin(text);
+        if (text.length <= SLICE_CHARACTERS)
+          field.end(textMapping.analyzer.analyze(text, field.add));
+        else field.end(yield* textMapping.analyzer.analyzeInSlices(text, field.add));
+        if (texts.length > 1) yield;
+      }
+      field.addTo(fields, path);
+    }
+    if (values.length > 0) fields.push(yield* valuesField(path, values));
+  }
+  return { fields };
+}
+
+/** Gathers the terms of all strings of one field. */
+class FieldBuilder {
+  readonly #mapping: TextMapping;
+  readonly #terms: string[] = [];
+  readonly #positions: number[] = [];
+  readonly #unstemmed: string[] = [];
+  #text: string | undefined;
+  #firstPosition = 0;
+
+  constructor(mapping: TextMapping) {
+    this.#mapping = mapping;
+  }
+
+  begin(text: string): void {
+    this.#text = text;
+  }
+
+  readonly add: TokenSink = (term, position, start, end) => {
+    if (this.#terms.length >= FIELD_TERMS_MAX) return;
+    this.#terms.push(term);
+    this.#positions.push(this.#firstPosition + position);
+    if (!this.#mapping.isStemmed) return;
+    if (end - start === term.length && this.#text!.startsWith(term, start)) return;
+    const word = this.#mapping.analyzer.normalize(this.#text!.slice(start, end));
+    // A word that begins its stem is found among the stems.
+    if (!term.startsWith(word)) this.#unstemmed.push(word);
+  };
+
+  end(positions: number): void {
+    this.#firstPosition += positions + POSITION_GAP;
+  }
+
+  addTo(fields: AnalyzedField[], path: string): void {
+    if (this.#text === undefined) return;
+    const name = this.#mapping.prefix + path;
+    fields.push({ name, terms: this.#terms, positions: this.#positions });
+    if (this.#unstemmed.length > 0) fields.push({ name: UNSTEMMED + name, terms: this.#unstemmed });
+  }
+}
+
+function* valuesField(
+  path: string,
+  all: readonly DocumentValue[],
+): Generator<undefined, AnalyzedField, undefined> {
+  const byTerm = new Map<string, Uint8Array>();
+  for (const [at, value] of all.entries()) {
+    const key = encodeValueKey(value);
+    byTerm.set(typeof value === "string" ? termOf(value) : toHex(key), key);
+    if (at % 256 === 255) yield;
+  }
+  return { name: VALUE + path, terms: [...byTerm.keys()], values: [...byTerm.values()] };
+}
+
+/** The beginnings of the names of fields; mappings.ts lists them. */
+export const VALUE = "value:";
+export const UNSTEMMED = "words:";
+
+/** The terms of one type sort as their values do. That of a string begins with `@`, and every other with a digit. */
+export function termOf(value: DocumentValue): string {
+  return typeof value === "string" ? `@${value}` : toHex(encodeValueKey(value));
+}
+
+/** A string as a field of the type `token` holds it. */
+export function tokenOf(text: string, { token }: Mapping): string {
+  const normalized = token?.isLowercase === true ? text.toLowerCase() : text;
+  if (normalized.length <= TOKEN_CHARACTERS_MAX) return normalized;
+  return normalized.slice(0, TOKEN_CHARACTERS_MAX).toWellFormed();
+}
+
+/** `undefined` for a string, for null, and for what no index holds. */
+export function valueTypeOf(value: DocumentValue): ValueType | undefined {
+  if (value instanceof Binary) return value.subtype === UUID_SUBTYPE ? "uuid" : undefined;
+  return VALUE_TYPE_OF[bsonTypeOf(value)];
+}
+
+const UUID_SUBTYPE = 4;
+const VALUE_TYPE_OF: Readonly<Record<string, ValueType>> = {
+  int: "number",
+  long: "number",
+  double: "number",
+  decimal: "number",
+  date: "date",
+  bool: "boolean",
+  objectId: "objectId",
+};
+
+function isEmbedding(value: DocumentValue | undefined): boolean {
+  if (!Array.isArray(value) || value.length <= DYNAMIC_NUMBERS_MAX) return false;
+  return valueTypeOf(value[0] as DocumentValue) === "number";
+}
