@@ -1,5 +1,5 @@
 import { type Random, assert } from "@kvs/env";
-import { Centroids } from "./centroids.ts";
+import { CentroidBlock, assignAll, meanOf } from "./centroid-block.ts";
 import { countOf, vectorAt } from "./quantized.ts";
 import { type VectorSpace } from "./vector-space.ts";
 
@@ -64,12 +64,14 @@ export class KMeans {
     }
   }
 
-  /** Works for about a millisecond, and returns whether the training has ended. */
+  /** Works for a millisecond or two, and returns whether the training has ended. */
   step(): boolean {
     if (this.#roundsLeft <= 0) return true;
-    const { dimensions } = this.#space;
+    const { dimensions, quantizer } = this.#space;
     if (this.#round === undefined) {
-      this.#round = { centroids: new Centroids(this.#space, this.centroids), next: 0, moved: 0 };
+      const origin = meanOf(this.centroids, dimensions);
+      const block = new CentroidBlock(quantizer, quantizer.encode(this.centroids, false, origin));
+      this.#round = { block, origin, next: 0, moved: 0 };
     } else if (this.#round.next < this.assignments.length) {
       const cost = (dimensions + PAIR_COST) * (this.#sizes.length + VECTOR_COST);
       this.#assign(this.#round, Math.ceil(STEP_COST / cost));
@@ -83,7 +85,8 @@ export class KMeans {
     const { dimensions } = this.#space;
     const sums = this.#sums;
     const slice = this.#read(round.next, count);
-    for (const [inSlice, cluster] of round.centroids.assign(slice).entries()) {
+    const clusters = assignAll(this.#space, slice, round.origin, round.block);
+    for (const [inSlice, cluster] of clusters.entries()) {
       const index = round.next++;
       if (this.assignments[index] !== cluster) round.moved++;
       this.assignments[index] = cluster;
@@ -132,7 +135,9 @@ export class KMeans {
 
 /** One pass over the vectors. */
 interface Round {
-  readonly centroids: Centroids;
+  /** The centroids, quantized around `origin`. */
+  readonly block: CentroidBlock;
+  readonly origin: Float32Array;
   /** The first vector that is not assigned yet. */
   next: number;
   /** How many vectors have changed their cluster. */
@@ -142,7 +147,7 @@ interface Round {
 const ROUNDS_DEFAULT = 8;
 const MOVED_SHARE_SETTLED = 0.01;
 /** The work of a step, in multiplications of the scan. */
-const STEP_COST = 16_000_000;
+const STEP_COST = 6_000_000;
 /** Comparing a vector with a centroid costs as much as this many further dimensions. */
 const PAIR_COST = 64;
 /** Quantizing and summing a vector costs as much as this many further centroids. */

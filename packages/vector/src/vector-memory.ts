@@ -27,6 +27,8 @@ export class VectorMemory {
   readonly view: DataView;
   readonly #bytes: Uint8Array;
   readonly #floats: Float32Array;
+  /** The staged block, if it cannot have changed since. */
+  #constant: Uint8Array | undefined;
 
   constructor({ cacheBytes = 0 }: VectorMemoryOptions = {}) {
     assert(Number.isInteger(cacheBytes), "the size of a cache is a whole number");
@@ -55,6 +57,14 @@ export class VectorMemory {
   stage(block: Uint8Array): number {
     if (block.buffer === this.kernels.buffer) return block.byteOffset;
     this.#bytes.set(block, ADDRESS.end);
+    this.#constant = undefined;
+    return ADDRESS.end;
+  }
+
+  /** @internal As `stage`, for a block from outside that never changes. It is not copied twice in a row. */
+  stageConstant(block: Uint8Array): number {
+    if (this.#constant !== block) this.stage(block);
+    this.#constant = block;
     return ADDRESS.end;
   }
 }

@@ -32,3 +32,27 @@ test("for dot products, vectors go to the closest centroid and queries to the la
   expect([...centroids.assign(Float32Array.of(2, 0))]).toEqual([0]);
   expect([...centroids.distances(Float32Array.of(2, 0))].map(Math.round)).toEqual([-2, -20]);
 });
+
+test("with many centroids, nearly all vectors still get their nearest", () => {
+  const space = new VectorSpace(memory, 32, "euclidean");
+  const random = createRandom(2);
+  const [all, vectors] = [floats(random, 400 * 32), floats(random, 1000 * 32)];
+  const exact = new Centroids(space, all).assign(vectors);
+  const centroids = new Centroids(space, all);
+  for (let round = 0; round < 3; round++) centroids.assign(vectors);
+
+  const misses = centroids.assign(vectors).filter((number, index) => number !== exact[index]);
+
+  expect(misses.length).toBeGreaterThan(0);
+  expect(misses.length).toBeLessThan(100);
+});
+
+test("of equal centroids the first is taken, also by the router", () => {
+  const space = new VectorSpace(memory, 2, "euclidean");
+  const all = Float32Array.from({ length: 800 }, (_, at) => (at >> 1) % 3);
+  const centroids = new Centroids(space, all);
+
+  for (let round = 0; round < 4; round++) {
+    expect(centroids.assign(all).every((number, index) => number === index % 3)).toBe(true);
+  }
+});
