@@ -82,7 +82,7 @@ async function explainRequest(
   const $cursor = query && describe(query, `${command.database}.${request.collection}`, hasFigures);
   if (stages.length === 0) return { explainVersion: "1", ...$cursor };
   const rest = stages.map(({ name, documentsReturned, method, hasSpilled, ...examined }) => ({
-    [name]: { method },
+    [name]: examined.search ?? { method },
     nReturned: hasFigures ? documentsReturned : undefined,
     totalKeysExamined: hasFigures ? examined.keysExamined : undefined,
     totalDocsExamined: hasFigures ? examined.documentsExamined : undefined,

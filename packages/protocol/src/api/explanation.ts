@@ -25,7 +25,7 @@ export interface IndexAdvice {
 
 /** How a pipeline was answered: docs/aggregation.md. */
 export interface PipelineExplanation {
-  /** The query that the leading stages became. Absent if the pipeline begins with `$documents`. */
+  /** The query that the leading stages became, or the search of the first stage. Absent after `$documents` and fusions. */
   readonly query?: Explanation;
   /** The stages after it. */
   readonly stages: readonly StageExplanation[];
@@ -43,6 +43,10 @@ export interface StageExplanation {
   /** Of a stage that reads another collection: what all queries within it have examined. */
   readonly keysExamined?: number;
   readonly documentsExamined?: number;
+  /** Of a search: the name of its index, and how that has answered. */
+  readonly search?: { readonly index: string } & Readonly<
+    Record<string, string | number | boolean>
+  >;
   /** Whether its groups did not fit in memory, and were sorted. */
   readonly hasSpilled?: true;
 }

@@ -71,7 +71,7 @@ export interface RankedContext {
    * still stop early. It is 0 if only `meta` is called, as for `$searchMeta`.
    */
   readonly wanted: number;
-  /** The names that `$meta` asks for in later stages. The cursor may leave out the others, but always gives its score. */
+  /** The names that `$meta` asks for in the pipeline. The cursor may leave out the others, but always gives its score. */
   readonly metaNames: ReadonlySet<keyof DocumentMeta>;
   /** Whether `meta` will be called. It is then called before the first `next`. */
   readonly needsMeta: boolean;
@@ -139,15 +139,10 @@ export function chooseIndex(indexes: readonly Index[], wanted: WantedIndex): Ind
   const { kind, search, collection, name } = wanted;
   const visible = indexes.filter((each) => each.kind === kind && each.definition.hidden !== true);
   const usable = narrowed(visible, (each) => search.canUse?.(each) !== false);
-  // An index that is being built does not end the searches which the only ready one has served so far.
-  const built = narrowed(usable, ({ state }) => state === "ready");
-  const candidates =
-    name === undefined
-      ? narrowed(built, (each) => each.name === DEFAULT_NAME)
-      : narrowed(
-          visible.filter((each) => each.name === name),
-          ({ state }) => state === "ready",
-        );
+  const named = name === undefined ? usable : visible.filter((each) => each.name === name);
+  // An index that is being built, perhaps to replace one of its name, does not end the searches of those that are ready.
+  const built = narrowed(named, ({ state }) => state === "ready");
+  const candidates = narrowed(built, (each) => each.name === DEFAULT_NAME);
   const [index, other] = candidates;
   if (index === undefined) throw missingIndex(indexes, wanted);
   if (other !== undefined) {

@@ -29,7 +29,7 @@ export type DocumentMeta = {
   readonly scoreDetails?: DocumentValue;
 };
 
-/** Gives the value of `{$meta: name}` for a document. @throws {KvsError} `QUERY_BAD_OPERAND` for a missing text score. */
+/** Gives the value of `{$meta: name}` for a document. @throws {KvsError} `QUERY_BAD_OPERAND` if it lacks a score. */
 export type MetaReader = (carrier: unknown) => DocumentValue | undefined;
 
 const META = Symbol("document meta");
@@ -48,21 +48,52 @@ export function withMeta<T extends object>(carrier: T, meta: DocumentMeta | unde
   return carrier;
 }
 
-/** By the names that `$meta` takes. */
+/** By the names that `$meta` takes. As in MongoDB, a missing score is an error, and a missing highlight is not. */
 export const META_READERS: Readonly<Record<keyof DocumentMeta, MetaReader>> = {
   textScore(carrier) {
     const score = metaOf(carrier)?.textScore;
     if (score === undefined) throw noScore();
     return asDouble(score);
   },
-  searchScore: (carrier) => asDouble(metaOf(carrier)?.searchScore),
+  searchScore: (carrier) =>
+    asDouble(metaOf(carrier)?.searchScore ?? lacks("searchScore", "$search")),
   searchHighlights: (carrier) => metaOf(carrier)?.searchHighlights,
   searchSequenceToken: (carrier) => metaOf(carrier)?.searchSequenceToken,
   searchScoreDetails: (carrier) => metaOf(carrier)?.searchScoreDetails,
-  vectorSearchScore: (carrier) => asDouble(metaOf(carrier)?.vectorSearchScore),
-  score: (carrier) => asDouble(scoreOf(metaOf(carrier))),
-  scoreDetails: (carrier) => metaOf(carrier)?.scoreDetails ?? metaOf(carrier)?.searchScoreDetails,
+  vectorSearchScore: (carrier) =>
+    asDouble(metaOf(carrier)?.vectorSearchScore ?? lacks("vectorSearchScore", "$vectorSearch")),
+  score: (carrier) => asDouble(scoreOf(metaOf(carrier)) ?? lacks("score", "a search or $score")),
+  scoreDetails: (carrier) =>
+    metaOf(carrier)?.scoreDetails ??
+    metaOf(carrier)?.searchScoreDetails ??
+    lacks("scoreDetails", "a stage with scoreDetails: true"),
 };
+
+/** The names that a pipeline can sort by, the highest score first. */
+export const SCORE_NAMES = ["textScore", "searchScore", "vectorSearchScore", "score"] as const;
+export type ScoreName = (typeof SCORE_NAMES)[number];
+
+/** The variable in which `$search` gives its count and facets to the stages after it. */
+export const SEARCH_META = "SEARCH_META";
+
+function lacks(name: string, source: string): never {
+  const message = `there is no ${name} here; it comes from ${source} earlier in the pipeline`;
+  throw queryError("QUERY_BAD_OPERAND", message, { mongoCode: 40_218 });
+}
+
+/** The names that `$meta` has anywhere in a part of a query, which was checked for its depth. */
+export function metaNamesIn(
+  part: unknown,
+  names: Set<keyof DocumentMeta> = new Set(),
+): Set<keyof DocumentMeta> {
+  if (Array.isArray(part)) for (const each of part) metaNamesIn(each, names);
+  for (const [name, each] of givenMembers(part) ?? []) {
+    if (name !== "$meta") metaNamesIn(each, names);
+    else if (typeof each === "string" && Object.hasOwn(META_READERS, each))
+      names.add(each as keyof DocumentMeta);
+  }
+  return names;
+}
 
 /** The latest score that a stage has given to a document. */
 export function scoreOf(meta: DocumentMeta | undefined): number | undefined {
@@ -70,8 +101,8 @@ export function scoreOf(meta: DocumentMeta | undefined): number | undefined {
 }
 
 /** A score is a double in BSON, also if it is a whole number. */
-export function asDouble(score: number | undefined): DocumentValue | undefined {
-  return Number.isInteger(score) ? new Double(score!) : score;
+export function asDouble(score: number): DocumentValue {
+  return Number.isInteger(score) ? new Double(score) : score;
 }
 
 /** Whether `$meta` stands anywhere in a part of a query, which was checked for its depth. */

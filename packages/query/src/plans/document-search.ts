@@ -181,28 +181,18 @@ export class DocumentSearch implements ObservedQuery {
     return closing;
   }
 
-  /** Of the values of users, the log gets only the comment. */
   logIfSlow(): void {
     const { source, meter } = this.#deps;
-    const { database, collection, slowQueries, clock } = source;
     source.observer?.end(this);
-    if (slowQueries?.thresholdMs === undefined || meter.timeMs < slowQueries.thresholdMs) return;
+    if (!isSlow(source, meter)) return;
     const { filter, sort, comment } = this.#query;
-    const { keysExamined, documentsExamined, documentsReturned } = meter;
-    const timeMs = Math.round(meter.timeMs);
-    const figures = { keysExamined, documentsExamined, documentsReturned, timeMs };
-    const shape = shapeOf(filter, sort).toWellFormed();
-    const query = { database, collection, plan: summaryOf(this.describePlan()), shape };
-    const latest = { wanted: this.#wantedIndexes(), example: exampleOf(this.#query) };
-    slowQueries.add({ ...query, ...figures, lastAtMs: clock.wallMs() }, latest);
-    if (!slowQueries.trace.isEnabled("info")) return;
-    const text =
-      typeof comment === "string" || comment === undefined
-        ? comment
-        : showValue(comment as DocumentValue);
-    const fields = { ...query, comment: text?.slice(0, COMMENT_CHARACTERS_MAX), ...figures };
-    const ids = { transaction_id: source.transactionId, trace_id: source.traceId };
-    slowQueries.trace.event("info", "query.plan", "a query was slow", { ...fields, ...ids });
+    logSlowQuery(source, meter, {
+      plan: this.describePlan(),
+      shape: shapeOf(filter, sort),
+      comment,
+      wanted: this.#wantedIndexes(),
+      example: exampleOf(this.#query),
+    });
   }
 
   /** A hint or an operator such as `$text` leaves the planner no choice, so another index would not be used. */
@@ -222,7 +212,44 @@ export class DocumentSearch implements ObservedQuery {
   }
 }
 
-function plannedQuery(
+export function isSlow({ slowQueries }: DocumentSource, meter: QueryMeter): boolean {
+  return slowQueries?.thresholdMs !== undefined && meter.timeMs >= slowQueries.thresholdMs;
+}
+
+interface SlowRun {
+  readonly plan: PlanDescription;
+  readonly shape: string;
+  readonly comment: unknown;
+  readonly wanted: ReturnType<typeof wantedIndexes>;
+  readonly example: Uint8Array | undefined;
+}
+
+/** Notes a query for which `isSlow` holds. Of the values of users, the log gets only the comment. */
+export function logSlowQuery(source: DocumentSource, meter: QueryMeter, run: SlowRun): void {
+  const { database, collection, clock } = source;
+  const { comment, wanted, example } = run;
+  const slowQueries = source.slowQueries!;
+  const { keysExamined, documentsExamined, documentsReturned } = meter;
+  const timeMs = Math.round(meter.timeMs);
+  const figures = { keysExamined, documentsExamined, documentsReturned, timeMs };
+  const query = {
+    database,
+    collection,
+    plan: summaryOf(run.plan),
+    shape: run.shape.toWellFormed(),
+  };
+  slowQueries.add({ ...query, ...figures, lastAtMs: clock.wallMs() }, { wanted, example });
+  if (!slowQueries.trace.isEnabled("info")) return;
+  const text =
+    typeof comment === "string" || comment === undefined
+      ? comment
+      : showValue(comment as DocumentValue);
+  const fields = { ...query, comment: text?.slice(0, COMMENT_CHARACTERS_MAX), ...figures };
+  const ids = { transaction_id: source.transactionId, trace_id: source.traceId };
+  slowQueries.trace.event("info", "query.plan", "a query was slow", { ...fields, ...ids });
+}
+
+export function plannedQuery(
   {
     filter: parsed,
     decoding,

@@ -16,6 +16,7 @@ import {
 } from "@kvs/protocol";
 import { parseCollation } from "../../language/collation/collation.ts";
 import { type DocumentRows } from "../document-rows.ts";
+import { metaNamesIn } from "../../language/document-meta.ts";
 import { queryError } from "../../language/query-error.ts";
 import { type StoredDocument, bytesOfAll } from "../../language/sort/sorted-runs.ts";
 import { PipelineRun } from "./pipeline-run.ts";
@@ -92,11 +93,11 @@ async function explain(
   { stage, query, reports }: Pipeline,
   run: PipelineRun,
 ): Promise<PipelineExplanation> {
-  const explanation = query?.explaining();
+  const explanation = query.explaining();
   let documentsReturned = 0;
   for await (const documents of stage(NO_INPUT)) documentsReturned += documents.length;
   const { timeMs } = run.meter;
-  const ofQuery = explanation?.();
+  const ofQuery = explanation();
   return {
     ...(ofQuery && { query: ofQuery }),
     stages: reports,
@@ -121,6 +122,7 @@ export async function begin(
   const aggregation = await decodeAggregation(request.pipeline.bytes, run);
   const { hint, comment, maxTimeMS = 0 } = aggregation;
   run.maxTimeMS = toPlain(maxTimeMS) as number;
+  run.isExplained = aggregation.explain === true;
   checkInteger("maxTimeMS", run.maxTimeMS, 0);
   const within = contextOf(aggregation, run, collection === "" ? undefined : run.firstCollation);
   const stages = givenStages(aggregation.pipeline as never, "pipeline");
@@ -159,8 +161,10 @@ export function contextOf(
   own: object | undefined,
 ): PipelineContext {
   const variables = new Map<string, DocumentValue>();
+  let metaNames: ReturnType<typeof metaNamesIn> | undefined;
   const within: PipelineContext = {
     run,
+    metaNames: () => (metaNames ??= metaNamesIn(aggregation.pipeline)),
     collation: parseCollation(aggregation.collation ?? own),
     scope: { ...run.scope, variables },
     parents: [],

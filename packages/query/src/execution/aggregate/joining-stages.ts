@@ -19,6 +19,8 @@ import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs
 import { EncodedList, EncodedPath } from "./encoded-parts.ts";
 import { type Reservation } from "./pipeline-memory.ts";
 import { PipelineQuery, joinFilter, joinPathOf } from "./pipeline-query.ts";
+import { RANKED_STAGES } from "./ranked-stages.ts";
+import { FUSION_STAGES } from "./score-stages.ts";
 import {
   type GivenStage,
   JOIN_STAGE,
@@ -38,6 +40,16 @@ import {
 } from "./stage.ts";
 import { filterOf, matching, planWithoutIndex, unwindOptions } from "./stream-stages.ts";
 import { metaOf, withMeta } from "../../language/document-meta.ts";
+
+/** Whether a stage reads no input. It is then the first of its pipeline. */
+export function isSource(stage: GivenStage | undefined): boolean {
+  const name = stage?.name ?? "";
+  return (
+    name === "$documents" ||
+    Object.hasOwn(RANKED_STAGES, name) ||
+    Object.hasOwn(FUSION_STAGES, name)
+  );
+}
 
 export const JOINING_STAGES: Stages = {
   $lookup: lookup,
@@ -118,7 +130,7 @@ async function lookup(call: StageCall): Promise<Stage> {
     const foreignPath = call.outputPath(members.get("foreignField"), "foreignField");
     const test = { name: JOIN_STAGE, operand: foreignPath.join("."), at: call.at };
     if (stages.every(({ name }) => name !== JOIN_STAGE))
-      stages.splice(Number(stages[0]?.name === "$documents"), 0, test);
+      stages.splice(Number(isSource(stages[0])), 0, test);
   }
   const pipeline = await inner.compile(stages, inner, from);
   // The variables keep their values until the next document.
@@ -303,7 +315,8 @@ async function facet(call: StageCall): Promise<Stage> {
   const given = isDocument(call.operand) ? entriesOf(call.operand) : [];
   if (given.length === 0)
     throw call.malformed("there is no facet; give an object of pipelines", 40_169);
-  const inner = call.inner();
+  // The branches begin before their input, and `$search` sets its variable only then. So they get no copy of the scope.
+  const inner = { ...call.inner(), scope: call.within.scope };
   const branches: Stage[] = [];
   for (const [name, pipeline] of given) {
     if (call.outputPath(name, "a name").length > 1 || !isArray(pipeline))
@@ -314,7 +327,6 @@ async function facet(call: StageCall): Promise<Stage> {
     branches.push(await inner.compile(givenStages(pipeline, `${at}.${name}`, 40_171), inner));
   }
   return async function* (input) {
-    call.enter(inner);
     const memory = run.memory.reserve(at);
     try {
       const lists = await new Tee(input).readBy(

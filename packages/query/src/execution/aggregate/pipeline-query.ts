@@ -1,6 +1,6 @@
 /** The query that the leading stages of a pipeline become. In a join it runs once for each outer document. */
 import { type AnyDocument, type DocumentValue, bsonTypeOf } from "@kvs/codec";
-import { type Explanation, type FindQuery, type SortDirection } from "@kvs/protocol";
+import { type Explanation, type SortDirection } from "@kvs/protocol";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { QueryExecution } from "../query-execution.ts";
 import { type QueryPlan, narrowed, parseConditions } from "../../plans/query-plan.ts";
@@ -11,7 +11,8 @@ import { comparisonOf, withComparisons } from "../../plans/expression-bounds.ts"
 import { conditionsOf } from "../../plans/field-bounds.ts";
 import { type Sink } from "../../plans/plan-reader.ts";
 import { sortKeyOf } from "../../language/sort/sort-key.ts";
-import { type SortField, isByScore } from "../../language/sort/sort-spec.ts";
+import { META_READERS } from "../../language/document-meta.ts";
+import { type SortField } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type JoinKey, JoinTable } from "./join-table.ts";
 import {
@@ -20,15 +21,11 @@ import {
   StageCall,
   type Stream,
   type PipelineContext,
+  type PipelineSource,
   mapped,
   planWithin,
 } from "./stage.ts";
 import { type Sorting, countOf, cutting, filterOf, filtering, sorted } from "./stream-stages.ts";
-
-/** The collection that a pipeline begins with. */
-export interface PipelineSource extends Pick<FindQuery, "hint" | "comment"> {
-  readonly collection: string;
-}
 
 /** A query through an index that examines at most so many documents in vain is as good as a table. */
 const WASTED_DOCUMENTS_MAX = 64;
@@ -62,8 +59,14 @@ export function takeQuery(
   const limit = end === Number.MAX_SAFE_INTEGER ? Infinity : end - skip;
   const conditions = parseConditions(filters, [...within.scope.variables.keys()]);
   const plan = { ...planWithin(within, { ...options, sort, skip }, conditions), limit };
-  plan.indexSearch?.prepareMeta(stages.map(({ operand }) => operand));
+  plan.indexSearch?.prepareMeta(readersOfMeta(stages, within));
   return new PipelineQuery(within, within.run.source(collection), plan, joinPath);
+}
+
+/** A fusion reads the scores of its inputs, as a `$meta` in a later stage would. */
+function readersOfMeta(stages: readonly GivenStage[], { parents }: PipelineContext): unknown {
+  const isFused = parents.at(-1) === "$rankFusion" || parents.at(-1) === "$scoreFusion";
+  return isFused ? { $meta: "score" } : stages.map(({ operand }) => operand);
 }
 
 function pairsOf(call: StageCall): ReturnType<typeof pairOf>[] {
@@ -71,7 +74,11 @@ function pairsOf(call: StageCall): ReturnType<typeof pairOf>[] {
 }
 
 function pairOf(field: SortField): readonly [string, SortDirection] {
-  return isByScore(field) ? ["score", { $meta: "textScore" }] : [field.path.text, field.direction];
+  const { score, path, direction } = field;
+  if (score === undefined) return [path.text, direction];
+  // The only score that a query has is that of `$text`. Reading another from no document throws its error.
+  if (score !== "score" && score !== "textScore") META_READERS[score](undefined);
+  return ["score", { $meta: "textScore" }];
 }
 
 /** The path that `JOIN_STAGE` tests. */

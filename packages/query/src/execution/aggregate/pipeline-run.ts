@@ -14,7 +14,7 @@ import {
   decodedSizeInTurns,
   encodeDocument,
 } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
+import { KvsError, ManyFields, isKvsError } from "@kvs/env";
 import { type RequestContext, protocolError } from "@kvs/protocol";
 import { CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
@@ -50,12 +50,14 @@ const AT_ONCE = { maxBytes: 256 << 10 };
  * 1. It reads only the collections that `open` was given: rights were checked for those.
  * 2. `close` gives everything back at any moment, also what stages hold that never end. Their next pause then fails.
  */
-export class PipelineRun implements Turns {
+export class PipelineRun extends ManyFields implements Turns {
   readonly memory: PipelineMemory;
   readonly meter: QueryMeter;
   readonly scope: UpdateContext;
   /** 0 for no limit. */
   maxTimeMS = 0;
+  /** Whether the answer is an explanation. */
+  isExplained = false;
   /** Stages that have been compiled. */
   stageCount = 0;
   /** The own collation of the first collection that `open` was given. */
@@ -76,6 +78,7 @@ export class PipelineRun implements Turns {
     memoryBytes: number | undefined,
     { queries, span }: Pick<RequestContext, "queries" | "span"> = {},
   ) {
+    super();
     const { rows } = documents;
     const { random, timeZones } = rows;
     this.#documents = documents;

@@ -9,9 +9,11 @@ import { BUCKET_STAGES } from "./buckets.ts";
 import { GAP_STAGES } from "./gap-stages.ts";
 import { GROUP_STAGES, countName } from "./group.ts";
 import { needOf } from "./input-needs.ts";
-import { JOINING_STAGES } from "./joining-stages.ts";
-import { type PipelineQuery, type PipelineSource, takeQuery } from "./pipeline-query.ts";
+import { JOINING_STAGES, isSource } from "./joining-stages.ts";
+import { type PipelineQuery, takeQuery } from "./pipeline-query.ts";
+import { RANKED_STAGES } from "./ranked-stages.ts";
 import { rewriteStages } from "./rewrite-stages.ts";
+import { FUSION_STAGES, scoreStage } from "./score-stages.ts";
 import {
   type GivenStage,
   JOIN_STAGE,
@@ -20,6 +22,7 @@ import {
   type Stages,
   type Stream,
   type PipelineContext,
+  type PipelineSource,
 } from "./stage.ts";
 import { STREAM_STAGES } from "./stream-stages.ts";
 import { WINDOW_STAGES } from "./windows.ts";
@@ -38,6 +41,9 @@ const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
     ...JOINING_STAGES,
     ...WINDOW_STAGES,
     ...GAP_STAGES,
+    ...RANKED_STAGES,
+    ...FUSION_STAGES,
+    $score: scoreStage,
   }),
 );
 
@@ -48,10 +54,7 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
       ["$changeStream", "use watch; the gateway for MongoDB takes it as the first stage"],
       ["$changeStreamSplitLargeEvent", "leave out large members with $project"],
       ["$geoNear", "there are no geographic indexes"],
-      [
-        "$search $searchMeta $vectorSearch $rankFusion $scoreFusion $score $listSearchIndexes",
-        "there is no search",
-      ],
+      ["$listSearchIndexes", "use indexes; the gateway for MongoDB takes it as the first stage"],
       [
         "$collStats $indexStats $planCacheStats $queryStats $querySettings $currentOp $listSessions $listLocalSessions " +
           "$listCatalog $listClusterCatalog $listSampledQueries $shardedDataDistribution",
@@ -62,12 +65,15 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
 );
 
 /** Stages whose operands hold filters or pipelines, which have limits of their own. */
-const HOLDS_QUERIES: ReadonlySet<string> = new Set(["$match", ...Object.keys(JOINING_STAGES)]);
+const HOLDS_QUERIES: ReadonlySet<string> = new Set([
+  "$match",
+  ...Object.keys({ ...JOINING_STAGES, ...RANKED_STAGES, ...FUSION_STAGES }),
+]);
 
 export interface Pipeline {
   readonly stage: Stage;
-  /** The query that the leading stages became. Absent if the pipeline reads no collection. */
-  readonly query: PipelineQuery | undefined;
+  /** The query that the leading stages became, or the search of the first stage. */
+  readonly query: Pick<PipelineQuery, "explaining">;
   /** Of the stages after the query. They are filled in while it runs. */
   readonly reports: readonly StageExplanation[];
 }
@@ -80,15 +86,14 @@ export interface Pipeline {
  */
 export async function compilePipeline(
   given: readonly GivenStage[],
-  within: PipelineContext,
+  context: PipelineContext,
   source?: PipelineSource,
 ): Promise<Pipeline> {
+  const within = { ...context, source };
   checkPlaces(given, within);
   const left = rewriteStages(given);
   const query =
-    source === undefined || left[0]?.name === "$documents"
-      ? undefined
-      : takeQuery(left, within, source);
+    source === undefined || isSource(left[0]) ? undefined : takeQuery(left, within, source);
   const calls: StageCall[] = [];
   const stages: Stage[] = [];
   for (const [position, { name, operand, at }] of left.entries()) {
@@ -105,7 +110,8 @@ export async function compilePipeline(
       (stream, each, position) => accounted(each(stream), calls[position]!),
       query === undefined || counted !== undefined ? input : query.found(),
     );
-  return { stage, query, reports: calls.map(({ report }) => report) };
+  const search = { explaining: () => () => calls[0]?.query };
+  return { stage, query: query ?? search, reports: calls.map(({ report }) => report) };
 }
 
 /** MongoDB's numbers for `$out` and `$merge` within these stages. */
@@ -115,7 +121,8 @@ const WRITER_CODES: Readonly<Record<string, number>> = {
   $unionWith: 31_441,
 };
 
-function checkPlaces(given: readonly GivenStage[], { run, parents }: PipelineContext): void {
+function checkPlaces(given: readonly GivenStage[], within: PipelineContext): void {
+  const { run, parents } = within;
   run.stageCount += given.filter(({ name }) => name !== JOIN_STAGE).length;
   if (run.stageCount > STAGES_MAX)
     throw queryError(
@@ -127,7 +134,25 @@ function checkPlaces(given: readonly GivenStage[], { run, parents }: PipelineCon
     const message = `sub-pipelines nest deeper than the ${NESTING_MAX} levels allowed; split the pipeline`;
     throw queryError("QUERY_TOO_DEEP", message, { mongoCode: 232 });
   }
-  for (const [position, stage] of given.entries()) checkPlace(stage, position, parents);
+  for (const [position, stage] of given.entries()) {
+    checkPlace(stage, position, parents);
+    if (isSource(stage) && stage.name !== "$documents") checkSearchPlace(stage, position, within);
+  }
+}
+
+function checkSearchPlace(stage: GivenStage, position: number, within: PipelineContext): void {
+  const { name, at } = stage;
+  const refuse = (problem: string, mongoCode: number): never => {
+    throw errorAt("QUERY_BAD_OPERAND", at, `${name} ${problem}`, mongoCode);
+  };
+  if (within.parents.at(-1) === "$facet") refuse("cannot stand within $facet; move it out", 40_600);
+  if (position > 0) {
+    refuse(
+      "has to be the first stage, and no stage of a view may come before it; move it to the front, or into $unionWith",
+      Object.hasOwn(FUSION_STAGES, name) ? 10_170_100 : 40_602,
+    );
+  }
+  if (within.source?.hint !== undefined) refuse("chooses its own indexes; leave the hint out", 2);
 }
 
 function checkPlace({ name, at }: GivenStage, position: number, parents: readonly string[]): void {

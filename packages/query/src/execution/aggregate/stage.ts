@@ -14,9 +14,14 @@ import {
   memberOf,
 } from "@kvs/codec";
 import { quote } from "@kvs/env";
-import { type FindQuery, type StageExplanation } from "@kvs/protocol";
+import { type Explanation, type FindQuery, type StageExplanation } from "@kvs/protocol";
 import { type Collation, collate } from "../../language/collation/collation.ts";
-import { type Conditions, type QueryPlan, planOf } from "../../plans/query-plan.ts";
+import {
+  type Conditions,
+  type QueryPlan,
+  parseConditions,
+  planOf,
+} from "../../plans/query-plan.ts";
 import {
   type NumberValue,
   exactLong,
@@ -39,10 +44,17 @@ import {
 import { Call, describe, errorAt } from "../../language/expression/operator.ts";
 import { type Sink } from "../../plans/plan-reader.ts";
 import { sizeOf } from "../../language/sort/external-sorter.ts";
-import { type SortSpec, parseSort } from "../../language/sort/sort-spec.ts";
+import { type SortSpec, byScore, parseSort } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type PipelineRun, type Soon } from "./pipeline-run.ts";
-import { metaOf, withMeta } from "../../language/document-meta.ts";
+import {
+  type DocumentMeta,
+  SCORE_NAMES,
+  SEARCH_META,
+  type ScoreName,
+  metaOf,
+  withMeta,
+} from "../../language/document-meta.ts";
 
 /** Documents, some at a time. Whoever stops reading ends the stream, as `for await` does. */
 export interface Stream extends AsyncIterable<readonly StoredDocument[]> {
@@ -78,9 +90,18 @@ export interface Join {
   values: readonly DocumentValue[] | undefined;
 }
 
+/** The collection that a pipeline begins with. */
+export interface PipelineSource extends Pick<FindQuery, "hint" | "comment"> {
+  readonly collection: string;
+}
+
 /** Where a pipeline stands. */
 export interface PipelineContext {
   readonly run: PipelineRun;
+  /** Absent if the pipeline takes the input of its stage. */
+  readonly source?: PipelineSource | undefined;
+  /** The names that `$meta` has anywhere in the outermost pipeline. */
+  readonly metaNames: () => ReadonlySet<keyof DocumentMeta>;
   readonly collation: Collation | undefined;
   /** It has every variable from the start. A join changes their values for each document. */
   readonly scope: ExpressionScope & { readonly variables: Map<string, DocumentValue> };
@@ -105,6 +126,8 @@ export class StageCall extends Call {
   /** The stages after it. */
   readonly following: readonly GivenStage[];
   readonly report: Report;
+  /** Set by a search when it ends: how it has read its index. */
+  query: Explanation | undefined;
   readonly #compiler: ExpressionCompiler;
   #names: MemberNames | "all" | undefined;
   /** All constants of a stage share one limit of work. */
@@ -158,8 +181,10 @@ export class StageCall extends Call {
         "there is no field to sort by; write {field: 1}",
         isDocument(given) ? 15_976 : this.name === "$sort" ? 15_973 : 14,
       );
-    const pairs = fields.map(([name, direction]) => {
+    const scores = fields.map(([, direction]) => this.#scoreIn(direction));
+    const pairs = fields.map(([name, direction], at) => {
       this.path(name, "a field of the sort");
+      if (scores[at] !== undefined) return [name, { $meta: "textScore" }];
       if (isDocument(direction) && memberOf(direction, "$meta") !== undefined)
         return [name, direction];
       const sign = isNumber(direction) ? wholeOf(direction) : 0;
@@ -169,7 +194,18 @@ export class StageCall extends Call {
         isNumber(direction) ? 15_975 : 15_974,
       );
     });
-    return parseSort(pairs, this.within.collation, this.name === "$sort");
+    const sort = parseSort(pairs, this.within.collation, this.name === "$sort");
+    return sort.map((field, at) => (scores[at] === undefined ? field : byScore(scores[at])));
+  }
+
+  /** The name in `{ $meta: name }`. */
+  #scoreIn(direction: DocumentValue): ScoreName | undefined {
+    const [only, other] = isDocument(direction) ? entriesOf(direction) : [];
+    if (only?.[0] !== "$meta" || other !== undefined) return undefined;
+    const name = SCORE_NAMES.find((each) => each === only[1]);
+    if (name !== undefined) return name;
+    const problem = `a sort by $meta takes one of ${SCORE_NAMES.join(", ")}`;
+    throw errorAt("QUERY_UNSUPPORTED", this.at, problem, 31_138);
   }
 
   /** A number of any type that is an integer of at least `min`. */
@@ -287,14 +323,15 @@ export function planWithin(
   query: FindQuery,
   known?: Conditions,
 ): QueryPlan {
-  const names = [...scope.variables.keys()];
+  const all = [...scope.variables.keys()];
+  const names = all.filter((name) => name !== SEARCH_META); // `let` refuses that name
   const plan = planOf(
     {
       ...query,
       ...(collation && { collation: collation.options as never }),
       ...(names.length > 0 && { let: Object.fromEntries(names.map((name) => [name, null])) }),
     },
-    known,
+    known ?? parseConditions([query.filter], all),
   );
   Object.assign(plan.scope, scope);
   return plan;

@@ -159,7 +159,7 @@ function sort(call: StageCall): Stage {
 }
 
 /** How many documents these stages read at most. They check their operands themselves. */
-function wantedBy(stages: readonly GivenStage[]): number {
+export function wantedBy(stages: readonly GivenStage[]): number {
   let skipped = 0;
   for (const { name, operand } of stages) {
     if (name === "$limit") return skipped + Number(exactLong(operand));

@@ -51,6 +51,7 @@ const ROWS: readonly (readonly [
   ["$replaceRoot", 40_229, 40_415, 40_414],
   ["$graphLookup", 9, 40_104, 40_105],
   ["$unionWith $setWindowFields $densify $fill", 9, 40_415, 40_414],
+  ["$score $rankFusion $scoreFusion", 9, 40_415, 40_414],
   ["$out", 16_990, 40_415, 40_414],
   ["$merge $minMaxScaler range", 14, 40_415, 40_414],
 ];

@@ -17,6 +17,7 @@ import {
 import { closestName, isKvsError, quote } from "@kvs/env";
 import { clusterTimeOf } from "@kvs/protocol";
 import { type Collation, collate } from "../collation/collation.ts";
+import { SEARCH_META } from "../document-meta.ts";
 import { emptyNameCode, parsePath } from "../document-path.ts";
 import {
   DECIMAL_STEPS,
@@ -42,7 +43,6 @@ export const EXPRESSION_VALUES_MAX = 20_000;
 const EAGER_REGEXES_MAX = 4;
 
 const SYSTEM_VARIABLES = ["ROOT", "CURRENT", "REMOVE", "NOW", "CLUSTER_TIME"];
-const UNSUPPORTED_VARIABLES = new Set(["USER_ROLES", "SEARCH_META"]);
 
 /** Compiles the expressions that are evaluated together for a document. */
 export class ExpressionCompiler implements Compiler {
@@ -204,7 +204,11 @@ export class ExpressionCompiler implements Compiler {
     if (name === "REMOVE") return this.#constant(undefined);
     if (name === "NOW") return (run) => toDate(run.scope.nowMs);
     if (name === "CLUSTER_TIME") return (run) => clusterTimeOf(run.scope.nowMs);
-    if (UNSUPPORTED_VARIABLES.has(name)) {
+    if (name === SEARCH_META) {
+      const problem = "$$SEARCH_META needs a pipeline that begins with $search";
+      throw errorAt("QUERY_BAD_OPERAND", at, problem, 6_347_902);
+    }
+    if (name === "USER_ROLES") {
       throw errorAt(
         "QUERY_UNSUPPORTED",
         at,

@@ -64,11 +64,6 @@ export function operatorNamed(name: string, at: string): Operator {
 function meta({ operand, at }: Call): Evaluator {
   const read = Object.entries(META_READERS).find(([name]) => name === operand)?.[1];
   if (read !== undefined) return (run) => read(run.root);
-  const names = Object.keys(META_READERS).map((name) => quote(name));
-  throw errorAt(
-    "QUERY_UNSUPPORTED",
-    at,
-    `of $meta, only ${names.join(" or ")} is supported`,
-    17_308,
-  );
+  const names = Object.keys(META_READERS).join(", ");
+  throw errorAt("QUERY_UNSUPPORTED", at, `$meta takes one of ${names}`, 17_308);
 }

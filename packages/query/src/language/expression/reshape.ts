@@ -119,8 +119,8 @@ function project(call: Call): Evaluator {
     }
     const isFlag = typeof value === "boolean" || isNumber(value);
     add(shape, names, isFlag ? isTruthy(value) : call.compiler.bind([], value, at), call);
-    // `_id` may be included or excluded whatever becomes of the others.
-    if (isFlag && names.join(".") === "_id") continue;
+    // `_id` may be included or excluded whatever becomes of the others, and `$meta` may be added.
+    if (isFlag ? names.join(".") === "_id" : isMeta(value)) continue;
     kinds.add(isTruthy(value) || !isFlag ? "dropped" : "kept");
     if (kinds.size > 1) throw mixed(call, value);
   }
@@ -144,8 +144,13 @@ function mixed({ at }: Call, value: DocumentValue): Error {
 function othersOf(shape: Shape, kinds: ReadonlySet<Others>, { at }: Call): Others {
   if (shape.members.size === 0)
     throw errorAt("QUERY_BAD_PROJECTION", at, "there is no field; name one", 51_272);
-  const [others = shape.members.get("_id") === true ? "dropped" : "kept"] = kinds;
+  const [others = shape.isComputed || shape.members.get("_id") === true ? "dropped" : "kept"] =
+    kinds;
   return others;
+}
+
+function isMeta(value: DocumentValue): boolean {
+  return isDocument(value) && entriesOf(value)[0]?.[0] === "$meta";
 }
 
 function replaceRoot(call: Call, root: Evaluator): Evaluator {

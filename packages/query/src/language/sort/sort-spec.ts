@@ -2,7 +2,7 @@ import { sortPairs } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 import { type DocumentPath, parsePath } from "../document-path.ts";
 import { queryError } from "../query-error.ts";
-import { META_READERS } from "../document-meta.ts";
+import { META_READERS, type ScoreName } from "../document-meta.ts";
 import type { SortKey } from "./sort-key.ts";
 
 /** One field to sort by. */
@@ -12,6 +12,8 @@ export interface SortField {
   readonly direction: 1 | -1;
   /** Absent where texts sort by their bytes. */
   readonly collation?: Collation;
+  /** The score that takes the place of the field's value: `withScores`. */
+  readonly score?: ScoreName;
 }
 
 /** Fields to sort by, the first one first. None: documents keep the order in which they come. */
@@ -43,7 +45,7 @@ export function parseSort(sort: unknown, collation?: Collation, takesScore = fal
     const at = `sort.${name.slice(0, 100)}`;
     if (name.startsWith("$")) throw badSort(at, "a name begins with $", "name a field");
     if (typeof direction === "object") {
-      if (takesScore) return BY_SCORE;
+      if (takesScore) return byScore("textScore");
       throw queryError(
         "QUERY_UNSUPPORTED",
         `at ${at}: $meta is not supported in this sort; sort by a field`,
@@ -57,16 +59,20 @@ export function parseSort(sort: unknown, collation?: Collation, takesScore = fal
 }
 
 /** No other field of a sort has such a path. */
-const BY_SCORE: SortField = { path: parsePath("$meta"), direction: -1 };
+const SCORE_PATH = parsePath("$meta");
 
-export function isByScore(field: SortField): boolean {
-  return field === BY_SCORE;
+export function byScore(score: ScoreName): SortField {
+  return { path: SCORE_PATH, direction: -1, score };
 }
 
-/** The key of a document, with its text score where the sort asks for that. */
+export function isByScore(field: SortField): boolean {
+  return field.score !== undefined;
+}
+
+/** The key of a document, with its scores where the sort asks for them. */
 export function withScores(key: SortKey, sort: SortSpec, document: object): SortKey {
-  if (!sort.includes(BY_SCORE)) return key;
-  return key.map((value, at) => (sort[at] === BY_SCORE ? META_READERS.textScore(document) : value));
+  if (!sort.some(isByScore)) return key;
+  return sort.map(({ score }, at) => (score ? META_READERS[score](document) : key[at]));
 }
 
 function badSort(at: string, problem: string, advice: string): Error {

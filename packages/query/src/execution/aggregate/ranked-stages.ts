@@ -1,0 +1,272 @@
+/** The first stages that an index answers, such as `$search` and `$vectorSearch`. indexes/ranked-search.ts has their interface. */
+import {
+  type AnyDocument,
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+} from "@kvs/codec";
+import type { Explanation, ObservedQuery, PlanDescription } from "@kvs/protocol";
+import type { Index } from "../../indexes/index-kind.ts";
+import { INDEX_KINDS } from "../../indexes/index-kinds.ts";
+import {
+  type RankedContext,
+  type RankedCursor,
+  type RankedFilter,
+  type RankedKind,
+  type RankedSearch,
+  chooseIndex,
+  isRankedKind,
+} from "../../indexes/ranked-search.ts";
+import { SEARCH_META } from "../../language/document-meta.ts";
+import { isNullish } from "../../language/expression/evaluation.ts";
+import { describe } from "../../language/expression/operator.ts";
+import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
+import type { CollectionView, DocumentSource } from "../../plans/collection-view.ts";
+import { NO_COLLECTION } from "../../plans/describe-plan.ts";
+import { isSlow, logSlowQuery, plannedQuery } from "../../plans/document-search.ts";
+import type { Examined } from "../../plans/plan-reader.ts";
+import { Planner } from "../../plans/planner.ts";
+import { QueryMeter } from "../../plans/query-meter.ts";
+import type { QueryPlan } from "../../plans/query-plan.ts";
+import { shapeOf } from "../../plans/query-shape.ts";
+import { rowFilterOf } from "../../plans/row-filter.ts";
+import { QueryExecution } from "../query-execution.ts";
+import type { PipelineRun } from "./pipeline-run.ts";
+import type { Stage, StageCall, Stages, Stream } from "./stage.ts";
+import { filterOf, planWithoutIndex, wantedBy } from "./stream-stages.ts";
+
+const KIND_OF_STAGE: ReadonlyMap<string, RankedKind> = new Map(
+  INDEX_KINDS.filter(isRankedKind).flatMap((kind) => kind.stages.map((name) => [name, kind])),
+);
+
+export const RANKED_STAGES: Stages = Object.fromEntries(
+  Array.from(KIND_OF_STAGE.keys(), (name) => [name, ranked]),
+);
+
+function ranked(call: StageCall): Stage {
+  const { name, following, within, run } = call;
+  const stage = new RankedStage(call);
+  const { variables } = within.scope;
+  const isMetaOnly = name === "$searchMeta";
+  const setsMeta = name === "$search" && following.some(({ operand }) => readsSearchMeta(operand));
+  if (setsMeta) variables.set(SEARCH_META, null);
+  const wanted = isMetaOnly ? 0 : wantedBy(following);
+  return async function* () {
+    const search = await stage.open(wanted, isMetaOnly || setsMeta);
+    try {
+      if (setsMeta) variables.set(SEARCH_META, await search.meta());
+      if (isMetaOnly) yield [await run.encode(await search.meta(), call.at)];
+      else yield* search.documents();
+    } finally {
+      await search.close();
+    }
+  };
+}
+
+function readsSearchMeta(part: DocumentValue): boolean {
+  if (typeof part === "string") return part.startsWith(`$$${SEARCH_META}`);
+  if (Array.isArray(part)) return part.some(readsSearchMeta);
+  return isDocument(part) && entriesOf(part).some(([, member]) => readsSearchMeta(member));
+}
+
+/** A checked stage, which can run many times. */
+export class RankedStage {
+  readonly call: StageCall;
+  readonly source: DocumentSource;
+  readonly filter: QueryPlan | undefined;
+  /** The names in the operand, for the log of slow queries. */
+  readonly names: readonly string[];
+  readonly #kind: RankedKind;
+  readonly #search: RankedSearch;
+  readonly #indexName: string | undefined;
+
+  /** @throws {KvsError} `QUERY_…`. */
+  constructor(call: StageCall) {
+    const { name, operand, at, run, within } = call;
+    if (!isDocument(operand))
+      throw call.malformed(`the operand is ${describe(operand)}; give an object`, 9);
+    const members = new Map(entriesOf(operand));
+    const [index, filter] = [members.get("index"), members.get("filter")];
+    members.delete("index");
+    members.delete("filter");
+    if (!isNullish(index) && typeof index !== "string")
+      throw call.malformed(`index is ${describe(index)}; give its name`, 14);
+    const conditions: AnyDocument = isNullish(filter) ? {} : filterOf(call, filter);
+    this.call = call;
+    this.source = run.source(within.source!.collection);
+    this.filter = entriesOf(conditions).length > 0 ? planWithoutIndex(call, conditions) : undefined;
+    this.names = [...members.keys()];
+    this.#kind = KIND_OF_STAGE.get(name)!;
+    this.#search = this.#kind.parseStage(name, documentOf(members), at);
+    this.#indexName = index ?? undefined;
+  }
+
+  /**
+   * Begins one run, which has to be closed. The arguments are those of `RankedContext`.
+   *
+   * @throws {KvsError} as `chooseIndex` and `RankedSearch.open`.
+   */
+  async open(wanted: number, needsMeta: boolean): Promise<RankedRun> {
+    const { source, filter } = this;
+    const { run, within } = this.call;
+    const view = await source.open();
+    const index = chooseIndex((await view?.catalog())?.maintained ?? [], {
+      kind: this.#kind,
+      search: this.#search,
+      collection: source.collection,
+      name: this.#indexName,
+    });
+    if (!run.isExplained) view!.catalogs.reads.add(index.space);
+    const started = new RankedRun(this, index);
+    const { examined } = started;
+    await started.open(this.#search, {
+      view: view!,
+      turns: run,
+      sortSpace: source.sortSpace,
+      examined,
+      wanted,
+      metaNames: within.metaNames(),
+      needsMeta,
+      filter: filter && new StageFilter(filter, { run, source, view: view!, examined }),
+    });
+    return started;
+  }
+}
+
+/** One run of a stage. It is a query to the list of operations, to the log of slow queries and to `explain`. */
+export class RankedRun implements ObservedQuery {
+  readonly examined: QueryMeter;
+  readonly #stage: RankedStage;
+  readonly #index: Index;
+  #cursor: RankedCursor | undefined;
+
+  constructor(stage: RankedStage, index: Index) {
+    this.examined = new QueryMeter(stage.source.clock);
+    this.#stage = stage;
+    this.#index = index;
+  }
+
+  /** If this fails, the run has ended. */
+  async open(search: RankedSearch, context: RankedContext): Promise<void> {
+    this.#stage.source.observer?.begin(this);
+    try {
+      this.#cursor = await this.#timed(() => search.open(this.#index, context));
+    } catch (error) {
+      this.#end();
+      throw error;
+    }
+  }
+
+  meta(): Promise<DocumentValue> {
+    return this.#timed(() => this.#cursor!.meta!());
+  }
+
+  async *documents(): Stream {
+    for (;;) {
+      const documents = await this.#timed(() => this.#cursor!.next());
+      if (documents === undefined) return;
+      this.examined.documentsReturned += documents.length;
+      if (documents.length > 0) yield documents;
+      await this.#stage.call.run.wait();
+    }
+  }
+
+  describePlan(): PlanDescription {
+    return {
+      ...NO_COLLECTION,
+      type: "index",
+      reads: [{ index: this.#index.name, bounds: {}, isReverse: false }],
+      filtersDocuments: this.#stage.filter !== undefined,
+    };
+  }
+
+  async close(): Promise<void> {
+    const { report, run } = this.#stage.call;
+    if (run.isExplained) report.search = { index: this.#index.name, ...this.#cursor!.explain() };
+    this.#end();
+    await this.#cursor!.close?.();
+  }
+
+  /** The time that later stages take does not count. */
+  async #timed<T>(step: () => Promise<T>): Promise<T> {
+    this.examined.start();
+    try {
+      return await step();
+    } finally {
+      this.examined.stop();
+    }
+  }
+
+  #end(): void {
+    const { examined: meter } = this;
+    const { call, source, filter, names } = this.#stage;
+    const { keysExamined, documentsExamined, documentsReturned, timeMs } = meter;
+    source.observer?.end(this);
+    const report = call.within.outermost;
+    if (report !== undefined) {
+      report.keysExamined = (report.keysExamined ?? 0) + keysExamined;
+      report.documentsExamined = (report.documentsExamined ?? 0) + documentsExamined;
+    }
+    const plan = this.describePlan();
+    const figures = { keysExamined, documentsExamined, documentsReturned, timeMs };
+    call.query = { plan, rejectedPlans: [], isCached: false, ...figures } satisfies Explanation;
+    if (!isSlow(source, meter)) return;
+    const conditions = filter === undefined ? "" : ` filter ${shapeOf(filter.filter, [])}`;
+    const shape = `${call.name}(${names.join(", ")})${conditions}`;
+    const { comment } = call.within.source!;
+    logSlowQuery(source, meter, { plan, shape, comment, wanted: [], example: undefined });
+  }
+}
+
+interface FilterDependencies {
+  readonly run: PipelineRun;
+  readonly source: DocumentSource;
+  readonly view: CollectionView;
+  readonly examined: Examined;
+}
+
+const ONLY_IDS = { paths: ["_id"] };
+
+class StageFilter implements RankedFilter {
+  readonly node: RankedFilter["node"];
+  readonly rowFilter: RankedFilter["rowFilter"];
+  readonly #plan: QueryPlan;
+  readonly #deps: FilterDependencies;
+  readonly #tests: QueryExecution;
+
+  constructor(plan: QueryPlan, deps: FilterDependencies) {
+    const { view, run } = deps;
+    this.node = plan.filter;
+    this.rowFilter = view.rows.noteFilter && rowFilterOf(plan, view.space);
+    this.#plan = plan;
+    this.#deps = deps;
+    this.#tests = new QueryExecution(plan, run.noSource, false);
+  }
+
+  matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
+    return this.#tests.matching(documents);
+  }
+
+  async estimateRows(): Promise<number> {
+    const { view, run } = this.#deps;
+    if (this.#plan.id !== undefined) return 1;
+    for (const list of this.#plan.lists) await list.indexInTurns(run);
+    const planner = new Planner(view, plannedQuery(this.#plan, ONLY_IDS), run);
+    const { plans } = await planner.choose(undefined);
+    return (await planner.estimate(plans)).rows;
+  }
+
+  async *documents(need: "whole" | "ids"): AsyncIterable<readonly StoredDocument[]> {
+    const { source, examined } = this.#deps;
+    // Its work is part of the search, which is what the log and the list of operations show.
+    const unobserved = { ...source, observer: undefined, slowQueries: undefined };
+    const execution = new QueryExecution(this.#plan, unobserved, false);
+    try {
+      yield* execution.found(need === "ids" ? ONLY_IDS : "whole");
+    } finally {
+      examined.keysExamined += execution.meter.keysExamined;
+      examined.documentsExamined += execution.meter.documentsExamined;
+    }
+  }
+}
