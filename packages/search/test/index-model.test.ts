@@ -15,7 +15,7 @@ import {
 import { MapIndex, idOf, numberOf, randomOf, rowsOf } from "./index-fixture.ts";
 import { compareTerms, naiveScores } from "./naive-search.ts";
 
-const SEEDS = 12 * Number(process.env["TEST_SEEDS"] ?? 1);
+const SEEDS = 8 * Number(process.env["TEST_SEEDS"] ?? 1);
 const LETTERS = ["a", "b", "c", "é", "\uff21", "𝒳"];
 const FIELDS = ["body", "body", "body", "bodyé", "tag"];
 

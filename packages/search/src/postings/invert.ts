@@ -1,33 +1,61 @@
+/**
+ * Turns documents into one new segment, in memory and without an object for a term or an occurrence:
+ *
+ *   list      each occurrence of a key, in the order of the documents; ids and names of fields are keys as well
+ *   sort      the distinct keys, and then the occurrences by counting, which keeps those of one key in order
+ *   write     the postings of each key
+ */
 import { ByteWriter, type Turns } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { normOf } from "../scoring/bm25.ts";
-import { type AnalyzedField, type DocumentChange, lengthOf } from "./analyzed-document.ts";
+import {
+  type AnalyzedDocument,
+  type AnalyzedField,
+  type DocumentChange,
+  lengthOf,
+} from "./analyzed-document.ts";
 import { termCountOf, writeRecordFields } from "./document-record.ts";
 import type { SegmentWriter } from "./segment-writer.ts";
 import type { StatisticsChange } from "./statistics.ts";
-import { KeyBuffer, decodeText, encodeText, fieldKey, idKey, termKeys } from "./term-key.ts";
+import { FIELD_KEYS, ID_KEYS, KeyBuffer, encodeText, termKeys } from "./term-key.ts";
+import { TermTable } from "./term-table.ts";
 
-/** So many terms are handled between two looks at the clock. */
-const TERMS_PER_LOOK = 4096;
-/** An occurrence has four numbers: the next occurrence of its term (0 for none), its ordinal, its position and its norm. */
-const STRIDE = 4;
+/** So many occurrences are handled between two looks at the clock. */
+const OCCURRENCES_PER_LOOK = 8192;
+/** An ordinal and a norm share 31 bits. */
+const DOCUMENTS_MAX = 1 << 23;
+/** The groups of the table before those of the fields. */
+const IDS = 0;
+const FIELDS = 1;
 
-/** Turns documents into the postings of one new segment, in memory. */
+interface Field {
+  readonly group: number;
+  /** That of its name. */
+  readonly entry: number;
+  documentCount: number;
+  termCount: number;
+  /** Of the latest document that has it. */
+  ordinal: number;
+}
+
 export class Inverter {
   readonly #turns: Turns;
-  /** The ordinal of each id's key, or -1 for an id without a document. */
-  readonly #ordinals = new Map<string, number>();
-  readonly #fields = new Map<string, FieldTerms>();
-  /** The occurrences of a term are a linked list in one array, so that no object is made for a term or an occurrence. */
-  #occurrences = new Int32Array(0);
-  #used = STRIDE;
-  /** For each list, its first and its last occurrence. */
-  readonly #firsts: number[] = [];
-  readonly #lasts: number[] = [];
-  #unitsLeft = TERMS_PER_LOOK;
+  readonly #writer: SegmentWriter;
+  /** The number of an entry first counts its occurrences. Later it says where the next of them goes, and so at last where they end. */
+  readonly #table = new TermTable();
+  readonly #fields = new Map<string, Field>();
+  /** For each group, what its keys begin with. */
+  readonly #prefixes = [ID_KEYS, FIELD_KEYS];
+  /** Three numbers for each occurrence: its entry, `256 × ordinal + norm`, and its position. */
+  #listed = new Int32Array(0);
+  #count = 0;
+  #size = 0;
+  readonly #record = new ByteWriter();
+  readonly #ids: string[] = [];
 
-  constructor(turns: Turns) {
+  constructor(turns: Turns, writer: SegmentWriter) {
     this.#turns = turns;
+    this.#writer = writer;
   }
 
   /**
@@ -38,174 +66,165 @@ export class Inverter {
   async write(
     changes: readonly DocumentChange[],
     firstNumber: number,
-    writer: SegmentWriter,
     statistics: StatisticsChange,
   ): Promise<string[]> {
-    await this.#addDocuments(changes, firstNumber, writer);
-    const key = new KeyBuffer();
-    const ids = await sortInTurns([...this.#ordinals.keys()], this.#turns);
-    for (const id of ids) {
-      const ordinal = this.#ordinals.get(id)!;
-      if (ordinal >= 0) writer.addPosting(ordinal, 1, 0);
-      key.spliceText(0, id);
-      writer.endTerm(key);
-      if (this.#isDue(1)) await this.#turns.wait();
+    assert(
+      changes.length <= DOCUMENTS_MAX,
+      "the documents of one call are few enough for one segment",
+    );
+    this.#listed = new Int32Array(3 * occurrencesOf(changes));
+    await this.#list(changes, firstNumber);
+    for (const [name, { documentCount, termCount }] of this.#fields)
+      statistics.add(encodeText(name), documentCount, termCount);
+
+    const prefixes = this.#prefixes;
+    const groups = [...prefixes.keys()].toSorted((left, right) =>
+      prefixes[left]! < prefixes[right]! ? -1 : 1,
+    );
+    const entries = await this.#table.sorted(groups, this.#turns);
+    countsToStarts(this.#table.words, entries);
+    const occurrences = new Int32Array(2 * this.#count);
+    for (let from = 0; from < this.#count; from += 4 * OCCURRENCES_PER_LOOK) {
+      this.#scatter(occurrences, from, Math.min(this.#count, from + 4 * OCCURRENCES_PER_LOOK));
+      await this.#turns.wait();
     }
-    const fields = [...this.#fields.values()];
-    for (const field of fields.toSorted((left, right) => (left.key < right.key ? -1 : 1))) {
-      key.spliceText(0, field.key);
-      this.#writeList(field.list, writer);
-      writer.endTerm(key);
-      statistics.add(field.key.slice(1), field.documentCount, field.termCount);
-    }
-    for (const field of fields.toSorted((left, right) => (left.prefix < right.prefix ? -1 : 1))) {
-      await this.#writeTerms(field, writer);
-    }
-    return ids;
+
+    for (let next = 0; next < entries.length; await this.#turns.wait())
+      next = this.#writeSome(entries, occurrences, next);
+    assert(this.#ids.length === changes.length, "no id is changed twice in one call");
+    return this.#ids;
   }
 
-  async #addDocuments(
-    changes: readonly DocumentChange[],
-    firstNumber: number,
-    writer: SegmentWriter,
-  ): Promise<void> {
-    let total = 1;
-    for (const { document } of changes) {
-      for (const { terms } of document?.fields ?? []) total += terms.length + 1;
-    }
-    this.#occurrences = new Int32Array(total * STRIDE);
-    const record = new ByteWriter();
-    let ordinal = 0;
+  async #list(changes: readonly DocumentChange[], firstNumber: number): Promise<void> {
+    let due = OCCURRENCES_PER_LOOK;
     for (const { id, document } of changes) {
-      this.#ordinals.set(idKey(id), document === undefined ? -1 : ordinal);
+      const entry = this.#table.entryOfBytes(IDS, id);
       if (document === undefined) continue;
-      record.reset();
-      record.varint(firstNumber + ordinal);
-      record.varBytes(id);
-      writeRecordFields(record, document);
-      writer.addDocument(record.buffer, record.position);
+      this.#addRecord(firstNumber + this.#size, id, document);
+      this.#add(entry, this.#size << 8, 0);
       for (const field of document.fields) {
-        const terms = this.#addField(field, ordinal);
-        for (let from = 0; from < field.terms.length; from += TERMS_PER_LOOK) {
-          if (this.#isDue(this.#addTerms(field, terms, from))) await this.#turns.wait();
+        const group = this.#addField(field);
+        const code = (this.#size << 8) | normOf(lengthOf(field));
+        for (let from = 0; from < field.terms.length; from += OCCURRENCES_PER_LOOK) {
+          this.#addTerms(field, group, code, from);
+          if (this.#count < due) continue;
+          due = this.#count + OCCURRENCES_PER_LOOK;
+          await this.#turns.wait();
         }
       }
-      ordinal++;
+      this.#size++;
     }
-    assert(this.#ordinals.size === changes.length, "no id is changed twice in one call");
   }
 
-  #addField(field: AnalyzedField, ordinal: number): FieldTerms {
-    let terms = this.#fields.get(field.name);
-    if (terms === undefined) {
-      terms = new FieldTerms(field.name, this.#newList());
-      this.#fields.set(field.name, terms);
-    }
-    assert(terms.ordinal < ordinal, "no two fields of a document have the same name");
-    terms.ordinal = ordinal;
-    terms.norm = normOf(lengthOf(field));
-    terms.termCount += termCountOf(field);
-    if (termCountOf(field) > 0) terms.documentCount++;
-    this.#append(terms.list, ordinal, 0, 0);
-    return terms;
+  #addRecord(number: number, id: Uint8Array, document: AnalyzedDocument): void {
+    const record = this.#record;
+    record.reset();
+    record.varint(number);
+    record.varBytes(id);
+    writeRecordFields(record, document);
+    this.#writer.addDocument(record.buffer, record.position);
   }
 
-  /** @returns How many terms it has added. */
-  #addTerms({ terms, positions }: AnalyzedField, field: FieldTerms, from: number): number {
-    const { lists, ordinal, norm } = field;
-    const to = Math.min(terms.length, from + TERMS_PER_LOOK);
+  /** @returns The group of its terms. */
+  #addField(given: AnalyzedField): number {
+    let field = this.#fields.get(given.name);
+    if (field === undefined) {
+      const group = this.#prefixes.push(termKeys(given.name)) - 1;
+      field = {
+        group,
+        entry: this.#table.entryOf(FIELDS, given.name),
+        documentCount: 0,
+        termCount: 0,
+        ordinal: -1,
+      };
+      this.#fields.set(given.name, field);
+    }
+    assert(field.ordinal < this.#size, "no two fields of a document have the same name");
+    field.ordinal = this.#size;
+    field.termCount += termCountOf(given);
+    if (termCountOf(given) > 0) field.documentCount++;
+    this.#add(field.entry, this.#size << 8, 0);
+    return field.group;
+  }
+
+  #addTerms({ terms, positions }: AnalyzedField, group: number, code: number, from: number): void {
+    const to = Math.min(terms.length, from + OCCURRENCES_PER_LOOK);
     for (let at = from; at < to; at++) {
-      let list = lists.get(terms[at]!);
-      if (list === undefined) lists.set(terms[at]!, (list = this.#newList()));
-      this.#append(list, ordinal, positions === undefined ? 0 : positions[at]!, norm);
+      this.#add(
+        this.#table.entryOf(group, terms[at]!),
+        code,
+        positions === undefined ? 0 : positions[at]!,
+      );
     }
-    return to - from;
   }
 
-  #newList(): number {
-    this.#lasts.push(0);
-    return this.#firsts.push(this.#used) - 1;
+  #add(entry: number, code: number, position: number): void {
+    const listed = this.#listed;
+    const at = 3 * this.#count++;
+    listed[at] = entry;
+    listed[at + 1] = code;
+    listed[at + 2] = position;
+    this.#table.words[entry]!++;
   }
 
-  #append(list: number, ordinal: number, position: number, norm: number): void {
-    const occurrences = this.#occurrences;
-    const at = this.#used;
-    this.#used += STRIDE;
-    occurrences[this.#lasts[list]!] = at; // for a new list this writes to the unused first occurrence
-    this.#lasts[list] = at;
-    occurrences[at + 1] = ordinal;
-    occurrences[at + 2] = position;
-    occurrences[at + 3] = norm;
+  #scatter(occurrences: Int32Array, from: number, to: number): void {
+    const listed = this.#listed;
+    const { words } = this.#table;
+    for (let at = 3 * from; at < 3 * to; at += 3) {
+      const place = 2 * words[listed[at]!]!++;
+      occurrences[place] = listed[at + 1]!;
+      occurrences[place + 1] = listed[at + 2]!;
+    }
   }
 
-  async #writeTerms({ prefix, lists }: FieldTerms, writer: SegmentWriter): Promise<void> {
+  /** Writes some keys from the index `first` on. @returns Where to go on. */
+  #writeSome(entries: Int32Array, occurrences: Int32Array, first: number): number {
+    const table = this.#table;
     const key = new KeyBuffer();
-    key.spliceText(0, prefix);
-    for (const term of await sortInTurns([...lists.keys()].map(encodeText), this.#turns)) {
-      key.spliceText(prefix.length, term);
-      const postings = this.#writeList(lists.get(decodeText(term))!, writer);
-      writer.endTerm(key);
-      if (this.#isDue(postings)) await this.#turns.wait();
+    let start = first === 0 ? 0 : table.words[entries[first - 1]!]!;
+    const due = start + first + OCCURRENCES_PER_LOOK;
+    let next = first;
+    for (let group = -1; next < entries.length && start + next < due; next++) {
+      const entry = entries[next]!;
+      if (table.groupOf(entry) !== group)
+        key.spliceText(0, this.#prefixes[(group = table.groupOf(entry))]!);
+      key.splice(this.#prefixes[group]!.length, table.bytes, table.from(entry), table.to(entry));
+      if (group === IDS) this.#ids.push(key.slice(0));
+      this.#writePostings(occurrences, 2 * start, 2 * (start = table.words[entry]!));
+      this.#writer.endTerm(key);
     }
+    return next;
   }
 
-  /** @returns How many postings it has written. */
-  #writeList(list: number, writer: SegmentWriter): number {
-    const occurrences = this.#occurrences;
-    let count = 0;
-    for (let at = this.#firsts[list]!; at !== 0; count++) {
-      const ordinal = occurrences[at + 1]!;
-      const norm = occurrences[at + 3]!;
+  #writePostings(occurrences: Int32Array, from: number, to: number): void {
+    const writer = this.#writer;
+    for (let at = from; at < to;) {
+      const code = occurrences[at]!;
+      const norm = code & 0xff;
       let frequency = 0;
-      for (let last = 0; at !== 0 && occurrences[at + 1] === ordinal; at = occurrences[at]!) {
-        const position = occurrences[at + 2]!;
+      for (let last = 0; at < to && occurrences[at] === code; at += 2, frequency++) {
+        const position = occurrences[at + 1]!;
         assert(position >= last, "the positions of a field never fall");
         if (norm !== 0) writer.addPosition(position - last);
         last = position;
-        frequency++;
       }
-      writer.addPosting(ordinal, norm === 0 ? 1 : frequency, norm);
+      writer.addPosting(code >> 8, norm === 0 ? 1 : frequency, norm);
     }
-    return count;
-  }
-
-  #isDue(units: number): boolean {
-    if ((this.#unitsLeft -= units) > 0) return false;
-    this.#unitsLeft = TERMS_PER_LOOK;
-    return true;
   }
 }
 
-class FieldTerms {
-  readonly key: string;
-  readonly prefix: string;
-  /** The list of the documents that have the field, and that of each term. */
-  readonly list: number;
-  readonly lists = new Map<string, number>();
-  documentCount = 0;
-  termCount = 0;
-  /** Of the latest document. */
-  ordinal = -1;
-  norm = 0;
-
-  constructor(name: string, list: number) {
-    this.key = fieldKey(name);
-    this.prefix = termKeys(name);
-    this.list = list;
+function occurrencesOf(changes: readonly DocumentChange[]): number {
+  let count = changes.length;
+  for (const { document } of changes) {
+    if (document !== undefined) for (const { terms } of document.fields) count += 1 + terms.length;
   }
+  return count;
 }
 
-/** A merge sort over runs that are short enough to be sorted in one turn. */
-async function sortInTurns(keys: string[], turns: Turns): Promise<string[]> {
-  if (keys.length <= 2 * TERMS_PER_LOOK) return keys.toSorted();
-  const left = await sortInTurns(keys.slice(0, keys.length >> 1), turns);
-  await turns.wait();
-  const right = await sortInTurns(keys.slice(keys.length >> 1), turns);
-  for (let at = 0, nextLeft = 0, nextRight = 0; at < keys.length; at++) {
-    if (at % (4 * TERMS_PER_LOOK) === 0) await turns.wait();
-    const isLeft =
-      nextRight === right.length || (nextLeft < left.length && left[nextLeft]! < right[nextRight]!);
-    keys[at] = isLeft ? left[nextLeft++]! : right[nextRight++]!;
+function countsToStarts(words: Int32Array, entries: Int32Array): void {
+  for (let at = 0, start = 0; at < entries.length; at++) {
+    const count = words[entries[at]!]!;
+    words[entries[at]!] = start;
+    start += count;
   }
-  return keys;
 }

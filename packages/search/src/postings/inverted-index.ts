@@ -72,7 +72,7 @@ export class InvertedIndex {
 
     const writer = new SegmentWriter(limits);
     const statistics = new StatisticsChange();
-    const ids = await new Inverter(turns).write(changes, manifest.nextNumber, writer, statistics);
+    const ids = await new Inverter(turns, writer).write(changes, manifest.nextNumber, statistics);
     manifest.nextNumber += changes.filter(({ document }) => document !== undefined).length;
     const added = writer.finish(manifest.nextSegment, manifest.nextNumber);
     const writes = added.size > 0 ? writer.writes(manifest.nextSegment++) : [];

@@ -39,7 +39,7 @@ export class PendingDocuments {
   static async of(changes: readonly DocumentChange[], turns: Turns): Promise<PendingDocuments> {
     const writer = new SegmentWriter(limitsOf({}));
     const added = new StatisticsChange();
-    const ids = await new Inverter(turns).write(changes, 0, writer, added);
+    const ids = await new Inverter(turns, writer).write(changes, 0, added);
     const info = writer.finish(PENDING_SEGMENT, Infinity);
     const segment = new Segment(info, writer.pages);
     return new PendingDocuments(ids, { info, segment, deleted: undefined }, added);

@@ -74,9 +74,11 @@ export function decodeText(bytes: string): string {
 
 export function byteString(bytes: Uint8Array, from: number, to: number): string {
   let text = "";
-  for (let at = from; at < to; at += ARGUMENTS_MAX) {
-    const codes = bytes.subarray(at, Math.min(to, at + ARGUMENTS_MAX));
-    text += String.fromCharCode.apply(undefined, codes as unknown as number[]);
+  for (let start = from; start < to; start += ARGUMENTS_MAX) {
+    // A plain array, because making a view of the bytes and passing that takes several times as long.
+    const codes: number[] = [];
+    for (let at = start; at < to && codes.length < ARGUMENTS_MAX; at++) codes.push(bytes[at]!);
+    text += String.fromCharCode.apply(undefined, codes);
   }
   return text;
 }
