@@ -1069,9 +1069,6 @@ importers:
       decimal.js:
         specifier: 'catalog:'
         version: 10.6.0
-      porter2:
-        specifier: 'catalog:'
-        version: 1.1.0
       re2js:
         specifier: 'catalog:'
         version: 2.10.0

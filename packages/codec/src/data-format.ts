@@ -54,6 +54,11 @@ export const CLUSTER_BACKUPS: Feature = { name: "continuous backups of clusters"
 export const FOLLOWERS: Feature = { name: "standbys and read replicas", format: 8 };
 /** An older program would take such an index for an ordered one, and its writes would not be found. */
 export const SEARCH_INDEXES: Feature = { name: "search indexes", format: 9 };
+/** An older program could not compile such an index, nor change or remove a document that names such a language. */
+export const TEXT_LANGUAGES: Feature = {
+  name: "text indexes in languages other than English",
+  format: 10,
+};
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -71,6 +76,7 @@ const FEATURES: readonly Feature[] = [
   CLUSTER_BACKUPS,
   FOLLOWERS,
   SEARCH_INDEXES,
+  TEXT_LANGUAGES,
 ];
 
 /** The newest format that this program knows. */

@@ -44,6 +44,7 @@ test("the package exports these names", () => {
       "SHORT_LIVED_SLAB_BYTES",
       "SeriesDecoder",
       "Shape",
+      "TEXT_LANGUAGES",
       "TIMESTAMP_TYPE",
       "Timestamp",
       "Token",

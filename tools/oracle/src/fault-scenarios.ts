@@ -1,6 +1,7 @@
 /** Calls to which KVS once gave wrong answers. Every run begins with them, and the golden file has them. */
 import { Binary, type DocumentValue, Double, ObjectId, RegularExpression } from "@kvs/codec";
 import { type Call, type Options, type Scenario } from "./scenario.ts";
+import { TEXT_SCENARIOS } from "./text-scenarios.ts";
 
 const find = (filter: DocumentValue, options: Options = {}): Call => ({
   method: "find",
@@ -178,4 +179,5 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
       find({}, { sort: { _id: 1 }, limit: 1 }),
     ],
   },
+  ...TEXT_SCENARIOS,
 ];

@@ -52,7 +52,7 @@ export async function judge(
     const theirs = recording.answers[at]!;
     if (call.method === "createIndex") indexes = [...indexes, call];
     if (isRead(call)) {
-      for (const hint of call.method === "aggregate" ? [undefined] : side.hints) {
+      for (const hint of side.hintsFor(call)) {
         const ours = await side.read(call, hint);
         compare({ call, hint, before, indexes, theirs, ours }, at);
       }

@@ -12,6 +12,7 @@ import {
   named,
   thenById,
   updateResultOf,
+  searchesText,
 } from "./scenario.ts";
 
 const EXACT = { exact: true };
@@ -27,8 +28,8 @@ export class KvsSide {
   }
 
   /** The hints under which a read must give the same answer; `undefined` lets the planner choose. */
-  get hints(): readonly (DocumentValue | undefined)[] {
-    return this.#indexes.size > 0
+  hintsFor(call: Call): readonly (DocumentValue | undefined)[] {
+    return this.#indexes.size > 0 && call.method !== "aggregate" && !searchesText(call)
       ? [
           undefined,
           { $natural: 1 },

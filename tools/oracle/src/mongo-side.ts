@@ -30,6 +30,7 @@ import {
   named,
   thenById,
   updateResultOf,
+  searchesText,
 } from "./scenario.ts";
 
 const SCAN = { $natural: 1 };
@@ -75,7 +76,10 @@ export class MongoSide {
 
   async #read(call: Call): Promise<Answer> {
     const filter = toBson(call.filter ?? {}) as Document;
-    const options = { ...(toBson(call.options) as Document), hint: SCAN };
+    const options = {
+      ...(toBson(call.options) as Document),
+      ...(!searchesText(call) && { hint: SCAN }),
+    };
     if (call.method === "countDocuments") {
       return { value: await this.#collection.countDocuments(filter, options) };
     }

@@ -84,6 +84,11 @@ export function isRead({ method, operand }: Call): boolean {
   return method === "find" || method === "countDocuments" || method === "distinct";
 }
 
+/** A query with `$text` takes no hint. The scenarios have it only at the top of a filter. */
+export function searchesText({ filter }: Call): boolean {
+  return isDocument(filter) && memberOf(filter, "$text") !== undefined;
+}
+
 /** Whether a call writes only the first document that it finds. */
 export function isSingleWrite({ method }: Call): boolean {
   return method.includes("One");

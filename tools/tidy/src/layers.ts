@@ -63,14 +63,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], { externals: ["msgpackr/pack", "zod/mini"] }),
   query: pure(["env", "codec", "txn", "archive", "protocol", "search", "vector"], {
-    externals: [
-      "zod",
-      "decimal.js",
-      "porter2",
-      "re2js",
-      "@noble/hashes/legacy.js",
-      "@noble/hashes/sha2.js",
-    ],
+    externals: ["zod", "decimal.js", "re2js", "@noble/hashes/legacy.js", "@noble/hashes/sha2.js"],
     areas: [wiring("env", "codec", "txn", "archive", "protocol")],
     folders: [["language"], ["rows"], ["indexes", "plans"], ["execution"], ["engine"]],
   }),

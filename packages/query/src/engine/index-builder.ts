@@ -323,7 +323,14 @@ function progressAt(index: Index, row: Uint8Array): Mutation {
 
 /** Whether an error says that documents cannot have their entries, at all or in one commit. */
 function doesNotFit(error: unknown): error is KvsError {
-  return isKvsError(error, "DUPLICATE_KEY", "INDEX_BAD_DOCUMENT", "MEMORY_LIMIT", ...TOO_LARGE);
+  return isKvsError(
+    error,
+    "DUPLICATE_KEY",
+    "INDEX_BAD_DOCUMENT",
+    "MEMORY_LIMIT",
+    "CLUSTER_VERSION",
+    ...TOO_LARGE,
+  );
 }
 
 /** The entries of an index of one field that hold a date up to this time. */

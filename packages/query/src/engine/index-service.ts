@@ -35,7 +35,7 @@ import { IndexBuilder } from "./index-builder.ts";
 import { IndexPacker } from "./index-packer.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../indexes/index-definition.ts";
 import type { NamedDefinition } from "../indexes/index-kind.ts";
-import { kindOf } from "../indexes/index-kinds.ts";
+import { featureOf, kindOf } from "../indexes/index-kinds.ts";
 import { indexError } from "../indexes/index-error.ts";
 
 /** Of one collection, with that of `_id`, as in MongoDB. Each costs every write a row. */
@@ -133,7 +133,7 @@ export class IndexService {
     if (executedAt !== undefined) return { name, id: earlierId(compared(entry), definition) };
     let index = sameAs(compared(entry), definition);
     if (index === undefined) {
-      await this.#rows.enable(kindOf(definition.key).feature);
+      await this.#rows.enable(featureOf(definition));
       const fresh: StoredIndex = {
         space: await this.#spaces.takeNumber(),
         state: "building",

@@ -12,7 +12,7 @@ import {
 import { type Transaction, type WriteNumber } from "@kvs/txn";
 import { Catalog, type CatalogEntry, type NewCatalogs, encodeEntry } from "../indexes/catalog.ts";
 import { ID_INDEX } from "../indexes/index-definition.ts";
-import { kindOf } from "../indexes/index-kinds.ts";
+import { featureOf } from "../indexes/index-kinds.ts";
 import { askedIndex, sameAs, withIndex } from "./index-service.ts";
 import { checkedOptions } from "./collection-service.ts";
 import type { RowAccess } from "../rows/row-access.ts";
@@ -108,7 +108,7 @@ export class NewCollections implements NewCatalogs {
       if (found.length > 0)
         throw notInTransaction(`${quote(collection)} has documents, and cannot get an index`);
     }
-    await store.enable(kindOf(definition.key).feature);
+    await store.enable(featureOf(definition));
     const index = { space: await spaces.takeNumber(), state: "ready", definition } as const;
     this.#keep(collection, space, withIndex(entry, index));
     return answer;

@@ -50,7 +50,7 @@ export class IndexChanges implements SecondaryWrites {
     this.#flags = indexes.map(() => ({ arrays: 0, isCut: false }));
   }
 
-  /** Finds the rows. Call it once. @throws {KvsError} `INDEX_BAD_DOCUMENT`, `TXN_TOO_LARGE`, `MEMORY_LIMIT`. */
+  /** Finds the rows. Call it once. @throws {KvsError} `INDEX_BAD_DOCUMENT`, `TXN_TOO_LARGE`, `MEMORY_LIMIT`, `CLUSTER_VERSION`. */
   async find(changes: readonly DocumentChange[], part?: PartSize): Promise<void> {
     for (let at = 0; at < changes.length; at++) {
       const change = changes[at]!;
@@ -68,8 +68,18 @@ export class IndexChanges implements SecondaryWrites {
       }
       part?.addEntries(this.keys.length - entryCount);
     }
-    const flags = this.#indexes.flatMap((index, at) => flagKeys(index, this.#flags[at]!));
-    if (flags.length > 0) await this.#noteFlags(flags);
+    const settling = this.#settleFlags();
+    if (settling !== undefined) await settling;
+  }
+
+  /** Returns no promise where the entries need neither a feature that is off nor a flag. */
+  #settleFlags(): Promise<void> | undefined {
+    const keys = this.#indexes.flatMap((index, at) => flagKeys(index, this.#flags[at]!));
+    for (const { feature } of this.#flags) {
+      const enabling = feature === undefined ? undefined : this.#rows.enable(feature);
+      if (enabling !== undefined) return enabling.then(() => this.#noteFlags(keys));
+    }
+    return keys.length > 0 ? this.#noteFlags(keys) : undefined;
   }
 
   async #noteFlags(keys: readonly Uint8Array[]): Promise<void> {

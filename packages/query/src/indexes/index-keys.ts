@@ -3,6 +3,7 @@ import {
   ByteWriter,
   type AnyDocument,
   type DocumentValue,
+  type Feature,
   ListedObject,
   SHORT_LIVED_SLAB_BYTES,
   isDocument,
@@ -77,6 +78,8 @@ export interface FoundFlags {
   isCut: boolean;
   /** The keys of further flags, which the kind of the index defines. Each is here once, under any name. */
   others?: Map<string, Uint8Array>;
+  /** Must be on before the entries are written, because an older program could not compute them again to remove them. */
+  feature?: Feature;
 }
 
 /** Entries of one document in one index, as in MongoDB: their keys take some 20 MB and half a second. */

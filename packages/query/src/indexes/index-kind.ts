@@ -47,6 +47,8 @@ export interface IndexKind {
   readonly syntax: IndexSyntax;
   /** It is enabled before the first index of this kind is stored. */
   readonly feature: Feature;
+  /** A feature of a later format that a checked definition needs, in place of `feature`. */
+  laterFeature?(definition: IndexDefinition): Feature | undefined;
   /** Whether an index that names no collation takes that of its collection. */
   readonly inheritsCollation: boolean;
   /** Whether a collection can have only one index of this kind. */

@@ -1,3 +1,5 @@
+import type { Feature } from "@kvs/codec";
+import type { IndexDefinition } from "@kvs/protocol";
 import type { IndexKind } from "./index-kind.ts";
 import { ORDERED_KIND } from "./ordered/ordered-kind.ts";
 import { SEARCH_KIND } from "./search/search-kind.ts";
@@ -17,6 +19,12 @@ export function kindOf(key: readonly (readonly [string, unknown])[]): IndexKind 
   const hasField = ({ syntax }: IndexKind): boolean =>
     key.some(([path, order]) => syntax.hasField(path, order));
   return INDEX_KINDS.find(hasField) ?? ORDERED_KIND;
+}
+
+/** What must be on before an index with this checked definition is stored. */
+export function featureOf(definition: IndexDefinition): Feature {
+  const kind = kindOf(definition.key);
+  return kind.laterFeature?.(definition) ?? kind.feature;
 }
 
 /** The kind that has an operator which `INDEX_SYNTAX` lists. */

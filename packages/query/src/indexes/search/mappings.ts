@@ -12,6 +12,7 @@
 import { type DocumentValue, toPlain } from "@kvs/codec";
 import { isKvsError, withoutCode } from "@kvs/env";
 import { type Analyzer, analyzerOf, autocompleteAnalyzers } from "@kvs/search";
+import { compileAnalyzerPattern } from "../analyzer-patterns.ts";
 import { type Projection, parseProjection } from "../../language/projection/parse-projection.ts";
 import { showValue } from "../../language/show-value.ts";
 import { badDefinition } from "../index-error.ts";
@@ -282,7 +283,10 @@ class MappingReader {
     if (known !== undefined) return known;
     const analyzers = toPlain(this.#definition.value("analyzers") ?? []);
     try {
-      const analyzer = analyzerOf(name, this.#version, { analyzers });
+      const analyzer = analyzerOf(name, this.#version, {
+        analyzers,
+        compilePattern: compileAnalyzerPattern,
+      });
       this.#analyzers.set(name, analyzer);
       return analyzer;
     } catch (error) {

@@ -1,7 +1,8 @@
 import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
 import { errorAt } from "../../language/expression/operator.ts";
 import { showValue } from "../../language/show-value.ts";
-import { LANGUAGE_NAMES, type Language, type Sensitivity, languageNamed } from "./words.ts";
+import { LANGUAGE_NAMES, type Language, languageNamed } from "./languages.ts";
+import type { Sensitivity } from "./words.ts";
 
 /** The operand of `$text`, checked and taken apart. */
 export interface TextCondition {

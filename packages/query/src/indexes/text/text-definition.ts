@@ -12,7 +12,7 @@ import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { badDefinition } from "../index-error.ts";
 import { INDEX_FIELDS_MAX } from "../index-rows.ts";
 import { showValue } from "../../language/show-value.ts";
-import { LANGUAGE_NAMES, languageNamed } from "./words.ts";
+import { LANGUAGE_NAMES, languageNamed } from "./languages.ts";
 import { parseCollation } from "../../language/collation/collation.ts";
 
 /** The path that stands for every text of a document. */

@@ -26,7 +26,9 @@ export function compileTextIndex(base: IndexBase): TextIndex {
   const texts = new TextFields(base.definition);
   const fields = base.definition.key
     .filter(([path]) => base.isUnique || path !== "_ftsx")
-    .map(([path, order]) => (order === "text" ? TERM_FIELD : { path: parsePath(path), order }));
+    .map(([path, order]) =>
+      order === "text" ? TERM_FIELD : { path: parsePath(path), order: order as 1 | -1 },
+    );
   const layout = { ...base, fields, isSparse: false };
   const members = [...fields.map(({ path }) => path.names[0]!), ...texts.members];
   return {
@@ -48,7 +50,7 @@ function textEntries(index: IndexLayout, texts: TextFields): Index["entries"] {
     if (values.some(isArray))
       throw refused(index, members, "a field beside the text fields meets an array", 201);
     const scores = new Map<string, number>();
-    for (const each of texts.textsOf(members)) {
+    for (const each of texts.textsOf(members, flags)) {
       yield PAUSE;
       if (each !== undefined) yield* addTerms(scores, each, index, members);
     }

@@ -1,9 +1,9 @@
 import { type AnyDocument } from "@kvs/codec";
+import type { Language } from "./languages.ts";
 import { type TextCondition } from "./parse-text.ts";
 import { type TextFields, type WeightedText } from "./text-fields.ts";
 import {
   INSENSITIVE,
-  type Language,
   SLICE_CHARACTERS,
   type Sensitivity,
   folded,
@@ -15,10 +15,17 @@ import {
 /** Work that yields where it may pause. */
 type Sliced<T> = Generator<undefined, T, undefined>;
 
+/** A phrase of the search, folded as texts are. Turkish has its own lower case. */
+interface Phrase {
+  readonly isNegated: boolean;
+  readonly plain: string;
+  readonly turkish: string;
+}
+
 /** What the texts of one document have shown so far. */
 interface Findings {
   readonly scores: Map<string, number>;
-  readonly phrases: Set<string>;
+  readonly phrases: Set<Phrase>;
   hasWord: boolean;
   isExcluded: boolean;
 }
@@ -34,27 +41,29 @@ export class TextMatcher {
   readonly #isSensitive: boolean;
   readonly #wanted: ReadonlySet<string>;
   readonly #negated: ReadonlySet<string>;
-  readonly #phrases: ReadonlySet<string>;
-  readonly #negatedPhrases: ReadonlySet<string>;
-  readonly #allPhrases: readonly string[];
+  readonly #phrases: readonly Phrase[];
+  readonly #wantedPhraseCount: number;
   readonly #phraseLengthMax: number;
 
   constructor(condition: TextCondition, fields: TextFields) {
     const { words, sensitivity, language = fields.language } = condition;
-    const foldedAll = (phrases: readonly string[]): Set<string> =>
-      new Set(phrases.map((phrase) => folded(phrase, sensitivity)));
+    const phrasesOf = (phrases: readonly string[], isNegated: boolean): Phrase[] =>
+      Array.from(new Set(phrases), (phrase) => ({
+        isNegated,
+        plain: folded(phrase, "none", sensitivity),
+        turkish: folded(phrase, "turkish", sensitivity),
+      }));
     this.#fields = fields;
     this.#sensitivity = sensitivity;
     this.#isSensitive = sensitivity.toCase || sensitivity.toDiacritics;
     this.terms = termsOf(words, language, INSENSITIVE);
     this.#wanted = this.#isSensitive ? termsOf(words, language, sensitivity) : this.terms;
     this.#negated = termsOf(condition.negatedWords, language, sensitivity);
-    this.#phrases = foldedAll(condition.phrases);
-    this.#negatedPhrases = foldedAll(condition.negatedPhrases);
-    this.#allPhrases = [...this.#phrases, ...this.#negatedPhrases];
-    this.#phraseLengthMax = Math.max(1, ...this.#allPhrases.map(({ length }) => length));
-    this.isDecidedByTerms =
-      !this.#isSensitive && this.#negated.size + this.#allPhrases.length === 0;
+    const wanted = phrasesOf(condition.phrases, false);
+    this.#wantedPhraseCount = wanted.length;
+    this.#phrases = [...wanted, ...phrasesOf(condition.negatedPhrases, true)];
+    this.#phraseLengthMax = Math.max(1, ...this.#phrases.map(({ plain }) => plain.length));
+    this.isDecidedByTerms = !this.#isSensitive && this.#negated.size + this.#phrases.length === 0;
   }
 
   /** `undefined` if the document does not match. */
@@ -69,10 +78,10 @@ export class TextMatcher {
       yield;
       if (each === undefined) continue;
       yield* this.#readWords(each, found);
-      yield* this.#readPhrases(each.text, found);
+      yield* this.#readPhrases(each, found);
       if (found.isExcluded) return undefined;
     }
-    if (found.scores.size === 0 || !found.hasWord || found.phrases.size < this.#phrases.size)
+    if (found.scores.size === 0 || !found.hasWord || found.phrases.size < this.#wantedPhraseCount)
       return undefined;
     const terms = [...found.scores.keys()].toSorted();
     return terms.reduce((sum, term) => sum + found.scores.get(term)!, 0);
@@ -99,15 +108,16 @@ export class TextMatcher {
   }
 
   /** A phrase may begin and end within words. Each slice is folded once, for all phrases. */
-  *#readPhrases(text: string, found: Findings): Sliced<void> {
-    const isOpen = (): boolean => !found.isExcluded && found.phrases.size < this.#allPhrases.length;
+  *#readPhrases({ text, language }: WeightedText, found: Findings): Sliced<void> {
+    const isOpen = (): boolean => !found.isExcluded && found.phrases.size < this.#phrases.length;
     let window = "";
     for (let at = 0; (at === 0 || at < text.length) && isOpen(); at += SLICE_CHARACTERS) {
       const kept = window.slice(-this.#phraseLengthMax);
-      window = kept + folded(text.slice(at, at + SLICE_CHARACTERS), this.#sensitivity);
-      for (const phrase of this.#allPhrases) {
-        if (window.includes(phrase, kept.length - phrase.length)) {
-          found.isExcluded ||= this.#negatedPhrases.has(phrase);
+      window = kept + folded(text.slice(at, at + SLICE_CHARACTERS), language, this.#sensitivity);
+      for (const phrase of this.#phrases) {
+        const sought = language === "turkish" ? phrase.turkish : phrase.plain;
+        if (window.includes(sought, kept.length - sought.length)) {
+          found.isExcluded ||= phrase.isNegated;
           found.phrases.add(phrase);
         }
         yield;

@@ -2,11 +2,9 @@
  * How a text becomes the terms of a text index. Terms are stored, so any change here, or in the stemmer, changes the
  * format: docs/formats/index-rows.md. For that reason the classes of characters are written out: Unicode's grow with Node.js.
  *
- * Source: MongoDB manual, "Text Index Properties"; the stemmer and the stop words are Snowball's.
+ * Source: MongoDB manual, "Text Index Properties".
  */
-import { stem } from "porter2";
-
-export type Language = "english" | "none";
+import { type Language, isListedStopWord, stemmed } from "./languages.ts";
 
 /** Whether a search tells letters apart by their case, and by their accents. An index does neither. */
 export interface Sensitivity {
@@ -15,16 +13,6 @@ export interface Sensitivity {
 }
 
 export const INSENSITIVE: Sensitivity = { toCase: false, toDiacritics: false };
-
-/** For messages. */
-export const LANGUAGE_NAMES = '"english", "en" and "none"';
-
-/** `undefined` for any other name or value. */
-export function languageNamed(name: unknown): Language | undefined {
-  const lower = typeof name === "string" && name.length < 8 ? name.toLowerCase() : undefined;
-  if (lower === "english" || lower === "en") return "english";
-  return lower === "none" ? lower : undefined;
-}
 
 /** Characters between two places at which work on a text can pause. */
 export const SLICE_CHARACTERS = 2048;
@@ -44,24 +32,29 @@ export function* wordsOf(text: string, language: Language): Iterable<string | un
 }
 
 export function isStopWord(word: string, language: Language): boolean {
-  return language === "english" && STOP_WORDS.has(word.toLowerCase());
+  return language !== "none" && isListedStopWord(lowered(word, language), language);
 }
 
 /** Accents go last, as in MongoDB: the stemmer sees them. */
 export function termOf(word: string, language: Language, sensitivity: Sensitivity): string {
-  const cased = sensitivity.toCase ? word : lowered(word);
-  const stemmed = language === "english" ? stem(cased) : cased;
-  return (sensitivity.toDiacritics ? stemmed : withoutDiacritics(stemmed)).toWellFormed();
+  const cased = sensitivity.toCase ? word : lowered(word, language);
+  const stem = language === "none" ? cased : stemmed(cased, language);
+  return (sensitivity.toDiacritics ? stem : withoutDiacritics(stem)).toWellFormed();
 }
 
-/** A text as phrases are compared with it. */
-export function folded(text: string, { toCase, toDiacritics }: Sensitivity): string {
-  const cased = toCase ? text : lowered(text);
+/** A text as phrases are compared with it. In Turkish, MongoDB ignores the case of a phrase whatever the search says. */
+export function folded(
+  text: string,
+  language: Language,
+  { toCase, toDiacritics }: Sensitivity,
+): string {
+  const cased = toCase && language !== "turkish" ? text : lowered(text, language);
   return toDiacritics ? cased : withoutDiacritics(cased);
 }
 
-function lowered(text: string): string {
-  const lower = text.toLowerCase();
+function lowered(text: string, language: Language): string {
+  const dotted = language === "turkish" ? text.replaceAll("I", "ı").replaceAll("İ", "i") : text;
+  const lower = dotted.toLowerCase();
   return lower.includes("ς") ? lower.replaceAll("ς", "σ") : lower;
 }
 
@@ -88,15 +81,3 @@ const DIACRITICS =
   // oxlint-disable-next-line eslint/no-misleading-character-class -- each mark stands for itself
   /[\^`\u00a8\u00af\u00b4\u00b7\u00b8\u02b0-\u034e\u0350-\u0357\u035d-\u0362\u0374\u0375\u037a\u0384\u0385\u0483-\u0487\u0591-\u05a1\u05a3-\u05bd\u05bf\u05c1\u05c2\u05c4\u064b-\u0652\u0657\u0658\u3099-\u309c\u30fc]/g;
 const MAY_HAVE_DIACRITICS = /[\^`\u0080-\uffff]/;
-
-const STOP_WORDS: ReadonlySet<string> = new Set(
-  `a about above after again against all am an and any are aren't as at be because been before being below between both
-  but by can't cannot could couldn't did didn't do does doesn't doing don't down during each few for from further had
-  hadn't has hasn't have haven't having he he'd he'll he's her here here's hers herself him himself his how how's i i'd
-  i'll i'm i've if in into is isn't it it's its itself let's me more most mustn't my myself no nor not of off on once
-  only or other ought our ours ourselves out over own same shan't she she'd she'll she's should shouldn't so some such
-  than that that's the their theirs them themselves then there there's these they they'd they'll they're they've this
-  those through to too under until up very was wasn't we we'd we'll we're we've were weren't what what's when when's
-  where where's which while who who's whom why why's with won't would wouldn't you you'd you'll you're you've your yours
-  yourself yourselves`.split(/\s+/),
-);
