@@ -93,6 +93,13 @@ test("the examples of docs/schemas.md print what they say", async () => {
   expect(printed.length).toBeGreaterThan(3);
 });
 
+test("the examples of docs/search.md print what they say", async () => {
+  const program = (await readExamples("docs/search.md")).join("\n");
+  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
+  expect(await readOutput("search", program)).toEqual(printed);
+  expect(printed.length).toBeGreaterThan(2);
+});
+
 test("the examples of docs/api.md print what they say, in this process and on a server", async () => {
   for (const [position, { source, printed, isCommon }] of (await readApiExamples()).entries()) {
     const name = `api-${position}`;

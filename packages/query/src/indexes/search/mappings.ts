@@ -22,7 +22,8 @@ import { Options, type Refusal, adviceOf } from "./options.ts";
 export interface Mapping {
   /** Those of the types `string` and `autocomplete`, and of `multi`. */
   readonly texts: readonly TextMapping[];
-  readonly token?: { readonly isLowercase: boolean };
+  /** Its `normalizer` is an analyzer, because `toLowerCase` changes with the version of Node.js, and tokens are stored. */
+  readonly token?: { readonly normalizer: Analyzer | undefined };
   /** The types other than strings whose values are indexed. */
   readonly values: ReadonlySet<ValueType>;
   /** The mappings of an object's members. */
@@ -199,7 +200,8 @@ class MappingReader {
     } else if (type === "token") {
       options.only(given === "token" ? ["type", "normalizer"] : ["type"]);
       const isLowercase = options.choice("normalizer", ["none", "lowercase"]) === "lowercase";
-      if (given === "token" || mapping.token === undefined) mapping.token = { isLowercase };
+      const normalizer = isLowercase ? this.#analyzer(options, "normalizer", STANDARD) : undefined;
+      mapping.token = { normalizer: normalizer ?? mapping.token?.normalizer };
     } else if (VALUE_TYPES.includes(type as ValueType)) {
       if (type === "number") checkNumber(options);
       else options.only(["type"]);

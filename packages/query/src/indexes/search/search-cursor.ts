@@ -78,10 +78,31 @@ function wouldMatch(stage: SearchStage, translation: Translation, members: AnyDo
   const values = new DocumentValues(index.mappings.root, members);
   if (values.characters > PREDICATE_CHARACTERS_MAX) return true;
   const document = toEnd(analyze(values));
-  if (matches(query, document)) return true;
+  if (matches(widened(query), document)) return true;
   if (!paths.dependsOnFieldNames) return false;
   const names = document.fields.map(({ name }) => name);
-  return matches(new Translation(stage.holder, index, names).query, document);
+  return matches(widened(new Translation(stage.holder, index, names).query), document);
+}
+
+/**
+ * A fuzzy term stands only for its `maxExpansions` nearest terms, whereas `matches` takes all that are near enough. Under
+ * `mustNot` that would rule out a document which the search finds, so there it rules out none.
+ */
+function widened(query: Query, isExcluded = false): Query {
+  const each = (queries: readonly Query[] | undefined, isNegated = false): Query[] =>
+    (queries ?? []).map((clause) => widened(clause, isExcluded !== isNegated));
+  if (query.type === "fuzzy") return isExcluded ? { type: "none" } : query;
+  if ("query" in query) return widened(query.query, isExcluded);
+  if (query.type === "disMax") return { ...query, queries: each(query.queries) };
+  if (query.type !== "boolean") return query;
+  const { must, should, filter, mustNot } = query;
+  return {
+    ...query,
+    must: each(must),
+    should: each(should),
+    filter: each(filter),
+    mustNot: each(mustNot, true),
+  };
 }
 
 interface OpenedSearch {

@@ -194,9 +194,8 @@ export function termOf(value: DocumentValue): string {
 
 /** A string as a field of the type `token` holds it. */
 export function tokenOf(text: string, { token }: Mapping): string {
-  const normalized = token?.isLowercase === true ? text.toLowerCase() : text;
-  if (normalized.length <= TOKEN_CHARACTERS_MAX) return normalized;
-  return normalized.slice(0, TOKEN_CHARACTERS_MAX).toWellFormed();
+  const cut = text.slice(0, TOKEN_CHARACTERS_MAX).toWellFormed();
+  return token?.normalizer?.normalize(cut) ?? cut;
 }
 
 /** `undefined` for a string, for null, and for what no index holds. */

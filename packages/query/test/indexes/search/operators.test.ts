@@ -1,0 +1,277 @@
+import { Long, ObjectId, UUID } from "@kvs/codec";
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { SCORE, defined, ids, inEveryState, ranked, search, withIndex } from "./fixture.ts";
+
+const OWNER = new ObjectId("65f1a2b3c4d5e6f708192a3b");
+const CODE = new UUID("1a324de2-e34b-487e-82a1-42ce37ad74ed");
+
+const BOOKS = [
+  {
+    _id: 1,
+    title: "The Quick Brown Fox",
+    body: "Foxes were running through the woods.",
+    year: 1990,
+    genre: "Fable",
+    tags: ["red fox", "den"],
+    sold: true,
+    owner: OWNER,
+  },
+  {
+    _id: 2,
+    title: "Brown Bears",
+    body: "A bear runs quickly, and a brown bear swims.",
+    year: 2005.5,
+    genre: "Nature",
+    about: { city: "Oslo", size: 3 },
+    code: CODE,
+  },
+  {
+    _id: 3,
+    title: "Café Society",
+    body: "The fox of the city is quick.",
+    year: new Long(2020),
+    genre: "nature",
+    seen: new Date("2024-03-01"),
+    sold: false,
+  },
+  {
+    _id: 4,
+    title: "Quicksand",
+    body: 7,
+    year: [1800, 2100],
+    genre: null,
+    seen: new Date("2024-06-01"),
+    about: [{ city: "Bergen" }, { city: "Oslo harbour" }],
+  },
+  { _id: 5, year: NaN, hidden: "fox" },
+];
+
+const STATIC = defined({
+  mappings: {
+    fields: {
+      title: [
+        { type: "string", multi: { whole: { type: "string", analyzer: "lucene.keyword" } } },
+        { type: "autocomplete" },
+      ],
+      body: { type: "string", analyzer: "lucene.english" },
+      tags: { type: "string" },
+      genre: { type: "token", normalizer: "lowercase" },
+      year: { type: "number" },
+      seen: { type: "date" },
+      sold: { type: "boolean" },
+      owner: { type: "objectId" },
+      code: { type: "uuid" },
+      about: { type: "document", dynamic: true },
+    },
+  },
+});
+
+const FOX = { text: { query: "fox", path: ["title", "body"] } };
+const BROWN = { text: { query: "brown", path: "title" } };
+const QUICK = { text: { query: "quick", path: ["title", "body"] } };
+const WHOLE = { value: "title", multi: "whole" };
+const ANALYZED = { path: "title", allowAnalyzedField: true };
+
+const CASES: [object, number[]][] = [
+  [FOX, [1, 3]],
+  [{ text: { query: "RUN", path: "body" } }, [1, 2]],
+  [{ text: { query: "the", path: "body" } }, []],
+  [{ text: { query: "brown fox", path: "title" } }, [1, 2]],
+  [{ text: { query: "brown fox", path: "title", matchCriteria: "all" } }, [1]],
+  [{ text: { query: ["bears", "society"], path: "title" } }, [2, 3]],
+  [{ text: { query: "borwn", path: "title", fuzzy: { maxEdits: 1 } } }, [1, 2]],
+  [{ text: { query: "crown", path: "title", fuzzy: { prefixLength: 1 } } }, []],
+  [{ text: { query: "oslo fox", path: { wildcard: "*" } } }, [1, 2, 3, 4]],
+  [{ text: { query: "oslo fox", path: { wildcard: "about.*" } } }, [2, 4]],
+  [{ text: { query: "Brown Bears", path: WHOLE } }, [2]],
+  [{ phrase: { query: "brown fox", path: "title" } }, [1]],
+  [{ phrase: { query: "quick fox", path: "title" } }, []],
+  [{ phrase: { query: "quick fox", path: "title", slop: 1 } }, [1]],
+  [{ phrase: { query: "fox of the city", path: "body" } }, [3]],
+  [{ phrase: { query: "fox den", path: "tags" } }, []],
+  [{ autocomplete: { query: "qui", path: "title" } }, [1, 4]],
+  [{ autocomplete: { query: "cafe", path: "title" } }, [3]],
+  [{ autocomplete: { query: "fox bro", path: "title" } }, [1, 2]],
+  [{ autocomplete: { query: "brown f", path: "title", tokenOrder: "sequential" } }, [1]],
+  [{ autocomplete: { query: "the quick brown fo", path: "title", tokenOrder: "sequential" } }, [1]],
+  [{ autocomplete: { query: "fox bro", path: "title", tokenOrder: "sequential" } }, []],
+  [{ autocomplete: { query: "socei", path: "title", fuzzy: { maxEdits: 1 } } }, [3]],
+  [{ wildcard: { query: "Brown B*", path: WHOLE } }, [2]],
+  [{ wildcard: { query: "QU?CK*", ...ANALYZED } }, [1, 4]],
+  [{ regex: { query: "(The|Café) .*", path: WHOLE } }, [1, 3]],
+  [{ regex: { query: "quick", ...ANALYZED } }, [1]],
+  [{ regex: { query: 'bx?"ea"@', ...ANALYZED } }, [2]],
+  [{ queryString: { query: "brown AND NOT fox", defaultPath: "title" } }, [2]],
+  [{ queryString: { query: 'body:"brown bear" OR socie*', defaultPath: "title" } }, [2, 3]],
+  [{ queryString: { query: "quick den", defaultOperator: "and" } }, [1]],
+  [{ queryString: { query: "title:/b.*s/ about.city:bergen~" } }, [2, 4]],
+  [{ queryString: { query: "year:[2000 TO 2020} -sold:true" } }, [2]],
+  [{ queryString: { query: "genre:NATURE AND seen:[2024-01-01 TO *]" } }, [3]],
+  [{ searchBox: { query: "fox woods" } }, [1]],
+  [{ searchBox: { query: "brown -fox" } }, [2]],
+  [{ searchBox: { query: "bears society", matchCriteria: "any" } }, [2, 3]],
+  [{ searchBox: { query: "fox runni", prefix: true } }, [1]],
+  [{ searchBox: { query: "runnimg socity", fuzzy: true, matchCriteria: "any" } }, [1, 3]],
+  [{ searchBox: { query: "fox", path: "tags" } }, [1]],
+  [{ compound: { must: QUICK, mustNot: [BROWN] } }, [3]],
+  [{ compound: { filter: [FOX], should: [BROWN] } }, [1, 3]],
+  [{ compound: { should: [FOX, BROWN, QUICK], minimumShouldMatch: 3 } }, [1]],
+  [{ compound: { mustNot: [FOX] } }, [2, 4, 5]],
+  [{ equals: { path: "genre", value: "NATURE" } }, [2, 3]],
+  [{ equals: { path: "genre", value: null } }, [4]],
+  [{ equals: { path: "year", value: 2020 } }, [3]],
+  [{ equals: { path: "sold", value: false } }, [3]],
+  [{ equals: { path: "owner", value: OWNER } }, [1]],
+  [{ equals: { path: "code", value: CODE } }, [2]],
+  [{ equals: { path: "about.size", value: 3 } }, [2]],
+  [{ in: { path: "year", value: [1990, 2100, 7] } }, [1, 4]],
+  [{ range: { path: "year", gt: 1990, lte: 2020 } }, [2, 3]],
+  [{ range: { path: "year", lt: 1990 } }, [4]],
+  [{ range: { path: "seen", gte: new Date("2024-04-01") } }, [4]],
+  [{ range: { path: "genre", lt: "g" } }, [1]],
+  [{ exists: { path: "body" } }, [1, 2, 3]],
+  [{ exists: { path: "about" } }, [2, 4]],
+  [{ moreLikeThis: { like: { title: "Bears of society", hidden: "fox" } } }, [2, 3]],
+];
+
+test("each operator finds its documents, whether they are pending or packed", async () => {
+  await inEveryState(STATIC, BOOKS, async (things) => {
+    for (const [stage, found] of CASES)
+      expect(await ids(things, stage), JSON.stringify(stage)).toEqual(found);
+  });
+});
+
+test("a score is Lucene's, and boost, constant and the index's weights change it", async () => {
+  const documents = [
+    { _id: 1, title: "fox", body: "a den" },
+    { _id: 2, title: "a den", body: "fox" },
+  ];
+  // One of two documents has the term once, in a field of one word where the average is 1.5.
+  const plain = Math.log(2) / (1 + 1.2 * (0.25 + 0.75 / 1.5));
+
+  await inEveryState(
+    [{ title: "search", body: "search" }, { weights: { body: 3 } }],
+    documents,
+    async (things) => {
+      const scores = async (score?: object): Promise<unknown[]> => {
+        const found = await search(
+          things,
+          { text: { ...FOX.text, ...(score && { score }) } },
+          { $project: SCORE },
+        );
+        return found.map((each) => each["score"]);
+      };
+
+      expect(await ranked(things, FOX)).toEqual([2, 1]);
+      expect(await scores()).toEqual([expect.closeTo(3 * plain, 5), expect.closeTo(plain, 5)]);
+      expect((await scores({ boost: { value: 2 } }))[1]).toBeCloseTo(2 * plain, 5);
+      expect(await scores({ constant: { value: 7 } })).toEqual([7, 7]);
+    },
+  );
+});
+
+test("near scores by the distance, alone and within a compound", async () => {
+  const near = { path: "year", origin: 2020, pivot: 80 };
+  const closest = {
+    path: "seen",
+    origin: new Date("2024-06-01"),
+    pivot: 1,
+    score: { boost: { value: 9 } },
+  };
+
+  await inEveryState(STATIC, BOOKS, async (things) => {
+    const alone = await search(things, { near }, { $project: SCORE });
+    const titles = { autocomplete: { query: "quick", path: "title" } };
+
+    expect(alone.map(({ _id }) => _id)).toEqual([3, 2, 1, 4]);
+    expect([alone[0]!["score"], alone[3]!["score"]]).toEqual([1, 0.5]);
+    expect(await ranked(things, titles)).toEqual([1, 4]);
+    expect(await ranked(things, { compound: { must: titles, should: { near: closest } } })).toEqual(
+      [4, 1],
+    );
+  });
+});
+
+test("a bad search is refused with its place and its cause", async () => {
+  const deep = {
+    compound: { should: { compound: { must: { near: { path: "year", origin: 1, pivot: 1 } } } } },
+  };
+  const refusals: [object, string][] = [
+    [{}, "an operator is required"],
+    [{ txt: {} }, '"txt" is unknown; did you mean "text"?'],
+    [{ ...FOX, exists: { path: "year" } }, "two operators"],
+    [{ geoWithin: {} }, "geoWithin: KVS does not support geoWithin"],
+    [{ text: { query: "a" } }, "$search.text: path is required"],
+    [{ text: { query: 5, path: "title" } }, "text.query: expected a string or a list of strings"],
+    [{ text: { query: "a", path: "titel" } }, 'the path "titel"; did you mean "title"?'],
+    [{ text: { query: "a", path: "year" } }, 'does not have "year" as the type string'],
+    [{ text: { ...FOX.text, synonyms: "s" } }, "does not support synonyms"],
+    [
+      { text: { ...FOX.text, fuzzy: { maxEdits: 3 } } },
+      "fuzzy.maxEdits: expected a number from 1 to 2",
+    ],
+    [{ text: { ...FOX.text, score: { function: {} } } }, "does not support function"],
+    [{ text: { query: "a b ".repeat(600), path: "title" } }, "clauses"],
+    [{ text: { query: "a".repeat(300_000), path: "title" } }, "too much text"],
+    [{ compound: { must: [FOX, { rnge: {} }] } }, 'compound.must[1]: "rnge" is unknown'],
+    [{ queryString: { query: "(((a^999999)^999999)^999999)^999999" } }, "nested boosts"],
+    [{ compound: { must: [] } }, "give a clause"],
+    [{ autocomplete: { query: "a", path: "body" } }, "as the type autocomplete"],
+    [{ equals: { path: "title", value: "a" } }, "as the type token"],
+    [{ equals: { path: "year", value: [1] } }, "expected a string, number"],
+    [{ range: { path: "year", gt: 1, gte: 2 } }, "give gt or gte"],
+    [{ range: { path: "year", gt: 1, lt: "b" } }, "of one type"],
+    [{ wildcard: { query: "a*", path: "title" } }, "set allowAnalyzedField: true"],
+    [{ regex: { query: "a)|(b", path: WHOLE } }, "QUERY_BAD_REGEX"],
+    [{ regex: { query: "<1-9>", path: WHOLE } }, "numeric interval"],
+    [{ queryString: { query: "a (b" } }, "at character 3 of the query: this ( is never closed"],
+    [{ queryString: { query: "titel:a" } }, 'did you mean "title"?'],
+    [deep, "does not support near in a compound that stands in should"],
+    [{ ...FOX, sort: { title: 1 } }, 'does not have "title" as the type token'],
+    [{ ...FOX, sort: { year: 2 } }, "sort.year: expected 1 or -1"],
+    [{ ...FOX, searchAfter: "bm90IGEgdG9rZW4=" }, "this is no"],
+    [{ ...FOX, returnStoredSource: true }, "has no storedSource"],
+    [{ facet: { facets: { a: { type: "string", path: "title" } } } }, "as the type token"],
+    [
+      { facet: { facets: { a: { type: "number", path: "year", boundaries: [2, 1] } } } },
+      "ascending",
+    ],
+  ];
+
+  await withIndex(STATIC, BOOKS, async ({ things }) => {
+    for (const [stage, words] of refusals)
+      await expect(search(things, stage)).rejects.toThrow(words);
+  });
+});
+
+test("no text makes a search box fail, however many fields there are", async () => {
+  const wide = Object.fromEntries(Array.from({ length: 110 }, (_, at) => [`f${at}`, "running w"]));
+  const piece = fc.oneof(
+    fc.constantFrom(...'fox running w * " “ - OR ( \\ : 東京 \0 the İ'.split(" "), " ", " ", " "),
+    fc.integer({ min: 0, max: 0xd7ff }).map((code) => String.fromCharCode(code)),
+  );
+  const pasted = ["running w* ".repeat(5000), `"${"東京".repeat(5000)}`, "x".repeat(50_000)];
+  const texts = [
+    ...pasted,
+    ...fc.sample(fc.string({ unit: piece, size: "medium" }), { numRuns: 30, seed: 1 }),
+  ];
+
+  await withIndex(
+    [{ "$**": "search" }, { language: "english" }],
+    [...BOOKS, { _id: 6, ...wide }],
+    async ({ things }) => {
+      for (const [at, query] of texts.entries()) {
+        const searchBox = {
+          query,
+          fuzzy: at % 2 === 0,
+          prefix: true,
+          matchCriteria: at % 3 === 0 ? "all" : "any",
+        };
+        const marked = { $project: { marks: { $meta: "searchHighlights" } } };
+        const found = await search(things, { searchBox, highlight: {} }, marked);
+        if (at === 0) expect(found).toMatchObject([{ _id: 6 }, { _id: 1 }]);
+      }
+    },
+  );
+});
