@@ -59,6 +59,8 @@ export const TEXT_LANGUAGES: Feature = {
   name: "text indexes in languages other than English",
   format: 10,
 };
+/** An older program would take such an index for an ordered one, and write an entry for each number of a vector. */
+export const VECTOR_INDEXES: Feature = { name: "vector indexes", format: 11 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -77,6 +79,7 @@ const FEATURES: readonly Feature[] = [
   FOLLOWERS,
   SEARCH_INDEXES,
   TEXT_LANGUAGES,
+  VECTOR_INDEXES,
 ];
 
 /** The newest format that this program knows. */

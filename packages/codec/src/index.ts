@@ -26,6 +26,7 @@ export {
   SEARCH_INDEXES,
   TEXT_LANGUAGES,
   USERS,
+  VECTOR_INDEXES,
   WILDCARD_INDEXES,
   newestFormat,
 } from "./data-format.ts";

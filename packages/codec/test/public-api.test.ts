@@ -52,6 +52,7 @@ test("the package exports these names", () => {
       "UUID",
       "UnfitValue",
       "VARINT_MAX_BYTES",
+      "VECTOR_INDEXES",
       "WIDTH_OF",
       "WILDCARD_INDEXES",
       "WRITER_MAX_BYTES",

@@ -86,6 +86,8 @@ test("the program of the README does what it says", async () => {
 
 test("the examples of docs/transactions.md run", () => run("docs/transactions.md"));
 
+test("the examples of docs/vectors.md run", () => run("docs/vectors.md"));
+
 test("the examples of docs/schemas.md print what they say", async () => {
   const program = (await readExamples("docs/schemas.md")).join("\n");
   const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);

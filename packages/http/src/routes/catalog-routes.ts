@@ -16,6 +16,7 @@ import {
   COUNT,
   FLAG,
   type Fields,
+  NUMBER,
   OBJECT,
   type Schema,
   TEXT,
@@ -55,7 +56,7 @@ const SIZES: Fields = {
 };
 const INDEX_KEY = described(
   OBJECT,
-  'Fields with 1, -1, "hashed", "text" or "search", the most significant first.',
+  'Fields with 1, -1, "hashed", "text", "search" or "vector", the most significant first.',
 );
 const INDEX_OPTIONS: Fields = {
   unique: FLAG,
@@ -71,6 +72,9 @@ const INDEX_OPTIONS: Fields = {
   language: TEXT,
   definition: OBJECT,
   analyzerVersion: COUNT,
+  dimensions: COUNT,
+  similarity: TEXT,
+  recall: NUMBER,
 };
 const INDEX_STATE: Fields = { name: TEXT, state: choice("building", "ready") };
 const JSON_SCHEMA: Fields = { schema: described(OBJECT, "A JSON Schema.") };

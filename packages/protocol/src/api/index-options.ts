@@ -3,8 +3,8 @@ import { KnownOptions } from "./known-options.ts";
 import { protocolError } from "../protocol-error.ts";
 import { queryDocument } from "../requests/query-document.ts";
 
-/** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`, a search field only searches. */
-export type IndexOrder = 1 | -1 | "hashed" | "text" | "search";
+/** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`, a search or vector field only searches. */
+export type IndexOrder = 1 | -1 | "hashed" | "text" | "search" | "vector";
 
 /**
  * The fields of an index, the most significant first: `{ country: 1, size: -1 }`, `"email"`, or a list or `Map` of
@@ -44,10 +44,16 @@ export interface IndexOptions {
   readonly wildcardProjection?: Readonly<Record<string, number | boolean | object>>;
   /** Of a search index: the language of its texts, such as `german`. Default: none, so words are not stemmed. */
   readonly language?: string;
-  /** Of a search index on `"$**"`: its definition as Atlas Search has it, with `mappings`. `indexes()` always shows one. */
+  /** Of a search index on `"$**"`, or a vector index: its definition as Atlas has it, with `mappings` or `fields`. `indexes()` always shows one. */
   readonly definition?: object;
   /** Of a search index: the version of the analyzers that make its terms. Default: the newest. */
   readonly analyzerVersion?: number;
+  /** Of a vector index: how many numbers each vector has, from 1 to 8,192. */
+  readonly dimensions?: number;
+  /** Of a vector index: how vectors are compared. Default: `cosine`. */
+  readonly similarity?: "cosine" | "dotProduct" | "euclidean";
+  /** Of a vector index: the share of the true nearest vectors that searches find on average, from 0.5 to 1. Default: 0.95. */
+  readonly recall?: number;
   /** Has no effect: every index is built while writes go on. */
   readonly background?: boolean;
 }
@@ -86,7 +92,7 @@ export interface IndexSyntax {
 
 /** The kinds of indexes, as the client, the MongoDB gateway and the parser of filters know them. `@kvs/query` implements them. */
 export const INDEX_SYNTAX: Readonly<
-  Record<"ordered" | "text" | "wildcard" | "search", IndexSyntax>
+  Record<"ordered" | "text" | "wildcard" | "search" | "vector", IndexSyntax>
 > = {
   ordered: {
     hasField: (_path, order) => order === "hashed",
@@ -114,6 +120,12 @@ export const INDEX_SYNTAX: Readonly<
     options: { weights: "any", language: "text", definition: "any" },
     operators: [],
   },
+  vector: {
+    hasField: (_path, order) => order === "vector",
+    orders: ["vector"],
+    options: { dimensions: "any", similarity: "text", recall: "any", definition: "any" },
+    operators: [],
+  },
 };
 
 const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex", {
@@ -132,6 +144,9 @@ const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex"
   language: true,
   definition: true,
   analyzerVersion: true,
+  dimensions: true,
+  similarity: true,
+  recall: true,
   background: true,
 });
 

@@ -185,6 +185,7 @@ export class IndexPacker {
       // Later documents are pending. To wait for an empty slice would follow a stream of inserts for ever.
       if (await this.#commitSlice(index, context, { ...slice, mutations }))
         this.#isWalked = !slice.isFull;
+      this.#needsMaintenance ||= this.#isWalked; // the kind may have put work off until the end
     };
     await fitting(this.#slice.documents, (documents) =>
       this.#atSnapshot(index, (step) => build(step, documents)),

@@ -4,10 +4,12 @@ import type { IndexKind } from "./index-kind.ts";
 import { ORDERED_KIND } from "./ordered/ordered-kind.ts";
 import { SEARCH_KIND } from "./search/search-kind.ts";
 import { TEXT_KIND } from "./text/text-kind.ts";
+import { VECTOR_KIND } from "./vector/vector-kind.ts";
 import { WILDCARD_KIND } from "./wildcard/wildcard-kind.ts";
 
 /** Every kind of index; index-kind.ts says how to add one. Where several have a field of a key, the first one wins. */
 export const INDEX_KINDS: readonly IndexKind[] = [
+  VECTOR_KIND,
   SEARCH_KIND,
   TEXT_KIND,
   WILDCARD_KIND,

@@ -81,6 +81,8 @@ export interface RankedContext {
 /** The `filter` of a stage. It may name any field, whether the index has it or not. */
 export interface RankedFilter {
   readonly node: FilterNode;
+  /** Whether its texts compare by a collation. */
+  readonly isCollated: boolean;
   /** For the predicate that a serializable search notes. It is `undefined` if every document counts as matching. */
   readonly rowFilter: RowFilter | undefined;
 

@@ -230,6 +230,7 @@ const ONLY_IDS = { paths: ["_id"] };
 
 class StageFilter implements RankedFilter {
   readonly node: RankedFilter["node"];
+  readonly isCollated: boolean;
   readonly rowFilter: RankedFilter["rowFilter"];
   readonly #plan: QueryPlan;
   readonly #deps: FilterDependencies;
@@ -238,6 +239,7 @@ class StageFilter implements RankedFilter {
   constructor(plan: QueryPlan, deps: FilterDependencies) {
     const { view, run } = deps;
     this.node = plan.filter;
+    this.isCollated = plan.collation !== undefined;
     this.rowFilter = view.rows.noteFilter && rowFilterOf(plan, view.space);
     this.#plan = plan;
     this.#deps = deps;

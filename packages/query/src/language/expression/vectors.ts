@@ -12,14 +12,14 @@ import { DECIMAL_STEPS, type Evaluation, type Value, isArray, isNullish } from "
 import { type Call, type Operator, type Operators } from "./operator.ts";
 
 export const VECTOR_OPERATORS: Operators = {
-  $similarityDotProduct: similarity(dotProduct, aroundHalf),
+  $similarityDotProduct: similarity(dotProduct, scoreOfProduct),
   $similarityCosine: similarity((left, right) => {
     const lengths = Math.sqrt(dotProduct(left, left)) * Math.sqrt(dotProduct(right, right));
     return lengths === 0 ? 0 : dotProduct(left, right) / lengths;
-  }, aroundHalf),
+  }, scoreOfProduct),
   $similarityEuclidean: similarity(
     (left, right) => Math.sqrt(left.reduce((sum, each, at) => sum + (each - right[at]!) ** 2, 0)),
-    (distance) => 1 / (1 + distance),
+    scoreOfDistance,
   ),
 };
 
@@ -29,8 +29,14 @@ function dotProduct(left: Vector, right: Vector): number {
   return left.reduce((sum, each, at) => sum + each * right[at]!, 0);
 }
 
-function aroundHalf(measure: number): number {
-  return (1 + measure) / 2;
+/** The score of a cosine or a dot product. */
+export function scoreOfProduct(product: number): number {
+  return (1 + product) / 2;
+}
+
+/** The score of a Euclidean distance. */
+export function scoreOfDistance(distance: number): number {
+  return 1 / (1 + distance);
 }
 
 function similarity(
@@ -78,8 +84,10 @@ function doublesOf(value: Value, mongoCode: number, call: Call, run: Evaluation)
   });
 }
 
-const VECTOR_SUBTYPE = 9;
-const [INT8, BIT, FLOAT32] = [0x03, 0x10, 0x27];
+export const VECTOR_SUBTYPE = 9;
+/** The first byte of a vector. */
+export const VectorType = { INT8: 0x03, BIT: 0x10, FLOAT32: 0x27 } as const;
+const { INT8, BIT, FLOAT32 } = VectorType;
 
 /** `undefined` if the bytes are no vector. */
 export function vectorToArray(
@@ -113,7 +121,7 @@ export function arrayToVector(
   if (types.includes(undefined)) return undefined;
   const type = [FLOAT32, INT8].find((each) => types.includes(each)) ?? BIT;
   const numbers = array.map((element) => (isNumber(element) ? toDouble(element) : Number(element)));
-  const bits = numbers.length * { [BIT]: 1, [INT8]: 8, [FLOAT32]: 32 }[type]!;
+  const bits = numbers.length * { [BIT]: 1, [INT8]: 8, [FLOAT32]: 32 }[type];
   const bytes = new Uint8Array(2 + Math.ceil(bits / 8));
   bytes.set([type, -bits & 7]);
   const view = new DataView(bytes.buffer, 2);

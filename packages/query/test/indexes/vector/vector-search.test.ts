@@ -1,0 +1,185 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Binary } from "@kvs/codec";
+import { type IndexOptions } from "@kvs/protocol";
+import { expect, onTestFinished, test } from "vitest";
+import { open } from "../../../wiring/index.ts";
+import { newStorage } from "../../fixture.ts";
+import type { Things } from "../fixture.ts";
+import { type VectorRun, explained, nearestIds, untilSettled, withVectors } from "./fixture.ts";
+
+const PLANE = { dimensions: 2, similarity: "euclidean" } as const;
+const ORIGIN = { queryVector: [0, 0], limit: 2 };
+
+/** The documents 1 to 5, each as far from the origin as its id says. */
+function withLine(body: (run: VectorRun) => Promise<void>, options?: IndexOptions): Promise<void> {
+  return withVectors(newStorage(), {}, async (run) => {
+    await run.things.insertMany([1, 2, 3, 4, 5].map((n) => ({ _id: n, v: [n, 0], odd: n % 2 })));
+    await run.things.createIndex({ v: "vector" }, { ...PLANE, ...options });
+    await body(run);
+  });
+}
+
+test("a database finds its own transaction's vectors, and finds them again after a restart", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "kvs-vectors-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  {
+    await using database = await open(folder);
+    const things: Things = database.collection("things");
+    await things.insertMany([1, 2, 3].map((n) => ({ _id: n, v: [n, 0] })));
+    await things.createIndex({ v: "vector" }, PLANE);
+
+    await using transaction = await database.begin();
+    const own: Things = transaction.collection("things");
+    await own.insert({ _id: 4, v: [0, 0.5] });
+    await own.delete(1);
+    await own.update(3, { $set: { v: [0, 0] } });
+
+    expect(await nearestIds(own, { ...ORIGIN, limit: 9 })).toEqual([3, 4, 2]);
+    expect(await nearestIds(things, { ...ORIGIN, limit: 9 })).toEqual([1, 2, 3]);
+    await transaction.commit();
+  }
+  await using database = await open(folder);
+  expect(await nearestIds(database.collection("things"), ORIGIN)).toEqual([3, 4]);
+});
+
+test.each([
+  ["cosine", "$similarityCosine", 0.8],
+  ["dotProduct", "$similarityDotProduct", 3.5],
+  ["euclidean", "$similarityEuclidean", 1 / (1 + Math.sqrt(17))],
+] as const)("the score for %s is that of %s", (similarity, operator, score) =>
+  withVectors(newStorage(), {}, async ({ things }) => {
+    await things.createIndex({ v: "vector" }, { dimensions: 2, similarity });
+    await things.insert({ _id: 1, v: [3, 4] });
+
+    const found = await things
+      .aggregate([
+        { $vectorSearch: { path: "v", queryVector: [2, 0], limit: 1, numCandidates: 10 } },
+        {
+          $project: {
+            score: { $meta: "vectorSearchScore" },
+            computed: { [operator]: { vectors: ["$v", [2, 0]], score: true } },
+          },
+        },
+      ])
+      .toArray();
+
+    const near = expect.closeTo(score, 9);
+    expect(found).toEqual([{ _id: 1, score: near, computed: near }]);
+  }),
+);
+
+test("documents without a vector, or outside the partial filter, are never found", () =>
+  withLine(
+    async (run) => {
+      const { things } = run;
+      await things.insertMany([
+        { _id: 6, odd: 1 },
+        { _id: 7, odd: 1, v: null },
+        { _id: 8, odd: 0, v: "none" },
+      ]);
+      await things.update(3, { $unset: { v: 1 } });
+      const all = { ...ORIGIN, limit: 9 };
+
+      expect(await nearestIds(things, all)).toEqual([1, 5]);
+      await untilSettled(run);
+      expect(await nearestIds(things, all)).toEqual([1, 5]);
+      expect(await nearestIds(things, { ...all, filter: { _id: { $gt: 1 } } })).toEqual([5]);
+    },
+    { partialFilter: { odd: 1 } },
+  ));
+
+test("a write of a bad vector is refused with the document's id, and so is a build over one", () =>
+  withLine(async ({ things }) => {
+    await expect(things.insert({ _id: "a", v: [1] })).rejects.toMatchObject({
+      code: "INDEX_BAD_DOCUMENT",
+      message: expect.stringContaining(
+        'the document "a": "v" has 1 dimensions, but the index has 2',
+      ),
+    });
+    await expect(things.update(2, { $set: { "v.1": NaN } })).rejects.toThrow(
+      'the document 2: "v" has NaN at position 1',
+    );
+    await expect(things.createIndex({ odd: "vector" }, PLANE)).rejects.toThrow(
+      'the document 1: "odd" is 1, and no vector',
+    );
+    expect(await nearestIds(things, ORIGIN)).toEqual([1, 2]);
+  }));
+
+test.each<[object, string]>([
+  [{ limit: 1 }, "queryVector is required"],
+  [{ queryVector: [0, 0] }, "limit is required"],
+  [{ ...ORIGIN, limit: 0 }, "expected a number from 1 to 100000, not 0"],
+  [{ ...ORIGIN, numCandidates: 10_001 }, "from 1 to 10000"],
+  [{ ...ORIGIN, queryVector: [1, 2, 3] }, "queryVector has 3 dimensions, but the index has 2"],
+  [{ ...ORIGIN, queryVector: [NaN, 1] }, "queryVector has NaN at position 0"],
+  [{ ...ORIGIN, queryVector: "cats" }, 'queryVector is "cats", and no vector'],
+  [{ ...ORIGIN, path: "w" }, 'has vectors in "v"; not in "w"'],
+  [{ ...ORIGIN, exactly: true }, 'did you mean "exact"?'],
+  [{ query: "cats", limit: 1 }, "give a queryVector"],
+])("the stage %j is refused", (stage, message) =>
+  withLine(({ things }) => expect(nearestIds(things, stage)).rejects.toThrow(message)),
+);
+
+test("an index with two vector fields searches the one that the stage names", () =>
+  withVectors(newStorage(), {}, async (run) => {
+    const { things } = run;
+    const fields = [
+      { type: "vector", path: "v", numDimensions: 2, similarity: "euclidean" },
+      { type: "vector", path: "image.bits", numDimensions: 8, similarity: "euclidean" },
+    ];
+    const bits = (byte: number): Binary => new Binary(Uint8Array.of(0x10, 0, byte), 9);
+    await things.createIndex({ v: "vector" }, { definition: { fields } });
+    await things.insertMany([
+      { _id: 1, v: [1, 1], image: { bits: bits(0b1111) } },
+      { _id: 2, v: [2, 2], image: { bits: bits(0b0001) } },
+      { _id: 3, image: { bits: bits(0b0011) } },
+    ]);
+    await untilSettled(run);
+
+    expect(await nearestIds(things, { ...ORIGIN, path: "v", limit: 3 })).toEqual([1, 2]);
+    expect(
+      await nearestIds(things, { path: "image.bits", queryVector: bits(0), limit: 3 }),
+    ).toEqual([2, 3, 1]);
+    await expect(nearestIds(things, ORIGIN)).rejects.toThrow("name one as path");
+  }));
+
+test("explain tells how a small index was searched", () =>
+  withLine(async ({ things }) => {
+    await things.insert({ _id: 6, v: [9, 9] });
+
+    expect(await explained(things, ORIGIN)).toEqual({
+      index: "v_vector",
+      method: "exact",
+      lists: 1,
+      listsRead: 1,
+      vectorsRead: 6,
+      pendingDocuments: 1,
+      documentsExamined: 2,
+    });
+  }));
+
+test.each<[string, (things: Things) => Promise<unknown>, boolean]>([
+  ["a nearer vector", (things) => things.insert({ _id: 6, v: [0, 1.5] }), true],
+  ["the delete of a hit", (things) => things.delete(2), true],
+  ["a hit that moves away", (things) => things.update(1, { $set: { v: [9, 9] } }), true],
+  ["a change of a hit", (things) => things.update(1, { $set: { odd: 7 } }), true],
+  ["a farther vector", (things) => things.insert({ _id: 6, v: [0, 2.5] }), false],
+  ["the delete of a farther vector", (things) => things.delete(3), false],
+  ["a document without a vector", (things) => things.insert({ _id: 6 }), false],
+])("whether a serializable search conflicts with %s, which is then packed", (_, write, conflicts) =>
+  withLine(async (run) => {
+    const transaction = await run.database.begin();
+    await transaction.put("found", await nearestIds(transaction.collection("things"), ORIGIN));
+
+    await write(run.things);
+    await untilSettled(run);
+
+    const code = await transaction.commit().then(
+      () => undefined,
+      (error: { code: string }) => error.code,
+    );
+    expect(code).toBe(conflicts ? "TXN_CONFLICT" : undefined);
+  }),
+);
