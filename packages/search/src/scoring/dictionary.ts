@@ -176,10 +176,10 @@ export class Dictionary {
   }
 
   /** As `Searcher.fields`. */
-  async fields(prefix: string): Promise<string[]> {
+  async fields(prefix: string, limit: number): Promise<string[]> {
     const names: string[] = [];
     for await (const terms of this.#walk(fieldKey(prefix), () => 0))
-      names.push(decodeText(terms.key.slice(1)));
+      if (names.push(decodeText(terms.key.slice(1))) >= limit) break;
     return names;
   }
 

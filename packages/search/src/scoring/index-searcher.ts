@@ -234,8 +234,8 @@ export class IndexSearcher implements Searcher {
     return this.#dictionary.complete(field, prefix, limit);
   }
 
-  fields(prefix = ""): Promise<string[]> {
-    return this.#dictionary.fields(prefix);
+  fields(prefix = "", limit: number = Infinity): Promise<string[]> {
+    return this.#dictionary.fields(prefix, limit);
   }
 
   async termsOf(root: Query): Promise<(field: string, term: string) => boolean> {

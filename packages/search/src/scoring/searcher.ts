@@ -22,8 +22,8 @@ export interface Searcher {
   /** The terms of a field that begin with a prefix, the most frequent first. */
   complete(field: string, prefix: string, limit: number): Promise<TermCount[]>;
 
-  /** The names of the fields that begin with a prefix, in order. A field may stay listed for a while after its last document. */
-  fields(prefix?: string): Promise<string[]>;
+  /** The names of the fields that begin with a prefix, in order, up to `limit`. A field may stay listed for a while after its last document. */
+  fields(prefix?: string, limit?: number): Promise<string[]>;
 
   /** For highlights: tells whether a term of a field is one that the query looks for outside `mustNot`. */
   termsOf(query: Query): Promise<(field: string, term: string) => boolean>;

@@ -46,6 +46,7 @@ class Builder {
   readonly #scope: QueryScope;
   readonly #options: QueryOptions;
   #termsLeft: number;
+  #hasLeaf = false;
   /** An excluded word is taken as it was typed. */
   #exclusions = 0;
 
@@ -59,7 +60,11 @@ class Builder {
     if (clause.type === "all") return clause;
     if (clause.type === "boost") return weighted(this.build(clause.clause), clause.boost);
     if (clause.type === "group") return this.#group(clause);
+    if (this.#termsLeft <= 0) return undefined;
     const queries = this.#scope.fieldsOf(clause.field).map((field) => this.#leaf(clause, field));
+    // A word that is required, but sought in only some of its fields, would rule out documents that have it.
+    if (this.#termsLeft < 0 && this.#hasLeaf) return undefined;
+    this.#hasLeaf = true;
     return anyOf([...queries, this.#scope.otherQuery?.(clause)]);
   }
 
@@ -81,8 +86,8 @@ class Builder {
   /** A word that one of its fields drops cannot be required: a document may have it in just that field. */
   #isStopWord(clause: Clause): boolean {
     if (clause.type !== "word") return false;
-    const fields = this.#scope.fieldsOf(clause.field);
-    return fields.some(({ analyzer }) => wordsOf(analyzer, clause.text).length === 0);
+    const analyzers = new Set(this.#scope.fieldsOf(clause.field).map(({ analyzer }) => analyzer));
+    return [...analyzers].some((analyzer) => wordsOf(analyzer, clause.text).length === 0);
   }
 
   #leaf(clause: LeafClause, field: TextField): Query | undefined {
@@ -113,14 +118,17 @@ class Builder {
   }
 
   #phrase(field: TextField, text: string, slop: number): Query | undefined {
+    if (this.#termsLeft === 0) this.#spend(1);
+    if (this.#termsLeft < 0) return undefined;
     const words = wordsOf(field.analyzer, text);
-    const kept = words.slice(0, Math.max(this.#termsLeft, 0));
+    const kept = words.slice(0, this.#termsLeft);
     this.#termsLeft -= kept.length;
     const end = kept.length === words.length ? text.length : (kept.at(-1)?.[0]!.end ?? 0);
     return phraseQuery(field, text.slice(0, end).toWellFormed(), slop);
   }
 
   #word({ text, isPrefix }: WordClause, field: TextField): Query | undefined {
+    if (this.#termsLeft < 0) return undefined;
     const words = wordsOf(field.analyzer, text);
     const queries = words.map((tokens) =>
       anyOf(tokens.map((each) => this.#term(each, text, field))),

@@ -60,6 +60,7 @@ test("each word may be in any field, and a word that one field drops is optional
   );
 
   expect(shown(parsed("the wine", {}, scope))).toBe("(+(title:wine^3 body:wine) title:the^3)");
+  expect(shown(parsed("red wine", { termsMax: 3 }, scope))).toBe("(title:red^3 body:red)");
   expect(shown(parsed("the*", {}, scope))).toBe(
     "(title:the^3 title:the…^3 (body:the… | words:the…))",
   );

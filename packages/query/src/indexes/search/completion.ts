@@ -3,6 +3,7 @@
  * searches for the text with its last word as a prefix, and takes the words from the documents that it finds.
  */
 import type { DocumentValue, Turns } from "@kvs/codec";
+import { type Analyzer, tokensOf } from "@kvs/search";
 import { inTurns } from "../../language/filter/lookaround.ts";
 import type { Options } from "./options.ts";
 import type { DocumentValues } from "./search-document.ts";
@@ -11,9 +12,8 @@ import type { PathField } from "./search-paths.ts";
 export interface Completion {
   /** Has the operator that finds the documents. */
   readonly holder: Options;
-  /** The finished words, and the beginning of the last one. */
-  readonly head: string;
-  readonly prefix: string;
+  /** Without spaces at its end. */
+  readonly typed: string;
   readonly limit: number;
   /** Whether it gives whole texts, such as titles, in place of words. */
   readonly isWhole: boolean;
@@ -31,28 +31,48 @@ export function parseCompletion(stage: Options): Completion | undefined {
   stage.only(["complete"]);
   const typed = options.text("query") ?? options.missing("query");
   const words = typed.slice(0, SHOWN_CHARACTERS_MAX).toWellFormed().trimEnd();
-  const prefix = /[\p{L}\p{N}\p{M}]*$/u.exec(words)![0];
   const path = options.value("path");
   const searchBox = { query: words, prefix: true, ...(path !== undefined && { path }) };
   return {
     holder: stage.within({ searchBox }, "complete"),
-    head: words.slice(0, words.length - prefix.length),
-    prefix,
+    typed: words,
     limit: options.integer("limit", 1, 100) ?? 10,
     isWhole: options.flag("whole") ?? false,
+  };
+}
+
+/** The typed text as the analyzer of one field splits it. */
+interface Sought {
+  readonly path: string;
+  readonly analyzer: Analyzer;
+  /** The finished words. */
+  readonly head: string;
+  /** The beginning of the last word, normalized. */
+  readonly prefix: string;
+}
+
+function soughtIn({ path, mapping: { analyzer } }: PathField, typed: string): Sought {
+  const last = tokensOf(analyzer, typed).at(-1);
+  // The beginning of a word may be a stop word, which gives no token.
+  const start = last?.end === typed.length ? last.start : typed.search(/[\p{L}\p{N}\p{M}]*$/u);
+  return {
+    path,
+    analyzer,
+    head: typed.slice(0, start),
+    prefix: analyzer.normalize(typed.slice(start)),
   };
 }
 
 /** Gathers completions from the documents that the search finds. */
 export class Completions {
   readonly #completion: Completion;
-  readonly #fields: readonly PathField[];
+  readonly #fields: readonly Sought[];
   /** In how many documents each one is. */
   readonly #counts = new Map<string, number>();
 
   constructor(completion: Completion, fields: readonly PathField[]) {
     this.#completion = completion;
-    this.#fields = fields;
+    this.#fields = fields.map((field) => soughtIn(field, completion.typed));
   }
 
   async add(document: DocumentValues, turns: Turns): Promise<void> {
@@ -75,16 +95,14 @@ export class Completions {
 
   #addText(
     found: Set<string>,
-    field: PathField,
+    field: Sought,
     text: string,
   ): Generator<undefined, number, undefined> {
-    const { head, prefix, isWhole } = this.#completion;
-    const { analyzer } = field.mapping;
-    const sought = analyzer.normalize(prefix);
+    const { analyzer, head, prefix } = field;
     return analyzer.analyzeInSlices(text, (_term, _position, start, end) => {
       const word = text.slice(start, end).toWellFormed();
-      if (sought === "" || !analyzer.normalize(word).startsWith(sought)) return;
-      const shown = isWhole ? text : head + word.toLowerCase();
+      if (prefix === "" || !analyzer.normalize(word).startsWith(prefix)) return;
+      const shown = this.#completion.isWhole ? text : head + word.toLowerCase();
       if (shown.length <= SHOWN_CHARACTERS_MAX) found.add(shown);
     });
   }

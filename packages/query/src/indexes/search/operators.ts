@@ -81,15 +81,13 @@ export const UNSUPPORTED_OPERATORS: readonly string[] =
 const NONE: Query = { type: "none" };
 /** Scores are 32-bit floats, which end at about 1e38. */
 const FACTOR_MAX = 1e9;
-const NESTED_BOOSTS_MAX = 1e21;
+const WEIGHT_MAX = 1e30;
 /** The inverted index takes 1,024 clauses. */
 const TERMS_MAX = 1000;
-/** Characters of all texts of a query, each counted once for each of its fields. They are analyzed within one turn. */
-const WORK_MAX: number = 256 << 10;
 /** What a text counts as beside its characters. */
 const TEXT_WORK = 32;
-/** A search box looks into so many fields, so that three words with typos fit into `TERMS_MAX`. */
-const BOX_FIELDS_MAX = 100;
+/** A search box looks into so many fields, so that three words fit into `TERMS_MAX`. */
+const BOX_FIELDS_MAX = 300;
 /** `moreLikeThis` searches for so many terms, the most frequent of its documents. */
 const LIKE_TERMS_MAX = 100;
 /** Each may take milliseconds to compile. */
@@ -104,20 +102,17 @@ export class Translation {
   readonly searched: Map<string, PathField> = new Map();
   readonly nearness: Nearness[] = [];
   readonly #regexps = new Map<string, (field: string) => Query>();
-  #work = 0;
 
   /**
    * @param holder Has one operator, and perhaps other options. Without it, every document matches.
-   * @param fieldNames Those that wildcards find in a dynamic mapping.
+   * @param foundPaths Those that wildcards find in a dynamic mapping.
    * @throws {KvsError} `QUERY_…`.
    */
-  constructor(holder: Options | undefined, index: SearchIndex, fieldNames: readonly string[]) {
+  constructor(holder: Options | undefined, index: SearchIndex, foundPaths: readonly string[]) {
     this.index = index;
-    this.paths = new SearchPaths(index, fieldNames);
+    this.paths = new SearchPaths(index, foundPaths);
     const share = { factor: 1, isRequired: true };
     this.query = holder === undefined ? { type: "all" } : this.translate(holder, share);
-    if (boostOf(this.query) > NESTED_BOOSTS_MAX)
-      throw holder!.error(undefined, `nested boosts multiply to more than ${NESTED_BOOSTS_MAX}`);
   }
 
   translate(holder: Options, share: Share): Query {
@@ -129,7 +124,8 @@ export class Translation {
     if (score !== undefined && score.names.length !== 1)
       throw score.error(undefined, "give either boost or constant");
     const [boost, constant] = [factorOf(score, "boost") ?? 1, factorOf(score, "constant")];
-    const factor = constant === undefined ? share.factor && share.factor * boost : 0;
+    const factor =
+      constant === undefined ? share.factor && Math.min(share.factor * boost, WEIGHT_MAX) : 0;
     const query = operator.translate(options, this, { ...share, factor }) ?? NONE;
     if (constant === undefined) return weighted(query, boost);
     return { type: "constant", query, score: constant };
@@ -149,11 +145,7 @@ export class Translation {
 
   /** Notes that a text of this length is searched for in these fields. */
   use(fields: readonly PathField[], characters: number): readonly PathField[] {
-    this.#work += fields.length * (characters + TEXT_WORK);
-    if (this.#work > WORK_MAX) {
-      const message = "the search has too much text for its number of fields; use fewer of either";
-      throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
-    }
+    this.paths.charge(fields.length * (characters + TEXT_WORK));
     for (const field of fields) this.searched.set(field.name, field);
     return fields;
   }
@@ -180,6 +172,7 @@ export class Translation {
     make: (path: string, mapping: Mapping) => Query,
   ): Query | undefined {
     const queries = (options.texts("path") ?? options.missing("path")).map((path) => {
+      this.paths.charge(values.length + TEXT_WORK);
       const mapping = this.paths.mappingAt(path);
       const other = values.find((value) => !holds(mapping, value));
       if (mapping !== undefined && other === undefined) return make(path, mapping);
@@ -199,20 +192,6 @@ export function operatorOf(holder: Options): string {
     undefined,
     `there are two operators, ${name} and ${other}; join them by compound`,
   );
-}
-
-/** The most by which the boosts of a query multiply a score on its way. */
-function boostOf(query: Query): number {
-  if (query.type === "boost") return Math.max(query.boost, 1) * boostOf(query.query);
-  if (query.type === "constant") return Math.max(query.score, boostOf(query.query));
-  if (query.type === "disMax") return query.queries.reduce(higherBoost, 1);
-  if (query.type !== "boolean") return 1;
-  const { must = [], should = [], filter = [], mustNot = [] } = query;
-  return [must, should, filter, mustNot].flat().reduce(higherBoost, 1);
-}
-
-function higherBoost(boost: number, query: Query): number {
-  return Math.max(boost, boostOf(query));
 }
 
 function factorOf(score: Options | undefined, name: string): number | undefined {
@@ -366,7 +345,10 @@ function searchBox(options: Options, translation: Translation): Query {
     .slice(0, BOX_FIELDS_MAX);
   translation.use(fields, 0);
   const clause = parseSearchBox(typed, { match, prefix: options.flag("prefix") });
-  const limits = { match, typos: options.flag("fuzzy"), termsMax: TERMS_MAX };
+  // Typos take three clauses for each word and field. They are given up before a word is.
+  const words = clause.must.length + clause.should.length;
+  const typos = options.flag("fuzzy") === true && 3 * words * fields.length <= TERMS_MAX;
+  const limits = { match, typos, termsMax: TERMS_MAX };
   return queryOf(clause, { fieldsOf: () => fields }, limits);
 }
 

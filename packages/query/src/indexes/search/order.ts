@@ -10,6 +10,7 @@ import {
   isDocument,
 } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
+import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import type { Options } from "./options.ts";
 
 export interface Order {
@@ -78,7 +79,7 @@ function sortKeyOf(sort: Options, name: string): SortKey {
 function directionOf(options: Options, name: string): number | undefined {
   const value = options.value(name);
   if (value === undefined) return undefined;
-  const direction = typeof value === "string" || typeof value === "boolean" ? 0 : Number(value);
+  const direction = isNumber(value) ? toDouble(value) : 0;
   if (Math.abs(direction) === 1) return direction;
   throw options.wrong(name, "1 or -1");
 }

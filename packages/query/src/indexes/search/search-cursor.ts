@@ -24,7 +24,7 @@ import { Translation } from "./operators.ts";
 import { type Place, tokenOf } from "./order.ts";
 import { Ranking } from "./ranking.ts";
 import { DocumentValues, VALUE, analyze } from "./search-document.ts";
-import { type SearchIndex, fieldNamesOf, openSearcher } from "./search-index.ts";
+import { type SearchIndex, foundPathsOf, openSearcher } from "./search-index.ts";
 import type { SearchStage } from "./search-stage.ts";
 
 const BATCH_DOCUMENTS_MAX = 128;
@@ -50,8 +50,8 @@ export async function openSearch(
     sizeBytes: PREDICATE_BYTES,
   });
   const searcher = await openSearcher(index, packed, turns);
-  if (translation.paths.dependsOnFieldNames)
-    translation = new Translation(stage.holder, index, await fieldNamesOf(packed, searcher));
+  if (translation.paths.dependsOnDocuments)
+    translation = new Translation(stage.holder, index, await foundPathsOf(packed, searcher));
   const { highlighting } = stage;
   const highlighter =
     highlighting !== undefined && context.metaNames.has("searchHighlights")
@@ -79,9 +79,9 @@ function wouldMatch(stage: SearchStage, translation: Translation, members: AnyDo
   if (values.characters > PREDICATE_CHARACTERS_MAX) return true;
   const document = toEnd(analyze(values));
   if (matches(widened(query), document)) return true;
-  if (!paths.dependsOnFieldNames) return false;
-  const names = document.fields.map(({ name }) => name);
-  return matches(widened(new Translation(stage.holder, index, names).query), document);
+  if (!paths.dependsOnDocuments) return false;
+  const own = [...values.paths.keys()];
+  return matches(widened(new Translation(stage.holder, index, own).query), document);
 }
 
 /**

@@ -5,6 +5,7 @@ import { ANALYZERS_VERSION } from "@kvs/search";
 import { parseCollation } from "../../language/collation/collation.ts";
 import { showValue } from "../../language/show-value.ts";
 import { badDefinition } from "../index-error.ts";
+import { languageNamed } from "../text/languages.ts";
 import { type Mapping, compileMappings, mappingAt, refuseDefinition } from "./mappings.ts";
 import { Options } from "./options.ts";
 
@@ -76,13 +77,19 @@ function definitionOf(
     return [{ names: path.split("."), types: order === "search" ? ["string"] : values }];
   });
   const derived = {
-    analyzer: `lucene.${language ?? "standard"}`,
+    analyzer: `lucene.${analyzerOfLanguage(language ?? "none")}`,
     mappings: documentMapping(fields, isDynamic),
   };
   if (given === undefined || compareValues(given, derived) === 0) return derived;
   throw badDefinition(
     'with definition, the fields are {"$**": "search"} and there is no language; name both in the definition',
   );
+}
+
+/** Takes the names and codes of a text index, and every other name of Lucene's analyzers, such as `japanese`. */
+function analyzerOfLanguage(language: string): string {
+  const name = languageNamed(language) ?? language;
+  return name === "none" ? "standard" : name;
 }
 
 interface ShortField {

@@ -9,6 +9,7 @@ import {
   type Searcher,
 } from "@kvs/search";
 import { inTurns } from "../../language/filter/lookaround.ts";
+import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";
 import { refused } from "../index-keys.ts";
 import type { IndexBase, IndexLayout } from "../index-kind.ts";
@@ -22,7 +23,7 @@ import type {
 } from "../packed/packing.ts";
 import { type Mappings, compileMappings } from "./mappings.ts";
 import { DocumentValues, analyze } from "./search-document.ts";
-import { weightsOf } from "./search-paths.ts";
+import { pathsOf, weightsOf } from "./search-paths.ts";
 
 /** A compiled search index. */
 export interface SearchIndex extends PackedIndex<AnalyzedDocument> {
@@ -37,6 +38,8 @@ const SLICE = { documents: 8192, bytes: 4 << 20 };
 /** About what a term with its position, and a field, take in memory. Frequent terms share their strings. */
 const TERM_BYTES = 32;
 const FIELD_BYTES = 256;
+/** The index keeps no table of its fields, so only a query that lists them has to bound their number. */
+const FOUND_FIELDS_MAX = 20_000;
 const CHECK_CACHE_BYTES: number = 4 << 20;
 
 export function compileSearchIndex(base: IndexBase): SearchIndex {
@@ -116,7 +119,7 @@ async function check(mappings: Mappings, context: CheckContext): Promise<CheckRe
 /** What the queries of one set of pending documents share. */
 interface Memo {
   pending?: Promise<PendingDocuments>;
-  fieldNames?: readonly string[];
+  paths?: readonly string[];
 }
 
 /** Searches the packed and the pending documents together. */
@@ -146,12 +149,17 @@ async function invertPending(
   return (memo.pending = PendingDocuments.of(changes, turns));
 }
 
-/** The names of all fields that documents have. */
-export async function fieldNamesOf(
+/** All paths that documents have. @throws {KvsError} `QUERY_TOO_LARGE`. */
+export async function foundPathsOf(
   view: PackedView<AnalyzedDocument>,
   searcher: Searcher,
 ): Promise<readonly string[]> {
-  return (memoOf(view).fieldNames ??= await searcher.fields());
+  const memo = memoOf(view);
+  if (memo.paths !== undefined) return memo.paths;
+  const names = await searcher.fields("", FOUND_FIELDS_MAX + 1);
+  if (names.length <= FOUND_FIELDS_MAX) return (memo.paths = pathsOf(names));
+  const message = `the dynamic mapping has made more than ${FOUND_FIELDS_MAX} fields, too many for a wildcard; name the paths to search`;
+  throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
 }
 
 function memoOf({ pending }: PackedView<AnalyzedDocument>): Memo {

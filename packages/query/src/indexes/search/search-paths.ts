@@ -14,6 +14,9 @@ export interface PathField extends TextField {
   readonly mapping: TextMapping;
 }
 
+/** A query is translated within one turn. A unit is a character that is analyzed for one field, a value, or a path that a wildcard is tried on. */
+const WORK_MAX: number = 256 << 10;
+
 /** One element of the option `path`. */
 export interface PathPattern {
   readonly text: string;
@@ -55,15 +58,24 @@ export function fitsPattern({ text, isWildcard }: PathPattern, path: string): bo
 
 /** The paths of one query. */
 export class SearchPaths {
-  /** Whether a wildcard has met a dynamic mapping. The query is then valid only for the `fieldNames` that it was given. */
-  dependsOnFieldNames = false;
+  /** Whether a wildcard has met a dynamic mapping. The query is then valid only for the `foundPaths` that it was given. */
+  dependsOnDocuments = false;
   readonly #index: SearchIndex;
-  readonly #fieldNames: readonly string[];
+  readonly #foundPaths: readonly string[];
+  #work = 0;
 
-  /** @param fieldNames Those that the documents have. */
-  constructor(index: SearchIndex, fieldNames: readonly string[]) {
+  /** @param foundPaths Those that the documents have. */
+  constructor(index: SearchIndex, foundPaths: readonly string[]) {
     this.#index = index;
-    this.#fieldNames = fieldNames;
+    this.#foundPaths = foundPaths;
+  }
+
+  /** Counts work towards `WORK_MAX`. @throws {KvsError} `QUERY_TOO_LARGE`. */
+  charge(work: number): void {
+    if ((this.#work += work) <= WORK_MAX) return;
+    const message =
+      "the search has too much text or too many values for its number of fields; use fewer";
+    throw queryError("QUERY_TOO_LARGE", message, { mongoCode: 8 });
   }
 
   mappingAt(path: string): Mapping | undefined {
@@ -138,13 +150,17 @@ export class SearchPaths {
 
   #knownPaths(): readonly string[] {
     const { paths, isDynamic } = this.#index.mappings;
-    if (!isDynamic) return paths;
-    this.dependsOnFieldNames = true;
-    const found = this.#fieldNames
-      .filter((name) => /^(?:string|value|autocomplete):/u.test(name))
-      .map((name) => name.slice(name.indexOf(":") + 1));
-    return [...new Set([...paths, ...found])];
+    this.dependsOnDocuments ||= isDynamic;
+    const known = isDynamic ? this.#foundPaths : paths;
+    this.charge(known.length);
+    return known;
   }
+}
+
+/** The paths that have one of these fields. */
+export function pathsOf(fieldNames: readonly string[]): string[] {
+  const own = fieldNames.filter((name) => /^(?:string|value|autocomplete):/u.test(name));
+  return [...new Set(own.map((name) => name.slice(name.indexOf(":") + 1)))];
 }
 
 export function isString({ prefix }: TextMapping): boolean {

@@ -215,7 +215,6 @@ test("a bad search is refused with its place and its cause", async () => {
     [{ text: { query: "a b ".repeat(600), path: "title" } }, "clauses"],
     [{ text: { query: "a".repeat(300_000), path: "title" } }, "too much text"],
     [{ compound: { must: [FOX, { rnge: {} }] } }, 'compound.must[1]: "rnge" is unknown'],
-    [{ queryString: { query: "(((a^999999)^999999)^999999)^999999" } }, "nested boosts"],
     [{ compound: { must: [] } }, "give a clause"],
     [{ autocomplete: { query: "a", path: "body" } }, "as the type autocomplete"],
     [{ equals: { path: "title", value: "a" } }, "as the type token"],

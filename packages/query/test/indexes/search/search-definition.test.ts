@@ -33,6 +33,7 @@ test.each<[string, object, object]>([
   ["only a search index has language", { a: "text" }, { language: "german" }],
   ["definition needs a search index", { a: 1 }, defined({})],
   ["with definition, the fields are", { a: "search" }, defined({ mappings: { dynamic: true } })],
+  ['no analyzer "lucene.klingon"', ALL, { language: "klingon" }],
   ["at analyzerVersion", ALL, { analyzerVersion: 99 }],
   ["at definition: mappings is required", ALL, defined({})],
   ['"mapings" is unknown; did you mean "mappings"?', ALL, defined({ mapings: {} })],
@@ -81,11 +82,11 @@ test("the short form is listed with its definition, and equal indexes may have t
     const fields = { title: "search", "about.text": "search" } as const;
     await things.createIndex(fields, { name: "one", language: "german" });
     await things.createIndex(fields, { name: "one", language: "german" });
-    await things.createIndex(fields, { name: "two", language: "german" });
+    await things.createIndex(fields, { name: "two", language: "de" });
 
     const [, one, two] = await things.indexes();
 
-    expect(two).toEqual({ ...one, name: "two" });
+    expect(two).toEqual({ ...one, name: "two", language: "de" });
     expect(one!.definition).toEqual({
       analyzer: "lucene.german",
       mappings: {
