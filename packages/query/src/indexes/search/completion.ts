@@ -32,12 +32,15 @@ export function parseCompletion(stage: Options): Completion | undefined {
   const typed = options.text("query") ?? options.missing("query");
   const words = typed.slice(0, SHOWN_CHARACTERS_MAX).toWellFormed().trimEnd();
   const path = options.value("path");
-  const searchBox = { query: words, prefix: true, ...(path !== undefined && { path }) };
+  const isWhole = options.flag("whole") ?? false;
+  // The best matches would all have the typed word itself, and crowd out the longer words.
+  const score = isWhole ? { boost: { value: 1 } } : { constant: { value: 1 } };
+  const searchBox = { query: words, prefix: true, score, ...(path !== undefined && { path }) };
   return {
     holder: stage.within({ searchBox }, "complete"),
     typed: words,
     limit: options.integer("limit", 1, 100) ?? 10,
-    isWhole: options.flag("whole") ?? false,
+    isWhole,
   };
 }
 

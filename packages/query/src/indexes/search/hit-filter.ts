@@ -1,11 +1,18 @@
 /**
- * Applies the `filter` of a stage to matches. At first it reads each match's document and tests it. Once that has cost about
- * as much as finding all documents of the filter would, it finds their ids, and reads no more.
+ * Applies the `filter` of a stage to matches.
+ *
+ * 1. Its equalities on values that the index holds become clauses of the query, so most other documents never come up.
+ * 2. The document of each match is read and tested.
+ * 3. Once that has cost about as much as finding all documents of the filter would, their ids are found, and nothing more is read.
  */
-import { toHex } from "@kvs/codec";
+import { type DocumentValue, toHex } from "@kvs/codec";
+import type { Query } from "@kvs/search";
+import type { FilterNode, ValueTest } from "../../language/filter/filter-node.ts";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { idKeyOf, idOf } from "../../rows/document-id.ts";
 import type { RankedFilter } from "../ranked-search.ts";
+import { type Mappings, mappingAt } from "./mappings.ts";
+import { equalsQuery, holds } from "./value-queries.ts";
 
 /** The planner is asked for its estimate after so many documents. */
 const READS_BEFORE_ESTIMATE = 64;
@@ -14,6 +21,35 @@ const READ_COST = 8;
 /** What the ids may take in memory. */
 const IDS_BYTES_MAX: number = 16 << 20;
 const ID_OVERHEAD_BYTES = 48;
+
+/** A search box leaves room for so many further clauses. */
+const CLAUSES_MAX = 16;
+const VALUES_MAX = 1000;
+
+/**
+ * Clauses that every document of the filter matches. Ranges are left out: a wide one takes longer to look up than ten
+ * documents take to read.
+ */
+export function clausesOf({ node, isCollated }: RankedFilter, { root, paths }: Mappings): Query[] {
+  const within = (part: FilterNode): Query[] => {
+    if (part.type === "and") return part.filters.flatMap(within);
+    // A dynamic mapping leaves some arrays out, and a filter takes digits for a position in an array.
+    if (part.type !== "field" || !paths.includes(part.path) || /\.\d/u.test(part.path)) return [];
+    const mapping = mappingAt(root, part.path)!;
+    const values = equalValues(part.test);
+    // Null also stands for a missing field.
+    const isHeld = (value: DocumentValue): boolean =>
+      value !== null && holds(mapping, value) && !(isCollated && typeof value === "string");
+    return values?.every(isHeld) === true ? [equalsQuery(part.path, mapping, values)] : [];
+  };
+  return within(node).slice(0, CLAUSES_MAX);
+}
+
+function equalValues(test: ValueTest): readonly DocumentValue[] | undefined {
+  if (test.type === "compare") return test.operator === "$eq" ? [test.value] : undefined;
+  const isList = test.type === "in" && test.expressions.length === 0;
+  return isList && test.values.length <= VALUES_MAX ? test.values : undefined;
+}
 
 export class HitFilter {
   readonly #filter: RankedFilter;

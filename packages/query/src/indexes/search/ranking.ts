@@ -1,13 +1,14 @@
 /** Gives the matches of a query in the order of a search, a page at a time. It reads no documents. */
 import { type Turns, decodeValueKey } from "@kvs/codec";
-import type { Hit, Match, Rank, Searcher } from "@kvs/search";
+import type { Hit, Match, Query, Rank, Searcher } from "@kvs/search";
 import { TopK } from "../../language/sort/top-k.ts";
-import { type Nearness, type Translation, magnitudeOf } from "./operators.ts";
+import { type Nearness, magnitudeOf } from "./operators.ts";
 import { type Order, type Place, comparatorOf, isByScore, sortValueOf } from "./order.ts";
 import { VALUE, valueTypeOf } from "./search-document.ts";
 
 export interface RankingOptions {
   readonly order: Order;
+  readonly nearness: readonly Nearness[];
   readonly wanted: number;
   /** Whether a later search may go on from one of the results. */
   readonly needsPlaces: boolean;
@@ -29,22 +30,22 @@ export class Ranking {
   /** Whether the last page was given. */
   isDone = false;
   readonly #searcher: Searcher;
-  readonly #translation: Translation;
+  readonly #query: Query;
   readonly #options: RankingOptions;
   readonly #compare: (left: Place, right: Place) => number;
   #limit: number;
   #lastRank: Rank | undefined;
   #lastPlace: Place | undefined;
 
-  constructor(searcher: Searcher, translation: Translation, options: RankingOptions) {
-    const { order, wanted } = options;
+  constructor(searcher: Searcher, query: Query, options: RankingOptions) {
+    const { order, wanted, nearness } = options;
     this.#searcher = searcher;
-    this.#translation = translation;
+    this.#query = query;
     this.#options = options;
     this.#compare = comparatorOf(order);
     this.#limit = wanted === Infinity ? FIRST_PAGE : Math.min(Math.max(wanted, 1), PAGE_MAX);
     this.#lastPlace = order.after;
-    if (!isByScore(order) || translation.nearness.length > 0) this.method = "sort";
+    if (!isByScore(order) || nearness.length > 0) this.method = "sort";
   }
 
   /** The next page, which is empty at the end. */
@@ -61,7 +62,7 @@ export class Ranking {
 
   async #top(limit: number): Promise<Place[]> {
     const after = this.#lastRank;
-    const hits = await this.#searcher.top(this.#translation.query, { limit, after });
+    const hits = await this.#searcher.top(this.#query, { limit, after });
     this.#lastRank = hits.at(-1);
     this.isDone = hits.length < limit;
     return hits.map(placeOf);
@@ -70,7 +71,7 @@ export class Ranking {
   /** The index breaks ties by number. So the documents of one score can be put in the order of their ids only once all are known. */
   async #topByPlace(limit: number): Promise<Place[]> {
     const after = this.#lastPlace && { score: this.#lastPlace.score, number: -1 };
-    const hits = await this.#searcher.top(this.#translation.query, { limit: limit + TIES, after });
+    const hits = await this.#searcher.top(this.#query, { limit: limit + TIES, after });
     const isAll = hits.length < limit + TIES;
     const lowest = isAll ? -1 : hits.at(-1)!.score;
     const page = hits.map(placeOf).filter((place) => place.score > lowest && this.#isAhead(place));
@@ -82,14 +83,14 @@ export class Ranking {
 
   /** Looks at every match. */
   async #sorted(limit: number): Promise<Place[]> {
-    const { query, nearness } = this.#translation;
+    const { nearness } = this.#options;
     const keys = this.#options.order.keys.filter(({ path }) => path !== undefined);
     const values = [
       ...keys.map(({ path }) => VALUE + path!),
       ...nearness.map(({ field }) => field),
     ];
     const best = new TopK(this.#compare, limit);
-    for await (const matches of this.#searcher.all(query, { scores: true, values })) {
+    for await (const matches of this.#searcher.all(this.#query, { scores: true, values })) {
       for (const match of matches) {
         const place = {
           id: match.id,

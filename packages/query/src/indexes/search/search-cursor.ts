@@ -19,7 +19,7 @@ import type { RankedContext, RankedCursor } from "../ranked-search.ts";
 import { COMPLETION_DOCUMENTS_MAX, type Completion, Completions } from "./completion.ts";
 import { type Facet, counterOf, requireValues } from "./facets.ts";
 import { Highlighter } from "./highlights.ts";
-import { HitFilter } from "./hit-filter.ts";
+import { HitFilter, clausesOf } from "./hit-filter.ts";
 import { Translation } from "./operators.ts";
 import { type Place, tokenOf } from "./order.ts";
 import { Ranking } from "./ranking.ts";
@@ -57,7 +57,12 @@ export async function openSearch(
     highlighting !== undefined && context.metaNames.has("searchHighlights")
       ? new Highlighter(highlighting, translation, await searcher.termsOf(translation.query))
       : undefined;
-  return new SearchCursor({ stage, translation, packed, searcher, highlighter }, context);
+  const clauses = filter === undefined ? [] : clausesOf(filter, index.mappings);
+  const query: Query =
+    clauses.length === 0
+      ? translation.query
+      : { type: "boolean", must: [translation.query], filter: clauses };
+  return new SearchCursor({ stage, translation, query, packed, searcher, highlighter }, context);
 }
 
 function checkPaths(
@@ -108,6 +113,8 @@ function widened(query: Query, isExcluded = false): Query {
 interface OpenedSearch {
   readonly stage: SearchStage;
   readonly translation: Translation;
+  /** That of `translation`, narrowed by the filter. */
+  readonly query: Query;
   readonly packed: PackedView<AnalyzedDocument>;
   readonly searcher: Searcher;
   readonly highlighter: Highlighter | undefined;
@@ -126,14 +133,15 @@ class SearchCursor implements RankedCursor {
   #missing: number;
 
   constructor(search: OpenedSearch, context: RankedContext) {
-    const { stage, searcher, translation } = search;
+    const { stage, searcher, translation, query } = search;
     const { turns, filter, metaNames } = context;
     const wanted = stage.completion === undefined ? context.wanted : COMPLETION_DOCUMENTS_MAX;
     const needsPlaces = metaNames.has("searchSequenceToken");
     this.#search = search;
     this.#context = context;
     this.#filter = filter && new HitFilter(filter);
-    this.#ranking = new Ranking(searcher, translation, {
+    this.#ranking = new Ranking(searcher, query, {
+      nearness: translation.nearness,
       order: stage.order,
       wanted,
       needsPlaces,
@@ -163,29 +171,25 @@ class SearchCursor implements RankedCursor {
   }
 
   async meta(): Promise<DocumentValue> {
-    const { stage, searcher, translation } = this.#search;
+    const { stage, searcher, query } = this.#search;
     const { completion, facets, count } = stage;
     if (completion !== undefined) return this.#complete(completion);
     if (facets !== undefined) return this.#facets(facets);
     const total =
       this.#filter === undefined
-        ? await searcher.count(translation.query, count.limit)
+        ? await searcher.count(query, count.limit)
         : await this.#countKept(count.limit);
     return { count: { [count.type]: new Long(total) } };
   }
 
   explain(): Readonly<Record<string, string | number | boolean>> {
-    const { translation, packed, searcher } = this.#search;
+    const { query, packed, searcher } = this.#search;
     return {
-      query: shapeOf(translation.query),
+      query: shapeOf(query),
       method: this.#ranking.method,
       pendingDocuments: packed.pending.idKeys.length,
       ...searcher.work,
     };
-  }
-
-  close(): void {
-    this.#context.examined.keysExamined += this.#search.searcher.work.documentsScored;
   }
 
   async #nextFound(): Promise<Found<Place> | undefined> {
@@ -193,7 +197,9 @@ class SearchCursor implements RankedCursor {
       this.#missing > 0 ? Math.min(this.#missing, BATCH_DOCUMENTS_MAX) : BATCH_DOCUMENTS_MAX;
     let found = await this.#read(this.#page, limit);
     if (found === undefined) {
-      this.#page = (await this.#ranking.next()).values();
+      const page = await this.#ranking.next();
+      this.#context.examined.keysExamined += page.length;
+      this.#page = page.values();
       found = await this.#read(this.#page, limit);
       if (found === undefined) return this.#ranking.isDone ? undefined : [];
     }
@@ -227,9 +233,9 @@ class SearchCursor implements RankedCursor {
   }
 
   async #countKept(limit: number): Promise<number> {
-    const { searcher, translation } = this.#search;
+    const { searcher, query } = this.#search;
     let total = 0;
-    for await (const batch of searcher.all(translation.query)) {
+    for await (const batch of searcher.all(query)) {
       total += (await this.#kept(batch)).length;
       if (total >= limit) return limit;
     }
@@ -238,12 +244,12 @@ class SearchCursor implements RankedCursor {
 
   /** It looks at every match, so its count is exact. */
   async #facets(facets: readonly Facet[]): Promise<DocumentValue> {
-    const { stage, searcher, translation } = this.#search;
+    const { stage, searcher, query } = this.#search;
     const { turns } = this.#context;
     const counters = facets.map(counterOf);
     const values = facets.map(({ path }) => VALUE + path);
     let total = 0;
-    for await (const batch of searcher.all(translation.query, { values })) {
+    for await (const batch of searcher.all(query, { values })) {
       const kept = await this.#kept(batch);
       total += kept.length;
       for (const [at, counter] of counters.entries())
@@ -309,7 +315,7 @@ class SearchCursor implements RankedCursor {
       ...(this.#search.stage.hasScoreDetails && {
         searchScoreDetails: {
           value: asDouble(searchScore)!,
-          description: shapeOf(this.#search.translation.query),
+          description: shapeOf(this.#search.query),
           details: [],
         },
       }),

@@ -30,7 +30,10 @@ export function equalsQuery(
   values: readonly DocumentValue[],
 ): Query {
   const terms = values.map((value) => termIn(mapping, value));
-  return { type: "terms", field: VALUE + path, terms };
+  const field = VALUE + path;
+  if (terms.length !== 1) return { type: "terms", field, terms };
+  // The postings of one term are skipped through, whereas those of a set are all read first.
+  return { type: "constant", query: { type: "term", field, term: terms[0]! }, score: 1 };
 }
 
 /** It stays within the type of `sample`, and leaves NaN out. */

@@ -284,3 +284,28 @@ test("a serializable search conflicts with a document that an excluded fuzzy ter
     await expect(transaction.commit()).rejects.toMatchObject({ code: "TXN_CONFLICT" });
   });
 });
+
+test("the index answers the equalities of a filter, and leaves the other conditions to the documents", async () => {
+  const filters: [object, number[]][] = [
+    [{ color: "red" }, [1, 2]],
+    [{ color: "RED" }, []],
+    [{ color: null }, [4]],
+    [{ made: null }, [3, 4]],
+    [{ color: ["red", "dark", "red"] }, [1]],
+    [{ color: { $in: ["white", /^d/u] } }, [1, 3]],
+    [{ color: { $ne: "red" } }, [3, 4]],
+    [{ size: { $in: [30, "large"] } }, [1, 4]],
+    [{ $or: [{ size: 10 }, { color: "white" }] }, [2, 3]],
+  ];
+
+  await withIndex(SHORT, MIXED, async ({ things }) => {
+    const white = [{ $search: { ...WINE, filter: { color: "white", size: { $lt: 0 } } } }];
+    const upper = [{ $search: { ...WINE, filter: { color: "RED" } } }];
+    const collation = { locale: "en", strength: 2 };
+
+    for (const [filter, found] of filters)
+      expect(await ids(things, { ...WINE, filter }), JSON.stringify(filter)).toEqual(found);
+    expect((await things.aggregate(white).explain()).query).toMatchObject({ documentsExamined: 1 });
+    expect(await things.aggregate(upper, { collation }).toArray()).toHaveLength(2);
+  });
+});
