@@ -150,6 +150,8 @@ test("what MongoDB would refuse is done, and reported once", async () => {
   await db.collection("posts").createIndex({ kind: 1, title: "text" }, { sparse: false });
   for (const kind of ["a", { $eq: "a" }, { $in: ["a"] }]) await search({ $and: [{ kind }] });
   await db.command({ find: "posts", limit: null });
+  const definition = { mappings: { dynamic: true } };
+  await db.collection("posts").createSearchIndex({ definition });
   const before = await reported();
 
   for (const name of ["a", "b"]) {
@@ -158,10 +160,15 @@ test("what MongoDB would refuse is done, and reported once", async () => {
       indexes: [{ key: { [name]: 1 }, name, sparse: null }],
     });
     expect(await search({ kind: { $in: ["a", name] } })).toBe(1);
+    await db.collection(name).createSearchIndex({ definition });
   }
 
   expect([before, await reported()]).toEqual([
     [],
-    [expect.stringContaining("sparse: null"), expect.stringContaining('equality for "kind"')],
+    [
+      expect.stringContaining("sparse: null"),
+      expect.stringContaining('equality for "kind"'),
+      expect.stringContaining('search index for "a"'),
+    ],
   ]);
 });

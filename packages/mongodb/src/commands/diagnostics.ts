@@ -3,7 +3,7 @@ import { type DocumentObject, toDate } from "@kvs/codec";
 import { type RequestOf } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { mongoError } from "./errors.ts";
-import { specificationOf } from "./indexes.ts";
+import { ordinaryIndexes, specificationOf } from "./indexes.ts";
 import { collectionOf, membersOf } from "./members.ts";
 import { optionsOfStage, requestOver, withoutUndefined } from "./query.ts";
 
@@ -42,8 +42,9 @@ export async function validate(command: Command, { executor, context }: Scope): 
 /** The request for a pipeline that begins with `$indexStats`. */
 export async function indexStatsRequest(
   command: Command,
-  { executor, context, isInTransaction }: Scope,
+  scope: Scope,
 ): Promise<RequestOf<"aggregate">> {
+  const { executor, context, isInTransaction } = scope;
   if (isInTransaction)
     throw mongoError(
       "OperationNotSupportedInTransaction",
@@ -55,7 +56,7 @@ export async function indexStatsRequest(
   const { sinceMs, indexes } = await executor.execute({ type: "indexUsage", collection }, context);
   if (indexes.length === 0) return requestOver(command, []);
   const { nodeName: host } = await executor.execute({ type: "clusterStatus" }, context);
-  const described = await executor.execute({ type: "indexes", collection }, context);
+  const described = await ordinaryIndexes(collection, scope);
   const stats = described.map((index): DocumentObject => {
     const count = indexes.find(({ name }) => name === index.name)?.count ?? 0;
     const spec = withoutUndefined(specificationOf(index));

@@ -38,9 +38,19 @@ export async function reportDifferences(
       const message = `MongoDB refuses a $text query without an equality for ${quote(field)}, which comes before the text in its index; KVS answers it`;
       report("prefix of a text index", message);
     }
+    if (await isSearchIndexOfNoCollection(command, scope)) {
+      const message = `Atlas refuses a search index for ${quote(collectionOf(command))}, which does not exist, and KVS creates that collection; create it first`;
+      report("search index without a collection", message);
+    }
   } catch (error) {
     if (!isKvsError(error)) throw error;
   }
+}
+
+async function isSearchIndexOfNoCollection(command: Command, scope: Scope): Promise<boolean> {
+  if (command.name !== "createSearchIndexes") return false;
+  const request = { type: "collections", name: collectionOf(command) } as const;
+  return (await scope.executor.execute(request, scope.context)).length === 0;
 }
 
 function nullOptionsOf(command: Command): readonly string[] {

@@ -194,6 +194,7 @@ const CODES = {
   WriteConcernTimeout: 64,
   ImmutableField: 66,
   CannotCreateIndex: 67,
+  IndexAlreadyExists: 68,
   InvalidOptions: 72,
   InvalidNamespace: 73,
   UnknownReplWriteConcern: 79,

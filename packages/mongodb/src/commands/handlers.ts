@@ -21,6 +21,7 @@ import { currentOp, killOp, top } from "./operations.ts";
 import { PROFILE_COLLECTION, Profiler } from "./profiler.ts";
 import { aggregate, count, distinct, find } from "./reads.ts";
 import { replSetGetConfig, replSetGetStatus } from "./replica-set.ts";
+import * as search from "./search-indexes.ts";
 import { buildInfo, getLog, getParameter, listCommands, setParameter } from "./server-facts.ts";
 import { ServerStatus } from "./server-status.ts";
 import { collStats, dbStats } from "./statistics.ts";
@@ -84,6 +85,10 @@ const MEMBERS: Readonly<Record<string, string>> = {
   createIndexes: "indexes commitQuorum ignoreUnknownIndexOptions",
   listIndexes: "cursor",
   dropIndexes: "index",
+  createSearchIndexes: "indexes",
+  updateSearchIndex: "id name definition",
+  dropSearchIndex: "id name",
+  listSearchIndexes: "id name",
   applyOps: "bypassDocumentValidation allowAtomic",
   filemd5: "root",
   validate: "full background metadata checkBSONConformance repair fixMultikey",
@@ -162,6 +167,7 @@ export class Handlers {
       listCollections: (command, scope) => catalog.listCollections(command, scope, cursors),
       listDatabases: (command, scope) => catalog.listDatabases(command, scope),
       listIndexes: (command, scope) => listIndexes(command, scope, cursors),
+      listSearchIndexes: (command, scope) => search.listSearchIndexes(command, scope, cursors),
       filemd5: (command, scope) => fileMd5(command, scope, { hashes: environment.hashes, turns }),
       dbStats: (command, scope) => dbStats(command, scope, turns),
       collStats: (command, scope) => collStats(command, scope, turns),
@@ -186,6 +192,8 @@ export class Handlers {
     };
     this.#add(ADMIN, { collMod, drop, dropDatabase, renameCollection });
     this.#add(ADMIN, { dropIndexes, compact });
+    const { createSearchIndexes, updateSearchIndex, dropSearchIndex } = search;
+    this.#add(ADMIN, { createSearchIndexes, updateSearchIndex, dropSearchIndex });
     this.#add(CREATE, { create, createIndexes });
     const ofCreate = new Set(["create", ...MEMBERS["create"]!.split(" ")]);
     this.#add(ADMIN, { applyOps: (command, scope) => applyOps(command, scope, ofCreate) });

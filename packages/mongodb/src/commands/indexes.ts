@@ -1,4 +1,4 @@
-/** The commands about indexes. */
+/** The commands about indexes. As in MongoDB, they do not see search indexes, which have commands of their own. */
 import {
   type AnyDocument,
   type DocumentObject,
@@ -21,7 +21,18 @@ import { type Cursors, batchesOf } from "./cursors.ts";
 import { inNamespace, mongoError, unsupported } from "./errors.ts";
 import { Members, collectionOf, membersOf, numberIn, batchSizeOf } from "./members.ts";
 
-const KINDS: readonly IndexSyntax[] = Object.values(INDEX_SYNTAX);
+/** The `type` of a search index in MongoDB's commands, by the order of its fields in KVS. */
+const SEARCH_TYPES: ReadonlyMap<unknown, SearchType> = new Map([
+  ["search", "search"],
+  ["vector", "vectorSearch"],
+]);
+
+export type SearchType = "search" | "vectorSearch";
+
+/** The kinds that `createIndexes` makes. */
+const KINDS: readonly IndexSyntax[] = Object.values(INDEX_SYNTAX).filter(
+  ({ orders }) => !orders.some((order) => SEARCH_TYPES.has(order)),
+);
 /** The options of particular kinds of indexes. They are passed on, and the database checks them. */
 const KIND_OPTIONS = KINDS.flatMap(({ options }) => Object.entries(options));
 const KIND_VERSIONS = KINDS.flatMap(({ version }) => version ?? []);
@@ -56,7 +67,7 @@ export async function createIndexes(command: Command, scope: Scope): Promise<Rep
       hasBegun = !scope.isInTransaction; // an abort takes all of them back
       if (id !== undefined) await untilBuilt({ type: "awaitIndex", collection, id }, scope);
     }
-    const after = await executor.execute({ type: "indexes", collection }, context);
+    const after = await ordinaryIndexes(collection, scope);
     const isSame = after.length === before?.length;
     return {
       numIndexesBefore: before?.length ?? 1,
@@ -69,7 +80,7 @@ export async function createIndexes(command: Command, scope: Scope): Promise<Rep
   }
 }
 
-async function untilBuilt(
+export async function untilBuilt(
   request: RequestOf<"awaitIndex">,
   { executor, context }: Scope,
 ): Promise<void> {
@@ -81,7 +92,7 @@ async function untilBuilt(
 }
 
 /** An error that invites a repetition would tell the driver that nothing has happened. */
-function afterEffect(error: unknown): unknown {
+export function afterEffect(error: unknown): unknown {
   if (!isKvsError(error) || !error.retryable || error.outcome !== "none") return error;
   return new KvsError(error.code, withoutCode(error), {
     outcome: "applied",
@@ -122,6 +133,10 @@ function definitionOf(specification: Uint8Array, isLenient: boolean): Encoded {
 
 function refuseUnsupported(key: readonly [string, DocumentValue][], members: Members): void {
   for (const [path, order] of key) {
+    if (SEARCH_TYPES.has(order)) {
+      const message = `${quote(order as string)} is no order of an index here; use createSearchIndex`;
+      throw mongoError("CannotCreateIndex", message);
+    }
     if (typeof order === "string" && !KINDS.some(({ hasField }) => hasField(path, order)))
       throw unsupported(`${quote(order)} indexes`);
   }
@@ -239,20 +254,37 @@ async function existingIndexes(
   command: Command,
   scope: Scope,
 ): Promise<readonly IndexDescription[]> {
-  const collection = collectionOf(command);
-  const indexes = await indexesOf(collection, scope);
-  if (indexes !== undefined) return indexes;
+  const indexes = await indexesOf(collectionOf(command), scope);
+  if (indexes === undefined) throw noCollection(command);
+  return indexes;
+}
+
+export function noCollection(command: Command): KvsError {
   // Older programs look for the one wording or the other.
-  const message = `ns does not exist: ${command.database}.${collection} (ns not found)`;
-  throw mongoError("NamespaceNotFound", message);
+  const message = `ns does not exist: ${command.database}.${collectionOf(command)} (ns not found)`;
+  return mongoError("NamespaceNotFound", message);
+}
+
+/** `undefined` for an index that is no search index. */
+export function searchTypeOf({ key }: IndexDescription): SearchType | undefined {
+  return SEARCH_TYPES.get(Object.values(key).find((order) => SEARCH_TYPES.has(order)));
+}
+
+export async function ordinaryIndexes(
+  collection: string,
+  { executor, context }: Scope,
+): Promise<IndexDescription[]> {
+  const all = await executor.execute({ type: "indexes", collection }, context);
+  return all.filter((index) => searchTypeOf(index) === undefined);
 }
 
 /** That of `_id` first; `undefined` if there is no such collection. */
 export async function indexesOf(
   collection: string,
-  { executor, context }: Scope,
+  scope: Scope,
 ): Promise<readonly IndexDescription[] | undefined> {
-  const indexes = await executor.execute({ type: "indexes", collection }, context);
+  const { executor, context } = scope;
+  const indexes = await ordinaryIndexes(collection, scope);
   const [found] = await executor.execute({ type: "collections", name: collection }, context);
   const name = found?.options.clusteredName;
   if (name === undefined) return found && indexes;

@@ -1,5 +1,5 @@
 /** The commands that read documents. */
-import { MemberWalk, type Turns, decodeExactInTurns } from "@kvs/codec";
+import { MemberWalk, type Turns, decodeExactInTurns, encodeDocument } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import {
   type AggregateIntoRequest,
@@ -28,7 +28,8 @@ import {
   numberIn,
 } from "./members.ts";
 import { currentOpRequest } from "./operations.ts";
-import { type QueryParts, pipelineOf, queryOf, withinBounds } from "./query.ts";
+import { type QueryParts, pipelineOf, queryOf, requestOver, withinBounds } from "./query.ts";
+import { listingOfStage } from "./search-indexes.ts";
 import { statsRequest } from "./statistics.ts";
 import { isViewError, withoutViews } from "./views.ts";
 
@@ -181,6 +182,14 @@ export async function aggregate(
   if (firstStage(command, "$collStats")) return run(await statsRequest(command, scope, turns));
   if (firstStage(command, "$currentOp")) return run(await currentOpRequest(command, scope));
   if (firstStage(command, "$indexStats")) return run(await indexStatsRequest(command, scope));
+  if (firstStage(command, "$listSearchIndexes")) {
+    const listed = await listingOfStage(command, scope);
+    // Further stages need the right to read the whole database, which drivers' own calls must not.
+    if (new MemberWalk(members.array("pipeline")!).count > 1)
+      return run(requestOver(command, listed));
+    const items = listed.map((index) => ({ data: encodeDocument(index) }));
+    return cursors.start(command, scope, { namespace, batchSize }, () => batchesOf(items));
+  }
   const aggregation = await aggregationOf(command, turns);
   if (named === PROFILE_COLLECTION) return run(await profiler.request(command, scope, aggregation));
   return withPipeline(command, scope, aggregation, run);

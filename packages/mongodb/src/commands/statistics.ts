@@ -15,6 +15,7 @@ import { foundInTurns } from "../wire/bson.ts";
 import { mongoError, unsupported } from "./errors.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
 import { optionsOfStage, requestOver } from "./query.ts";
+import { searchIndexesOf } from "./search-indexes.ts";
 
 const STAGE_MEMBERS: ReadonlySet<string> = new Set(
   "count storageStats latencyStats queryExecStats".split(" "),
@@ -171,12 +172,17 @@ async function figuresOf(
     const message = `the sizes of ${quote(name)} need the right stats or count; ask the administrator of the server`;
     throw mongoError("Unauthorized", message);
   }
+  let figures: Figures = { ...sizes, bsonBytes: sizes.documentBytes };
   try {
     const averageBytes = await averageBsonBytes(name, scope, turns);
-    return { ...sizes, bsonBytes: Math.round(averageBytes * sizes.documentCount) };
+    figures = { ...sizes, bsonBytes: Math.round(averageBytes * sizes.documentCount) };
+    if (sizes.indexBytes.size === 1) return figures;
+    const indexBytes = new Map(sizes.indexBytes);
+    for (const index of await searchIndexesOf(name, scope)) indexBytes.delete(index.name);
+    return { ...figures, indexBytes };
   } catch (error) {
     if (!isKvsError(error, "FORBIDDEN")) throw error;
-    return { ...sizes, bsonBytes: sizes.documentBytes }; // a monitor may not read the documents
+    return figures; // a monitor may neither read the documents nor list the indexes
   }
 }
 

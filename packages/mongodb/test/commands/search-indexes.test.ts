@@ -1,0 +1,206 @@
+/** Atlas's commands for search indexes. The cases include the prose tests of the drivers' specification "index-management". */
+import type { Collection, Document, MongoClient } from "mongodb";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { RawClient, startWithAccounts } from "../raw-client.ts";
+import { type GatewayWorld, startGateway } from "../world.ts";
+
+const DYNAMIC = { mappings: { dynamic: true } };
+const TITLES = { mappings: { dynamic: false, fields: { title: { type: "string" } } } };
+
+let world: GatewayWorld;
+let client: MongoClient;
+let collectionCount = 0;
+
+beforeAll(async () => {
+  world = await startGateway();
+  client = await world.connect();
+});
+afterAll(() => world.close());
+
+function vectors(numDimensions = 2): Document {
+  return { fields: [{ type: "vector", path: "taste", numDimensions, similarity: "euclidean" }] };
+}
+
+async function recipes(): Promise<Collection> {
+  const collection = client.db("kitchen").collection(`recipes${collectionCount++}`);
+  await collection.insertMany([
+    { title: "Apple pie", notes: "serve with cream", taste: [1, 0] },
+    { title: "Onion soup", notes: "add an apple", taste: [0, 1] },
+  ]);
+  return collection;
+}
+
+async function titlesWith(collection: Collection, word: string): Promise<unknown[]> {
+  const $search = { text: { query: word, path: { wildcard: "*" } } };
+  const found = await collection.aggregate([{ $search }, { $sort: { title: 1 } }]).toArray();
+  return found.map(({ title }): unknown => title);
+}
+
+function listed(collection: Collection, ...stages: Document[]): Promise<Document[]> {
+  return stages.length === 0
+    ? collection.listSearchIndexes().toArray()
+    : collection.aggregate(stages).toArray();
+}
+
+test("a search needs no wait after the index is created, or after a write", async () => {
+  const collection = await recipes();
+
+  const names = await collection.createSearchIndexes([
+    { definition: DYNAMIC },
+    { name: "tastes", type: "vectorSearch", definition: vectors() },
+  ]);
+  await collection.insertOne({ title: "Baked apple", taste: [0.9, 0] });
+
+  const $vectorSearch = { index: "tastes", path: "taste", queryVector: [0.8, 0], limit: 2 };
+  const near = collection.aggregate([{ $vectorSearch: { ...$vectorSearch, numCandidates: 20 } }]);
+  expect(names).toEqual(["default", "tastes"]);
+  expect(await titlesWith(collection, "apple")).toEqual(["Apple pie", "Baked apple", "Onion soup"]);
+  expect(await near.toArray()).toMatchObject([{ title: "Baked apple" }, { title: "Apple pie" }]);
+});
+
+test("the listing has what applications poll for, and is narrowed by a name, an id or a stage", async () => {
+  const collection = await recipes();
+  const nothing = { mappings: { dynamic: false } };
+  await collection.createSearchIndexes([
+    { name: "one", definition: nothing },
+    { name: "equal", type: "search", definition: nothing },
+    { name: "tastes", type: "vectorSearch", definition: vectors() },
+  ]);
+
+  const all = await listed(collection);
+
+  const ready = { id: expect.stringMatching(/^[\da-f]{24}$/), status: "READY", queryable: true };
+  expect(all).toEqual([
+    { ...ready, name: "one", type: "search", latestDefinition: nothing },
+    { ...ready, name: "equal", type: "search", latestDefinition: nothing },
+    { ...ready, name: "tastes", type: "vectorSearch", latestDefinition: vectors() },
+  ]);
+  const [one, equal, tastes] = all;
+  const command = { listSearchIndexes: collection.collectionName, name: "one" };
+  expect((await client.db("kitchen").command(command))["cursor"].firstBatch).toEqual([one]);
+  expect(await collection.listSearchIndexes("equal").toArray()).toEqual([equal]);
+  expect(await listed(collection, { $listSearchIndexes: { id: equal!["id"] } })).toEqual([equal]);
+  const $match = { type: "vectorSearch" };
+  expect(await listed(collection, { $listSearchIndexes: {} }, { $match })).toEqual([tastes]);
+  expect(await listed(client.db("kitchen").collection("missing"))).toEqual([]);
+});
+
+test("creating an index again does nothing, and another definition under its name is refused", async () => {
+  const collection = await recipes();
+  const create = (definition: Document) => collection.createSearchIndex({ definition });
+
+  await Promise.all([create(DYNAMIC), create(DYNAMIC)]);
+
+  await expect(create(TITLES)).rejects.toMatchObject({ code: 68, codeName: "IndexAlreadyExists" });
+  expect(await listed(collection)).toMatchObject([{ name: "default", latestDefinition: DYNAMIC }]);
+});
+
+test("searches are answered throughout an update, which keeps the index's id", async () => {
+  const collection = await recipes();
+  await collection.createSearchIndex({ definition: DYNAMIC });
+  const [before] = await listed(collection);
+
+  const update = { isDone: false };
+  const updating = collection.updateSearchIndex("default", TITLES).finally(() => {
+    update.isDone = true;
+  });
+  do {
+    expect(await titlesWith(collection, "pie")).toEqual(["Apple pie"]);
+    expect(await listed(collection)).toMatchObject([{ queryable: true }]);
+  } while (!update.isDone);
+  await updating;
+
+  expect(await titlesWith(collection, "apple")).toEqual(["Apple pie"]);
+  expect(await listed(collection)).toEqual([{ ...before, latestDefinition: TITLES }]);
+});
+
+test("an update that fails leaves the index as it was", async () => {
+  const collection = await recipes();
+  await collection.createSearchIndex({ type: "vectorSearch", definition: vectors() });
+  const before = await listed(collection);
+
+  await expect(collection.updateSearchIndex("default", vectors(3))).rejects.toThrow("taste");
+  await expect(collection.updateSearchIndex("default", DYNAMIC)).rejects.toThrow("vector");
+
+  expect(await listed(collection)).toEqual(before);
+});
+
+test("an index is dropped by its name or its id", async () => {
+  const collection = await recipes();
+  await collection.createSearchIndexes(["a", "b"].map((name) => ({ name, definition: DYNAMIC })));
+  const [, second] = await listed(collection);
+
+  await collection.dropSearchIndex("a");
+  const command = { dropSearchIndex: collection.collectionName, id: second!["id"] };
+  await client.db("kitchen").command(command);
+
+  expect(await listed(collection)).toEqual([]);
+  await expect(collection.dropSearchIndex("a")).rejects.toMatchObject({ code: 27 });
+  await expect(
+    client.db("kitchen").collection("missing").dropSearchIndex("a"),
+  ).resolves.toBeFalsy();
+});
+
+test("the commands for ordinary indexes and those for search indexes do not see each other's", async () => {
+  const collection = await recipes();
+  const [db, name] = [client.db("kitchen"), collection.collectionName];
+  await collection.createSearchIndexes([
+    { definition: DYNAMIC },
+    { name: "tastes", type: "vectorSearch", definition: vectors() },
+  ]);
+
+  const made = await db.command({ createIndexes: name, indexes: [{ key: { n: 1 }, name: "n" }] });
+
+  const names = [{ name: "_id_" }, { name: "n" }];
+  expect(made).toMatchObject({ numIndexesBefore: 1, numIndexesAfter: 2 });
+  expect(await collection.indexes()).toMatchObject(names);
+  expect(await collection.aggregate([{ $indexStats: {} }]).toArray()).toMatchObject(names);
+  expect(await db.command({ collStats: name })).toMatchObject({ nindexes: 2 });
+  await expect(collection.dropSearchIndex("n")).rejects.toMatchObject({ code: 27 });
+  await collection.dropIndex("default");
+  expect(await db.command({ dropIndexes: name, index: "*" })).toMatchObject({ nIndexesWas: 2 });
+  expect(await listed(collection)).toMatchObject([{ name: "default" }, { name: "tastes" }]);
+});
+
+test.for<[Document, number, string]>([
+  [{ createSearchIndexes: "c", indexes: [{}] }, 40_414, "definition is missing"],
+  [{ createSearchIndexes: "c", indexes: [{ definition: vectors() }] }, 2, "mappings missing"],
+  [{ createSearchIndexes: "c", indexes: [{ type: "vector", definition: {} }] }, 2, "vectorSearch"],
+  [{ createSearchIndexes: "c", indexes: [{ type: "vectorSearch", definition: {} }] }, 2, "fields"],
+  [{ updateSearchIndex: "missing", name: "a", definition: DYNAMIC }, 26, "ns does not exist"],
+  [{ dropSearchIndex: "c" }, 40_414, "name is missing"],
+  [{ dropSearchIndex: "c", name: "a", id: "b" }, 72, "not both"],
+  [{ createIndexes: "c", indexes: [{ key: { a: "search" } }] }, 67, "createSearchIndex"],
+  [{ createIndexes: "c", indexes: [{ key: { a: 1 }, definition: {} }] }, 197, "definition"],
+])("%j is refused with its cause", async ([command, code, words]) => {
+  const message: unknown = expect.stringContaining(words);
+
+  await expect(client.db("kitchen").command(command)).rejects.toMatchObject({ code, message });
+});
+
+test("search indexes need the rights of other indexes", async () => {
+  await using own = await startWithAccounts();
+  const grants = [
+    { access: "read", database: "shop", collection: "c" },
+    { access: "admin", database: "shop", collection: "c", operations: ["createIndex"] },
+  ] as const;
+  await own.change({ action: "setRole", name: "builder", grants });
+  const commands = [
+    { createSearchIndexes: "c", indexes: [{ definition: DYNAMIC }] },
+    { aggregate: "c", pipeline: [{ $listSearchIndexes: {} }], cursor: {} },
+    { updateSearchIndex: "c", name: "default", definition: TITLES },
+    { dropSearchIndex: "c", name: "default" },
+  ];
+  const outcomesOf = async (user: string, role: string): Promise<string> => {
+    await own.addUser(user, [role]);
+    const caller = await RawClient.at(own, user);
+    const outcomes: unknown[] = [];
+    for (const command of commands)
+      outcomes.push((await caller.ask({ ...command, $db: "shop" }))["codeName"] ?? "ok");
+    return outcomes.join(" ");
+  };
+
+  expect(await outcomesOf("a", "builder")).toBe("ok ok Unauthorized Unauthorized");
+  expect(await outcomesOf("b", "write@shop")).toBe("Unauthorized ok Unauthorized Unauthorized");
+  expect(await outcomesOf("c", "readWrite@shop")).toBe("ok ok ok ok");
+});
