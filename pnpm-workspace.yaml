@@ -126,6 +126,9 @@ catalog:
   uplot: 1.6.32
   axe-core: 4.14.1
   playwright-core: 1.66.1
+  # tools/applications runs LangChain's vector store against the gateway.
+  "@langchain/core": 1.5.0
+  "@langchain/mongodb": 1.3.1
   # For examples/.
   "@hono/node-server": 2.2.0
   "@hono/zod-validator": 0.9.1

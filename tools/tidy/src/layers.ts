@@ -166,7 +166,15 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   ],
   // mongodb is for its tests.
   "apps/memory-server": ["mongodb", "node:*"],
-  "tools/applications": ["commander", "node:*"],
+  // All but commander are for its tests.
+  "tools/applications": [
+    "@langchain/core",
+    "@langchain/mongodb",
+    "commander",
+    "mongodb",
+    "mongoose",
+    "node:*",
+  ],
   "tools/bench": [
     "classic-level",
     "commander",
