@@ -140,6 +140,34 @@ describe("documents", () => {
     expect(await read("POST /databases/documents/collections/sums/count")).toEqual({ count: 2 });
   });
 
+  test("a search takes its words from the URL or the body, and a text is completed", async () => {
+    const at = "/databases/documents/collections/books";
+    expect(await outcome(`GET ${at}/search?q=whale`)).toBe("400 INDEX_NOT_FOUND");
+    await ask(`POST ${at}/indexes`, { key: { title: "search" } });
+    await ask(`POST ${at}/documents`, [
+      { _id: 1, title: "white whale", year: 1851 },
+      { _id: 2, title: "white wine", year: 2011 },
+    ]);
+    const body = { text: "white", filter: { year: 2011 }, projection: { year: 1 } };
+
+    const url = `${at}/search?q=white+whale&total&highlight&facets=year&fields=title`;
+    const found = await read(`GET ${url}&format=canonical`);
+
+    expect(found).toMatchObject({
+      hits: [{ document: { _id: { $numberInt: "1" } }, highlights: [{ path: "title" }] }],
+      total: 1,
+      facets: { year: [{ value: { $numberInt: "1851" }, count: 1 }] },
+    });
+    expect(await read(`POST ${at}/search`, body)).toEqual({
+      hits: [{ document: { _id: 2, year: 2011 }, score: expect.any(Number), highlights: [] }],
+      facets: {},
+    });
+    expect(await read(`GET ${at}/search/completions?q=white+wi`)).toEqual({
+      completions: [{ text: "white wine", count: 1 }],
+    });
+    expect(await outcome(`POST ${at}/search`, {})).toBe("400 BAD_OPTION");
+  });
+
   test("writes by a filter answer as the library does", async () => {
     const at = "/databases/documents/collections/stock";
     const [filter, update] = [{ _id: 1 }, { $inc: { n: 1 } }];

@@ -156,6 +156,18 @@ export {
   type Aggregation,
   aggregateRequest,
 } from "./requests/aggregate.ts";
+export { type SearchRequest, searchRequest } from "./requests/search.ts";
+export {
+  type CompleteOptions,
+  type Completion,
+  type FacetBucket,
+  type FacetOptions,
+  type SearchHighlight,
+  type SearchHit,
+  type SearchOptions,
+  type SearchQuery,
+  type SearchResult,
+} from "./api/search.ts";
 export { type AggregateCursor } from "./api/aggregate-cursor.ts";
 export { type AccessRequest, type Authorize, authorized } from "./security/authorized.ts";
 export {

@@ -176,6 +176,7 @@ test("the package exports these names", () => {
       "scramKeys",
       "scramNonce",
       "scramVerifier",
+      "searchRequest",
       "sortPairs",
       "splitHeldRole",
       "stalenessOf",

@@ -87,6 +87,7 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
     "that reads e": [{ ...pipeline, reads: ["e"], into: "d" }, true],
     "with bypassValidation": [{ ...pipeline, into: "d", bypassValidation: true }, true],
   },
+  search: { "": [{ collection, search: encoded }] },
   createIndex: { "": [{ collection, definition: encoded }, { name: "a_1" }] },
   replaceIndex: { "": [{ collection, definition: encoded }, { name: "a_1" }] },
   awaitIndex: { "": [{ collection, id: 1 }, true] },

@@ -13,6 +13,7 @@ import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
 import { SCHEMA_CASES } from "./cases/schema-cases.ts";
 import { SCAN_CASES } from "./cases/scan-cases.ts";
+import { SEARCH_CASES } from "./cases/search-cases.ts";
 import { HERMITAGE_CASES } from "./cases/hermitage-cases.ts";
 import { TRANSACTION_CASES } from "./cases/transaction-cases.ts";
 import { TRANSACTION_END_CASES } from "./cases/transaction-end-cases.ts";
@@ -33,6 +34,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...CATALOG_CASES,
   ...PLAN_CASES,
   ...AGGREGATE_CASES,
+  ...SEARCH_CASES,
   ...INPUT_CASES,
   ...FIRST_CALL_CASES,
   ...DATABASE_CASES,

@@ -67,6 +67,7 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
     "read find",
   ],
   aggregate: [{ collection, pipeline: rules, reads: [] }, "collection", "read find"],
+  search: [{ collection, search: rules }, "collection", "read find"],
   aggregateInto: [
     { collection, pipeline: rules, reads: [], into: collection },
     "collection",

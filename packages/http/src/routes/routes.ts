@@ -12,12 +12,14 @@ import { LOGIN_ROUTES } from "./login-routes.ts";
 import { MONITORING_ROUTES } from "./monitoring-routes.ts";
 import { OPERATION_ROUTES } from "./operation-routes.ts";
 import { QUERY_ROUTES } from "./query-routes.ts";
+import { SEARCH_ROUTES } from "./search-routes.ts";
 import { TRANSACTION_ROUTES } from "./transaction-routes.ts";
 
 export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
   keys: KEY_ROUTES,
   documents: DOCUMENT_ROUTES,
   queries: QUERY_ROUTES,
+  search: SEARCH_ROUTES,
   transactions: TRANSACTION_ROUTES,
   changes: CHANGE_ROUTES,
   catalog: CATALOG_ROUTES,

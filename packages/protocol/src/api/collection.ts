@@ -14,6 +14,7 @@ import {
   encodeRules,
   withOutcome,
 } from "../requests/schema-rules.ts";
+import { searchRequest } from "../requests/search.ts";
 import { BATCH_OPERATIONS_MAX } from "../wire/limits.ts";
 import { type AggregateCursor, PipelineCursor } from "./aggregate-cursor.ts";
 import {
@@ -56,6 +57,15 @@ import {
 } from "./known-options.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { type ReadOptions, checkReadOptions } from "./read-options.ts";
+import type {
+  CompleteOptions,
+  Completion,
+  Counting,
+  FacetValues,
+  SearchOptions,
+  SearchQuery,
+  SearchResult,
+} from "./search.ts";
 import {
   type BulkOperation,
   type BulkOptions,
@@ -186,6 +196,49 @@ export interface Collection<T extends object, Id = string> {
     pipeline: readonly object[],
     options?: AggregateOptions,
   ): AggregateCursor<R>;
+  /**
+   * Finds documents by their words or their nearness to a vector, the best first. It sees every commit that was answered, and a transaction's own writes.
+   *
+   * @example
+   * ```ts
+   * await books.createIndex({ title: "search", summary: "search" }, { language: "english" });
+   * const { hits, total, facets } = await books.search('"white whale" ship', {
+   *   filter: { year: { $lt: 1900 } },
+   *   highlight: true,
+   *   total: true,
+   *   facets: ["genre"],
+   * });
+   * ```
+   * @throws {KvsError} `INDEX_NOT_FOUND`, `INDEX_NOT_READY`, `INDEX_AMBIGUOUS`; `BAD_OPTION`, `QUERY_…`;
+   *   `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   */
+  search<Facet extends string = never, Total extends boolean = false>(
+    textOrVector: string | readonly number[] | Float32Array,
+    options?: SearchOptions & Counting<Facet, Total> & DocumentReadOptions,
+  ): Promise<SearchResult<Stored<T, Id>, FacetValues<T, Facet>, Total>>;
+  /**
+   * The same with all arguments in one object. With both words and a vector, it joins the two rankings.
+   *
+   * @example
+   * ```ts
+   * await books.createIndex({ embedding: "vector" }, { dimensions: 384 });
+   * const similar = await books.search({ vector: await embed(question), limit: 5 });
+   * const hybrid = await books.search({ text: question, vector: await embed(question) });
+   * ```
+   */
+  search<Facet extends string = never, Total extends boolean = false>(
+    query: SearchQuery & Counting<Facet, Total> & DocumentReadOptions,
+  ): Promise<SearchResult<Stored<T, Id>, FacetValues<T, Facet>, Total>>;
+  /**
+   * Completes the last word of a text that a user is typing, with words of the documents that match it.
+   *
+   * @example
+   * ```ts
+   * await books.complete("white wh"); // [{ text: "white whale", count: 12 }, …]
+   * ```
+   * @throws {KvsError} as `search`.
+   */
+  complete(text: string, options?: CompleteOptions & ReadOptions): Promise<Completion[]>;
   /**
    * The commits that change the collection of this name: docs/changes.md. With a filter, a document that begins to match
    * is told as inserted, and one that ceases to as deleted.
@@ -457,6 +510,31 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
     const read = { exact: isExact, consistency, maxStalenessMs } as DocumentReadOptions;
     const context = reading(options && read);
     return new PipelineCursor(this.#reader(read), this.name, { pipeline, ...rest }, context);
+  }
+
+  async search<Result>(query: string | object, options?: SearchOptions): Promise<Result> {
+    const isVector = Array.isArray(query) || ArrayBuffer.isView(query);
+    const given = isVector
+      ? { vector: query }
+      : typeof query === "object"
+        ? query
+        : { text: query };
+    const [summary, ...hits] = await this.#search(given, options);
+    return { hits, ...summary } as Result;
+  }
+
+  async complete(text: string, options?: CompleteOptions): Promise<Completion[]> {
+    return this.#search({ complete: text ?? null }, options) as Promise<Completion[]>;
+  }
+
+  #search(query: object, options: object = {}): Promise<object[]> {
+    if (typeof options !== "object")
+      throw badArgument("options", `the options are an object, not ${describeGiven(options)}`);
+    const given: DocumentReadOptions = { ...options, ...query };
+    const { exact, consistency, maxStalenessMs, ...rest } = given;
+    const read = { exact, consistency, maxStalenessMs } as DocumentReadOptions;
+    const [request, context] = [searchRequest(this.name, rest), reading(read)];
+    return readAll(() => new OpenBatches(this.#reader(read).execute(request, context)));
   }
 
   watch(filter?: object, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>> {

@@ -9,6 +9,13 @@ import type { Cursor, FindQuery } from "./cursor.ts";
 import type { IndexOptions, IndexOrder } from "./index-options.ts";
 import type { CollationOptions, SortDirection } from "./query-spelling.ts";
 import type { ReadOptions } from "./read-options.ts";
+import type {
+  CompleteOptions,
+  Completion,
+  Counting,
+  SearchOptions,
+  SearchResult,
+} from "./search.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 import type {
   BulkOptions,
@@ -376,6 +383,8 @@ type TypedMethod =
   | "count"
   | "countDocuments"
   | "distinct"
+  | "search"
+  | "complete"
   | "bulkWrite"
   | "createIndex";
 
@@ -416,6 +425,17 @@ export interface TypedCollection<
     filter?: Filter<D>,
     options?: DocumentReadOptions & Pick<FindQuery, "collation">,
   ): Promise<Distinct<Fields<D, FilterStep>[At]>[]>;
+  search<const Given = Whole, Facet extends Path<D> = never, Total extends boolean = false>(
+    textOrVector: string | readonly number[] | Float32Array,
+    options?: Searching<D, Given> & Counting<Facet, Total>,
+  ): Promise<SearchResult<Projected<D, Given>, ValuesAt<D, Facet>, Total>>;
+  search<const Given = Whole, Facet extends Path<D> = never, Total extends boolean = false>(
+    query: Searching<D, Given> & Counting<Facet, Total> & { readonly text?: string },
+  ): Promise<SearchResult<Projected<D, Given>, ValuesAt<D, Facet>, Total>>;
+  complete(
+    text: string,
+    options?: Omit<CompleteOptions, keyof Searched<D>> & Searched<D> & ReadOptions,
+  ): Promise<Completion[]>;
   updateOne(
     filter: Filter<D>,
     update: Update<D>,
@@ -478,6 +498,30 @@ interface TypedCursor<Result, D, Index> extends Pick<
 }
 
 type Distinct<V> = V extends readonly (infer Element)[] ? Element : Exclude<V, undefined>;
+
+interface Searched<D> {
+  readonly filter?: Filter<D>;
+  readonly fields?: Path<D> | readonly Path<D>[];
+}
+
+interface SearchPaths<D> extends Searched<D> {
+  readonly sort?: SortOf<D>;
+  readonly highlight?: boolean | Path<D> | readonly Path<D>[];
+  readonly vectorField?: Path<D>;
+}
+
+type Searching<D, Given> = Omit<
+  SearchOptions,
+  keyof SearchPaths<D> | "projection" | "facets" | "total"
+> &
+  SearchPaths<D> &
+  Projecting<D, Given> &
+  DocumentReadOptions;
+
+/** Facets leave out null. */
+type ValuesAt<D, At extends Path<D>> = {
+  [Each in At]: Exclude<Distinct<Fields<D, FilterStep>[Each]>, null>;
+};
 
 /** The method `collection` of databases and transactions. */
 export interface HasCollections {

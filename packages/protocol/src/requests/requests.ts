@@ -16,6 +16,7 @@ import {
   type AggregateIntoRequest,
   type AggregateRequest,
 } from "./aggregate.ts";
+import { SEARCH_ROWS, type SearchAnswers, type SearchRequest } from "./search.ts";
 import { CATALOG_ROWS, type CatalogAnswers, type CatalogRequest } from "./catalog-requests.ts";
 import { CHANGE_ROWS, type ChangeAnswers, type ChangeRequest } from "./change-requests.ts";
 import {
@@ -64,6 +65,7 @@ export type DataRequest =
   | ModifyRequest
   | AggregateRequest
   | AggregateIntoRequest
+  | SearchRequest
   | IndexRequest
   | SchemaRequest
   | CatalogRequest
@@ -86,6 +88,7 @@ export interface Answers
     QueryAnswers,
     ModifyAnswers,
     AggregateAnswers,
+    SearchAnswers,
     IndexAnswers,
     SchemaAnswers,
     CatalogAnswers,
@@ -105,6 +108,7 @@ type Rows = typeof KEY_ROWS &
   typeof QUERY_ROWS &
   typeof MODIFY_ROWS &
   typeof AGGREGATE_ROWS &
+  typeof SEARCH_ROWS &
   typeof INDEX_ROWS &
   typeof SCHEMA_ROWS &
   typeof CATALOG_ROWS &
@@ -125,6 +129,7 @@ const ROWS: Rows = {
   ...QUERY_ROWS,
   ...MODIFY_ROWS,
   ...AGGREGATE_ROWS,
+  ...SEARCH_ROWS,
   ...INDEX_ROWS,
   ...SCHEMA_ROWS,
   ...CATALOG_ROWS,

@@ -27,7 +27,8 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Snapshot } from "@kvs/txn";
-import { PipelineResults } from "../execution/aggregate/aggregate.ts";
+import { PipelineResults, aggregateResults } from "../execution/aggregate/aggregate.ts";
+import { searchResults } from "../execution/search/search.ts";
 import { checkSchema, readSchema } from "./schema-requests.ts";
 import { withSizes } from "../indexes/collection-sizes.ts";
 import { DocumentRows } from "../execution/document-rows.ts";
@@ -59,6 +60,7 @@ export type ContentRequestType =
   | "modify"
   | "aggregate"
   | "aggregateInto"
+  | "search"
   | "indexes"
   | "schema"
   | "checkSchema";
@@ -217,7 +219,11 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   aggregate(request: RequestOf<"aggregate">, context: RequestContext): Answers["aggregate"] {
-    return new PipelineResults(this.#documents, request, context);
+    return new PipelineResults(this.#documents, context, (run) => aggregateResults(request, run));
+  }
+
+  search(request: RequestOf<"search">, context: RequestContext): Answers["search"] {
+    return new PipelineResults(this.#documents, context, (run) => searchResults(request, run));
   }
 
   /** A database has its own. */

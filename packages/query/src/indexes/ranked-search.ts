@@ -40,6 +40,9 @@ export interface RankedKind extends IndexKind {
    * @throws {KvsError} `QUERY_…`.
    */
   parseStage(name: string, operand: AnyDocument, at: string): RankedSearch;
+
+  /** Whether an index has the unchanged values of a path, of every type, so that a sort or a facet needs no documents. */
+  holdsValues?(index: Index, path: string): boolean;
 }
 
 export function isRankedKind(kind: IndexKind): kind is RankedKind {

@@ -33,7 +33,10 @@ type Work = "reads" | "writes";
  * because their time says nothing of the node. The wire counts every step of a transaction as `within`, whatever it does.
  */
 const WORK: ReadonlyMap<string, Work> = new Map([
-  ...all("reads", "get scan fetch fetch-envelope find count distinct aggregate relaxed within"),
+  ...all(
+    "reads",
+    "get scan fetch fetch-envelope find count distinct aggregate search relaxed within",
+  ),
   ...all("reads", "getKey scanKeys getDocument listDocuments"),
   ...all("writes", "put delete batch insert update remove modify aggregate-into commit"),
   ...all("writes", "putKey deleteKey batchKeys insertDocuments putDocument patchDocument"),

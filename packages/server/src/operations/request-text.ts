@@ -51,6 +51,7 @@ export function shortName(name: string): string {
 function partsOf(request: DataRequest): object | undefined {
   if ("query" in request && "collection" in request) return queryParts(request.query);
   if (request.type === "modify") return modificationParts(request.operations[0]);
+  if (request.type === "search") return searchParts(request.search);
   if (request.type !== "aggregate" && request.type !== "aggregateInto") return undefined;
   const aggregation = decoded(request.pipeline.bytes);
   return { pipeline: aggregation?.["pipeline"] ?? LEFT_OUT, comment: aggregation?.["comment"] };
@@ -60,6 +61,11 @@ function queryParts(given: FindQuery | Encoded | undefined): object {
   const query = given instanceof Encoded ? (decoded(given.bytes) ?? { filter: LEFT_OUT }) : given;
   const { filter, sort, comment } = (query ?? {}) as FindQuery;
   return { filter, sort, comment };
+}
+
+function searchParts({ bytes }: Encoded): object {
+  const { text, complete, vector, filter, sort, comment } = decoded(bytes) ?? { filter: LEFT_OUT };
+  return { text: text ?? complete, vector: vector && LEFT_OUT, filter, sort, comment };
 }
 
 function modificationParts(first: Modification | undefined): object | undefined {

@@ -54,6 +54,7 @@ const KINDS: Partial<Record<DataRequest["type"], UsageKind>> = {
   count: "queries",
   distinct: "queries",
   aggregate: "queries",
+  search: "queries",
   fetch: "queries",
   fetchEnvelope: "queries",
   insert: "inserts",

@@ -24,18 +24,25 @@ import { type Pipeline, compilePipeline } from "./pipeline.ts";
 import { NO_INPUT, StageCall, type PipelineContext, givenStages } from "./stage.ts";
 import { type Writer, compileWriter } from "./write-stages.ts";
 
+/** Documents some at a time, from pipelines of one run. */
+export type Results = AsyncGenerator<readonly StoredDocument[], void, undefined>;
+
 /** The results of a pipeline, which begins with the first step. */
 export class PipelineResults implements Batches<FoundDocument> {
   readonly #run: PipelineRun;
-  readonly #steps: AsyncGenerator<readonly StoredDocument[], void, undefined>;
+  readonly #steps: Results;
   readonly #decodes: boolean;
   /** Documents of the latest step, and how many of them were given out. */
   #found: readonly StoredDocument[] = [];
   #used = 0;
 
-  constructor(documents: DocumentRows, request: AggregateRequest, context: RequestContext) {
+  constructor(
+    documents: DocumentRows,
+    context: RequestContext,
+    resultsOf: (run: PipelineRun) => Results,
+  ) {
     this.#run = new PipelineRun(documents, context.memoryBytes, context);
-    this.#steps = resultsOf(request, this.#run);
+    this.#steps = thenClosing(resultsOf(this.#run), this.#run);
     this.#decodes = context.decodes === true;
     documents.rows.sortSpace.whenLost?.(this, closerOf(this.#run));
   }
@@ -74,19 +81,20 @@ function closerOf(run: PipelineRun): () => void {
   return () => void run.close().catch(() => undefined);
 }
 
-async function* resultsOf(
-  request: AggregateRequest,
-  run: PipelineRun,
-): AsyncGenerator<readonly StoredDocument[], void, undefined> {
+async function* thenClosing(results: Results, run: PipelineRun): Results {
   try {
-    const { pipeline, writer, aggregation } = await begin(request, run);
-    if (aggregation.explain === true)
-      yield [await run.encode((await explain(pipeline, run)) as never, "explain")];
-    else if (writer === undefined) yield* pipeline.stage(NO_INPUT);
-    else throw badRequest("a pipeline that ends in $out or $merge is sent as aggregate-into");
+    yield* results;
   } finally {
     await run.close();
   }
+}
+
+export async function* aggregateResults(request: AggregateRequest, run: PipelineRun): Results {
+  const { pipeline, writer, aggregation } = await begin(request, run);
+  if (aggregation.explain === true)
+    yield [await run.encode((await explain(pipeline, run)) as never, "explain")];
+  else if (writer === undefined) yield* pipeline.stage(NO_INPUT);
+  else throw badRequest("a pipeline that ends in $out or $merge is sent as aggregate-into");
 }
 
 async function explain(
@@ -118,12 +126,10 @@ export async function begin(
   run: PipelineRun,
 ): Promise<Begun> {
   const { collection, reads } = request;
-  await run.open(collection === "" ? reads : [collection, ...reads]);
-  const aggregation = await decodeAggregation(request.pipeline.bytes, run);
-  const { hint, comment, maxTimeMS = 0 } = aggregation;
-  run.maxTimeMS = toPlain(maxTimeMS) as number;
+  const collections = collection === "" ? reads : [collection, ...reads];
+  const aggregation = await openAggregation(collections, request.pipeline.bytes, run);
+  const { hint, comment } = aggregation;
   run.isExplained = aggregation.explain === true;
-  checkInteger("maxTimeMS", run.maxTimeMS, 0);
   const within = contextOf(aggregation, run, collection === "" ? undefined : run.firstCollation);
   const stages = givenStages(aggregation.pipeline as never, "pipeline");
   const last = stages.at(-1);
@@ -137,6 +143,20 @@ export async function begin(
     );
   const source = { collection, comment, ...(hint !== undefined && { hint }) };
   return { aggregation, writer, pipeline: await compilePipeline(stages, within, source) };
+}
+
+/** Takes the moment that a request sees, decodes its options, and sets its time limit. */
+export async function openAggregation(
+  collections: readonly string[],
+  bytes: Uint8Array,
+  run: PipelineRun,
+): Promise<Aggregation> {
+  await run.open(collections);
+  const aggregation = await decodeAggregation(bytes, run);
+  const { maxTimeMS = 0 } = aggregation;
+  run.maxTimeMS = toPlain(maxTimeMS) as number;
+  checkInteger("maxTimeMS", run.maxTimeMS, 0);
+  return aggregation;
 }
 
 export async function decodeAggregation(bytes: Uint8Array, run: PipelineRun): Promise<Aggregation> {

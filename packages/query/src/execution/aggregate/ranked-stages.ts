@@ -111,12 +111,7 @@ export class RankedStage {
     const { source, filter } = this;
     const { run, within } = this.call;
     const view = await source.open();
-    const index = chooseIndex((await view?.catalog())?.maintained ?? [], {
-      kind: this.#kind,
-      search: this.#search,
-      collection: source.collection,
-      name: this.#indexName,
-    });
+    const index = await this.#indexIn(view);
     if (!run.isExplained) view!.catalogs.reads.add(index.space);
     const started = new RankedRun(this, index);
     const { examined } = started;
@@ -131,6 +126,21 @@ export class RankedStage {
       filter: filter && new StageFilter(filter, { run, source, view: view!, examined }),
     });
     return started;
+  }
+
+  /** Whether its index can sort and count by these paths. @throws {KvsError} as `chooseIndex`. */
+  async holdsValues(paths: readonly string[]): Promise<boolean> {
+    const index = await this.#indexIn(await this.source.open());
+    return paths.every((path) => this.#kind.holdsValues?.(index, path) === true);
+  }
+
+  async #indexIn(view: CollectionView | undefined): Promise<Index> {
+    return chooseIndex((await view?.catalog())?.maintained ?? [], {
+      kind: this.#kind,
+      search: this.#search,
+      collection: this.source.collection,
+      name: this.#indexName,
+    });
   }
 }
 

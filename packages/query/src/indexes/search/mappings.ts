@@ -109,6 +109,12 @@ export function mappingAt(root: Mapping, path: string): Mapping | undefined {
   return mapping;
 }
 
+/** Whether a path is indexed with its values of all types, and its strings as they are. */
+export function holdsAllValues(mapping: Mapping | undefined): boolean {
+  const isAsItIs = mapping?.token !== undefined && mapping.token.normalizer === undefined;
+  return isAsItIs && mapping.values.size === VALUE_TYPES.length;
+}
+
 type Draft = { -readonly [Name in keyof Mapping]: Mapping[Name] } & {
   texts: TextMapping[];
   values: Set<ValueType>;

@@ -1,6 +1,7 @@
 import { SEARCH_INDEXES } from "@kvs/codec";
 import { INDEX_SYNTAX } from "@kvs/protocol";
 import type { RankedKind } from "../ranked-search.ts";
+import { holdsAllValues, mappingAt } from "./mappings.ts";
 import { openSearch } from "./search-cursor.ts";
 import { EVERY_PATH, checkSearchDefinition, refuseSearchOptions } from "./search-definition.ts";
 import { type SearchIndex, compileSearchIndex } from "./search-index.ts";
@@ -24,4 +25,6 @@ export const SEARCH_KIND: RankedKind = {
     const stage = parseSearchStage(name, operand, at);
     return { open: (index, context) => openSearch(stage, index as SearchIndex, context) };
   },
+  holdsValues: (index, path) =>
+    holdsAllValues(mappingAt((index as SearchIndex).mappings.root, path)),
 };

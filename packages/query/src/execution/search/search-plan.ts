@@ -1,0 +1,265 @@
+/** The options of `collection.search`, checked, and the stages of pipelines that they stand for. */
+import {
+  type AnyDocument,
+  type DocumentValue,
+  documentOf,
+  entriesOf,
+  isDocument,
+  toPlain,
+} from "@kvs/codec";
+import {
+  type CompleteOptions,
+  type FacetOptions,
+  KnownOptions,
+  type SearchQuery,
+  badArgument,
+  checkFlag,
+  checkInteger,
+  describeGiven,
+  sortPairs,
+} from "@kvs/protocol";
+import type { GivenStage } from "../aggregate/stage.ts";
+
+/** Options as they were sent: exact values of any type. */
+export type Given<Options> = { readonly [Name in keyof Options]?: DocumentValue };
+
+/** The place of all stages in messages. Users have written no pipeline, so `search.ts` takes it out of them. */
+export const PLACE = "search";
+
+/** A client gathers all hits in one array. */
+const LIMIT_MAX = 10_000;
+const NEAREST_DEFAULT = 100;
+const NEAREST_MAX = 10_000;
+
+const SHARED = {
+  filter: true,
+  limit: true,
+  fields: true,
+  index: true,
+  collation: true,
+  maxTimeMS: true,
+  comment: true,
+} as const;
+
+const SEARCH_OPTIONS = new KnownOptions<Given<SearchQuery>>(
+  "search",
+  {
+    text: true,
+    vector: true,
+    ...SHARED,
+    skip: true,
+    sort: true,
+    projection: true,
+    total: true,
+    facets: true,
+    highlight: true,
+    syntax: true,
+    match: true,
+    fuzzy: true,
+    prefix: true,
+    vectorIndex: true,
+    vectorField: true,
+    nearest: true,
+    exhaustive: true,
+    weights: true,
+  },
+  (name) => (/^(?:q|query|words)$/u.test(name) ? "the words belong into text" : undefined),
+);
+const COMPLETE_OPTIONS = new KnownOptions<Given<CompleteOptions>>("complete", {
+  ...SHARED,
+  whole: true,
+});
+const FACET_OPTIONS = new KnownOptions<Given<FacetOptions>>("a facet", {
+  limit: true,
+  boundaries: true,
+});
+const WEIGHTS = new KnownOptions<Given<{ text: 0; vector: 0 }>>("weights", {
+  text: true,
+  vector: true,
+});
+
+/** One search. Its constructor throws `BAD_OPTION`; the stages check the rest when they are compiled. */
+export class SearchPlan {
+  /** `undefined` for a blank text. */
+  readonly text: string | undefined;
+  readonly hasVector: boolean;
+  readonly skip: number;
+  readonly limit: number;
+  /** The documents that match the vector. */
+  readonly nearest: number;
+  readonly sort: readonly (readonly [path: string, direction: DocumentValue])[];
+  readonly wantsTotal: boolean;
+  readonly wantsHighlights: boolean;
+  /** As `$search` takes them, each under its path. */
+  readonly facets: readonly (readonly [path: string, facet: AnyDocument])[];
+  readonly #given: Given<SearchQuery>;
+
+  constructor(options: Given<SearchQuery>) {
+    const given = SEARCH_OPTIONS.read(options);
+    const { text, vector, highlight = false } = given;
+    if (text === undefined && vector === undefined)
+      throw badArgument("text", 'search takes words, a vector or both: search("words")');
+    checkOptions(given);
+    this.#given = given;
+    this.text = textOf("text", text)?.trim() === "" ? undefined : (text as string | undefined);
+    this.hasVector = vector !== undefined;
+    this.skip = integerOf("skip", given.skip, 0) ?? 0;
+    this.limit = integerOf("limit", given.limit, 0, LIMIT_MAX) ?? 10;
+    const nearest = integerOf("nearest", given.nearest, 1, NEAREST_MAX) ?? NEAREST_DEFAULT;
+    this.nearest = Math.max(nearest, this.skip + this.limit);
+    this.sort = sortPairs(given.sort ?? {});
+    this.wantsTotal = given.total === true;
+    this.wantsHighlights = highlight !== false;
+    this.facets = facetsOf(given.facets ?? []);
+  }
+
+  /** The stage that finds what the filter matches, for a search with neither words nor a vector. */
+  filterStage(): GivenStage {
+    return stageOf("$match", this.#given.filter ?? {});
+  }
+
+  /** @param more Further members of the operand. With `facet`, the operator goes into that. */
+  textStage(more: { readonly [name: string]: DocumentValue | undefined } = {}): GivenStage {
+    const { index, filter, highlight } = this.#given;
+    const { facet, ...others } = more;
+    const operator = this.#operator();
+    return stageOf("$search", {
+      index,
+      filter,
+      ...(facet === undefined ? operator : { facet: { operator, facets: facet } }),
+      highlight: this.wantsHighlights ? present({ path: pathsOf(highlight) }) : undefined,
+      ...others,
+    });
+  }
+
+  vectorStage(limit: number): GivenStage {
+    const { text, index, vectorIndex, vectorField, vector, filter, exhaustive } = this.#given;
+    return stageOf("$vectorSearch", {
+      index: vectorIndex ?? (text === undefined ? index : undefined),
+      filter,
+      path: vectorField,
+      queryVector: vector,
+      limit,
+      exact: exhaustive,
+    });
+  }
+
+  /** A sort is of all matches, so it takes the whole ranking of the words. */
+  fusionStage(): GivenStage {
+    const cut = this.sort.length > 0 ? [] : [stageOf("$limit", this.nearest)];
+    const [text, vector] = [[this.textStage(), ...cut], [this.vectorStage(this.nearest)]].map(
+      (stages) => stages.map(({ name, operand }) => ({ [name]: operand })),
+    );
+    return stageOf("$rankFusion", {
+      input: { pipelines: { text, vector } },
+      combination: { weights: this.#given.weights ?? {} },
+    });
+  }
+
+  #operator(): Readonly<Record<string, DocumentValue>> {
+    const { fields, syntax, match, fuzzy, prefix } = this.#given;
+    const query = this.text;
+    if (syntax === "lucene") {
+      const defaultOperator = match === "all" ? "and" : "or";
+      return { queryString: present({ query, defaultPath: fields, defaultOperator }) };
+    }
+    // Next to a vector the words are often a whole question, and few documents have them all.
+    const matchCriteria = match ?? (this.hasVector ? "any" : "all");
+    return { searchBox: present({ query, path: fields, matchCriteria, fuzzy, prefix }) };
+  }
+}
+
+/** The stage that completes a text. @throws {KvsError} `BAD_OPTION`. */
+export function completionStage(typed: DocumentValue, options: Given<CompleteOptions>): GivenStage {
+  const given = COMPLETE_OPTIONS.read(options);
+  const { index, filter, fields, whole } = given;
+  checkOptions(given);
+  checkFlag("whole", whole);
+  const limit = integerOf("limit", given.limit, 1, 100);
+  const complete = present({ query: textOf("text", typed), path: fields, limit, whole });
+  return stageOf("$searchMeta", { index, filter, complete });
+}
+
+export function stageOf(
+  name: string,
+  operand: DocumentValue | { readonly [name: string]: DocumentValue | undefined },
+): GivenStage {
+  return { name, operand: isDocument(operand) ? present(operand) : operand, at: PLACE };
+}
+
+/** Without the members that are `undefined`. */
+function present(members: object): AnyDocument {
+  return documentOf(entriesOf(members as AnyDocument));
+}
+
+/** Those that the plan only passes on. A stage would refuse them, too, but under the names of Atlas Search. */
+function checkOptions(given: Given<SearchQuery>): void {
+  for (const name of ["total", "fuzzy", "prefix", "exhaustive"] as const)
+    checkFlag(name, given[name]);
+  for (const name of ["index", "vectorIndex", "vectorField"] as const) textOf(name, given[name]);
+  checkChoice("syntax", given.syntax, ["simple", "lucene"]);
+  checkChoice("match", given.match, ["all", "any"]);
+  checkPaths("fields", given.fields);
+  checkPaths("highlight", pathsOf(given.highlight));
+  if (given.filter !== undefined) membersOf("filter", given.filter);
+  if (given.weights !== undefined) WEIGHTS.read(membersOf("weights", given.weights));
+  if (given.syntax === "lucene" && (given.fuzzy === true || given.prefix === true))
+    throw badArgument("syntax", "Lucene's syntax takes no fuzzy or prefix; write word~ or word*");
+}
+
+function facetsOf(given: DocumentValue): SearchPlan["facets"] {
+  const isList = Array.isArray(given);
+  if (isList && given.length > 0) checkPaths("facets", given);
+  if (!isList && !isDocument(given))
+    throw wrong("facets", 'a list of fields such as ["genre"]', given);
+  const listed = isList
+    ? Array.from(new Set(given as string[]), (path) => [path, {}] as const)
+    : entriesOf(given);
+  return listed.map(([path, options]) => {
+    const { limit, boundaries } = FACET_OPTIONS.read(membersOf(`the facet ${path}`, options));
+    if (limit !== undefined && boundaries !== undefined)
+      throw badArgument("facets", "a facet takes limit or boundaries, not both");
+    const numBuckets = integerOf("the limit of a facet", limit, 1, 1000);
+    return [path, present({ path, numBuckets, boundaries })];
+  });
+}
+
+function pathsOf(highlight: DocumentValue | undefined): DocumentValue | undefined {
+  return typeof highlight === "boolean" ? undefined : highlight;
+}
+
+function checkPaths(name: string, given: DocumentValue | undefined): void {
+  const paths = Array.isArray(given) ? given : [given ?? ""];
+  if (given === null || paths.length === 0 || !paths.every((path) => typeof path === "string"))
+    throw wrong(name, "a field or a list of fields", given);
+}
+
+function checkChoice(name: string, given: DocumentValue | undefined, choices: string[]): void {
+  if (given !== undefined && !choices.includes(given as string))
+    throw wrong(name, choices.map((each) => `"${each}"`).join(" or "), given);
+}
+
+function textOf(name: string, given: DocumentValue | undefined): string | undefined {
+  if (given === undefined || typeof given === "string") return given;
+  throw wrong(name, "a text", given);
+}
+
+function integerOf(
+  name: string,
+  given: DocumentValue | undefined,
+  min: number,
+  max?: number,
+): number | undefined {
+  const value = given === undefined ? given : (toPlain(given) as number);
+  checkInteger(name, value, min, max);
+  return value;
+}
+
+function membersOf(name: string, given: DocumentValue): Record<string, DocumentValue> {
+  if (isDocument(given)) return Object.fromEntries(entriesOf(given));
+  throw wrong(name, "an object", given);
+}
+
+function wrong(name: string, wanted: string, given: unknown): Error {
+  return badArgument(name, `${name} is ${wanted}, not ${describeGiven(given)}`);
+}
