@@ -46,8 +46,10 @@ export function asciiFolded(text: string): string {
   let result = "";
   for (const character of text) {
     const plain = withoutMarks(character);
-    if (!BEYOND_ASCII.test(plain) && !plain.startsWith(" ")) result += plain;
-    else result += character;
+    // The marks of other scripts stay, and so does a lone accent, which decomposes into a space and a mark.
+    const isKept =
+      plain === "" ? character > "\u036f" : BEYOND_ASCII.test(plain) || plain.startsWith(" ");
+    result += isKept ? character : plain;
   }
   return result;
 }

@@ -53,7 +53,7 @@ export function standardTokenizer(lengthMax: number): Tokenizer {
       let end = kind === ALPHANUMERIC ? plainWordEnd(text, at, lengthMax) : at;
       if (end === at) end = tokenEnd(text, at, lengthMax);
       if (end > at) emit(at, end);
-      at = end > at ? end : at + widthOf(text.codePointAt(at)!);
+      at = end > at ? end : pastGap(text, at, lengthMax);
     }
     return at;
   };
@@ -89,6 +89,14 @@ export function tokenEnd(text: string, start: number, lengthMax: number): number
   if (point !== 0x23 && point !== 0x2a) return start;
   KEYCAP.lastIndex = start;
   return KEYCAP.test(text) ? KEYCAP.lastIndex : start;
+}
+
+/** Where to go on if no token begins at `start`. A line of underscores would be read again from each of them. */
+export function pastGap(text: string, start: number, lengthMax: number): number {
+  const limit = boundaryAt(text, start + lengthMax);
+  let at = start;
+  while (classAt(text, at, limit) === CONNECTOR) at = pastExtensions(text, at + 1, limit);
+  return at > start ? at : start + widthOf(text.codePointAt(start)!);
 }
 
 /** Rules WB5 to WB13b. */

@@ -15,7 +15,7 @@ import {
   widthOf,
 } from "./characters.ts";
 import type { Tokenizer } from "./pipeline.ts";
-import { standardTokenizer, tokenEnd } from "./standard-tokenizer.ts";
+import { pastGap, standardTokenizer, tokenEnd } from "./standard-tokenizer.ts";
 
 /** A regular expression. Its engine must take linear time, because users write the patterns. */
 export interface Pattern {
@@ -123,7 +123,7 @@ export function urlEmailTokenizer(lengthMax: number): Tokenizer {
         ? Math.min(URL_OR_EMAIL.lastIndex, at + lengthMax)
         : tokenEnd(text, at, lengthMax);
       if (end > at) emit(at, end);
-      at = end > at ? end : at + widthOf(text.codePointAt(at)!);
+      at = end > at ? end : pastGap(text, at, lengthMax);
     }
     return at;
   };

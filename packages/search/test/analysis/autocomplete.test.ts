@@ -2,8 +2,15 @@ import { expect, test } from "vitest";
 import { type AutocompleteOptions, autocompleteAnalyzers, tokensOf } from "../../src/index.ts";
 import { builtIn, slicedTokensOf, termsOf } from "./fixture.ts";
 
-function analyzersOf(options: Partial<AutocompleteOptions>): ReturnType<typeof autocompleteAnalyzers> {
-  const defaults = { tokenization: "edgeGram", minGrams: 2, maxGrams: 6, foldDiacritics: true } as const;
+function analyzersOf(
+  options: Partial<AutocompleteOptions>,
+): ReturnType<typeof autocompleteAnalyzers> {
+  const defaults = {
+    tokenization: "edgeGram",
+    minGrams: 2,
+    maxGrams: 6,
+    foldDiacritics: true,
+  } as const;
   return autocompleteAnalyzers(builtIn("standard"), { ...defaults, ...options });
 }
 

@@ -1,4 +1,11 @@
-import { ANALYZERS_VERSION, type Analyzer, type Pattern, type Token, analyzerOf, tokensOf } from "../../src/index.ts";
+import {
+  ANALYZERS_VERSION,
+  type Analyzer,
+  type Pattern,
+  type Token,
+  analyzerOf,
+  tokensOf,
+} from "../../src/index.ts";
 
 export function builtIn(name: string): Analyzer {
   return analyzerOf(`lucene.${name}`, ANALYZERS_VERSION);
@@ -12,11 +19,16 @@ export function custom(definition: object): Analyzer {
 
 /** Joined by bars. */
 export function termsOf(analyzer: Analyzer, text: string): string {
-  return tokensOf(analyzer, text).map(({ term }) => term).join("|");
+  return tokensOf(analyzer, text)
+    .map(({ term }) => term)
+    .join("|");
 }
 
 /** The tokens of a text, and how often its analysis has paused. */
-export function slicedTokensOf(analyzer: Analyzer, text: string): { tokens: Token[]; pauses: number } {
+export function slicedTokensOf(
+  analyzer: Analyzer,
+  text: string,
+): { tokens: Token[]; pauses: number } {
   const tokens: Token[] = [];
   const slices = analyzer.analyzeInSlices(text, (term, position, start, end) => {
     tokens.push({ term, position, start, end });
@@ -30,6 +42,8 @@ function compilePattern(source: string): Pattern {
   return {
     groupCount: new RegExp(`${source}|`, "u").exec("")!.length - 1,
     matches: (text) =>
-      Array.from(text.matchAll(expression), ({ indices }) => indices!.flatMap((each) => each ?? [-1, -1])),
+      Array.from(text.matchAll(expression), ({ indices }) =>
+        indices!.flatMap((each) => each ?? [-1, -1]),
+      ),
   };
 }
