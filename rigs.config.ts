@@ -29,6 +29,7 @@ const PROGRAMS = {
   debootstrap: { variable: "DEBOOTSTRAP_PROGRAM", debian: "debootstrap" },
   deno: { variable: "DENO_PROGRAM", conda: ["deno"] },
   "docker-compose": { variable: "COMPOSE_PROGRAM", conda: ["docker-compose"] },
+  java: { variable: "JAVA_PROGRAM", debian: "default-jdk-headless" },
   minio: { variable: "MINIO_PROGRAM", conda: ["minio-server"] },
   mongod: { variable: "MONGOD_PROGRAM", conda: ["mongodb"] },
   mongodump: { variable: "MONGODUMP_PROGRAM", conda: ["mongo-tools"] },
