@@ -29,6 +29,9 @@ export function searchRequest(
   given: SearchQuery | (CompleteOptions & { readonly complete: string }),
 ): SearchRequest {
   const members: Record<string, unknown> = { ...given };
+  // A page that cuts its input to a length may cut an emoji in two, and no text of a search box is an error.
+  for (const name of ["text", "complete"])
+    if (typeof members[name] === "string") members[name] = members[name].toWellFormed();
   const { vector } = given as SearchQuery;
   if (vector instanceof Float32Array) {
     const elements = new Uint8Array(vector.slice().buffer);

@@ -320,8 +320,14 @@ function queryString(options: Options, translation: Translation): Query {
     fieldsOf: (name) => translation.use(fieldsOf(name), 0),
     regexpQuery: (field, pattern) => translation.regexp(options, field, pattern),
     otherQuery: (clause) => {
-      const mapping = clause.field === undefined ? undefined : paths.mappingAt(clause.field);
-      return mapping && typedValuesQuery(clause.field!, mapping, clause);
+      const path = clause.field ?? "*";
+      if (path.includes("*")) return undefined;
+      const mapping = paths.mappingAt(path)!;
+      const query = typedValuesQuery(path, mapping, clause);
+      if (query !== undefined || mapping.texts.some(isString)) return query;
+      // Without a query the clause would count as a stop word, and `year:abc` would be no condition at all.
+      if (["word", "phrase", "range"].includes(clause.type)) return NONE;
+      throw paths.unindexed(`${options.at}.query`, path, "string");
     },
   };
   translation.use(defaults, typed.length);

@@ -1,13 +1,13 @@
 /** The two forms in which a search index is asked for, and the one form in which it is stored. */
 import { type DocumentObject, type DocumentValue, compareValues, documentOf } from "@kvs/codec";
 import { type IndexDefinition } from "@kvs/protocol";
-import { ANALYZERS_VERSION } from "@kvs/search";
+import { ANALYZERS_VERSION, LANGUAGES } from "@kvs/search";
 import { parseCollation } from "../../language/collation/collation.ts";
 import { showValue } from "../../language/show-value.ts";
 import { badDefinition } from "../index-error.ts";
 import { languageNamed } from "../text/languages.ts";
 import { type Mapping, compileMappings, mappingAt, refuseDefinition } from "./mappings.ts";
-import { Options } from "./options.ts";
+import { Options, adviceOf } from "./options.ts";
 
 /** The path that stands for every member of a document. */
 export const EVERY_PATH = "$**";
@@ -57,6 +57,11 @@ function refuseSharedOptions(given: DocumentObject): void {
     if (given[name] === true) throw badDefinition(`a search index cannot be ${name}`);
   if (parseCollation(given["collation"]) !== undefined)
     throw badDefinition("a search index has no collation; give it a language");
+  for (const name of ["default_language", "language_override"])
+    if (given[name] !== undefined)
+      throw badDefinition(
+        `only a text index has ${name}; a search index has one language, in the option language`,
+      );
   if (given["expireAfterSeconds"] !== undefined)
     throw badDefinition("a search index has no expireAfterSeconds");
 }
@@ -86,10 +91,13 @@ function definitionOf(
   );
 }
 
-/** Takes the names and codes of a text index, and every other name of Lucene's analyzers, such as `japanese`. */
+/** Takes the names and codes that a text index takes, and the languages that are written without spaces or stems. */
 function analyzerOfLanguage(language: string): string {
   const name = languageNamed(language) ?? language;
-  return name === "none" ? "standard" : name;
+  if (name === "none") return "standard";
+  const known: readonly string[] = [...LANGUAGES, "chinese", "japanese", "korean", "cjk"];
+  if (known.includes(name)) return name;
+  throw badDefinition(`the language ${showValue(language)} is unknown; ${adviceOf(name, known)}`);
 }
 
 interface ShortField {

@@ -34,6 +34,16 @@ test("a transaction finds its own writes, and others find them from its commit o
   expect(await ids(things, words("wine OR vinegar"))).toEqual([1, 3]);
 });
 
+test("a text that ends in half an emoji is searched and completed", async () => {
+  await using db = await open(":memory:");
+  const things: Things = db.collection("things");
+  await things.insert({ _id: 1, text: "old wine" });
+  await things.createIndex({ text: "search" });
+
+  expect((await things.search("wine \ud83d")).hits).toHaveLength(1);
+  expect(await things.complete("\ude00 wi")).toHaveLength(1);
+});
+
 test("each of sixteen callers finds what it has just written, and all is found after a restart", async () => {
   const folder = await newFolder();
   const callers = Array.from({ length: 16 }, (_, at) => at);
