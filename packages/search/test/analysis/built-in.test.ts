@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { BUILT_IN } from "../../src/analysis/built-in.ts";
 import { asciiFolded, fullyFolded, lowerCase } from "../../src/analysis/folding.ts";
@@ -117,7 +117,7 @@ test("words that share a place in the cache keep their own terms", () => {
 });
 
 const PIECES = [
-  ..."aZé1 _.,'\"-#אİ日のカｶﾞ한ไ्่😀🏽🇩𠮷\u0301\u200d\u20e3\u0958",
+  ...Array.from("aZé1 _.,'\"-#אİ日のカｶﾞ한ไ्่😀🏽🇩𠮷\u0301\u200d\u20e3\u0958"),
   "\ud800",
   "the",
   "x".repeat(250),
