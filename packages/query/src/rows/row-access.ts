@@ -176,6 +176,8 @@ export interface RowView {
   readonly hasWrites: boolean;
   /** Views with the same timestamp have the same rows. Absent in a transaction, which has to note each read. */
   readonly timestamp?: Timestamp;
+  /** The same for a transaction that has read, whose own writes this names too. */
+  readonly moment?: () => string;
   close(): void;
 }
 

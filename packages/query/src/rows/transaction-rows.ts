@@ -332,6 +332,10 @@ export class TransactionRows extends ManyFields implements RowAccess {
       readByPredicate: isValidated ? readByPredicate : undefined,
       estimate: (range) => this.#rows.estimate(range),
       hasWrites: mark > 0,
+      moment: () => {
+        const { id, readTimestamp = snapshot?.timestamp, rollbackCount } = this.#transaction;
+        return `${id} ${readTimestamp} ${rollbackCount} ${mark}`;
+      },
       created: this.created,
       close: () => {
         snapshot?.close();

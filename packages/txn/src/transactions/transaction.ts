@@ -102,6 +102,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   isAbandoned = false;
   /** Set by a caller that makes some writes only when it is asked to commit. */
   hasWritesDue = false;
+  /** The calls of `rollbackTo`. Between two of them, equal marks of savepoints stand for the same writes. */
+  rollbackCount = 0;
   /** Why it was ended by somebody else. */
   #endedBy: KvsError | undefined;
   #lastUseMs: number;
@@ -425,6 +427,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       throw endedError(this.id, "has no such savepoint, or left it before");
     }
     this.#writes.rollbackTo(savepoint.mark);
+    this.rollbackCount++;
   }
 
   /**

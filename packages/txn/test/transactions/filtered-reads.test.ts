@@ -190,3 +190,34 @@ test.each([undefined, RED])(
       await scan.return();
     }),
 );
+
+test("what is read by a predicate is no conflict, and stays as it was when the transaction moves to a newer snapshot", () =>
+  scene(async ({ transactions, write }) => {
+    await write("i1", "old");
+    const tx = transactions.begin();
+    const reader = tx.readByPredicate(RED);
+    expect(reader.readFirst(INDEX, 2)).toHaveLength(1);
+
+    await Promise.all([write("i1", "new"), write("r2", "green"), write("x", "1")]);
+    expect(text((await tx.getForUpdate(bytes("x")))!.value)).toBe("1");
+    await tx.put(bytes("x"), bytes("2"));
+
+    expect(text((await reader.read(bytes("i1")))!.value)).toBe("old");
+    await expect(tx.commit()).resolves.toBeDefined();
+  }));
+
+test.each([
+  ["a row that matches", RED, "red"],
+  ["any row of its range, if there is no memory for it", { ...RED, sizeBytes: 2 << 20 }, "green"],
+])("a predicate is in conflict with a write of %s", (_name, predicate, value) =>
+  scene(async ({ transactions, write, store }) => {
+    const tx = transactions.begin();
+    tx.readByPredicate(predicate);
+    await tx.put(bytes("x"), bytes("2"));
+
+    await write("r3", value);
+
+    await expect(tx.commit()).rejects.toMatchObject({ code: "TXN_CONFLICT" });
+    expect(store.stats().openSnapshots).toBe(0);
+  }),
+);

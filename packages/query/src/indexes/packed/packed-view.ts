@@ -58,7 +58,8 @@ export async function openPacked<Derived>(
 ): Promise<PackedView<Derived>> {
   const { space } = view;
   const rows = view.rows.readByPredicate?.(predicateOf(space, index, query)) ?? view.rows;
-  const source = { rows, space, index, turns: query.turns, timestamp: view.rows.timestamp };
+  const moment = view.rows.timestamp ?? view.rows.moment?.();
+  const source = { rows, space, index, turns: query.turns, moment };
   const pending = await view.catalogs.pending.documentsAt(source);
   return {
     rows: packedRows(rows, index.space, pending.generation),

@@ -3,7 +3,7 @@
  *
  * A query starts from the sets that earlier queries have left, by three rules:
  *
- * 1. Views with the same timestamp have the same set.
+ * 1. Views of the same moment have the same set.
  * 2. Within one generation no pending row is changed or deleted, and every change of a document's indexed members adds a
  *    row. So two sets of one generation differ only in the ids of the rows that one of them lacks.
  * 3. A derived form holds for as long as its document has the same version. A transaction's own write has no version yet;
@@ -66,8 +66,8 @@ interface PendingSource<Derived> {
   readonly space: number;
   readonly index: PackedIndex<Derived>;
   readonly turns: Turns;
-  /** As `RowView.timestamp`. */
-  readonly timestamp: Timestamp | undefined;
+  /** `RowView.timestamp`, or else its `moment`. */
+  readonly moment: Timestamp | string | undefined;
 }
 
 /** The latest sets of the packed indexes of one engine. */
@@ -87,11 +87,11 @@ export class PendingCache {
 
   /** @throws {KvsError} `MEMORY_LIMIT`; errors of reading. */
   async documentsAt<Derived>(source: PendingSource<Derived>): Promise<PendingDocuments<Derived>> {
-    const { rows, index, timestamp } = source;
+    const { rows, index, moment } = source;
     const cached = this.#setsOf(index.space);
     this.#wasUsed = true;
-    if (timestamp !== undefined && cached.committed?.seenAt === timestamp)
-      return cached.committed as PendingDocuments<Derived>;
+    const seen = cached.own?.seenAt === moment ? cached.own : cached.committed;
+    if (moment !== undefined && seen?.seenAt === moment) return seen as PendingDocuments<Derived>;
     const generation = generationOf(await rows.read(stateKey(index.space)));
     const pendingRows = await readPendingRows(rows, index.space, source.turns);
     const slot = pendingRows.some(({ version }) => version === 0) ? "own" : "committed";
@@ -107,7 +107,7 @@ export class PendingCache {
     // Queries that come together would each derive the same documents.
     const waits = slot === "committed" && cached.committed?.isOf(generation, pendingRows) !== true;
     const set = await (waits ? cached.making.run(make) : make());
-    if (timestamp !== undefined) set.seenAt = timestamp;
+    set.seenAt = moment;
     return set as PendingDocuments<Derived>;
   }
 
@@ -179,8 +179,8 @@ class PendingSet implements PendingDocuments<unknown> {
   readonly rows = new Map<string, readonly string[]>();
   readonly ids = new Map<string, PendingId>();
   bytes = OVERHEAD_BYTES;
-  /** The timestamp at which a query last found it. */
-  seenAt: Timestamp | undefined;
+  /** The moment at which a query last found it. */
+  seenAt: Timestamp | string | undefined;
 
   constructor(generation: number) {
     this.generation = generation;

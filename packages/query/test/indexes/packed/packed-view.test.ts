@@ -49,6 +49,19 @@ describe("what is derived of pending documents", () => {
       expect(await search(thingsOf(tx), "red")).toEqual([0, 1, 2]);
     }));
 
+  test("is not that of a write which a savepoint has taken back, when another takes its place", () =>
+    withPacked(async ({ database }) => {
+      const tx = await database.begin();
+      const savepoint = await tx.savepoint();
+      await thingsOf(tx).update(2, { tag: "red" });
+      expect(await search(thingsOf(tx), "red")).toEqual([0, 1, 2]);
+
+      await tx.rollbackTo(savepoint);
+      await thingsOf(tx).update(2, { tag: "green" });
+
+      expect(await search(thingsOf(tx), "red")).toEqual([0, 1]);
+    }));
+
   test("is not mixed up between two transactions that write one document", () =>
     withPacked(async ({ database }) => {
       const options = { mode: "optimistic" } as const;

@@ -23,8 +23,6 @@ interface Probe {
   /** The number of documents in each call of `pack`. */
   packed: number[];
   beforePack: ((context: PackContext) => Promise<void>) | undefined;
-  /** Runs when a search has opened the index, and has not read its rows yet. */
-  afterOpen: (() => Promise<void>) | undefined;
 }
 
 /** Lists the kind for the tests of one file. */
@@ -34,7 +32,6 @@ export function useTagKind(): Probe {
     maintained: 0,
     packed: [],
     beforePack: undefined,
-    afterOpen: undefined,
   });
   const probe = fresh();
   const kinds = INDEX_KINDS as IndexKind[];
@@ -71,7 +68,7 @@ function tagKind(probe: Probe): IndexKind {
       };
     },
     parseOperator: (_operator, operand) =>
-      search(kind, probe, memberOf(operand as never, "$search") as string),
+      search(kind, memberOf(operand as never, "$search") as string),
   };
   return kind;
 }
@@ -129,7 +126,7 @@ function packing(probe: Probe): Packing<string> {
   };
 }
 
-function search(kind: IndexKind, probe: Probe, tag: string): IndexSearch {
+function search(kind: IndexKind, tag: string): IndexSearch {
   const missingIndex = () => new Error("there is no index of tags");
   return {
     kind,
@@ -146,7 +143,6 @@ function search(kind: IndexKind, probe: Probe, tag: string): IndexSearch {
         turns,
         matches: (members) => memberOf(members, "tag") === tag,
       });
-      await probe.afterOpen?.();
       const gte = entryKey(encodeUtf8(tag), NOTHING);
       const rows = (
         await collect(opened.rows.scan({ gte, lt: Uint8Array.of(...gte, 0xff) }))
