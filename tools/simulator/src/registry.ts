@@ -7,6 +7,7 @@ import { failoverScenario } from "./scenarios/failover.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
+import { searchScenario } from "./scenarios/search.ts";
 import { standbyScenario } from "./scenarios/standby.ts";
 import { storageScenario } from "./scenarios/storage.ts";
 import { trafficScenario } from "./scenarios/traffic.ts";
@@ -20,6 +21,7 @@ export const scenarios: readonly Scenario[] = [
   documentsScenario,
   raftScenario,
   clusterScenario,
+  searchScenario,
   backupScenario,
   regionsScenario,
   standbyScenario,

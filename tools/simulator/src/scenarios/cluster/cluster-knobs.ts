@@ -43,6 +43,8 @@ export interface ClusterKnobs {
   readonly requestBytes: number | undefined;
   /** Whether clients also write to collections with indexes, which is then most of what they do. */
   readonly hasIndexes: boolean;
+  /** The same for a collection with a search index and a vector index. Only the scenario `search` sets it. */
+  readonly hasSearch?: boolean;
   /** Whether clients also make many writes of one key at once. */
   readonly hasHotKeys: boolean;
   /** What a leader may have proposed and not committed. With little, it refuses some writes and takes the next. */

@@ -1,6 +1,7 @@
 import { type Environment, MemoryBudget } from "@kvs/env";
 import { ReplicatedNode, type ReplicatedNodeOptions, Server } from "@kvs/server";
 import { auditIndexes } from "../documents/audit-indexes.ts";
+import { auditRepeatedly, withTinyPacks } from "../search/tiny-packs.ts";
 import { runWorkers } from "./worker.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 
@@ -19,7 +20,11 @@ export async function runNode(
 ): Promise<void> {
   const { knobs, observer, extension } = fleet.deps;
   const { uncommittedMaxBytes } = knobs;
-  const environment = withMemory(fleet, name, world);
+  const environment = withMemory(
+    fleet,
+    name,
+    knobs.hasSearch === true ? withTinyPacks(world) : world,
+  );
   fleet.forget(name);
   const stopped = Promise.withResolvers<void>();
   const options: ReplicatedNodeOptions = {
@@ -55,6 +60,10 @@ export async function runNode(
   });
   fleet.opened(name, node);
   if (knobs.hasIndexes) void auditIndexes(node.store, fleet.deps.notes, true); // what recovery has left
+  if (knobs.hasSearch === true) {
+    const isBusy = (): boolean => fleet.isBusy && fleet.nodes.get(name) === node;
+    void auditRepeatedly(world.clock, fleet.deps.notes, { storeNow: () => node.store, isBusy });
+  }
   fleet.stops.set(name, stopped.resolve);
   runWorkers(fleet, world, { database: await node.open(DATABASE), count: knobs.residents });
   await stopped.promise;

@@ -13,10 +13,10 @@ const SETTLE_MS = 100;
  * checks the structure of each store.
  */
 export async function auditReplicas(fleet: ClusterFleet, clock: Clock): Promise<void> {
-  const { notes } = fleet.deps;
+  const { notes, knobs } = fleet.deps;
   for (const node of fleet.nodes.values()) {
     for (const { message } of await node.store.check()) notes.broke("stores are sound", message);
-    if (fleet.deps.knobs.hasIndexes) await auditIndexes(node.store, notes);
+    if (knobs.hasIndexes || knobs.hasSearch === true) await auditIndexes(node.store, notes);
   }
   for (;;) {
     const before = placesOf(fleet);

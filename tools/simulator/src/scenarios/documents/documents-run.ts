@@ -19,6 +19,9 @@ import { ClusterClient } from "../cluster/cluster-client.ts";
 import { ClusterHistory } from "../cluster/cluster-history.ts";
 import { ClusterNotes } from "../cluster/cluster-notes.ts";
 import { drawWorkload } from "../cluster/worker.ts";
+import { type Workload } from "../cluster/workload.ts";
+import { SearchedArticles } from "../search/searched-articles.ts";
+import { auditRepeatedly, withTinyPacks } from "../search/tiny-packs.ts";
 import { isDiskFailure } from "../transactions/transactions-life.ts";
 import { auditIndexes } from "./audit-indexes.ts";
 import { FeedReplica } from "./feed-replica.ts";
@@ -28,6 +31,8 @@ import { createIndexedWorkloads } from "./workloads/indexed-workloads.ts";
 export const FULL_LOG_FAULT = "disk.log-full";
 /** Steps of all clients in one run. */
 const STEPS = 500;
+/** With search indexes, where a step and the packing after it cost twice as much. */
+const SEARCH_STEPS = 250;
 /** Faults end after so long, or so many processes, if the steps have not run out before. */
 const SAFETY_MS = 60_000;
 const LIVES_MAX = 30;
@@ -46,7 +51,8 @@ export class DocumentsRun {
   readonly #notes: ClusterNotes;
   readonly #history: ClusterHistory;
   readonly #knobs: DocumentKnobs;
-  readonly #workloads = createIndexedWorkloads();
+  readonly #hasSearch: boolean;
+  readonly #workloads: readonly Workload[];
   /** Absent in the runs that nobody watches. */
   readonly #replica: FeedReplica | undefined;
   readonly #trace: string[] = [];
@@ -56,7 +62,10 @@ export class DocumentsRun {
   #isHealed = false;
   #isDone = false;
 
-  constructor(seed: number, options: SeedOptions) {
+  /** @param hasSearch Whether the indexes are a search index and a vector index. */
+  constructor(seed: number, options: SeedOptions, hasSearch = false) {
+    this.#hasSearch = hasSearch;
+    this.#workloads = hasSearch ? [new SearchedArticles()] : createIndexedWorkloads();
     this.#options = options;
     this.#random = createRandom(seed).split("documents");
     this.#knobs = drawKnobs(this.#random.split("knobs"));
@@ -71,7 +80,7 @@ export class DocumentsRun {
     this.#history = new ClusterHistory(() => simulation.nowMicros);
     const hasBeenFull = (): boolean =>
       Object.keys(simulation.result().faults).some((kind) => kind.includes("full"));
-    if (seed >= FIRST_WATCHED_SEED && seed % 3 === 0)
+    if (!hasSearch && seed >= FIRST_WATCHED_SEED && seed % 3 === 0)
       this.#replica = new FeedReplica(this.#notes, hasBeenFull);
     this.#host = simulation.addHost("n1", {
       onDiskCall: ({ operation }) => {
@@ -117,15 +126,19 @@ export class DocumentsRun {
   }
 
   get #hasSteps(): boolean {
-    return this.#steps < STEPS && !this.#isHealed;
+    return this.#steps < (this.#hasSearch ? SEARCH_STEPS : STEPS) && !this.#isHealed;
   }
 
   /** One process. It opens the database again if its disk has failed. */
   async #live(environment: Environment): Promise<void> {
     const { crashCalls, clients, store: options } = this.#knobs;
     this.#callsToCrash = crashCalls === undefined ? 0 : 1 + this.#random.below(crashCalls);
-    const { engine, store } = await openEngine(environment, options);
+    const { engine, store } = await openEngine(this.#withHooks(environment), options);
     await auditIndexes(store, this.#notes, true);
+    if (this.#hasSearch) {
+      const busy = { storeNow: () => store, isBusy: () => this.#hasSteps };
+      void auditRepeatedly(environment.clock, this.#notes, busy);
+    }
     const database = engine.database("default");
     if (this.#replica !== undefined) {
       await this.#replica.begin(database);
@@ -152,7 +165,7 @@ export class DocumentsRun {
   }
 
   async #audit(environment: Environment): Promise<void> {
-    const opened = await openEngine(environment, this.#knobs.store);
+    const opened = await openEngine(this.#withHooks(environment), this.#knobs.store);
     const { engine, store } = opened;
     await auditIndexes(store, this.#notes);
     const client = this.#client(environment, engine.database("default"), "auditor");
@@ -164,6 +177,10 @@ export class DocumentsRun {
     await auditIndexes(store, this.#notes);
     await opened.close();
     this.#isDone = true;
+  }
+
+  #withHooks(environment: Environment): Environment {
+    return this.#hasSearch ? withTinyPacks(environment) : environment;
   }
 
   #client(

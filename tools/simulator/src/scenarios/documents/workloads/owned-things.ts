@@ -6,7 +6,7 @@ import { collectionOf, drawTransaction } from "./collections.ts";
 import { type Thing, type Things, drawWrite } from "./thing-writes.ts";
 
 export const THINGS = "things";
-const PREPARED_PREFIX = "things-";
+export const PREPARED_PREFIX = "things-";
 /** How long a prepared transaction waits for its commit at most: longer than a build takes. */
 const PREPARED_MS = 50;
 /** Steps after which the keys that owners compete for move on: those who were given up keep theirs. */
