@@ -74,6 +74,7 @@ for (const release of RELEASES) {
       testNewerFormats();
       testReadReplicas();
       if (release.format === 2) testLocations();
+      if (release.format === 2) testNewerIndexes();
       if (release.format === 1) {
         testRefusalsOfFirstRelease();
         testValuesBesideFirstRelease();
@@ -421,6 +422,54 @@ function testValuesBesideFirstRelease(): void {
     await nodes.whenWhole();
     await database.transaction((tx) => tx.put("new", value));
     expect(await database.kv.get("new")).toStrictEqual(value);
+  });
+}
+
+/** The kinds of indexes that came after the releases: their fields and options, and a stage that needs each. */
+const NEWER_INDEXES = [
+  [{ title: "search" }, {}, { $search: { text: { path: "title", query: "lamp" } } }],
+  [
+    { place: "vector" },
+    { dimensions: 2, similarity: "cosine" },
+    { $vectorSearch: { queryVector: [1, 2], limit: 1 } },
+  ],
+] as const;
+
+function testNewerIndexes(): void {
+  test("search and vector indexes are refused until the last node is upgraded", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
+    const upgrade = async (name: string): Promise<void> => {
+      await nodes.stop(name);
+      await nodes.start(name);
+      await nodes.whenWhole();
+    };
+    await nodes.whenWhole();
+    await upgrade("n1");
+    await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    const things = database.collection("things");
+    await things.insert({ _id: "lamp", title: "a red lamp", place: [1, 2] });
+
+    for (const [fields, options] of NEWER_INDEXES) {
+      // A released leader refuses the definition itself, and a busy machine may elect it at any time.
+      await vi.waitFor(async () => {
+        await database
+          .cluster()
+          .transferLeadership("n1")
+          .catch(() => undefined);
+        await expect(things.createIndex(fields, options)).rejects.toMatchObject({
+          code: "CLUSTER_VERSION",
+          message: expect.stringContaining(`${Object.values(fields)[0]} indexes`),
+          details: { nodes: "n2" },
+        });
+      }, PATIENCE_MS);
+    }
+    await upgrade("n2");
+
+    for (const [fields, options, stage] of NEWER_INDEXES) {
+      await vi.waitFor(() => things.createIndex(fields, options), PATIENCE_MS);
+      expect(await things.aggregate([stage]).toArray()).toMatchObject([{ _id: "lamp" }]);
+    }
+    await nodes.stopAll();
   });
 }
 

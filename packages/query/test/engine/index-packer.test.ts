@@ -1,8 +1,9 @@
 import { encodeDocument } from "@kvs/codec";
 import { KvsError, sleep } from "@kvs/env";
 import { type AggregateIntoRequest, Encoded, aggregateRequest } from "@kvs/protocol";
+import { InstantWorld } from "@kvs/sim";
 import { describe, expect, test } from "vitest";
-import { type LocalDatabase, checkIndexes } from "../../src/index.ts";
+import { type LocalDatabase, checkIndexes, openEngine } from "../../src/index.ts";
 import { stateKey, stateRow } from "../../src/indexes/packed/pending-rows.ts";
 import { FIRST_SPACE, rowKey, rowRange } from "../../src/rows/rows.ts";
 import { collect, newStorage } from "../fixture.ts";
@@ -188,11 +189,20 @@ test("an index that is dropped while it is packed leaves no row", () =>
     ).toEqual([]);
   }));
 
-test("what was pending at a crash is packed after it", async () => {
+test("what was pending at a crash is found by a reader of the folder, and packed by the next writer", async () => {
   const storage = newStorage();
   await withThings(storage, async ({ things }) => {
     await things.createIndex({ tag: 1 });
     await things.insertMany(tagged(3, "red"));
+  });
+  const world = new InstantWorld(storage, { answers: "in-turn" });
+  await world.run(async (environment) => {
+    const reader = await openEngine(environment, { path: "data", isReplicated: true });
+    await sleep(environment.clock, 5000);
+    expect(await search(reader.engine.database("default").collection("things"), "red")).toEqual([
+      0, 1, 2,
+    ]);
+    await reader.close();
   });
   expect(probe.packed).toEqual([]);
 
