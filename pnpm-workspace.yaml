@@ -90,6 +90,8 @@ catalog:
   vitest: 5.1.1
   ws: 8.23.0
   pino: 10.4.0
+  pg: 8.23.1
+  "@types/pg": 8.23.1
   yaml: 2.9.1
   zod: 4.6.7
   "@peculiar/x509": 3.1.0

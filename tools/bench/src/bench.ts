@@ -63,6 +63,7 @@ async function runRequest(
   const result = await runMeasures(measures, {
     isQuick,
     losses: request.losses,
+    scale: request.scale,
     wantsRow: (id) => matchesFilters(id, filters),
     wantsPeer: (name) => peers === undefined || peers.includes(name),
     progress: (id) => console.warn(`measuring ${id}\n`),

@@ -14,6 +14,8 @@ export interface BenchRequest {
   readonly isListing: boolean;
   /** Of each kind, in the suite `failover`; `undefined` means its own number. */
   readonly losses: number | undefined;
+  /** A factor for the size of the data, in the suites `search` and `recall`. */
+  readonly scale: number | undefined;
   /** Rows to run, as patterns; empty means all. */
   readonly filters: readonly string[];
 }
@@ -58,6 +60,7 @@ export function parseArguments(
     quick?: true;
     list?: true;
     losses?: number;
+    scale?: number;
     filter?: string;
   }>();
   return {
@@ -67,6 +70,7 @@ export function parseArguments(
     isQuick: options.quick === true,
     isListing: options.list === true,
     losses: options.losses,
+    scale: options.scale,
     filters: splitList(options.filter ?? ""),
   };
 }
@@ -106,6 +110,7 @@ function describeCommand(
     .option("--peers <list>", 'measure only against these peers, by name; "none" for KVS alone')
     .option("--quick", "small sizes and one pair: shows that it works, gives no figures to quote")
     .option("--losses <count>", "failover: lose the leader so often in each way", parseCount)
+    .option("--scale <factor>", "search, recall: so many times the data, as in 0.1", parseScale)
     .option("--filter <ids>", "only these rows: ids, beginnings of ids, or patterns with *")
     .addHelpText("after", `\nSuites:\n${list.join("\n")}`)
     .showSuggestionAfterError()
@@ -124,6 +129,12 @@ function captureOutput(command: Command): string[] {
 function parseCount(text: string): number {
   if (/^[1-9]\d{0,5}$/.test(text)) return Number(text);
   throw new InvalidArgumentError("It is an integer from 1 to 999999.");
+}
+
+function parseScale(text: string): number {
+  const scale = Number(text);
+  if (scale >= 0.001 && scale <= 10) return scale;
+  throw new InvalidArgumentError("It is a number from 0.001 to 10.");
 }
 
 function parsePeers(list: string): string[] {

@@ -9,7 +9,9 @@ import { mongodbSuite } from "./suites/mongodb.ts";
 import { nodeSuite } from "./suites/node.ts";
 import { observeSuite } from "./suites/observe.ts";
 import { raftSuite } from "./suites/raft.ts";
+import { recallSuite } from "./suites/recall.ts";
 import { recoverySuite } from "./suites/recovery.ts";
+import { searchSuite } from "./suites/search.ts";
 import { serverSuite } from "./suites/server.ts";
 import { simSuite } from "./suites/sim.ts";
 
@@ -25,6 +27,8 @@ export const suites: readonly Suite[] = [
   observeSuite,
   documentsSuite,
   mongodbSuite,
+  searchSuite,
+  recallSuite,
   clusterSuite,
   failoverSuite,
   disasterSuite,

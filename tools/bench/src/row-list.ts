@@ -39,6 +39,15 @@ const DOCUMENT_ROWS = {
   "index-build": "documents added to a new index",
 };
 
+const RECALL_ROWS = {
+  writes: "inserts and deletes, including the upkeep of the index",
+  all: "share of the ten nearest that a search finds",
+  half: "the same with a filter that matches 50 % at random",
+  fiftieth: "the same with a filter that matches 2 % at random",
+  thousandth: "the same with a filter that matches 0.1 % at random",
+  topic: "the same with a filter that matches 2 %, all in a few clusters",
+};
+
 const LONG_REQUESTS = {
   "gets-ms": "60 simultaneous gets of a 10 MB document",
   "batches-ms": "four batches of 30 MB, one after another",
@@ -171,6 +180,29 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "driver-update": "rate of updates at which the driver's thread would be fully busy",
     "driver-find-one": "rate of reads at which the driver's thread would be fully busy",
   }),
+  ...prefixed("search.", {
+    index: "texts stored and indexed in durable batches of 1,000, until all are packed and merged",
+    query: "searches for the ten best of a million texts that have both of two words",
+    "query-any": "the same for texts that have either word",
+  }),
+  ...prefixed("vector.", {
+    build: "vectors added to a new index: Fashion-MNIST's 60,000 of 784 dimensions",
+    query: "searches for the ids of the ten nearest, at a recall of 0.95",
+  }),
+  ...prefixed(
+    "",
+    {
+      "search.small-server.index": "search.index",
+      "search.small-server.query": "search.query",
+      "search.small-server.rss-mb": "peak memory while it indexes and searches the texts",
+      "vector.small-server.build": "vector.build",
+      "vector.small-server.query": "vector.query",
+      "vector.small-server.rss-mb": "peak memory while it stores, indexes and searches the vectors",
+    },
+    "in a server of 512 MB: ",
+  ),
+  ...prefixed("recall.fashion.", RECALL_ROWS, "Fashion-MNIST: "),
+  ...prefixed("recall.clustered.", RECALL_ROWS, "drifting clusters of 384 dimensions: "),
   "cluster.get": "linearizable reads",
   "cluster.put": "writes that are durable on two of three nodes",
   ...prefixed(

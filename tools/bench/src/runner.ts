@@ -21,6 +21,7 @@ const FILES_FOLDER = join(import.meta.dirname, "../node_modules/.cache");
 export interface RunOptions {
   readonly isQuick: boolean;
   readonly losses?: number | undefined;
+  readonly scale?: number | undefined;
   /** Whether this row is wanted; `id` is complete, with the peer if there is one. */
   readonly wantsRow: (id: string) => boolean;
   /** Whether this peer is wanted at all. */
@@ -174,8 +175,8 @@ class MeasureRun {
   }
 
   #context(isWarmUp: boolean): RunContext {
-    const { isQuick, losses } = this.#options;
-    return createContext({ isQuick, losses, isWarmUp, ...this.#place });
+    const { isQuick, losses, scale } = this.#options;
+    return createContext({ isQuick, losses, scale, isWarmUp, ...this.#place });
   }
 }
 

@@ -6,6 +6,8 @@ export interface Suite {
   readonly name: string;
   /** One line for `pnpm bench` without arguments. */
   readonly description: string;
+  /** What the ids of its rows begin with, if not with its name alone. */
+  readonly prefixes?: readonly string[];
   /** The measures, in the order in which they run. Opens nothing yet. */
   readonly measures: readonly Measure[];
 }
@@ -58,6 +60,8 @@ export interface RunContext {
   readonly isQuick: boolean;
   /** How often a leader is lost in each way, if the user has said so. */
   readonly losses?: number | undefined;
+  /** A factor for the size of the data, in the suites `search` and `recall`. */
+  readonly scale: number;
   /** A sample that is thrown away, so that code is compiled and caches are filled. */
   readonly isWarmUp: boolean;
   /** Opens what takes long to start. */
@@ -77,6 +81,7 @@ const WARM_UP_FRACTION = 1 / 4;
 export function createContext(options: {
   readonly isQuick: boolean;
   readonly losses?: number | undefined;
+  readonly scale?: number | undefined;
   readonly isWarmUp: boolean;
   readonly folder: string;
   readonly subjects?: Subjects;
@@ -86,6 +91,7 @@ export function createContext(options: {
   return {
     subjects: new Subjects(false),
     ...options,
+    scale: options.scale ?? 1,
     operations: (full) => Math.max(1, Math.round(full * fraction)),
   };
 }

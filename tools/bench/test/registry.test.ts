@@ -6,12 +6,12 @@ import { describeRow } from "../src/row-list.ts";
 import { rowIdsOf } from "../src/runner.ts";
 
 test("every row's id is suite.measure, with callers and peer where it has them", () => {
-  for (const { name, measures } of suites) {
+  for (const { name, prefixes = [name], measures } of suites) {
     const ids = rowIdsOf(measures);
 
     expect(new Set(ids).size).toBe(ids.length);
     for (const id of ids)
-      expect(id).toMatch(new RegExp(`^${name}(\\.[a-z0-9-]+){1,2}(@[a-z-]+)?$`));
+      expect(id).toMatch(new RegExp(`^(${prefixes.join("|")})(\\.[a-z0-9-]+){1,2}(@[a-z0-9-]+)?$`));
   }
 });
 
@@ -128,6 +128,10 @@ test("the rows that others ask for by name are there", () => {
       ].map((row) => `documents.${row}@mongodb`),
       "documents.import-indexed",
       "documents.find-10x",
+      "search.query@sqlite-fts5",
+      "search.index@sqlite-fts5",
+      "vector.query@pgvector",
+      "vector.build@pgvector",
       "observe.get.64@plain",
       "observe.put.64@plain",
       "observe.http-get.64",

@@ -183,6 +183,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "mongodb",
     "msgpackr",
     "node:*",
+    "pg",
     "playwright-core",
     "ws",
   ],

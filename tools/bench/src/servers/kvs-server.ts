@@ -21,6 +21,12 @@ interface Ports {
   readonly mongodb_port?: number;
 }
 
+interface Launch {
+  /** A command that runs the rest of its arguments, such as that of a control group. */
+  readonly prefix?: readonly string[];
+  readonly settings?: readonly string[];
+}
+
 /** The server as users run it, as a process of its own. */
 export class KvsServer {
   readonly port: number;
@@ -50,21 +56,23 @@ export class KvsServer {
     variables: NodeJS.ProcessEnv,
     ...more: readonly string[]
   ): Promise<KvsServer> {
-    const program = [...NODE_FLAGS, "--import", PROBE, builtFile("main.js")];
+    const program = [process.execPath, ...NODE_FLAGS, "--import", PROBE, builtFile("main.js")];
     return KvsServer.#start([...program, ...settingsFor(dataFolder), ...more], ["ipc"], variables);
   }
 
   /** As `start`, as a shell does it: the program sets its own flags, and cannot be `read`. */
-  static startProgram(dataFolder: string): Promise<KvsServer> {
-    return KvsServer.#start([builtFile("kvs-server.js"), ...settingsFor(dataFolder)], []);
+  static startProgram(dataFolder: string, launch: Launch = {}): Promise<KvsServer> {
+    const { prefix = [], settings = [] } = launch;
+    const program = [...prefix, process.execPath, builtFile("kvs-server.js")];
+    return KvsServer.#start([...program, ...settingsFor(dataFolder), ...settings], []);
   }
 
   static async #start(
-    parameters: readonly string[],
+    [program, ...parameters]: readonly string[],
     channel: readonly "ipc"[],
     variables: NodeJS.ProcessEnv = {},
   ): Promise<KvsServer> {
-    const server = startChild(process.execPath, parameters, {
+    const server = startChild(program!, parameters, {
       env: { ...process.env, ...variables },
       stdio: ["ignore", "pipe", "inherit", ...channel],
     });
