@@ -23,7 +23,7 @@ const USUAL: Limits = {
   blockPositionBytes: 16 << 10,
   inlineBytes: 256,
   leafBytes: 4032,
-  mergeFactor: 8,
+  mergeFactor: 12,
   smallSegmentBytes: 32 << 10,
   segmentDocuments: 1 << 22,
   sliceBytes: 4 << 20,

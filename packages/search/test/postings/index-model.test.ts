@@ -11,7 +11,7 @@ import {
   type Query,
   type Searcher,
   matches,
-} from "../src/index.ts";
+} from "../../src/index.ts";
 import { MapIndex, idOf, numberOf, randomOf, rowsOf } from "./index-fixture.ts";
 import { compareTerms, naiveScores } from "./naive-search.ts";
 

@@ -8,7 +8,7 @@ import {
   type InvertedIndexOptions,
   type Query,
   type Searcher,
-} from "../src/index.ts";
+} from "../../src/index.ts";
 
 export const NEVER_WAITS: Turns = { wait: () => undefined };
 

@@ -7,8 +7,8 @@ import type {
   PhraseQuery,
   Query,
   TermSetQuery,
-} from "../src/index.ts";
-import { PhraseCounter } from "../src/scoring/phrase.ts";
+} from "../../src/index.ts";
+import { PhraseCounter } from "../../src/scoring/phrase.ts";
 
 /** The score of each document, or `undefined` where it does not match. */
 type Scores = (number | undefined)[];

@@ -1,0 +1,227 @@
+import { beforeAll, describe, expect, test } from "vitest";
+import { InvertedIndex, type Query, type SearchWork, matches } from "../../src/index.ts";
+import {
+  MapIndex,
+  NEVER_WAITS,
+  idOf,
+  numberOf,
+  rowsOf,
+  term,
+  text,
+  texts,
+} from "./index-fixture.ts";
+
+function phrase(words: string, slop = 0): Query {
+  return { type: "phrase", field: "body", terms: words.split(" "), slop };
+}
+
+async function scoresOf(all: readonly string[], query: Query): Promise<Map<string, number>> {
+  const stored = new MapIndex();
+  await stored.replace(texts(all));
+  const hits = await (await stored.open()).top(query, { limit: 100 });
+  return new Map(hits.map(({ id, score }) => [all[numberOf(id)]!, score]));
+}
+
+describe("a search in 20,000 texts", () => {
+  const COUNT = 20_000;
+  /** Of the term that every text has. */
+  const BLOCKS = Math.ceil(COUNT / 128);
+  const stored = new MapIndex();
+  beforeAll(async () => {
+    const words = (at: number): string =>
+      `all ${at % 2 === 0 ? "even" : "odd"} ${at % 1000 === 0 ? "rare" : "plain"} w${at} x${at} y${at} z${at}`;
+    await stored.replace(
+      texts(Array.from({ length: COUNT }, (_, at) => words(at)).with(15_000, "all all")),
+    );
+  });
+
+  async function workOf(query: Query): Promise<SearchWork & { first: number }> {
+    const searcher = await stored.open();
+    const [best] = await searcher.top(query, { limit: 10 });
+    return { ...searcher.work, first: numberOf(best!.id) };
+  }
+
+  test.each<[string, Query, number, number]>([
+    ["one term", term("all"), 15_000, 2],
+    [
+      "a rare or a common term",
+      { type: "boolean", should: [term("all"), term("rare")] },
+      0,
+      BLOCKS / 2,
+    ],
+    ["a rare and a common term", { type: "boolean", must: [term("all"), term("rare")] }, 0, 20],
+    ["a term with a filter", { type: "boolean", must: [term("all")], filter: [term("odd")] }, 1, 4],
+    ["a constant score", { type: "exists", field: "body" }, 0, 1],
+    ["a phrase", phrase("even rare"), 0, 20],
+  ])(
+    "skips the blocks that cannot hold the best ten for %s",
+    async (_, query, first, blocksMax) => {
+      const work = await workOf(query);
+
+      expect(work.first).toBe(first);
+      expect(work.blocksDecoded).toBeLessThanOrEqual(blocksMax);
+      expect(work.documentsScored).toBeLessThan(50);
+    },
+  );
+
+  test("reads positions only for a phrase", async () => {
+    const parts = new Set<number | undefined>();
+    const rows = rowsOf(stored.map);
+    const searcher = await new InvertedIndex().open(
+      { read: (key) => (parts.add(key[7]), rows.read(key)) },
+      NEVER_WAITS,
+    );
+
+    await searcher.top({ type: "boolean", must: [term("all"), term("even")] }, { limit: 10 });
+    const before = parts.has(5);
+    await searcher.top(phrase("all even"), { limit: 10 });
+
+    expect([before, parts.has(5)]).toEqual([false, true]);
+  });
+
+  test("seeks through the terms for a fuzzy one", async () => {
+    const searcher = await new InvertedIndex().open(stored.rows, NEVER_WAITS);
+
+    const count = await searcher.count({ type: "fuzzy", field: "body", term: "rrae", maxEdits: 1 });
+
+    expect(count).toBe(19);
+    expect(searcher.work.rowsRead).toBeLessThan(stored.map.size / 5);
+  });
+
+  test("gives way to other work, and ends when that throws", async () => {
+    let waits = 0;
+    const wait = (): Promise<void> =>
+      ++waits < 5 ? Promise.resolve() : Promise.reject(new Error("killed"));
+    const searcher = await stored.index.open(stored.rows, { wait });
+
+    await expect(searcher.count(term("all"))).rejects.toThrow("killed");
+  });
+
+  test("stops counting at a limit", async () => {
+    const searcher = await stored.open();
+
+    expect(await searcher.count(term("all"), 200)).toBe(200);
+    expect(searcher.work.blocksDecoded).toBe(2);
+  });
+
+  test("refuses a wildcard for too many terms, but not a range", async () => {
+    const searcher = await stored.open();
+
+    await expect(
+      searcher.count({ type: "wildcard", field: "body", pattern: "?*" }),
+    ).rejects.toThrow(
+      "SEARCH_TOO_MANY_TERMS: a wildcard matches more than 65536 terms of the index; make it more specific",
+    );
+    expect(await searcher.count({ type: "range", field: "body", gt: "b" })).toBe(COUNT - 1);
+  });
+
+  test("refuses too many clauses, and too deep ones", async () => {
+    const searcher = await stored.open();
+    const wide = (count: number): Query => ({
+      type: "boolean",
+      should: Array.from({ length: count }, (_, at) => term(`w${at}`)),
+    });
+    const deep = Array.from({ length: 100_000 }).reduce<Query>(
+      (query) => ({ type: "boost", query, boost: 1 }),
+      term("all"),
+    );
+
+    expect(await searcher.count(wide(1024))).toBe(1024);
+    await expect(searcher.count(wide(1025))).rejects.toThrow(
+      /SEARCH_TOO_MANY_CLAUSES: .* more than 1024 clauses/,
+    );
+    await expect(searcher.top(deep, { limit: 1 })).rejects.toThrow(
+      /SEARCH_TOO_MANY_CLAUSES: .* more than 256 deep/,
+    );
+  });
+
+  test("estimates how many of a common term's documents are deleted once they are many", async () => {
+    const changed = new MapIndex();
+    for (const [key, value] of stored.map) changed.map.set(key, value);
+    await changed.replace(
+      Array.from({ length: 2000 }, (_, at) => ({ id: idOf(2 * at + 1), document: undefined })),
+    );
+    const searcher = await changed.open();
+
+    expect(await searcher.complete("body", "al", 1)).toEqual([{ term: "all", count: 18_000 }]);
+    expect(searcher.work.blocksDecoded).toBe(0);
+  });
+});
+
+describe("a sloppy phrase", () => {
+  test.each([
+    ["a b", "a b", 0],
+    ["a b", "a x b", 1],
+    ["a b", "b a", 2],
+    ["a b c", "c b a", 4],
+    ["a b c", "a x b x c", 2],
+    ["a a", "a x x a", 2],
+    ["a b a", "a a b", 2],
+    ["a b a", "b a x a", 2],
+  ])("%j is found in %j from a slop of %i on", (words, written, slop) => {
+    const isFound = [0, 1, 2, 3, 4, 5].map((most) => matches(phrase(words, most), text(written)));
+
+    expect(isFound).toEqual([0, 1, 2, 3, 4, 5].map((most) => most >= slop));
+  });
+
+  test("does not use one word for two of its terms", () => {
+    expect(matches(phrase("a b a", 9), text("a b"))).toBe(false);
+  });
+
+  test("counts 1 / (1 + distance) for each occurrence", async () => {
+    const all = ["a b x x x x x x", "a x b x x x x x", "a x b x x a x b"];
+
+    const scores = await scoresOf(all, phrase("a b", 1));
+
+    const idf = 2 * Math.log(1 + 0.5 / 3.5);
+    expect(all.map((words) => scores.get(words))).toEqual(
+      [1, 0.5, 1].map((count) => expect.closeTo((idf * count) / (count + 1.2), 6)),
+    );
+  });
+});
+
+test("a fuzzy term ranks the word above its rarer misspellings", async () => {
+  const all = ["hause", "house 1", "house 2", "house 3", "horses 1", "garden 1"].map((words) =>
+    words.padEnd(7, " 0"),
+  );
+
+  const scores = await scoresOf(all, { type: "fuzzy", field: "body", term: "house", maxEdits: 2 });
+
+  expect([...scores.keys()]).toEqual(["house 1", "house 2", "house 3", "hause 0", "horses 1"]);
+});
+
+test("a wildcard takes an escaped star as a character, and needs no long search for many stars", () => {
+  const fits = (pattern: string, word: string): boolean =>
+    matches({ type: "wildcard", field: "body", pattern }, text(word));
+
+  expect([fits("a\\*", "a*"), fits("a\\*", "ab"), fits("a\\", "a\\")]).toEqual([true, false, true]);
+  expect(fits(`${"*a".repeat(50)}b`, "a".repeat(250))).toBe(false);
+});
+
+test("the terms of a query for highlights are those outside mustNot, with what a fuzzy term stands for", async () => {
+  const stored = new MapIndex();
+  await stored.replace(texts(["cat cot cut dog"]));
+  const query: Query = {
+    type: "boolean",
+    must: [{ type: "fuzzy", field: "body", term: "cat", maxEdits: 1, maxExpansions: 2 }],
+    should: [
+      phrase("big fish"),
+      { type: "boost", boost: 2, query: { type: "prefix", field: "body", prefix: "bir" } },
+      term("ant"),
+    ],
+    filter: [{ type: "exists", field: "body" }],
+    mustNot: [term("dog")],
+  };
+
+  const isHit = await (await stored.open()).termsOf(query);
+
+  const words = ["cat", "cot", "cut", "fish", "bird", "ant", "dog"];
+  expect(words.filter((word) => isHit("body", word))).toEqual([
+    "cat",
+    "cot",
+    "fish",
+    "bird",
+    "ant",
+  ]);
+  expect(isHit("title", "cat")).toBe(false);
+});
