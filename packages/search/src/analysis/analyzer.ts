@@ -19,8 +19,16 @@ export interface Analyzer {
  * @param position Counts from 0 and never falls. A stop word leaves a gap. Tokens at the same position are alternatives.
  * @param start Where the token begins in the text, in UTF-16 code units.
  * @param end Where it ends, exclusive.
+ * @param unstemmed The normalized word, if the built-in analyzer of a language has made a term of it that does not begin with it.
  */
-export type TokenSink = (term: string, position: number, start: number, end: number) => void;
+// oxlint-disable-next-line eslint/max-params -- an object would be made for each token
+export type TokenSink = (
+  term: string,
+  position: number,
+  start: number,
+  end: number,
+  unstemmed?: string,
+) => void;
 
 /** The arguments of a `TokenSink`. */
 export interface Token {

@@ -45,14 +45,22 @@ export const BUILT_IN: ReadonlyMap<string, () => Analyzer> = new Map([
   ["lucene.nori", unigramsAndBigrams],
 ]);
 
-/** @param reduce Takes the normalized word, and gives its term, or "" for a stop word. */
-function wordAnalyzer(tokenizer: Tokenizer, normalize: Mapping, reduce = unchanged): Analyzer {
-  const cache = new WordCache((word) => cut(reduce(normalize(composed(word)))));
-  return analyzerFrom({
-    tokenizer,
-    normalize,
-    termOf: (text, start, end) => cache.termOf(text, start, end),
+/**
+ * @param reduce Takes the normalized word, and gives its term, or "" for a stop word.
+ * @param fold Does to a normalized word what `reduce` does to its stem.
+ */
+function wordAnalyzer(
+  tokenizer: Tokenizer,
+  normalize: Mapping,
+  reduce = unchanged,
+  fold = unchanged,
+): Analyzer {
+  const words = new WordCache((word) => {
+    const normalized = normalize(composed(word));
+    const [term, folded] = [cut(reduce(normalized)), cut(fold(normalized))];
+    return [term, term === "" || term.startsWith(folded) ? undefined : folded];
   });
+  return analyzerFrom({ tokenizer, normalize: (text) => fold(normalize(text)), words });
 }
 
 function cjkAnalyzer(hasUnigrams: boolean): Analyzer {
@@ -110,11 +118,11 @@ function languageAnalyzer(language: Language): Analyzer {
   } = RULES[language] ?? {};
   const stopWords = language === "english" ? shortEnglishStopWords() : stopWordsOf(language);
   const stem = loadStemmer(language === "english" ? "porter" : language);
-  const analyzer = wordAnalyzer(STANDARD, lower, (lowered) => {
+  const reduce: Mapping = (lowered) => {
     const word = strip(lowered);
     return stopWords.has(word) ? "" : fold(exceptions?.get(word) ?? stem(word));
-  });
-  return { ...analyzer, normalize: (text) => fold(analyzer.normalize(text)) };
+  };
+  return wordAnalyzer(STANDARD, lower, reduce, fold);
 }
 
 function without(pattern: RegExp): Mapping {

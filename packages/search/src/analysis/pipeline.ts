@@ -10,12 +10,13 @@
 import { type Analyzer, TERM_CHARACTERS_MAX, type TokenSink } from "./analyzer.ts";
 import { boundaryAt } from "./characters.ts";
 import { composed } from "./folding.ts";
+import type { WordCache } from "./word-cache.ts";
 
 export interface Pipeline {
   readonly characterFilters?: readonly CharacterFilter[];
   readonly tokenizer: Tokenizer;
-  /** The term for a span of the text, or "" to drop it. The default is the span in NFC. */
-  readonly termOf?: (text: string, start: number, end: number) => string;
+  /** Gives the term for a span of the text, or "" to drop it. The default is the span in NFC. */
+  readonly words?: WordCache;
   readonly tokenFilters?: readonly TokenFilter[];
   /** How many times as many tokens it may make as a plain analyzer. Its slices are shorter by that factor. */
   readonly growth?: number;
@@ -119,18 +120,14 @@ class Run {
   readonly #scan: (from: number, until: number) => number;
   readonly #filters: ReturnType<typeof filtered> | undefined;
 
-  constructor(
-    { tokenizer, termOf = wordAt, tokenFilters }: Pipeline,
-    text: string,
-    last: TokenSink,
-  ) {
+  constructor({ tokenizer, words, tokenFilters }: Pipeline, text: string, last: TokenSink) {
     this.#length = text.length;
     this.#filters = tokenFilters === undefined ? undefined : filtered(tokenFilters, last);
     const sink = this.#filters?.sink ?? last;
     this.#scan = tokenizer(text, (start, end, isAlternative) => {
       if (isAlternative !== true) this.positions++;
-      const term = termOf(text, start, end);
-      if (term !== "") sink(term, this.positions - 1, start, end);
+      const term = words === undefined ? wordAt(text, start, end) : words.termOf(text, start, end);
+      if (term !== "") sink(term, this.positions - 1, start, end, words?.unstemmed);
     });
   }
 

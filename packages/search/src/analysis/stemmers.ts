@@ -34,7 +34,10 @@ export function loadStemmer(name: StemmerName): Stemmer {
 const CACHES: ReadonlyMap<StemmerName, () => WordCache> = new Map(
   [...LANGUAGES, "porter" as const].map((name) => [
     name,
-    once(() => new WordCache(loadStemmer(name))),
+    once(() => {
+      const stem = loadStemmer(name);
+      return new WordCache((word) => [stem(word)]);
+    }),
   ]),
 );
 

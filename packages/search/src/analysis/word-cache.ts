@@ -1,42 +1,53 @@
-/** The hash of a word chooses one of these, and a new word replaces the one before it. */
-const SLOTS = 1 << 15;
-/** Longer words are rare. With this bound, a full cache holds about 3 MB. */
+import { TermTable } from "../term-table.ts";
+
+/** A cache with so many words begins anew. A large English corpus has about as many that are not rare. */
+const WORDS_MAX = 100_000;
+/** Longer words are rare. With this bound, a full cache holds about 10 MB. */
 const WORD_CHARACTERS_MAX = 24;
 /** From this length on, V8 lets a slice point into its text, which a cache would then keep alive. */
 const SHARED_SLICE_CHARACTERS = 13;
 
-/**
- * Remembers the terms of frequent words. A word is looked up where it stands in its text, so a hit allocates nothing. It also
- * gives the same string each time, whose hash a `Map` of terms need not compute again.
- */
-export class WordCache {
-  readonly #compute: (word: string) => string;
-  /** For each slot, the word and then its term. */
-  readonly #entries: string[] = Array.from({ length: 2 * SLOTS }, () => "");
+/** A word's term, and what `TokenSink` calls `unstemmed`. */
+export type Reduced = readonly [term: string, unstemmed?: string | undefined];
 
-  constructor(compute: (word: string) => string) {
+/** Remembers the terms of words. A word is looked up where it stands in its text, so a hit allocates nothing. */
+export class WordCache {
+  /** Of the word that `termOf` was last asked for. */
+  unstemmed: string | undefined;
+  readonly #compute: (word: string) => Reduced;
+  /** The number of a word's entry says where its two results end. */
+  #table = new TermTable();
+  #results: (string | undefined)[] = [];
+
+  constructor(compute: (word: string) => Reduced) {
     this.#compute = compute;
   }
 
   /** The term for the word from `start` to `end`. */
   termOf(text: string, start: number, end: number): string {
-    const length = end - start;
-    if (length > WORD_CHARACTERS_MAX) return this.#compute(text.slice(start, end));
-    let hash = length;
-    for (let at = start; at < end; at++)
-      hash = Math.imul(hash ^ text.charCodeAt(at), 0x01_00_01_93);
-    const slot = 2 * ((hash ^ (hash >>> 15)) & (SLOTS - 1));
-    const known = this.#entries[slot]!;
-    if (known.length === length) {
-      let same = 0;
-      while (same < length && known.charCodeAt(same) === text.charCodeAt(start + same)) same++;
-      if (same === length) return this.#entries[slot + 1]!;
+    if (end - start > WORD_CHARACTERS_MAX) return this.#reduce(text.slice(start, end));
+    const entry = this.#table.entryOf(0, text, start, end);
+    const after = this.#table.words[entry]!;
+    if (after === 0) return this.#add(entry, text.slice(start, end));
+    this.unstemmed = this.#results[after - 1];
+    return this.#results[after - 2]!;
+  }
+
+  #reduce(word: string): string {
+    const [term, unstemmed] = this.#compute(word);
+    this.unstemmed = unstemmed;
+    return term;
+  }
+
+  #add(entry: number, word: string): string {
+    const term = this.#reduce(
+      word.length < SHARED_SLICE_CHARACTERS ? word : word.split("").join(""),
+    );
+    this.#table.words[entry] = this.#results.push(term, this.unstemmed);
+    if (this.#results.length >= 2 * WORDS_MAX) {
+      this.#table = new TermTable();
+      this.#results = [];
     }
-    const slice = text.slice(start, end);
-    const word = length < SHARED_SLICE_CHARACTERS ? slice : slice.split("").join("");
-    const term = this.#compute(word);
-    this.#entries[slot] = word;
-    this.#entries[slot + 1] = term === word ? word : term;
     return term;
   }
 }

@@ -8,6 +8,7 @@
 import { ByteWriter, type Turns } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { normOf } from "../scoring/bm25.ts";
+import { TermTable } from "../term-table.ts";
 import {
   type AnalyzedDocument,
   type AnalyzedField,
@@ -18,7 +19,6 @@ import { termCountOf, writeRecordFields } from "./document-record.ts";
 import type { SegmentWriter } from "./segment-writer.ts";
 import type { StatisticsChange } from "./statistics.ts";
 import { FIELD_KEYS, ID_KEYS, KeyBuffer, encodeText, termKeys } from "./term-key.ts";
-import { TermTable } from "./term-table.ts";
 
 /** So many occurrences are handled between two looks at the clock. */
 const OCCURRENCES_PER_LOOK = 8192;

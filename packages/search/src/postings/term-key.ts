@@ -38,24 +38,24 @@ export function keyAfter(key: string): string {
 /** The UTF-8 of a text as a byte string. A lone surrogate is encoded like a character, so that no text is refused. */
 export function encodeText(text: string): string {
   if (!NOT_ASCII.test(text)) return text;
-  let bytes = "";
-  for (let at = 0; at < text.length; at++) {
-    const point = text.codePointAt(at)!;
-    if (point < 0x80) bytes += text[at]!;
-    else if (point < 0x800) bytes += String.fromCharCode(0xc0 | (point >> 6), tail(point, 0));
-    else if (point < 0x1_0000) {
-      bytes += String.fromCharCode(0xe0 | (point >> 12), tail(point, 6), tail(point, 0));
-    } else {
-      const lead = 0xf0 | (point >> 18);
-      bytes += String.fromCharCode(lead, tail(point, 12), tail(point, 6), tail(point, 0));
-      at++;
-    }
-  }
-  return bytes;
+  const bytes = new Uint8Array(3 * text.length);
+  let length = 0;
+  for (const character of text) length = writePoint(character.codePointAt(0)!, bytes, length);
+  return byteString(bytes, 0, length);
 }
 
-function tail(point: number, shift: number): number {
-  return 0x80 | ((point >> shift) & 0x3f);
+/** Writes a code point as `encodeText` does. @returns The offset behind it. */
+export function writePoint(point: number, bytes: Uint8Array, offset: number): number {
+  if (point < 0x80) {
+    bytes[offset] = point;
+    return offset + 1;
+  }
+  const length = point < 0x800 ? 2 : point < 0x1_0000 ? 3 : 4;
+  let rest = point;
+  for (let at = offset + length - 1; at > offset; at--, rest >>= 6)
+    bytes[at] = 0x80 | (rest & 0x3f);
+  bytes[offset] = (0xf00 >> length) | rest;
+  return offset + length;
 }
 
 /** The reverse of `encodeText`. */

@@ -79,9 +79,9 @@ test("a stop word leaves a gap, and offsets point into the text", () => {
   );
 
   expect(tokens).toEqual([
-    ["tale", 0, 0, 5],
-    ["😀", 2, 9, 11],
-    ["citi", 3, 12, 18],
+    ["tale", 0, 0, 5, "tales"],
+    ["😀", 2, 9, 11, undefined],
+    ["citi", 3, 12, 18, "cities"],
   ]);
   expect(positions).toBe(5);
 });

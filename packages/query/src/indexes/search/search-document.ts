@@ -117,7 +117,6 @@ export function* analyze({
       const field = new FieldBuilder(textMapping);
       for (const text of texts) {
         if (text.length > textMapping.charactersMax) continue;
-        field.begin(text);
         if (text.length <= SLICE_CHARACTERS)
           field.end(textMapping.analyzer.analyze(text, field.add));
         else field.end(yield* textMapping.analyzer.analyzeInSlices(text, field.add));
@@ -136,26 +135,18 @@ class FieldBuilder {
   readonly #terms: string[] = [];
   readonly #positions: number[] = [];
   readonly #unstemmed: string[] = [];
-  #text: string | undefined;
   #firstPosition = 0;
 
   constructor(mapping: TextMapping) {
     this.#mapping = mapping;
   }
 
-  begin(text: string): void {
-    this.#text = text;
-  }
-
-  readonly add: TokenSink = (term, position, start, end) => {
+  // oxlint-disable-next-line eslint/max-params -- those of a sink
+  readonly add: TokenSink = (term, position, _start, _end, unstemmed) => {
     if (this.#terms.length >= FIELD_TERMS_MAX) return;
     this.#terms.push(term);
     this.#positions.push(this.#firstPosition + position);
-    if (!this.#mapping.isStemmed) return;
-    if (end - start === term.length && this.#text!.startsWith(term, start)) return;
-    const word = this.#mapping.analyzer.normalize(this.#text!.slice(start, end));
-    // A word that begins its stem is found among the stems.
-    if (!term.startsWith(word)) this.#unstemmed.push(word);
+    if (unstemmed !== undefined && this.#mapping.isStemmed) this.#unstemmed.push(unstemmed);
   };
 
   end(positions: number): void {
@@ -163,7 +154,7 @@ class FieldBuilder {
   }
 
   addTo(fields: AnalyzedField[], path: string): void {
-    if (this.#text === undefined) return;
+    if (this.#firstPosition === 0) return; // no text was analyzed
     const name = this.#mapping.prefix + path;
     fields.push({ name, terms: this.#terms, positions: this.#positions });
     if (this.#unstemmed.length > 0) fields.push({ name: UNSTEMMED + name, terms: this.#unstemmed });

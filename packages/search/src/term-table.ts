@@ -1,5 +1,5 @@
 import type { Turns } from "@kvs/codec";
-import { byteString, encodeText } from "./term-key.ts";
+import { byteString, writePoint } from "./postings/term-key.ts";
 
 /** The words of an entry: a number for the table's user, the group, the length of the term in bytes. The term follows. */
 const GROUP = 1;
@@ -13,7 +13,7 @@ const RADIX_ENTRIES_MIN = 20;
 const ENTRIES_PER_LOOK = 32_768;
 
 /**
- * The distinct terms of a new segment, in groups such as fields. An *entry* is the index of a term's first word in `words`.
+ * A set of terms as UTF-8, in groups such as fields. An *entry* is the index of a term's first word in `words`.
  *
  * A `Map` of strings and `toSorted` would do the same. But they follow pointers all over the heap, and so took 0.6 of the time of
  * indexing. Here the terms lie side by side, and the frequent ones at the start, because they were met first.
@@ -41,27 +41,33 @@ export class TermTable {
     return this.words[entry + GROUP]!;
   }
 
-  /** The entry of a term, which is added if it is new. */
-  entryOf(group: number, term: string): number {
-    if (this.#stage(group, term) >= 0x80) this.#stage(group, encodeText(term));
+  /** The entry of the term that lies in a text from `start` to `end`. It is added if it is new. */
+  entryOf(group: number, text: string, start = 0, end: number = text.length): number {
+    const entry = this.#reserve(group, end - start);
+    const { bytes } = this;
+    let bits = 0;
+    for (let at = start, next = this.from(entry); at < end; at++)
+      bits |= bytes[next++] = text.charCodeAt(at);
+    if (bits < 0x80) return this.#enter();
+    this.#reserve(group, 3 * (end - start));
+    let to = this.from(entry);
+    for (let at = start; at < end; at++) {
+      const point = at + 1 < end ? text.codePointAt(at)! : text.charCodeAt(at);
+      to = writePoint(point, this.bytes, to);
+      if (point > 0xffff) at++;
+    }
+    this.words[entry + LENGTH] = to - this.from(entry);
+    while (to % 4 !== 0) this.bytes[to++] = 0;
     return this.#enter();
   }
 
   entryOfBytes(group: number, term: Uint8Array): number {
-    const from = this.#reserve(group, term.length);
+    const from = this.from(this.#reserve(group, term.length));
     for (let at = 0; at < term.length; at++) this.bytes[from + at] = term[at]!;
     return this.#enter();
   }
 
-  /** Writes a byte string behind the last entry. @returns The bits that any of its characters has. */
-  #stage(group: number, term: string): number {
-    const from = this.#reserve(group, term.length);
-    const { bytes } = this;
-    let bits = 0;
-    for (let at = 0; at < term.length; at++) bits |= bytes[from + at] = term.charCodeAt(at);
-    return bits;
-  }
-
+  /** Begins an entry behind the last one. */
   #reserve(group: number, length: number): number {
     const entry = this.#used;
     const last = entry + HEAD_WORDS + (length >> 2);
@@ -75,7 +81,7 @@ export class TermTable {
     words[entry] = words[last] = 0; // zeros fill the last word, so that terms are compared by whole words
     words[entry + GROUP] = group;
     words[entry + LENGTH] = length;
-    return this.from(entry);
+    return entry;
   }
 
   /** Keeps what was written behind the last entry, unless an entry equals it. */
