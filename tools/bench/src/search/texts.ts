@@ -18,7 +18,7 @@ export interface Texts {
 
 const WORDNET = "/usr/share/wordnet";
 const TEXTS = 1_000_000;
-const TEXTS_QUICK = 500;
+const TEXTS_QUICK = 100;
 const QUERIES = 300;
 
 /** @returns Why there are none, if WordNet is missing. A quick run makes up its definitions. */

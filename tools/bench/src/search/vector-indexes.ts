@@ -33,7 +33,7 @@ export interface VectorIndex extends Subject {
 const RECALL = 0.95;
 const BATCH = 500;
 const QUERIES = 500;
-const VECTORS_QUICK = 200;
+const VECTORS_QUICK = 50;
 const QUERIES_QUICK = 5;
 
 /** @returns Why there are none, if Fashion-MNIST is missing. A quick run generates its vectors. */
