@@ -18,6 +18,7 @@ import { HERMITAGE_CASES } from "./cases/hermitage-cases.ts";
 import { TRANSACTION_CASES } from "./cases/transaction-cases.ts";
 import { TRANSACTION_END_CASES } from "./cases/transaction-end-cases.ts";
 import { VALUE_CASES } from "./cases/value-cases.ts";
+import { VECTOR_CASES } from "./cases/vector-cases.ts";
 import { WRITE_CASES } from "./cases/write-cases.ts";
 import { type ConformanceCase } from "./conformance-case.ts";
 
@@ -35,6 +36,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...PLAN_CASES,
   ...AGGREGATE_CASES,
   ...SEARCH_CASES,
+  ...VECTOR_CASES,
   ...INPUT_CASES,
   ...FIRST_CALL_CASES,
   ...DATABASE_CASES,

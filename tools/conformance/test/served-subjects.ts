@@ -53,6 +53,7 @@ export function clusterSubject(...flags: string[]): Subject {
         // A format is raised only while every node answers, and no case before may have needed it.
         await using database = await cluster.connect("format");
         await database.collection("things").setSchema({});
+        await database.collection("things").createIndex({ v: "vector" }, { dimensions: 1 });
         await cluster.killLeader();
       }
       return { database: `store-${++stores}`, open: (database) => cluster.connect(database) };

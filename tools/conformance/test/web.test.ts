@@ -18,7 +18,9 @@ import { INPUT_CASES } from "../src/cases/input-cases.ts";
 import { KEY_CASES } from "../src/cases/key-cases.ts";
 import { PLAN_CASES } from "../src/cases/plan-cases.ts";
 import { SCHEMA_CASES } from "../src/cases/schema-cases.ts";
+import { SEARCH_CASES } from "../src/cases/search-cases.ts";
 import { TRANSACTION_CASES } from "../src/cases/transaction-cases.ts";
+import { VECTOR_CASES } from "../src/cases/vector-cases.ts";
 import { ServerCluster } from "../src/server-cluster.ts";
 import { ServerProcess } from "../src/server-process.ts";
 import { testSubject } from "./test-subject.ts";
@@ -74,7 +76,7 @@ describe("conformance", () => {
   testSubject({
     cases: [
       ...[KEY_CASES, SCHEMA_CASES, CATALOG_CASES, PLAN_CASES, AGGREGATE_CASES].flat(),
-      ...[INPUT_CASES, TRANSACTION_CASES, CHANGE_CASES].flat(),
+      ...[INPUT_CASES, TRANSACTION_CASES, CHANGE_CASES, SEARCH_CASES, VECTOR_CASES].flat(),
       ...ALL_CASES.filter(({ name }) => singles.test(name)),
     ],
     offers: ["reopen", "connect"],

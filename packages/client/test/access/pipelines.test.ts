@@ -47,6 +47,33 @@ test("a pipeline needs the right for each collection, also while its cursor is o
     expect([await codeOf(reading()), seen]).toEqual(["FORBIDDEN", 500]);
   }));
 
+test("a role that reads one collection searches it, and no other through a sub-pipeline", () =>
+  withAccess({}, async (world) => {
+    for (const name of ["staff", "pay"]) {
+      await world.root.collection(name).createIndex({ name: "search" });
+      await world.root.collection(name).insert({ name: "Ann" });
+    }
+    await world.users.setRole("r", [{ access: "read", collection: "staff" }]);
+    const ann = await world.user("ann", "r");
+    const [staff, pay] = [ann.collection("staff"), ann.collection("pay")];
+    const pipeline = [{ $search: { searchBox: { query: "ann" } } }];
+    const hidden = [...pipeline, { $unionWith: "pay" }];
+
+    const codes = await Promise.all(
+      [
+        staff.search("ann"),
+        staff.aggregate(pipeline).toArray(),
+        pay.search("ann"),
+        pay.complete("an"),
+        staff.aggregate([{ $lookup: { from: "pay", pipeline, as: "pay" } }]).toArray(),
+        staff.aggregate([{ $unionWith: { coll: "pay", pipeline } }]).toArray(),
+        staff.aggregate([{ $rankFusion: { input: { pipelines: { hidden } } } }]).toArray(),
+      ].map(codeOf),
+    );
+
+    expect(codes.join(" ")).toBe("ok ok FORBIDDEN FORBIDDEN FORBIDDEN FORBIDDEN QUERY_BAD_OPERAND");
+  }));
+
 test("the program's own check is asked about each collection of a pipeline", async () => {
   const asked: string[] = [];
   const authorize = ({ access, collection, request }: AccessRequest): boolean => {

@@ -158,6 +158,18 @@ export async function withZod(db: Database, user: User): Promise<void> {
   >();
   typeOf(await users.distinct("tags")).is<string[]>();
 
+  const found = await users.search("ada", { projection: ["name"], facets: ["role"], total: true });
+  typeOf(found.hits[0]!.document).is<{ _id: string; name: string }>();
+  typeOf(found.facets.role[0]!.value).is<"admin" | "guest">();
+  typeOf(found.total).is<number>();
+  typeOf((await users.search({ vector: [1], facets: { tags: {} } })).total).is<undefined>();
+  // @ts-expect-error -- no such path
+  await users.search("ada", { filter: { nmae: "a" } });
+  // @ts-expect-error -- no such path
+  await users.search({ text: "ada", facets: ["nmae"] });
+  // @ts-expect-error -- no such path
+  await users.complete("ad", { fields: ["nmae"] });
+
   await db.transaction(async (tx) => {
     // @ts-expect-error -- no such path
     await tx.collection("users", { schema: User }).count({ nmae: "a" });

@@ -203,14 +203,14 @@ async function inputsOf(
       const problem = "a fusion cannot be the input of another; list its pipelines here";
       throw errorAt("QUERY_BAD_OPERAND", nested.at, problem, given.codes.nested);
     }
-    const within = call.inner();
-    const found = await within.compile(stages, within, source!.collection);
     const changing = stages.find((stage) => !SELECTING.includes(stage.name));
     if (changing !== undefined) {
-      const problem = `an input may only select and order documents; move ${changing.name} behind ${call.name}`;
+      const problem = `an input takes only ${SELECTING.join(", ")}; move other stages behind ${call.name}`;
       throw errorAt("QUERY_BAD_OPERAND", changing.at, problem, given.codes.changing);
     }
     check(stages, at);
+    const within = call.inner();
+    const found = await within.compile(stages, within, source!.collection);
     inputs.push({ name, weight: weights.get(name) ?? 1, stages, within, found });
   }
   return inputs;
@@ -491,11 +491,16 @@ function combining(call: StageCall, inputs: readonly Input[], given: DocumentVal
 function scoreDetailsOf(input: Input, place: Place | undefined, value: number): DocumentValue {
   return {
     inputPipelineName: input.name,
-    inputPipelineRawScore: asDouble(Math.max(0, place?.value ?? 0)),
+    inputPipelineRawScore: positiveOrZero(place?.value ?? 0),
     weight: asDouble(input.weight),
-    value: asDouble(value),
+    value: positiveOrZero(value),
     ...(place && { details: detailsOf(place.meta) ?? [] }),
   };
+}
+
+/** MongoDB's zero is an int here. */
+function positiveOrZero(score: number): DocumentValue {
+  return score > 0 ? asDouble(score) : 0;
 }
 
 // Options
