@@ -39,8 +39,8 @@ export const IS_FOLDED_AWAY = 0x80;
 /** The table holds the planes up to that of the last ideographs. */
 const TABLE_POINTS = 0x4_0000;
 
-/** The properties of the code points below 0x40000, for loops that cannot afford a call. */
-export const propertyTable: () => Uint8Array = once(() => {
+/** The properties of the code points below `TABLE_POINTS`. */
+const propertyTable = once(() => {
   const table = new Uint8Array(TABLE_POINTS);
   let from = 0;
   for (const [length, value] of pairsOf(PROPERTY_RUNS)) table.fill(value, from, (from += length));
