@@ -108,7 +108,7 @@ export function cut(term: string): string {
 }
 
 /** A span in NFC, cut to the length of a term. A decomposed character takes up to four times the room of the composed one. */
-export function wordAt(text: string, start: number, end: number): string {
+function wordAt(text: string, start: number, end: number): string {
   return cut(composed(text.slice(start, Math.min(end, start + 4 * TERM_CHARACTERS_MAX + 4))));
 }
 

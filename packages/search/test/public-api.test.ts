@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+import * as api from "../src/index.ts";
+
+test("the package exports these names", () => {
+  expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
+    [
+      "ANALYZERS_VERSION",
+      "InvertedIndex",
+      "LANGUAGES",
+      "PageCache",
+      "PendingDocuments",
+      "TERM_CHARACTERS_MAX",
+      "analyzerOf",
+      "anyOf",
+      "autocompleteAnalyzers",
+      "highlight",
+      "highlightInSlices",
+      "matches",
+      "parseLuceneSyntax",
+      "parseSearchBox",
+      "phraseQuery",
+      "queryOf",
+      "stemOf",
+      "stopWordsOf",
+      "tokensOf",
+      "weighted",
+      "wildcardQuery",
+      "wordsQuery",
+    ]
+  `);
+});
