@@ -57,17 +57,12 @@ const KINDS: Readonly<Record<string, (words: readonly string[], other: string) =
   boolean: ([a, b, c], other) => `(${a} OR ${other}) AND (${b} OR ${c}^2) AND NOT title:${c}`,
 };
 
-/** In a field with stems, KVS looks for these among the whole words too, and so finds more than Lucene. */
-const PATTERNS = new Set(["prefixes", "wildcards", "fuzzy terms"]);
-
 test.each(["english", "standard"])(
   "with lucene.%s, at least 95 in 100 queries of each kind have Lucene's top ten in WordNet",
   async (analyzer) => {
     const texts = readWordNet();
     const random = createRandom(1);
-    const kinds = Object.entries(KINDS).filter(
-      ([kind]) => analyzer === "standard" || !PATTERNS.has(kind),
-    );
+    const kinds = Object.entries(KINDS);
     const queries = kinds.flatMap(([, make]) =>
       Array.from({ length: QUERIES_OF_A_KIND }, () =>
         make(wordsOf(texts, random), wordsOf(texts, random)[0]!),

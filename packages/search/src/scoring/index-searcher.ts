@@ -169,7 +169,7 @@ export class IndexSearcher implements Searcher {
     return info.id === PENDING_SEGMENT ? this.#state.nextNumber + number : number;
   }
 
-  async count(query: Query, limit = Infinity): Promise<number> {
+  async count(query: Query, limit: number = Infinity): Promise<number> {
     if (query.type === "all") return Math.min(this.documentCount, limit);
     const plan = await this.#planner.plan(query, false);
     let count = 0;

@@ -100,12 +100,10 @@ class Builder {
       case "fuzzy": {
         const { maxEdits } = clause;
         const term = analyzer.normalize(clause.text);
-        return inBothFields(field, (each) => ({ type: "fuzzy", field: each, term, maxEdits }));
+        return weighted({ type: "fuzzy", field: name, term, maxEdits }, weight);
       }
       case "wildcard":
-        return inBothFields(field, (each) =>
-          wildcardQuery({ name: each, analyzer }, clause.pattern),
-        );
+        return wildcardQuery(field, clause.pattern);
       case "regexp":
         return weighted(this.#scope.regexpQuery?.(name, clause.pattern) ?? NONE, weight);
       case "range":
@@ -180,7 +178,7 @@ class Builder {
 
 const NONE: Query = { type: "none" };
 
-/** Looks for a pattern among the stems of a field and among its whole words. */
+/** Looks among the stems of a field and among its whole words. The patterns of Lucene's syntax do not, so that they rank as in Lucene. */
 function inBothFields(field: TextField, make: (name: string) => Query): Query {
   const { name, unstemmed, weight } = field;
   if (unstemmed === undefined) return weighted(make(name), weight);
