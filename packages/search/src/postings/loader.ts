@@ -74,6 +74,11 @@ export class Loader {
     if ((this.#units += units) >= UNITS_PER_LOOK) this.#look();
   }
 
+  /** Counts work at a place where the attempt cannot be interrupted. */
+  charge(units: number): void {
+    this.#units += units;
+  }
+
   #look(): void {
     this.#units = 0;
     if (this.#awaited.size > this.#awaitedMax) {

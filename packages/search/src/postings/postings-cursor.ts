@@ -201,6 +201,7 @@ export class PostingsCursor extends ManyFields {
       );
       reader.reset(bytes, 0);
       this.#positionsPassed = 0;
+      this.#loader.charge(bytes.length);
     }
     const first = this.#positionsBefore - this.frequency;
     for (; this.#positionsPassed < first; this.#positionsPassed++) reader.next();

@@ -26,7 +26,7 @@ export function normOf(length: number): number {
 /** The least length that has this norm. */
 function lengthOfNorm(norm: number): number {
   const code = norm - EXACT_LENGTHS;
-  return code < 8 ? norm : EXACT_LENGTHS + ((code & 7) | 8) * 2 ** ((code >> 3) - 1);
+  return code < 8 ? norm : EXACT_LENGTHS + (((code & 7) | 8) << ((code >> 3) - 1));
 }
 
 /** What the scores of all terms of a field have in common. */

@@ -38,15 +38,16 @@ function matchesField(query: Extract<Query, { field: string }>, field: AnalyzedF
 }
 
 function matchesPhrase(query: PhraseQuery, { terms, positions }: AnalyzedField): boolean {
-  if (query.terms.length === 0 || !query.terms.every((term) => terms.includes(term))) return false;
-  if (query.terms.length === 1) return true;
+  if (query.terms.length < 2) return terms.includes(query.terms[0]!);
   if (positions === undefined) return false;
+  const found = new Map(query.terms.map((term) => [term, [] as number[]]));
+  for (const [at, term] of terms.entries()) found.get(term)?.push(positions[at]!);
+  const lists = query.terms.map((term) => found.get(term)!);
+  if (lists.some((list) => list.length === 0)) return false;
   const counter = new PhraseCounter(query);
-  for (const [index, wanted] of query.terms.entries()) {
-    for (let at = terms.indexOf(wanted); at >= 0; at = terms.indexOf(wanted, at + 1)) {
-      counter.places[index]!.add(positions[at]!);
-    }
-  }
+  // A search is refused because of such a document, so the document matters to it.
+  if (lists.reduce((sum, list) => sum + list.length, 0) > counter.positionsMax) return true;
+  for (const [at, list] of lists.entries()) for (const position of list) counter.places[at]!.add(position);
   return counter.count() > 0;
 }
 

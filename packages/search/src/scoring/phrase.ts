@@ -1,8 +1,13 @@
+import { indexError } from "../postings/index-error.ts";
 import { END } from "../postings/ordinal-set.ts";
 import type { PostingsCursor } from "../postings/postings-cursor.ts";
 import type { Bm25 } from "./bm25.ts";
 import type { PhraseQuery } from "./query.ts";
 import { NO_FLOOR, type Scorer } from "./scorers.ts";
+
+/** A phrase is counted in one document without a pause. So many positions, or steps of a sloppy phrase, take about 0.1 s. */
+const POSITIONS_MAX = 1 << 23;
+const SLOPPY_STEPS_MAX = 1 << 25;
 
 /** Scores a phrase as one term, whose frequency is how often the phrase occurs. It reads positions only where all terms are. */
 export class PhraseScorer implements Scorer {
@@ -49,10 +54,14 @@ export class PhraseScorer implements Scorer {
     const terms = this.#terms;
     const counter = this.#counter;
     const { norm } = terms[0]!;
-    let most = counter.isExact ? END : 0;
-    for (const { frequency } of terms)
-      most = counter.isExact ? Math.min(most, frequency) : most + frequency;
-    if (norm === 0 || this.#bm25.of(most, norm) <= this.#floor) return false;
+    let least = END;
+    let sum = 0;
+    for (const { frequency } of terms) {
+      least = Math.min(least, frequency);
+      sum += frequency;
+    }
+    if (norm === 0 || this.#bm25.of(counter.isExact ? least : sum, norm) <= this.#floor) return false;
+    if (sum > counter.positionsMax) throw tooManyPositions(counter.positionsMax);
     for (let at = 0; at < terms.length; at++) {
       const reader = terms[at]!.positions();
       const place = counter.places[at]!.clear();
@@ -88,6 +97,11 @@ export class PhraseScorer implements Scorer {
   demand(floor: number): void {
     this.#floor = floor;
   }
+}
+
+function tooManyPositions(limit: number): Error {
+  const message = `the words of a phrase occur more than ${limit} times in one document; search for a shorter phrase, or without slop`;
+  return indexError("SEARCH_TOO_MANY_TERMS", message, { limit });
 }
 
 /** A term of a phrase, with its positions in one document. */
@@ -131,6 +145,8 @@ class Place {
 export class PhraseCounter {
   readonly places: readonly Place[];
   readonly isExact: boolean;
+  /** The most positions that all places may get together. */
+  readonly positionsMax: number;
   readonly #slop: number;
   /** The greatest `start` of all places. */
   #end = 0;
@@ -139,6 +155,7 @@ export class PhraseCounter {
     this.places = terms.map((_, at) => new Place(positions?.[at] ?? at));
     this.isExact = slop === 0;
     this.#slop = slop;
+    this.positionsMax = Math.min(POSITIONS_MAX, this.isExact ? Infinity : Math.floor(SLOPPY_STEPS_MAX / terms.length));
     if (this.isExact) return;
     for (const [at, place] of this.places.entries()) {
       const isTwin = (other: Place, index: number): boolean =>

@@ -168,6 +168,15 @@ describe("a sloppy phrase", () => {
     expect(matches(phrase("a b a", 9), text("a b"))).toBe(false);
   });
 
+  test("is refused if counting it in one document would hold up all other work", async () => {
+    const repeated = (count: number): string => "a ".repeat(count).trim();
+
+    await expect(scoresOf([repeated(100)], phrase(repeated(1000), 1))).rejects.toThrow(
+      "SEARCH_TOO_MANY_TERMS: the words of a phrase occur more than 33554 times in one document",
+    );
+    expect((await scoresOf([repeated(100)], phrase(repeated(100), 1))).size).toBe(1);
+  });
+
   test("counts 1 / (1 + distance) for each occurrence", async () => {
     const all = ["a b x x x x x x", "a x b x x x x x", "a x b x x a x b"];
 
