@@ -1,7 +1,8 @@
-import type { MemberNames, Turns } from "@kvs/codec";
+import { type MemberNames, SHORT_DOCUMENT_BYTES, type Turns } from "@kvs/codec";
 import type { Entry, Mutation } from "@kvs/txn";
-import { keyOfRow, rowKey, rowRange } from "../../rows/rows.ts";
+import { keyOfRow, rowKey, rowRange, storedDocument } from "../../rows/rows.ts";
 import { behindKey } from "../../plans/range-reader.ts";
+import { indexedMembers } from "../indexed-members.ts";
 import type { PackedIndex } from "./packed-view.ts";
 import type { CheckResult, HeldDocument, PackedDocument, PackedRows } from "./packing.ts";
 import {
@@ -18,6 +19,12 @@ import {
   pendingRange,
   stateKey,
 } from "./pending-rows.ts";
+
+/** So many small documents are read between two looks at the clock. */
+const SLICE_DOCUMENTS = 32;
+const SMALL_BYTES = 2048;
+
+type SizedDocument = PackedDocument & { readonly bytes: number };
 
 /** Documents for `Packing.pack`, and what is committed with its writes. */
 export interface Slice {
@@ -52,9 +59,26 @@ export class PackedSnapshot {
     return packedRows(this.#rows, space, generationOf(await this.#rows.read(stateKey(space))));
   }
 
-  async documentOf(idKey: Uint8Array): Promise<PackedDocument & { readonly bytes: number }> {
+  /** Answers at once for a short document whose page is cached: promises would cost the packer more than the read. */
+  documentOf(idKey: Uint8Array): SizedDocument | Promise<SizedDocument> {
     const key = rowKey(this.#space, idKey);
-    const row = await this.#rows.read(key);
+    const row = this.#rows.read(key);
+    if (row === undefined || row instanceof Promise || row.value.length > SHORT_DOCUMENT_BYTES)
+      return this.#documentInTurns(idKey, key, row);
+    const stored = storedDocument(key, row.value);
+    const members = indexedMembers(stored, this.#names);
+    const bytes = row.value.length;
+    return this.#index.partial?.matches(members) === false
+      ? { idKey, members: undefined, stored: undefined, bytes }
+      : { idKey, members, stored, bytes };
+  }
+
+  async #documentInTurns(
+    idKey: Uint8Array,
+    key: Uint8Array,
+    reading: ReturnType<ReadRows["read"]>,
+  ): Promise<SizedDocument> {
+    const row = await reading;
     const held = row && (await this.#held({ key, value: row.value }));
     const bytes = row?.value.length ?? 0;
     return { idKey, members: held?.members, stored: held?.stored, bytes };
@@ -74,10 +98,11 @@ export class PackedSnapshot {
       for (; count < idKeys.length && hasRoom(); count++) {
         const name = nameOfKey(idKeys[count]!);
         if (documents.has(name)) continue;
-        const document = await this.documentOf(idKeys[count]!);
+        const reading = this.documentOf(idKeys[count]!);
+        const document = reading instanceof Promise ? await reading : reading;
         documents.set(name, document);
         bytes += document.bytes;
-        await this.#turns.wait();
+        if (count % SLICE_DOCUMENTS === 0 || document.bytes > SMALL_BYTES) await this.#turns.wait();
       }
       const others = idKeys.slice(count);
       mutations.push(

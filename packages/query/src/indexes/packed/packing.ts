@@ -41,6 +41,8 @@ export interface Packing<Derived = unknown> {
    * @throws {KvsError} `INDEX_BAD_DOCUMENT`: `refused` of index-keys.ts names the document.
    */
   validate?(members: AnyDocument, stored: StoredDocument): void;
+  /** True if `validate` accepts every document of up to `SHORT_DOCUMENT_BYTES`. A write then does not decode those. */
+  readonly acceptsShort?: boolean;
 
   /** Its result is cached and shared by queries, which must not change it. `undefined`: the index holds nothing of it. */
   derive(

@@ -152,11 +152,13 @@ function readNumber(bytes: Uint8Array, from: number, to: number): number {
   return number;
 }
 
-export function encodeIdKeys(idKeys: readonly Uint8Array[]): Uint8Array {
+/** @param from Where the id begins in each key. A view of each would cost more than all the rest. */
+export function encodeIdKeys(keys: readonly Uint8Array[], from = 0): Uint8Array {
   const writer = new ByteWriter({ initialBytes: 64 });
-  for (const idKey of idKeys) {
-    writer.varint(idKey.length);
-    writer.bytes(idKey);
+  for (const key of keys) {
+    writer.varint(key.length - from);
+    const start = writer.claim(key.length - from) - from;
+    for (let at = from; at < key.length; at++) writer.buffer[start + at] = key[at]!;
   }
   return writer.toBytes();
 }

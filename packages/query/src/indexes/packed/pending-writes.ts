@@ -1,7 +1,7 @@
 import { type AnyDocument, type MemberNames, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
 import type { Mutation, SecondaryWrites } from "@kvs/txn";
 import type { RowAccess } from "../../rows/row-access.ts";
-import { keyOfRow, storedDocument } from "../../rows/rows.ts";
+import { SPACE_BYTES, storedDocument } from "../../rows/rows.ts";
 import type { DocumentChange } from "../../rows/write-parts.ts";
 import {
   haveSameMembers,
@@ -43,7 +43,7 @@ export class PendingWrites implements SecondaryWrites {
   async list(index: PackedIndex, changes: readonly DocumentChange[]): Promise<void> {
     const { budget } = this.#rows;
     const [compared, decoded] = [namesOf([index]), decodedNames(index)];
-    let idKeys: Uint8Array[] = [];
+    let rowKeys: Uint8Array[] = [];
     let bytes = 0;
     let hasPuts = false;
     for (const [at, change] of changes.entries()) {
@@ -55,12 +55,12 @@ export class PendingWrites implements SecondaryWrites {
         bytes += change.value.length;
         hasPuts = true;
       }
-      if (idKeys.push(keyOfRow(change.key)) < ROW_IDS_MAX && bytes < index.packed.slice.bytes)
+      if (rowKeys.push(change.key) < ROW_IDS_MAX && bytes < index.packed.slice.bytes)
         continue;
-      this.#addRow(index, idKeys, bytes);
-      [idKeys, bytes] = [[], 0];
+      this.#addRow(index, rowKeys, bytes);
+      [rowKeys, bytes] = [[], 0];
     }
-    this.#addRow(index, idKeys, bytes);
+    this.#addRow(index, rowKeys, bytes);
     if (hasPuts) await this.#backlogs.of(index.space)?.untilRoom();
   }
 
@@ -84,7 +84,7 @@ export class PendingWrites implements SecondaryWrites {
     names: MemberNames | "all",
   ): Promise<void> | undefined {
     const isShort = value.length <= SHORT_DOCUMENT_BYTES;
-    if (isShort && packed.validate === undefined) return undefined;
+    if (isShort && (packed.validate === undefined || packed.acceptsShort === true)) return undefined;
     const stored = storedDocument(key, value);
     const validate = (members: AnyDocument): void => {
       if (partial?.matches(members) !== false) packed.validate?.(members, stored);
@@ -96,10 +96,10 @@ export class PendingWrites implements SecondaryWrites {
     return undefined;
   }
 
-  #addRow({ space }: PackedIndex, idKeys: readonly Uint8Array[], bytes: number): void {
-    if (idKeys.length === 0) return;
-    const key = this.#backlogs.newKey(space, { documents: idKeys.length, bytes });
+  #addRow({ space }: PackedIndex, rowKeys: readonly Uint8Array[], bytes: number): void {
+    if (rowKeys.length === 0) return;
+    const key = this.#backlogs.newKey(space, { documents: rowKeys.length, bytes });
     this.keys.push(key);
-    this.#mutations.push({ type: "put", key, value: encodeIdKeys(idKeys) });
+    this.#mutations.push({ type: "put", key, value: encodeIdKeys(rowKeys, SPACE_BYTES) });
   }
 }

@@ -68,9 +68,11 @@ function packingOf(
   mappings: Mappings,
   inverted: SearchIndex["inverted"],
 ): Packing<AnalyzedDocument> {
-  const { root, costMax } = mappings;
+  const { root, costMax, isDynamic } = mappings;
   return {
     slice: { documents: SLICE.documents, bytes: Math.ceil(SLICE.bytes / costMax) },
+    // The definition has then named every path, and a short document has too few characters to reach their limit.
+    acceptsShort: !isDynamic && costMax === 1,
     validate(members) {
       const { problem } = new DocumentValues(root, members);
       if (problem !== undefined) throw refused(layout, members, problem, 2);
