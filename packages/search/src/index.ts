@@ -22,6 +22,7 @@ export type {
   AnalyzedDocument,
   AnalyzedField,
   DocumentChange,
+  DocumentChanges,
 } from "./postings/analyzed-document.ts";
 export type { IndexRow, IndexRows, IndexWrite } from "./postings/index-rows.ts";
 export type {

@@ -32,3 +32,9 @@ export function lengthOf({ positions }: AnalyzedField): number {
   }
   return length;
 }
+
+/**
+ * Changes in which no id comes twice. A generator may analyze each document as it is asked for it, so that they are not all in
+ * memory at once. It yields `undefined` where long work may pause.
+ */
+export type DocumentChanges = Iterable<DocumentChange | undefined>;

@@ -9,7 +9,7 @@
 import { ByteWriter, crc32 } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { normOf } from "../scoring/bm25.ts";
-import { type AnalyzedDocument, type DocumentChange, lengthOf } from "./analyzed-document.ts";
+import { type AnalyzedDocument, type DocumentChanges, lengthOf } from "./analyzed-document.ts";
 import { DocumentRecord, writeRecordFields } from "./document-record.ts";
 import { damagedIndex } from "./index-error.ts";
 import { IndexState, type SegmentView, findIds } from "./index-state.ts";
@@ -27,9 +27,7 @@ import { encodeText, fieldKey, idKey, termKeys } from "./term-key.ts";
 
 export interface ExpectedDocuments {
   /** What the index must hold, some at a time. */
-  readonly documents:
-    | AsyncIterable<readonly DocumentChange[]>
-    | Iterable<readonly DocumentChange[]>;
+  readonly documents: AsyncIterable<DocumentChanges> | Iterable<DocumentChanges>;
   /** The index may hold anything for such an id. */
   isPending(id: Uint8Array): boolean;
 }
@@ -129,14 +127,19 @@ function hashPosting(hash: number, postings: PostingsCursor): number {
 async function compareDocuments(
   loader: Loader,
   segments: readonly CheckedSegment[],
-  changes: readonly DocumentChange[],
+  changes: DocumentChanges,
 ): Promise<IndexProblem | undefined> {
   const wanted: { key: string; id: Uint8Array; fingerprint: number; found: number[] }[] = [];
-  for (const { id, document } of changes) {
-    if (document === undefined) continue;
-    const key = idKey(id);
-    wanted.push({ key, id, fingerprint: fingerprintOf(key, document), found: [] });
+  for (const change of changes) {
     await loader.turns.wait();
+    if (change?.document === undefined) continue;
+    const key = idKey(change.id);
+    wanted.push({
+      key,
+      id: change.id,
+      fingerprint: fingerprintOf(key, change.document),
+      found: [],
+    });
   }
   wanted.sort((left, right) => (left.key < right.key ? -1 : 1));
   const keys = wanted.map(({ key }) => key);

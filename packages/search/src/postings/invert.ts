@@ -12,7 +12,7 @@ import { TermTable } from "../term-table.ts";
 import {
   type AnalyzedDocument,
   type AnalyzedField,
-  type DocumentChange,
+  type DocumentChanges,
   lengthOf,
 } from "./analyzed-document.ts";
 import { termCountOf, writeRecordFields } from "./document-record.ts";
@@ -59,21 +59,16 @@ export class Inverter {
   }
 
   /**
-   * Writes the documents in the order given. No id may come twice.
+   * Writes the documents in the order given.
    *
    * @returns The keys of all ids in ascending order, also of those without a document.
    */
   async write(
-    changes: readonly DocumentChange[],
+    changes: DocumentChanges,
     firstNumber: number,
     statistics: StatisticsChange,
   ): Promise<string[]> {
-    assert(
-      changes.length <= DOCUMENTS_MAX,
-      "the documents of one call are few enough for one segment",
-    );
-    this.#listed = new Int32Array(3 * occurrencesOf(changes));
-    await this.#list(changes, firstNumber);
+    const idCount = await this.#list(changes, firstNumber);
     for (const [name, { documentCount, termCount }] of this.#fields)
       statistics.add(encodeText(name), documentCount, termCount);
 
@@ -91,15 +86,27 @@ export class Inverter {
 
     for (let next = 0; next < entries.length; await this.#turns.wait())
       next = this.#writeSome(entries, occurrences, next);
-    assert(this.#ids.length === changes.length, "no id is changed twice in one call");
+    assert(this.#ids.length === idCount, "no id is changed twice in one call");
     return this.#ids;
   }
 
-  async #list(changes: readonly DocumentChange[], firstNumber: number): Promise<void> {
+  /** @returns The number of ids. */
+  async #list(changes: DocumentChanges, firstNumber: number): Promise<number> {
     let due = OCCURRENCES_PER_LOOK;
-    for (const { id, document } of changes) {
+    let idCount = 0;
+    for (const change of changes) {
+      if (change === undefined) {
+        await this.#turns.wait();
+        continue;
+      }
+      const { id, document } = change;
+      assert(
+        ++idCount <= DOCUMENTS_MAX,
+        "the documents of one call are few enough for one segment",
+      );
       const entry = this.#table.entryOfBytes(IDS, id);
       if (document === undefined) continue;
+      this.#makeRoom(document);
       this.#addRecord(firstNumber + this.#size, id, document);
       this.#add(entry, this.#size << 8, 0);
       for (const field of document.fields) {
@@ -114,6 +121,16 @@ export class Inverter {
       }
       this.#size++;
     }
+    return idCount;
+  }
+
+  #makeRoom({ fields }: AnalyzedDocument): void {
+    let count = this.#count + 1;
+    for (const { terms } of fields) count += 1 + terms.length;
+    if (3 * count <= this.#listed.length) return;
+    const grown = new Int32Array(Math.max(3 * count, 2 * this.#listed.length));
+    grown.set(this.#listed);
+    this.#listed = grown;
   }
 
   #addRecord(number: number, id: Uint8Array, document: AnalyzedDocument): void {
@@ -211,14 +228,6 @@ export class Inverter {
       writer.addPosting(code >> 8, norm === 0 ? 1 : frequency, norm);
     }
   }
-}
-
-function occurrencesOf(changes: readonly DocumentChange[]): number {
-  let count = changes.length;
-  for (const { document } of changes) {
-    if (document !== undefined) for (const { terms } of document.fields) count += 1 + terms.length;
-  }
-  return count;
 }
 
 function countsToStarts(words: Int32Array, entries: Int32Array): void {

@@ -15,7 +15,7 @@
 import type { Turns } from "@kvs/codec";
 import { IndexSearcher } from "../scoring/index-searcher.ts";
 import type { Searcher } from "../scoring/searcher.ts";
-import type { DocumentChange } from "./analyzed-document.ts";
+import type { DocumentChanges } from "./analyzed-document.ts";
 import { type CheckReport, type ExpectedDocuments, checkIndex } from "./check.ts";
 import type { IndexRows, IndexWrite } from "./index-rows.ts";
 import { IndexState, addDeletedWrites } from "./index-state.ts";
@@ -57,11 +57,11 @@ export class InvertedIndex {
   /**
    * Replaces whatever the index holds for some ids. The writes take about as many bytes as the texts. Call `maintain` afterwards.
    *
-   * @param changes No id comes twice. Their documents are numbered in this order.
+   * @param changes Their documents are numbered in this order.
    */
   async replace(
     rows: IndexRows,
-    changes: readonly DocumentChange[],
+    changes: DocumentChanges,
     turns: Turns,
     options: WriteOptions = this.#options,
   ): Promise<IndexWrite[]> {
@@ -73,7 +73,7 @@ export class InvertedIndex {
     const writer = new SegmentWriter(limits);
     const statistics = new StatisticsChange();
     const ids = await new Inverter(turns, writer).write(changes, manifest.nextNumber, statistics);
-    manifest.nextNumber += changes.filter(({ document }) => document !== undefined).length;
+    manifest.nextNumber += writer.size;
     const added = writer.finish(manifest.nextSegment, manifest.nextNumber);
     const writes = added.size > 0 ? writer.writes(manifest.nextSegment++) : [];
 

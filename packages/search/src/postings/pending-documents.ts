@@ -1,5 +1,5 @@
 import type { Turns } from "@kvs/codec";
-import type { DocumentChange } from "./analyzed-document.ts";
+import type { DocumentChanges } from "./analyzed-document.ts";
 import type { IndexState, SegmentView } from "./index-state.ts";
 import { Inverter } from "./invert.ts";
 import { limitsOf } from "./limits.ts";
@@ -35,8 +35,7 @@ export class PendingDocuments {
     this.#added = added;
   }
 
-  /** @param changes No id comes twice. */
-  static async of(changes: readonly DocumentChange[], turns: Turns): Promise<PendingDocuments> {
+  static async of(changes: DocumentChanges, turns: Turns): Promise<PendingDocuments> {
     const writer = new SegmentWriter(limitsOf({}));
     const added = new StatisticsChange();
     const ids = await new Inverter(turns, writer).write(changes, 0, added);

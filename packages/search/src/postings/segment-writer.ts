@@ -68,6 +68,11 @@ export class SegmentWriter extends ManyFields {
     this.#value = new Uint8Array(VALUE_HEAD_BYTES_MAX + limits.inlineBytes);
   }
 
+  /** The documents so far. */
+  get size(): number {
+    return this.#size;
+  }
+
   /** Adds the record of the next ordinal. */
   addDocument(record: Uint8Array, length: number = record.length): void {
     this.#addOffset();

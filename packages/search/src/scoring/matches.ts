@@ -47,7 +47,8 @@ function matchesPhrase(query: PhraseQuery, { terms, positions }: AnalyzedField):
   const counter = new PhraseCounter(query);
   // A search is refused because of such a document, so the document matters to it.
   if (lists.reduce((sum, list) => sum + list.length, 0) > counter.positionsMax) return true;
-  for (const [at, list] of lists.entries()) for (const position of list) counter.places[at]!.add(position);
+  for (const [at, list] of lists.entries())
+    for (const position of list) counter.places[at]!.add(position);
   return counter.count() > 0;
 }
 

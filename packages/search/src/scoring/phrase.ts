@@ -60,7 +60,8 @@ export class PhraseScorer implements Scorer {
       least = Math.min(least, frequency);
       sum += frequency;
     }
-    if (norm === 0 || this.#bm25.of(counter.isExact ? least : sum, norm) <= this.#floor) return false;
+    if (norm === 0 || this.#bm25.of(counter.isExact ? least : sum, norm) <= this.#floor)
+      return false;
     if (sum > counter.positionsMax) throw tooManyPositions(counter.positionsMax);
     for (let at = 0; at < terms.length; at++) {
       const reader = terms[at]!.positions();
@@ -155,7 +156,10 @@ export class PhraseCounter {
     this.places = terms.map((_, at) => new Place(positions?.[at] ?? at));
     this.isExact = slop === 0;
     this.#slop = slop;
-    this.positionsMax = Math.min(POSITIONS_MAX, this.isExact ? Infinity : Math.floor(SLOPPY_STEPS_MAX / terms.length));
+    this.positionsMax = Math.min(
+      POSITIONS_MAX,
+      this.isExact ? Infinity : Math.floor(SLOPPY_STEPS_MAX / terms.length),
+    );
     if (this.isExact) return;
     for (const [at, place] of this.places.entries()) {
       const isTwin = (other: Place, index: number): boolean =>

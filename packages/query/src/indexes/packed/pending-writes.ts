@@ -55,8 +55,7 @@ export class PendingWrites implements SecondaryWrites {
         bytes += change.value.length;
         hasPuts = true;
       }
-      if (rowKeys.push(change.key) < ROW_IDS_MAX && bytes < index.packed.slice.bytes)
-        continue;
+      if (rowKeys.push(change.key) < ROW_IDS_MAX && bytes < index.packed.slice.bytes) continue;
       this.#addRow(index, rowKeys, bytes);
       [rowKeys, bytes] = [[], 0];
     }
@@ -84,7 +83,8 @@ export class PendingWrites implements SecondaryWrites {
     names: MemberNames | "all",
   ): Promise<void> | undefined {
     const isShort = value.length <= SHORT_DOCUMENT_BYTES;
-    if (isShort && (packed.validate === undefined || packed.acceptsShort === true)) return undefined;
+    if (isShort && (packed.validate === undefined || packed.acceptsShort === true))
+      return undefined;
     const stored = storedDocument(key, value);
     const validate = (members: AnyDocument): void => {
       if (partial?.matches(members) !== false) packed.validate?.(members, stored);

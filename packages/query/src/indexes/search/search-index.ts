@@ -3,6 +3,7 @@ import { type DocumentValue, type Turns, compareBytes, decodeValueKey } from "@k
 import {
   type AnalyzedDocument,
   type DocumentChange,
+  type DocumentChanges,
   InvertedIndex,
   PageCache,
   PendingDocuments,
@@ -80,34 +81,35 @@ function packingOf(
     derive: ({ members }, turns) => inTurns(analyze(new DocumentValues(root, members)), turns),
     sizeOf: ({ fields }) =>
       fields.reduce((bytes, { terms }) => bytes + FIELD_BYTES + terms.length * TERM_BYTES, 0),
-    async pack(context, documents) {
-      const { rows, turns } = context;
-      const changes = await inTurns(changesOf(mappings, documents), turns);
-      return inverted(context).replace(rows, changes, turns, context);
-    },
+    pack: (context, documents) =>
+      inverted(context).replace(
+        context.rows,
+        changesOf(mappings, documents),
+        context.turns,
+        context,
+      ),
     maintain: (context) => inverted(context).maintain(context.rows, context.turns, context),
     check: (context) => check(mappings, context),
   };
 }
 
-/** Yields after about every few thousand characters. */
+/** Analyzes each document when it is asked for it, and yields `undefined` after about every few thousand characters. */
 function* changesOf(
   { root }: Mappings,
   documents: readonly PackedDocument[],
-): Generator<undefined, DocumentChange[], undefined> {
-  const changes: DocumentChange[] = [];
+): Generator<DocumentChange | undefined, void, undefined> {
+  let count = 0;
   for (const { idKey, members } of documents) {
     const values = members && new DocumentValues(root, members);
-    changes.push({ id: idKey, document: values && (yield* analyze(values)) });
-    if (changes.length % 16 === 0 || (values?.characters ?? 0) > 512) yield;
+    yield { id: idKey, document: values && (yield* analyze(values)) };
+    if (++count % 16 === 0 || (values?.characters ?? 0) > 512) yield;
   }
-  return changes;
 }
 
 async function check(mappings: Mappings, context: CheckContext): Promise<CheckResult> {
   const { rows, turns } = context;
-  async function* documents(): AsyncGenerator<DocumentChange[]> {
-    for await (const some of context.documents()) yield inTurns(changesOf(mappings, some), turns);
+  async function* documents(): AsyncGenerator<DocumentChanges> {
+    for await (const some of context.documents()) yield changesOf(mappings, some);
   }
   const inverted = new InvertedIndex({ cache: new PageCache(CHECK_CACHE_BYTES) });
   const { documentCount, problem } = await inverted.check(rows, turns, {
