@@ -12,7 +12,7 @@ import type { TermCount } from "./searcher.ts";
 import { termSetOf } from "./term-sets.ts";
 
 /** The most terms that one clause may stand for. So many take some tens of milliseconds. */
-export const EXPANDED_TERMS_MAX = 65_536;
+const EXPANDED_TERMS_MAX = 65_536;
 const DEFAULT_EXPANSIONS = 50;
 /** A term's deleted documents in a segment are counted exactly if that reads at most about so many blocks, and are estimated otherwise. */
 const EXACT_BLOCKS_MAX = 64;

@@ -19,7 +19,7 @@ import {
 } from "./scorers.ts";
 
 /** The most leaves of a query. Each term of a phrase counts as one. */
-export const CLAUSES_MAX = 1024;
+const CLAUSES_MAX = 1024;
 const DEPTH_MAX = 256;
 /** The most terms that the fuzzy clauses of a query may stand for together, since each is scored by itself. */
 const FUZZY_TERMS_MAX = 16_384;
