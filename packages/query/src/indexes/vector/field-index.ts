@@ -61,7 +61,7 @@ export class FieldIndex {
   async pack(context: PackContext, documents: readonly PackedDocument[]): Promise<PackedWrite[]> {
     const { rows, turns } = context;
     const layout = await this.lists.layoutAt(rows);
-    const changes = new ListChanges(this.lists, rows, layout);
+    const changes = new ListChanges(this.lists, context, layout);
     const entries: ListEntry[] = [];
     let hasRemoved = false;
     for (const { idKey, stored } of documents) {
@@ -80,24 +80,27 @@ export class FieldIndex {
     }
     if (entries.length === 0 && !hasRemoved) return [];
     if (entries.length > 0) await this.#assign(context, layout, changes, entries);
-    return changes.finish(turns, true);
+    return changes.finish(true);
   }
 
   /** As `Packing.maintain`. Lists are regrouped and measured in the same step, so that under load both go on. */
   async maintain(context: PackContext): Promise<PackedWrite[] | undefined> {
     const { lists } = this;
     const layout = await lists.layoutAt(context.rows);
-    const changes = new ListChanges(lists, context.rows, layout);
+    const changes = new ListChanges(lists, context, layout);
     if (layout.directory.expectedCount > 0 && !context.isBuilding) {
       changes.directory.expectedCount = 0;
-      return changes.finish(context.turns, false);
+      return changes.finish(false);
     }
     const step = { lists, layout, changes, context };
     const hasRegrouped = await regroup(step);
+    // A build joins each block once, at its end, and before the measurement reads them all.
+    if (!hasRegrouped && !context.isBuilding && (await changes.joinShortBlocks()))
+      return changes.finish(false);
     // A first measurement of lists that are about to be split would ask for too many of their successors.
     const isEarly = context.isBuilding || (hasRegrouped && layout.directory.effort === undefined);
     const hasMeasured = !isEarly && (await measureRecall(step, this.#index.recall));
-    return hasRegrouped || hasMeasured ? changes.finish(context.turns, false) : undefined;
+    return hasRegrouped || hasMeasured ? changes.finish(false) : undefined;
   }
 
   /** Adds each entry to the list with the nearest centroid. */

@@ -19,6 +19,9 @@ import {
   vectorCountOf,
 } from "./vector-rows.ts";
 
+/** The lists that all vector indexes of an engine keep in memory: 80,000 vectors of 784 dimensions. */
+export const CACHE_BYTES: number = 64 << 20;
+
 /** The lists of a field in one generation. Its users share it, and must not change it. */
 export interface Layout {
   readonly generation: number;
@@ -113,11 +116,14 @@ export class InvertedLists {
     return new Block(bytes, recordBytes);
   }
 
-  async read(rows: PackedRows, list: ListSummary): Promise<StoredList> {
+  /** @param fromSlot The first slot of a block. With it, only the blocks from there on are read. */
+  async read(rows: PackedRows, list: ListSummary, fromSlot?: number): Promise<StoredList> {
+    const range = this.keys.list(list.number);
+    const gte = fromSlot === undefined ? range.gte : this.keys.block(list.number, fromSlot);
     const keys: Uint8Array[] = [];
     const blocks: Block[] = [];
     let deletedSlots: number[] = [];
-    for await (const entries of rows.scan(this.keys.list(list.number))) {
+    for await (const entries of rows.scan({ ...range, gte })) {
       for (const { key, value } of entries) {
         keys.push(key);
         if (isBlockKey(key)) blocks.push(new Block(value, this.space.recordBytes));

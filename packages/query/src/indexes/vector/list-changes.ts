@@ -1,8 +1,7 @@
 /** The changes that one step of the packer makes to the lists of a field, and the writes that they come to. */
-import type { Turns } from "@kvs/codec";
 import { assert } from "@kvs/env";
-import type { PackedRows, PackedWrite } from "../packed/packing.ts";
-import type { InvertedLists, Layout, StoredList } from "./inverted-lists.ts";
+import type { PackContext, PackedRows, PackedWrite } from "../packed/packing.ts";
+import { CACHE_BYTES, type InvertedLists, type Layout, type StoredList } from "./inverted-lists.ts";
 import { Block, bytesOfEntry, encodeBlock, joinBlocks } from "./vector-block.ts";
 import {
   type Directory,
@@ -12,17 +11,38 @@ import {
   decodeNumbers,
   encodeDirectory,
   encodeNumbers,
+  vectorCountOf,
 } from "./vector-rows.ts";
 
-/** A shorter block is written again with the vectors that join it. A block wastes half a page on average, so two pages are the least. */
-const BLOCK_BYTES_MIN: number = 7 << 10;
-const BLOCK_BYTES_MAX: number = 64 << 10;
+/** In bytes of a block, and in blocks. */
+const LIMITS = {
+  /** A block is written again with the vectors that join it, up to this. It wastes half a page on average, so two pages are the least. */
+  openBytes: 7 << 10,
+  /** A longer block is not worth joining with others. */
+  shortBytes: 56 << 10,
+  bytesMax: 1 << 20,
+  /** Each block is a read of the disk, so this many short ones are joined. */
+  shortCount: 8,
+  /** Unless the whole index fits the cache, which then reads each block only once. */
+  cachedBytes: CACHE_BYTES,
+  stepBytes: 8 << 20,
+};
+const TINY_LIMITS: typeof LIMITS = {
+  openBytes: 64,
+  shortBytes: 128,
+  bytesMax: 256,
+  shortCount: 2,
+  cachedBytes: 0,
+  stepBytes: 1,
+};
 
 export class ListChanges {
   /** A copy of the layout's directory, which the step changes. Its `lists` stay as they were until `finish`. */
   readonly directory: Directory;
   readonly #lists: InvertedLists;
   readonly #rows: PackedRows;
+  readonly #turns: PackContext["turns"];
+  readonly #limits: typeof LIMITS;
   /** That of the step's commit. */
   readonly #generation: number;
   /** The lists that there will be, by their numbers in ascending order. */
@@ -30,10 +50,12 @@ export class ListChanges {
   readonly #changed = new Map<number, { added: ListEntry[]; deletedSlots: number[] }>();
   readonly #writes: PackedWrite[] = [];
 
-  constructor(lists: InvertedLists, rows: PackedRows, { directory }: Layout) {
+  constructor(lists: InvertedLists, { rows, turns, hasTinyLimits }: PackContext, { directory }: Layout) {
     this.directory = { ...directory };
     this.#lists = lists;
     this.#rows = rows;
+    this.#turns = turns;
+    this.#limits = hasTinyLimits ? TINY_LIMITS : LIMITS;
     this.#generation = rows.generation + 1;
     this.#summaries = new Map(directory.lists.map((list) => [list.number, list]));
   }
@@ -41,7 +63,7 @@ export class ListChanges {
   /** @returns The number of the new list. */
   createList(centroid: Uint8Array): number {
     const number = this.directory.nextList++;
-    const counts = { slotCount: 0, count: 0, openSlot: 0, isTouched: false };
+    const counts = { slotCount: 0, count: 0, openSlot: 0, shortSlot: 0, shortCount: 0, isTouched: false };
     this.#summaries.set(number, { number, generation: this.#generation, ...counts });
     this.directory.centroidsGeneration = this.#generation;
     this.write(this.#lists.keys.centroid(number), centroid);
@@ -64,13 +86,39 @@ export class ListChanges {
     this.#changesOf(list).deletedSlots.push(slot);
   }
 
+  /**
+   * Joins the short blocks of some lists, which a step that changes no vectors may do. Slots stay as they are.
+   *
+   * @returns Whether there were any.
+   */
+  async joinShortBlocks(): Promise<boolean> {
+    const limits = this.#limits;
+    const { recordBytes } = this.#lists.space;
+    if (vectorCountOf(this.directory) * recordBytes <= limits.cachedBytes) return false;
+    let bytes = 0;
+    for (const list of this.directory.lists) {
+      if (list.shortCount < limits.shortCount || bytes >= limits.stepBytes) continue;
+      const { keys, blocks } = await this.#lists.read(this.#rows, list, list.shortSlot);
+      let at = 0;
+      for (const part of partsOf(blocks, (block) => block.byteCount, limits.bytesMax)) {
+        this.write(keys[at]!, joinBlocks(part, [], recordBytes));
+        for (const key of keys.slice(at + 1, (at += part.length))) this.write(key, undefined);
+      }
+      const end = list.slotCount;
+      this.#summaries.set(list.number, { ...list, openSlot: end, shortSlot: end, shortCount: 0 });
+      bytes += (end - list.shortSlot) * recordBytes;
+      await this.#turns.wait();
+    }
+    return bytes > 0;
+  }
+
   /** @param value `undefined` deletes the row. */
   write(key: Uint8Array, value: Uint8Array | undefined): void {
     this.#writes.push(value === undefined ? { type: "delete", key } : { type: "put", key, value });
   }
 
   /** @param isByDocuments Whether writes of documents have caused the changes. */
-  async finish(turns: Turns, isByDocuments: boolean): Promise<PackedWrite[]> {
+  async finish(isByDocuments: boolean): Promise<PackedWrite[]> {
     for (const [number, { added, deletedSlots }] of this.#changed) {
       const list = { ...this.#summaries.get(number)!, generation: this.#generation };
       this.#summaries.set(number, list);
@@ -80,7 +128,7 @@ export class ListChanges {
         list.isTouched = true;
         this.directory.changeCount += added.length + deletedSlots.length;
       }
-      await turns.wait();
+      await this.#turns.wait();
     }
     this.directory.lists = [...this.#summaries.values()];
     this.write(this.#lists.keys.directory, encodeDirectory(this.directory));
@@ -106,7 +154,7 @@ export class ListChanges {
     const { keys, space } = this.#lists;
     for (const [at, { idKey }] of entries.entries())
       this.write(keys.place(idKey), encodeNumbers([list.number, list.slotCount + at]));
-    for (const part of partsOf(entries)) {
+    for (const part of partsOf(entries, bytesOfEntry, this.#limits.bytesMax)) {
       const key = keys.block(list.number, list.openSlot);
       let bytes = encodeBlock(part);
       if (list.openSlot < list.slotCount) {
@@ -117,22 +165,25 @@ export class ListChanges {
       this.write(key, bytes);
       list.slotCount += part.length;
       list.count += part.length;
-      if (bytes.length >= BLOCK_BYTES_MIN) list.openSlot = list.slotCount;
+      if (bytes.length < this.#limits.openBytes) continue;
+      list.openSlot = list.slotCount;
+      if (bytes.length < this.#limits.shortBytes || list.shortCount > 0) list.shortCount++;
+      else list.shortSlot = list.slotCount;
     }
   }
 }
 
-/** Each part but the last fills a block. */
-function partsOf(entries: readonly ListEntry[]): ListEntry[][] {
-  const parts: ListEntry[][] = [];
+/** Each part has at least one item, and the first ones are as long as `bytesMax` allows. */
+function partsOf<T>(items: readonly T[], bytesOf: (item: T) => number, bytesMax: number): T[][] {
+  const parts: T[][] = [];
   let bytes = Infinity;
-  for (const entry of entries) {
-    if (bytes + bytesOfEntry(entry) > BLOCK_BYTES_MAX) {
+  for (const item of items) {
+    if (bytes + bytesOf(item) > bytesMax) {
       parts.push([]);
       bytes = 0;
     }
-    parts.at(-1)!.push(entry);
-    bytes += bytesOfEntry(entry);
+    parts.at(-1)!.push(item);
+    bytes += bytesOf(item);
   }
   return parts;
 }

@@ -23,7 +23,7 @@ const TINY = { exactCount: 24, queryCount: 4, stepBytes: 256 } as const;
 /** The index is measured again after so many changes for each vector that it had. */
 const CHANGED_SHARE_MAX = 1 / 2;
 /** The sample may miss this share of what the definition allows. The rest is for its error, and for queries unlike the data. */
-const MARGIN = 1 / 2;
+const MARGIN = 3 / 4;
 
 interface Measurement {
   readonly vectorCount: number;

@@ -178,10 +178,14 @@ export class NearestSearch {
     const list = this.#layout.directory.lists[at]!;
     const cached = field.lists.cached(list);
     this.listCount++;
-    if (cached === undefined)
-      return field.lists.load(packed.rows, list).then((block) => this.#addCandidates(query, block));
-    this.#addCandidates(query, cached);
-    return undefined;
+    if (cached !== undefined) {
+      this.#addCandidates(query, cached);
+      return undefined;
+    }
+    // A scan would have to copy a block from outside the cache.
+    return field.lists
+      .load(packed.rows, list)
+      .then((block) => this.#addCandidates(query, field.lists.cached(list) ?? block));
   }
 
   #addCandidates(query: QuantizedQuery, block: Block): void {
@@ -258,7 +262,7 @@ export class NearestSearch {
   #offer(document: StoredDocument, knownKey: Uint8Array | undefined, listCount: number): void {
     const { reader, lists } = this.#source.field;
     const { vector, limit } = this.#query;
-    if (reader.readField(document.data) !== true) return;
+    if (reader.readValidated(document.data) !== true) return;
     const distance = lists.space.distance(vector, reader.vector);
     if (distance > this.distanceMax) return;
     const idKey = knownKey ?? encodeValueKey(idOf(document));

@@ -8,12 +8,14 @@ const ENDS_BYTES = 8;
 /** A view of the bytes of a block. */
 export class Block {
   readonly count: number;
+  readonly byteCount: number;
   readonly records: Uint8Array;
   readonly labels: Labels;
   readonly #recordBytes: number;
 
   constructor(bytes: Uint8Array, recordBytes: number) {
     this.count = readU32(bytes, 0);
+    this.byteCount = bytes.length;
     const recordsEnd = COUNT_BYTES + this.count * recordBytes;
     this.records = bytes.subarray(COUNT_BYTES, recordsEnd);
     this.labels = new Labels(bytes.subarray(recordsEnd), this.count);

@@ -10,6 +10,7 @@ import type { PackedWrite, Packing, Shared } from "../packed/packing.ts";
 import { checkField } from "./check-field.ts";
 import { FieldIndex, type IndexSettings } from "./field-index.ts";
 import { FilterValues } from "./filter-values.ts";
+import { CACHE_BYTES } from "./inverted-lists.ts";
 import { bytesOfEntry } from "./vector-block.ts";
 import { RECALL_DEFAULT, type VectorField, compileFields } from "./vector-definition.ts";
 import { VectorReader } from "./vector-reader.ts";
@@ -26,8 +27,6 @@ export interface VectorIndex extends Index {
   fieldIndexes(shared: Shared): readonly FieldIndex[];
 }
 
-/** The lists that all vector indexes of an engine keep in memory: 80,000 vectors of 784 dimensions. */
-const CACHE_BYTES: number = 64 << 20;
 /** A slice spreads over all lists, and a larger one fills their blocks with fewer writes. */
 const SLICE = { documents: 8192, bytes: 16 << 20, recordBytes: 8 << 20 } as const;
 /** The objects and views of an entry. */

@@ -31,17 +31,25 @@ export type VectorProblem = string;
 export class VectorReader {
   /** What the latest successful read has found. The next read overwrites it. */
   readonly vector: Float32Array;
+  readonly #vectorBytes: Uint8Array;
   readonly #field: VectorField;
   readonly #names: readonly Uint8Array[];
 
   constructor(field: VectorField) {
     this.vector = new Float32Array(field.dimensions);
+    this.#vectorBytes = new Uint8Array(this.vector.buffer);
     this.#field = field;
     this.#names = field.path.names.map((name) => encodeUtf8(name));
   }
 
   /** @returns Whether the document has a vector; false if the field is missing or null. */
   readField(document: Uint8Array): boolean | VectorProblem {
+    const found = this.readValidated(document);
+    return found === true ? this.#checkNumbers() : found;
+  }
+
+  /** As `readField`, but it does not look at the numbers: a write or the build has done that. */
+  readValidated(document: Uint8Array): boolean | VectorProblem {
     let at = 0;
     for (const name of this.#names) {
       const shape = SHAPE_OF[document[at]!];
@@ -50,11 +58,15 @@ export class VectorReader {
       at = shape === Shape.MAP ? memberAt(document, at, name) : -1;
       if (at < 0) return false;
     }
-    return document[at] !== Token.NULL && this.readValue(document, at);
+    return document[at] !== Token.NULL && this.#read(document, at);
   }
 
-  /** Reads the encoded value that begins at `at`. */
-  readValue(bytes: Uint8Array, at: number): true | VectorProblem {
+  readValue(encoded: Uint8Array): true | VectorProblem {
+    const found = this.#read(encoded, 0);
+    return found === true ? this.#checkNumbers() : found;
+  }
+
+  #read(bytes: Uint8Array, at: number): true | VectorProblem {
     const payloadAt = at + 2 + WIDTH_OF[bytes[at]!]!;
     const shape = SHAPE_OF[bytes[at]!];
     if (shape === Shape.ARRAY) return this.#readArray(bytes, at);
@@ -95,7 +107,7 @@ export class VectorReader {
         at = tokenEnd(bytes, at);
       }
     }
-    return this.#checkNumbers();
+    return true;
   }
 
   /** @param bytes Of a binary vector, as language/expression/vectors.ts describes them. */
@@ -105,13 +117,12 @@ export class VectorReader {
     if (count === undefined)
       return "is a BSON vector with an invalid header; its type is float32, int8 or packed bits";
     if (count !== vector.length) return this.#wrongLength(count);
-    const view = new DataView(bytes.buffer, bytes.byteOffset + 2, bytes.length - 2);
-    if (bytes[0] === VectorType.FLOAT32)
-      for (let at = 0; at < count; at++) vector[at] = view.getFloat32(4 * at, true);
+    // BSON's floats are little-endian, like those of every machine on which the kernels run.
+    if (bytes[0] === VectorType.FLOAT32) this.#vectorBytes.set(bytes.subarray(2));
     else if (bytes[0] === VectorType.INT8)
-      for (let at = 0; at < count; at++) vector[at] = view.getInt8(at);
-    else for (let at = 0; at < count; at++) vector[at] = (view.getUint8(at >> 3) >> (~at & 7)) & 1;
-    return this.#checkNumbers();
+      vector.set(new Int8Array(bytes.buffer, bytes.byteOffset + 2, count));
+    else for (let at = 0; at < count; at++) vector[at] = (bytes[2 + (at >> 3)]! >> (~at & 7)) & 1;
+    return true;
   }
 
   #checkNumbers(): true | VectorProblem {

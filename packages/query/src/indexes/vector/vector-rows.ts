@@ -49,13 +49,16 @@ export interface Effort {
 
 export interface ListSummary {
   readonly number: number;
-  /** The generation that last changed the list. With the number, it names the content of the list in the cache. */
+  /** The generation that last changed the vectors of the list. With the number, it names the content of the list in the cache. */
   generation: number;
   slotCount: number;
   /** The slots that are not deleted. */
   count: number;
   /** The first slot of the block that further vectors join. It equals `slotCount` if they begin a new block. */
   openSlot: number;
+  /** The first slot of the short blocks at the end of the list, and how many of them no vector joins any more. */
+  shortSlot: number;
+  shortCount: number;
   /** Whether a write of documents has changed the list since it was made. */
   isTouched: boolean;
 }
@@ -155,6 +158,8 @@ export function encodeDirectory(directory: Directory): Uint8Array {
     writer.varint(list.slotCount);
     writer.varint(list.count);
     writer.varint(list.openSlot);
+    writer.varint(list.shortSlot);
+    writer.varint(list.shortCount);
     writer.u8(Number(list.isTouched));
   }
   return writer.toBytes();
@@ -178,6 +183,8 @@ export function decodeDirectory(bytes: Uint8Array | undefined): Directory {
       slotCount: reader.varint(),
       count: reader.varint(),
       openSlot: reader.varint(),
+      shortSlot: reader.varint(),
+      shortCount: reader.varint(),
       isTouched: reader.u8() !== 0,
     });
   }

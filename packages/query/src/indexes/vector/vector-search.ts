@@ -67,7 +67,7 @@ export class VectorSearch implements RankedSearch {
       matches: (_members, _idKey, document) => isWithinReach?.(document) ?? true,
     });
     const field = index.fieldIndexes(packed.shared)[number]!;
-    const found = field.reader.readValue(this.#encodedVector, 0);
+    const found = field.reader.readValue(this.#encodedVector);
     if (found !== true) throw this.#options.error(undefined, `queryVector ${found}`);
     const vector = field.reader.vector.slice();
     const query = {
