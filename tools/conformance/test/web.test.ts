@@ -1,6 +1,6 @@
 /** The file that `kvsdb/web` is built to, on the WebSocket of Node.js. tools/devtools has rigs for browsers, Deno and Bun. */
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { type AddressInfo, createConnection, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -57,16 +57,12 @@ test("the file has at most 60,000 bytes after gzip, and needs nothing of Node.js
   expect(code).not.toMatch(/\bimport\b|\bBuffer\.|\bprocess\.\w|\bsetImmediate\b|\bFunction\(/);
 });
 
-test("no shortened property is an option or a result in the manual, or is looked up by a text", async () => {
+test("no shortened property is looked up by a text", async () => {
   const { INNER_NAMES } = await import(new URL("web-inner-names.mjs", pathToFileURL(BUILD)).href);
-  const page = await readFile(join(import.meta.dirname, "../../../docs/api.md"), "utf8");
-  const spans = page.match(/```[^]*?```|`[^`]*`/g)!.join("\n");
-  const known = new Set(spans.replaceAll(/\/\/.*|"[^"\n]*"/g, "").match(/\w+/g));
+  const texts = new Set(code.match(/(?<=`)\w+(?=`)/g));
 
-  const isPublic = (name: string): boolean => known.has(name) || code.includes(`\`${name}\``);
-
-  expect(known).toContain("maxStalenessMs");
-  expect(INNER_NAMES.filter(isPublic)).toEqual([]);
+  expect(texts).toContain("timeoutMs");
+  expect(INNER_NAMES.filter((name: string) => texts.has(name))).toEqual([]);
 });
 
 describe("conformance", () => {

@@ -162,6 +162,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "mongodb",
     "mongodb-memory-server",
     "node:*",
+    "rolldown/utils",
     "zod/mini",
   ],
   // mongodb is for its tests.
