@@ -310,20 +310,21 @@ describe("a build", () => {
 });
 
 describe("when two slices are pending", () => {
-  test("writers wait for the packer, and deletes do not", () =>
+  test("writers wait for the packer, also those that delete", () =>
     withIndex(async (opened) => {
       const { things, environment } = opened;
       const packer = holdPacker();
       await things.insertMany(tagged(2 * SLICE, "red"));
-      expect(await things.delete(0)).toBe(true);
+      const deleting = things.delete(0);
 
       const writes = tagged(16, "red", 100).map((document) => things.insert(document));
       await sleep(environment.clock, 10_000);
-      expect(await things.count()).toBe(2 * SLICE - 1);
-      expect(opened.engine.pendingDocuments()).toBe(2 * SLICE + 1);
+      expect(await things.count()).toBe(2 * SLICE);
+      expect(opened.engine.pendingDocuments()).toBe(2 * SLICE);
       packer.release();
 
       expect(await Promise.all(writes)).toHaveLength(16);
+      expect(await deleting).toBe(true);
       await untilPacked(opened);
       expect(opened.engine.pendingDocuments()).toBe(0);
     }));
@@ -341,7 +342,7 @@ describe("when two slices are pending", () => {
       await untilPacked(opened);
     }));
 
-  test("writers are told why a packer fails, and go on once it works again", () =>
+  test("a failing packer lets deletes pass, and other writers are told why they cannot", () =>
     withIndex(async (opened) => {
       const { things } = opened;
       probe.beforePack = () =>
@@ -356,6 +357,7 @@ describe("when two slices are pending", () => {
           /"tag_1" has 20 pending documents, and cannot pack them: page 7 is damaged/u,
         ),
       });
+      expect(await things.delete(0)).toBe(true);
       probe.beforePack = undefined;
       await untilPacked(opened);
 

@@ -134,26 +134,30 @@ export class Backlog {
   /**
    * Waits while too much is pending. The caller may hold locks of documents and its queue position: the packer needs neither.
    *
+   * @param onlyDeletes Such a write goes on where another is refused, and as soon as the packer fails: it is the remedy for
+   *   a full disk, and for a document that cannot be packed.
    * @throws {KvsError} `TXN_OVERLOADED` (retryable); `DISK_FULL`.
    */
-  untilRoom(): Promise<void> | undefined {
-    return this.#isFull() ? this.#wait() : undefined;
+  untilRoom(onlyDeletes: boolean): Promise<void> | undefined {
+    return this.#isFull() ? this.#wait(onlyDeletes) : undefined;
   }
 
   #isFull(): boolean {
     return !this.#isReleased && this.fills(SLICES_MAX);
   }
 
-  async #wait(): Promise<void> {
+  async #wait(onlyDeletes: boolean): Promise<void> {
     const late = Promise.withResolvers<"late">();
     const timer = this.#clock.schedule(WAIT_MS_MAX, () => late.resolve("late"));
     try {
       while (this.#isFull()) {
         const { error, sinceMs = Infinity } = this.#failure ?? {};
+        if (onlyDeletes && error !== undefined) return;
         if (this.#clock.monotonicMs() - sinceMs >= FAILING_MS_MAX) throw this.#refusal(error);
         this.#step ??= Promise.withResolvers();
-        if ((await Promise.race([this.#step.promise, late.promise])) === "late")
-          throw this.#refusal(undefined);
+        if ((await Promise.race([this.#step.promise, late.promise])) !== "late") continue;
+        if (onlyDeletes) return;
+        throw this.#refusal(undefined);
       }
     } finally {
       timer.cancel();

@@ -30,9 +30,12 @@ import {
 
 /** The derived forms of one query. Writers wait long before that, so only a transaction of tens of megabytes reaches it. */
 const SET_BYTES_MAX: number = 192 << 20;
-/** What the cache keeps for all indexes. The latest set may be larger: then it is kept only while queries use it. */
-const CACHE_BYTES_MAX: number = 32 << 20;
-const LARGE_SET_IDLE_MS = 5000;
+/**
+ * The cache keeps as much for all indexes while queries need a large set, and shrinks when none has for a while. That must be longer than
+ * one search of the largest set takes, or each search of such a transaction would derive all of it again.
+ */
+const IDLE_BYTES_MAX: number = 32 << 20;
+const IDLE_MS = 30_000;
 /** What a pending id, a row or a set takes beside derived forms. */
 const OVERHEAD_BYTES = 256;
 /** Ids or rows between two looks at the clock, where nothing is derived. */
@@ -78,7 +81,7 @@ export class PendingCache {
   readonly #shared = new Map<string, unknown>();
   #bytes = 0;
   #timer: Timer | undefined;
-  /** Whether a query has come since the timer was set. */
+  /** Whether a query has needed a large set since the timer was set. */
   #wasUsed = false;
 
   constructor(clock: Clock) {
@@ -89,9 +92,8 @@ export class PendingCache {
   async documentsAt<Derived>(source: PendingSource<Derived>): Promise<PendingDocuments<Derived>> {
     const { rows, index, moment } = source;
     const cached = this.#setsOf(index.space);
-    this.#wasUsed = true;
     const seen = cached.own?.seenAt === moment ? cached.own : cached.committed;
-    if (moment !== undefined && seen?.seenAt === moment) return seen as PendingDocuments<Derived>;
+    if (moment !== undefined && seen?.seenAt === moment) return this.#use(seen);
     const generation = generationOf(await rows.read(stateKey(index.space)));
     const pendingRows = await readPendingRows(rows, index.space, source.turns);
     const slot = pendingRows.some(({ version }) => version === 0) ? "own" : "committed";
@@ -108,6 +110,12 @@ export class PendingCache {
     const waits = slot === "committed" && cached.committed?.isOf(generation, pendingRows) !== true;
     const set = await (waits ? cached.making.run(make) : make());
     set.seenAt = moment;
+    return this.#use(set);
+  }
+
+  /** Queries of small sets must not keep the large one of a transaction that has ended. */
+  #use<Derived>(set: PendingSet): PendingDocuments<Derived> {
+    this.#wasUsed ||= set.bytes > IDLE_BYTES_MAX;
     return set as PendingDocuments<Derived>;
   }
 
@@ -132,20 +140,25 @@ export class PendingCache {
     cached.bytes = (cached.committed?.bytes ?? 0) + (cached.own?.bytes ?? 0);
     this.#indexes.set(space, cached);
     this.#bytes += cached.bytes;
-    this.#trim(1);
+    this.#trim(SET_BYTES_MAX, space);
+    this.#trimWhenIdle();
   }
 
-  #trim(keptCount: number): void {
-    for (const space of this.#indexes.keys()) {
-      if (this.#bytes <= CACHE_BYTES_MAX || this.#indexes.size <= keptCount) break;
-      this.#forget(space);
-    }
-    if (this.#bytes <= CACHE_BYTES_MAX || this.#timer !== undefined) return;
+  #trimWhenIdle(): void {
+    if (this.#bytes <= IDLE_BYTES_MAX || this.#timer !== undefined) return;
     this.#wasUsed = false;
-    this.#timer = scheduleUpkeep(this.#clock, LARGE_SET_IDLE_MS, () => {
+    this.#timer = scheduleUpkeep(this.#clock, IDLE_MS, () => {
       this.#timer = undefined;
-      this.#trim(this.#wasUsed ? 1 : 0);
+      if (!this.#wasUsed) this.#trim(IDLE_BYTES_MAX, undefined);
+      this.#trimWhenIdle();
     });
+  }
+
+  #trim(bytesMax: number, kept: number | undefined): void {
+    for (const space of this.#indexes.keys()) {
+      if (this.#bytes <= bytesMax) return;
+      if (space !== kept) this.#forget(space);
+    }
   }
 
   #forget(space: number): void {

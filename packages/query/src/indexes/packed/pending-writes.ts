@@ -35,8 +35,7 @@ export class PendingWrites implements SecondaryWrites {
   }
 
   /**
-   * Lists the documents whose members in the index change, once the index has room for them. Deletes do not wait: they
-   * are the remedy for a full disk, which stops the packer.
+   * Lists the documents whose members in the index change, once the index has room for them.
    *
    * @throws {KvsError} `INDEX_BAD_DOCUMENT`, `MEMORY_LIMIT`; as `Backlog.untilRoom`.
    */
@@ -46,6 +45,7 @@ export class PendingWrites implements SecondaryWrites {
     let rowKeys: Uint8Array[] = [];
     let bytes = 0;
     let hasPuts = false;
+    const keyCount = this.keys.length;
     for (const [at, change] of changes.entries()) {
       if (at % SLICE_DOCUMENTS === SLICE_DOCUMENTS - 1) await budget.wait();
       if (change.type === "put") {
@@ -60,7 +60,7 @@ export class PendingWrites implements SecondaryWrites {
       [rowKeys, bytes] = [[], 0];
     }
     this.#addRow(index, rowKeys, bytes);
-    if (hasPuts) await this.#backlogs.of(index.space)?.untilRoom();
+    if (this.keys.length > keyCount) await this.#backlogs.of(index.space)?.untilRoom(!hasPuts);
   }
 
   async mutations(): Promise<readonly Mutation[]> {

@@ -1,3 +1,4 @@
+import { sleep } from "@kvs/env";
 import type { Transaction, TransactionOptions } from "@kvs/protocol";
 import { describe, expect, test } from "vitest";
 import { newStorage } from "../../fixture.ts";
@@ -84,6 +85,25 @@ describe("what is derived of pending documents", () => {
       }
 
       expect(probe.derived).toBe(1005);
+    }));
+
+  test("is kept while searches need it if it is large, and refused if it is too large", () =>
+    withPacked(async ({ database, environment }) => {
+      const tx = await database.begin({ timeoutMs: 600_000 });
+      await thingsOf(tx).insert({ _id: 9, tag: "large" });
+      const derivedAfter = async (pauseMs: number): Promise<number> => {
+        await sleep(environment.clock, pauseMs);
+        await search(thingsOf(tx), "red");
+        return probe.derived;
+      };
+
+      for (let count = 0; count < 5; count++) expect(await derivedAfter(20_000)).toBe(1);
+      expect(await derivedAfter(70_000)).toBe(2);
+      await thingsOf(tx).insertMany(tagged(3, "large", 10));
+
+      await expect(search(thingsOf(tx), "red")).rejects.toThrow(
+        /MEMORY_LIMIT: the search must hold 4 documents/u,
+      );
     }));
 
   test("is that of an old snapshot, whatever newer queries have left", () =>

@@ -85,7 +85,7 @@ function packing(probe: Probe): Packing<string> {
       probe.derived++;
       return memberOf(members, "tag") as string | undefined;
     },
-    sizeOf: (tag) => tag.length,
+    sizeOf: (tag) => (tag === "large" ? 50 << 20 : tag.length),
     async pack(context, documents) {
       await probe.beforePack?.(context);
       probe.packed.push(documents.length);
