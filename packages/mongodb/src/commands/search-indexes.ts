@@ -7,9 +7,11 @@
 import {
   type DocumentObject,
   type DocumentValue,
+  compareValues,
   crc32,
   encodeDocument,
   entriesIn,
+  isDocument,
 } from "@kvs/codec";
 import { isKvsError, quote } from "@kvs/env";
 import { Encoded, type IndexDescription, type RequestOf } from "@kvs/protocol";
@@ -39,13 +41,15 @@ export async function createSearchIndexes(command: Command, scope: Scope): Promi
   const wanted = command.body.list("indexes")!.map((bytes) => {
     const index = Members.within(bytes, "createSearchIndexes.indexes").only(OF_INDEX);
     const name = index.text("name") ?? "default";
-    return { name, definition: definitionOf(name, index.text("type") ?? "search", index) };
+    const definition = definitionOf(name, index.text("type") ?? "search", index);
+    return { name, definition, given: index.value("definition") };
   });
-  for (const [at, { name, definition }] of wanted.entries()) {
+  for (const [at, { name, definition, given }] of wanted.entries()) {
     try {
       await build({ type: "createIndex", collection, definition }, scope);
     } catch (error) {
       if (!isKvsError(error, "INDEX_CONFLICT")) throw at === 0 ? error : afterEffect(error);
+      if (await hasDefinition(collection, scope, name, given)) continue;
       const message = `the collection has another index named ${quote(name)}; change a search index with updateSearchIndex, or choose another name`;
       throw mongoError("IndexAlreadyExists", message);
     }
@@ -93,6 +97,25 @@ export async function searchIndexesOf(
 ): Promise<IndexDescription[]> {
   const all = await executor.execute({ type: "indexes", collection }, context);
   return all.filter((index) => searchTypeOf(index) !== undefined);
+}
+
+/** The order of members does not count, because a program in Go sends those of a map in another order each time. */
+async function hasDefinition(
+  collection: string,
+  scope: Scope,
+  name: string,
+  given: DocumentValue | undefined,
+): Promise<boolean> {
+  const latest = (await searchIndexesOf(collection, scope)).findLast((each) => each.name === name);
+  const stored = latest?.definition as DocumentValue | undefined;
+  return compareValues(withSortedMembers(stored), withSortedMembers(given)) === 0;
+}
+
+function withSortedMembers(value: DocumentValue | undefined): DocumentValue {
+  if (Array.isArray(value)) return value.map(withSortedMembers);
+  if (!isDocument(value)) return value ?? null;
+  const members = entriesIn(value).toSorted(([left], [right]) => (left < right ? -1 : 1));
+  return new Map(members.map(([name, member]) => [name, withSortedMembers(member)]));
 }
 
 async function build(

@@ -89,10 +89,11 @@ test("creating an index again does nothing, and another definition under its nam
   const collection = await recipes();
   const create = (definition: Document) => collection.createSearchIndex({ definition });
 
-  await Promise.all([create(DYNAMIC), create(DYNAMIC)]);
+  await Promise.all([create(TITLES), create(TITLES)]);
+  await create({ mappings: { fields: TITLES.mappings.fields, dynamic: false } });
 
-  await expect(create(TITLES)).rejects.toMatchObject({ code: 68, codeName: "IndexAlreadyExists" });
-  expect(await listed(collection)).toMatchObject([{ name: "default", latestDefinition: DYNAMIC }]);
+  await expect(create(DYNAMIC)).rejects.toMatchObject({ code: 68, codeName: "IndexAlreadyExists" });
+  expect(await listed(collection)).toMatchObject([{ name: "default", latestDefinition: TITLES }]);
 });
 
 test("searches are answered throughout an update, which keeps the index's id", async () => {
