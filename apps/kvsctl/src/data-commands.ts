@@ -2,6 +2,7 @@
 import { type Command, Option } from "commander";
 import type { CollectionFlags, RetentionFlags } from "./commands/catalog.ts";
 import type { QueryFlags } from "./commands/queries.ts";
+import type { SearchFlags } from "./commands/search.ts";
 import type { UpdateFlags } from "./commands/update.ts";
 import type { WatchFlags } from "./commands/watch.ts";
 import type { Invocation } from "./invocation.ts";
@@ -11,6 +12,7 @@ import { count, extendedJson, reading } from "./options.ts";
 const load = {
   catalog: () => import("./commands/catalog.ts"),
   queries: () => import("./commands/queries.ts"),
+  search: () => import("./commands/search.ts"),
   shell: () => import("./shell/shell.ts"),
   update: () => import("./commands/update.ts"),
   watch: () => import("./commands/watch.ts"),
@@ -71,6 +73,29 @@ export function addQueryCommands(program: Command, invocationOf: InvocationOf): 
     .action(async (...[collection, filter, flags, command]: TwoWords<WatchFlags>) =>
       (await load.watch()).watch(invocationOf(command), { collection, filter }, flags),
     );
+}
+
+export function addSearchCommand(program: Command, invocationOf: InvocationOf): void {
+  const choice = (flags: string, help: string, ...choices: string[]): Option =>
+    new Option(flags, help).choices(choices);
+  reading(program.command("search <collection> [words...]"))
+    .description(`find the best documents for words, 'soup -onion "green tea"', or for a vector`)
+    .option("--vector <vector>", "[0.1,0.7], a file with that, or - for standard input")
+    .option("--filter <filter>", 'only documents that match: {"year":{"$gt":2000}}')
+    .option("--limit <n>", "print at most this many results (default 10)", count)
+    .option("--skip <n>", "leave out this many results before them", count)
+    .option("--fields <paths>", "look for the words only here: title,body")
+    .addOption(choice("--match <words>", "how many of the words a document needs", "all", "any"))
+    .addOption(choice("--syntax <syntax>", "how the words are read", "simple", "lucene"))
+    .option("--fuzzy", "also find words with typing errors")
+    .option("--index <name>", "default: the index named default, or the only one")
+    .option("--vector-index <name>", "the same for the vector, in a search by both")
+    .action(async (collection: string, words: string[], flags: SearchFlags, command: Command) => {
+      const text = words.join(" ").trim();
+      if (text === "" && (flags.vector ?? "") === "")
+        command.error("error: give words, or --vector");
+      await (await load.search()).search(invocationOf(command), collection, text, flags);
+    });
 }
 
 export function addUpdateCommand(program: Command, invocationOf: InvocationOf): void {

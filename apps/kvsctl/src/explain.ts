@@ -14,6 +14,8 @@ export function explain(error: unknown): string {
 
 function explainKvsError(error: KvsError): string {
   const { code, details } = error;
+  if (code === "INDEX_NOT_FOUND")
+    return `${withoutCode(error)} (${code})\n  kvsctl index create takes --search and --vector`;
   if (code === "CONNECTION_FAILED" && details["reported"] === "NET_REFUSED") {
     return (
       `no server answers at ${details["address"]} (${code})\n` +

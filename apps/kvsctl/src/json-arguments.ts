@@ -7,6 +7,7 @@ import {
   type ReadNotes,
   fromJson,
   isDocument,
+  toPlain,
 } from "@kvs/codec";
 import { CommandFailure, callersPath, noteLosses, unreadable } from "./invocation.ts";
 
@@ -31,6 +32,13 @@ export function parseObjectOrList(text: string, wanted: string): AnyDocument | A
 /** An object alone counts as a list of one. */
 export function parseList(text: string, wanted: string): AnyDocument[] {
   return [parseObjectOrList(text, wanted)].flat();
+}
+
+/** @throws {CommandFailure} if the text holds no list of numbers. */
+export function parseNumbers(text: string, wanted: string): number[] {
+  const value = toPlain(parseJson(text, wanted));
+  if (Array.isArray(value) && value.every((each) => typeof each === "number")) return value;
+  throw unexpected(text, wanted);
 }
 
 /** The word itself if it begins as JSON does, and otherwise the text of the file that it names. */

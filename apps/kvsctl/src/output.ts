@@ -8,6 +8,15 @@ const CELL_CHARACTERS_MIN = 10;
 const CELL_FRAME = 3;
 const TERMINAL_COLUMNS = 80;
 
+/** The parameters of ECMA-48's "select graphic rendition". */
+const STYLES = { bold: "1", dim: "2", found: "1;33" } as const;
+
+/** A part of a line. Without colours, a word that was `found` stands between asterisks. */
+export interface Span {
+  readonly text: string;
+  readonly style?: keyof typeof STYLES;
+}
+
 /** Where a command writes: tables for people, or a JSON value per line for programs. */
 export class Output {
   readonly isJson: boolean;
@@ -22,8 +31,29 @@ export class Output {
   }
 
   /** Text and a newline; waits while the reader is slow. */
-  async line(text: string): Promise<void> {
-    const hasRoom = this.#stream.write(`${this.isTerminal ? harmless(text) : text}\n`);
+  line(text: string): Promise<void> {
+    return this.#writeLine(this.isTerminal ? harmless(text) : text);
+  }
+
+  /** A line for a terminal. Each text is made harmless before it gets its colour. */
+  styled(spans: readonly Span[]): Promise<void> {
+    const hasColors = this.isTerminal && this.#stream.hasColors();
+    const parts = spans.map(({ text, style }) => {
+      if (hasColors && style !== undefined)
+        return `\u001B[${STYLES[style]}m${harmless(text)}\u001B[0m`;
+      return style === "found" ? `*${harmless(text)}*` : harmless(text);
+    });
+    return this.#writeLine(parts.join(""));
+  }
+
+  /** As much of a text as one line of the terminal holds. */
+  fitted(text: string): string {
+    const columns = this.#columns();
+    return cut(harmless(text.slice(0, 2 * columns + 2)), columns);
+  }
+
+  async #writeLine(text: string): Promise<void> {
+    const hasRoom = this.#stream.write(`${text}\n`);
     if (!hasRoom) await new Promise((resolve) => this.#stream.once("drain", resolve));
   }
 

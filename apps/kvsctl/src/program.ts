@@ -18,6 +18,7 @@ import type { SchemaFlags } from "./commands/schema.ts";
 import {
   addCatalogCommands,
   addQueryCommands,
+  addSearchCommand,
   addShellCommand,
   addUpdateCommand,
 } from "./data-commands.ts";
@@ -77,6 +78,7 @@ export function createProgram(version: string): Command {
   addKeyCommands(program);
   addDocumentCommands(program);
   addQueryCommands(program, invocationOf);
+  addSearchCommand(program, invocationOf);
   addUpdateCommand(program, invocationOf);
   addChangeCommands(program);
   addDropCommand(program);
@@ -342,6 +344,20 @@ function addIndexCommands(program: Command): void {
       count,
     )
     .option("--collation <collation>", 'how texts compare: {"locale":"en","strength":2}')
+    .option("--search", "for kvsctl search by words; the fields are title,body or all: '$**'")
+    .option("--language <language>", "with --search: find the other forms of a word: english, …")
+    .addOption(
+      new Option("--vector <dimensions>", "for kvsctl search by a vector of this length")
+        .argParser(count)
+        .conflicts("search"),
+    )
+    .addOption(
+      new Option("--similarity <measure>", "with --vector; default: cosine").choices([
+        "cosine",
+        "dotProduct",
+        "euclidean",
+      ]),
+    )
     .option("--options <options>", 'further options of createIndex: {"weights":{"title":10}}')
     .action(async (collection: string, fields: string, flags: IndexFlags, command: Command) =>
       (await load.indexes()).createIndex(invocationOf(command), collection, fields, flags),

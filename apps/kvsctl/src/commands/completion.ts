@@ -10,6 +10,7 @@ const PATH_KINDS: ReadonlyMap<string, Value> = new Map([
   ["file", "file"],
   ["pipeline", "file"],
   ["schema", "file"],
+  ["vector", "file"],
   ["folder", "folder"],
 ]);
 

@@ -18,11 +18,16 @@ export interface IndexFlags {
   /** Seconds. */
   readonly expireAfter?: number;
   readonly collation?: string;
+  readonly search?: boolean;
+  readonly language?: string;
+  /** The number of dimensions. */
+  readonly vector?: number;
+  readonly similarity?: IndexOptions["similarity"];
   /** JSON, for the options that have no flag, such as those of one kind of index. A flag wins. */
   readonly options?: string;
 }
 
-/** Creates an index, and waits until it is built. @param fields One path, or JSON. */
+/** Creates an index, and waits until it is built. @param fields One path, or JSON; with `--search`, paths between commas. */
 export function createIndex(
   invocation: Invocation,
   collection: string,
@@ -31,12 +36,16 @@ export function createIndex(
 ): Promise<void> {
   requireName(collection);
   const { filter, expireAfter, collation, name, unique, sparse } = flags;
-  const key = parseFields(fields);
+  const { language, vector, similarity } = flags;
+  const key = parseFields(fields, flags);
   const options = {
     ...(flags.options !== undefined && parseOptions(flags.options)),
     ...(name !== undefined && { name }),
     ...(unique === true && { unique }),
     ...(sparse === true && { sparse }),
+    ...(language !== undefined && { language }),
+    ...(vector !== undefined && { dimensions: vector }),
+    ...(similarity !== undefined && { similarity }),
     ...(filter !== undefined && {
       partialFilter: parseObject(filter, 'a filter such as {"active":true}'),
     }),
@@ -58,8 +67,11 @@ function parseOptions(text: string): IndexOptions {
 }
 
 /** As pairs, which keep the order of names that are integers. */
-function parseFields(text: string): IndexFields {
-  if (!/^\s*[[{]/u.test(text)) return text;
+function parseFields(text: string, { search, vector }: IndexFlags): IndexFields {
+  if (!/^\s*[[{]/u.test(text)) {
+    if (search === true) return text.split(",").map((path) => [path.trim(), "search"] as const);
+    return vector === undefined ? text : [[text, "vector"]];
+  }
   const fields = parseObject(text, 'fields such as {"country":1,"size":-1}');
   return entriesOf(fields).map(([path, order]) => [path, toPlain(order)]) as IndexFields;
 }
@@ -75,11 +87,23 @@ export function listIndexes(invocation: Invocation, collection: string): Promise
   });
 }
 
-function rowOf({ name, key, state, ...options }: IndexDescription): string[] {
-  const words = Object.entries(options).map(([option, value]) =>
+function rowOf(index: IndexDescription): string[] {
+  const { name, key, state, definition, analyzerVersion: _version, ...options } = index;
+  const words = Object.entries(briefly(options, definition)).map(([option, value]) =>
     value === true ? option : `${option} ${toJson(value)}`,
   );
   return [name, toJson(key), words.join(", "), state];
+}
+
+/** The definition of a search or vector index is long, and the table cuts its cells. So what tells most comes first. */
+function briefly(options: object, definition: object = {}): object {
+  const { fields = [], ...rest } = definition as { fields?: Readonly<Record<string, unknown>>[] };
+  const vector = [fields].flat().find(({ type }) => type === "vector");
+  const ofVector = vector && {
+    dimensions: vector["numDimensions"],
+    similarity: vector["similarity"],
+  };
+  return { ...ofVector, ...options, ...rest };
 }
 
 export interface IndexChangeFlags {

@@ -22,13 +22,17 @@ export function queryTree(collection: string, explanation: Explanation): string[
 
 export function pipelineTree(collection: string, explanation: PipelineExplanation): string[] {
   const { query, stages } = explanation;
+  const [first, ...rest] = stages;
+  // The query of a search has nothing but the search's work.
+  const isSearch = query !== undefined && first?.search !== undefined;
+  const shown = isSearch ? [{ ...query, ...first }, ...rest] : stages;
   const source = query && {
     text: `query: ${counted(query.documentsReturned, "document")}`,
     branches: branchesOf(query),
   };
   return linesOf({
     text: `pipeline on ${collection}: ${resultOf(explanation)}`,
-    branches: [...(source === undefined ? [] : [source]), ...stages.map(stageOf)],
+    branches: [...(source === undefined || isSearch ? [] : [source]), ...shown.map(stageOf)],
   });
 }
 
@@ -67,6 +71,11 @@ function readOf({ index, bounds, isReverse }: IndexRead): string {
 function stageOf(stage: StageExplanation): Branch {
   const { name, documentsReturned, method, keysExamined, documentsExamined, hasSpilled } = stage;
   const branches: Branch[] = [];
+  if (stage.search !== undefined) {
+    const { index, ...facts } = stage.search;
+    const told = Object.entries(facts).map(([fact, value]) => `${fact}: ${value}`);
+    branches.push({ text: `read index ${index}${told.length > 0 ? ` (${told.join(", ")})` : ""}` });
+  }
   if (method !== undefined)
     branches.push({ text: method === "count" ? "counted by the query" : `${method} join` });
   if (keysExamined !== undefined || documentsExamined !== undefined)

@@ -36,6 +36,7 @@ export const HELP: string = `Type JavaScript. Promises and cursors are shown wit
 
   db.people.find({ filter: { age: { $gt: 30 } } })   short for db.collection("people").find(…)
   db.people.updateOne({ _id: "ada" }, { $inc: { age: 1 } })
+  db.people.search("ada lovelace")
   const n = await db.people.count()
   db.kv.get("key")
 
