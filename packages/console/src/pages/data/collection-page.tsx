@@ -16,6 +16,11 @@ interface Tab {
 const TABS: readonly Tab[] = [
   { id: "documents", title: "Documents" },
   {
+    id: "search",
+    title: "Search",
+    load: async () => (await import("../search/search-tab.tsx")).SearchTab,
+  },
+  {
     id: "pipeline",
     title: "Pipeline",
     load: async () => (await import("../queries/pipeline-tab.tsx")).PipelineTab,

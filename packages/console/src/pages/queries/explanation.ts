@@ -1,5 +1,5 @@
 /** The answers of `explain` as a tree of steps, and in plain words. docs/plans.md describes their members. */
-import type { IndexAdvice } from "@kvs/protocol";
+import type { IndexAdvice, StageExplanation } from "@kvs/protocol";
 import { formatCount } from "../../ui/format.ts";
 import { printName } from "../../values/print-value.ts";
 
@@ -33,6 +33,7 @@ interface StageReport {
   readonly method?: "index" | "hash" | "scan" | "count";
   readonly keysExamined?: number;
   readonly documentsExamined?: number;
+  readonly search?: StageExplanation["search"];
   readonly hasSpilled?: true;
 }
 
@@ -69,13 +70,20 @@ const METHODS = {
   count: "The query has counted the documents without reading them.",
 } as const;
 
+/** The query, unless it only repeats the figures of a search, for which its advice does not hold. */
+function queryOf({ query, stages }: PipelineExplanation): Explanation | undefined {
+  return stages[0]?.search === undefined ? query : undefined;
+}
+
 /** The last step, with all those that lead to it. */
-export function treeOf({ query, stages }: PipelineExplanation): Step | undefined {
+export function treeOf(explanation: PipelineExplanation): Step | undefined {
+  const [query, { stages }] = [queryOf(explanation), explanation];
   let step = query && stepsOfQuery(query);
   for (const stage of stages) {
     const { name, method, documentsReturned, documentsExamined, hasSpilled } = stage;
     const details = [
       method && METHODS[method],
+      stage.search && searchOf(stage.search),
       documentsExamined !== undefined && `Examined ${counted(documentsExamined, "document")}.`,
       hasSpilled && "Did not fit in memory.",
     ];
@@ -88,6 +96,11 @@ export function treeOf({ query, stages }: PipelineExplanation): Step | undefined
     };
   }
   return step;
+}
+
+function searchOf({ index, ...facts }: NonNullable<StageReport["search"]>): string {
+  const told = Object.entries(facts).map(([fact, value]) => `${fact}: ${value}`);
+  return `Searches the index ${index}${told.length > 0 ? ` (${told.join(", ")})` : ""}.`;
 }
 
 function stepsOfQuery(query: Explanation): Step {
@@ -144,7 +157,8 @@ function boundsOf(read: Plan["reads"][number] | undefined): string {
 }
 
 /** Why it is slow, one cause after the other. The list is empty if it wastes nothing. */
-export function findingsOf({ query, stages }: PipelineExplanation): string[] {
+export function findingsOf(explanation: PipelineExplanation): string[] {
+  const [query, { stages }] = [queryOf(explanation), explanation];
   const findings = [
     query && isWasteful(query) ? wasteOf(query) : undefined,
     query && sortsMany(query)
@@ -176,7 +190,8 @@ function findingOfStage({
 }
 
 /** What a query without findings has done. */
-export function verdictOf({ query }: PipelineExplanation): string {
+export function verdictOf(explanation: PipelineExplanation): string {
+  const query = queryOf(explanation);
   if (query === undefined) return "No stage does needless work.";
   if (query.plan.type !== "scan")
     return "The query uses an index, and reads few documents that it does not return.";

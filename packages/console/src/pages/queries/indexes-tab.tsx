@@ -1,4 +1,4 @@
-import { type AnyDocument, type DocumentValue, entriesOf } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, entriesIn, entriesOf } from "@kvs/codec";
 import { type VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { messageOf } from "../../api/api-error.ts";
@@ -14,6 +14,8 @@ import { Loaded } from "../../ui/loaded.tsx";
 import { Notice } from "../../ui/notice.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { preview } from "../../values/print-value.ts";
+import { SearchIndexDialog } from "../search/search-index-dialog.tsx";
+import { searchKindOf } from "../search/search.ts";
 import { counted } from "./explanation.ts";
 import { PROGRESS_MS, askUsage, goneMessage } from "./index-builds.ts";
 import { IndexDialog } from "./index-dialog.tsx";
@@ -25,6 +27,7 @@ const TEXT_CHARACTERS = 200;
 interface IndexRow {
   readonly name: string;
   readonly key: DocumentValue;
+  readonly searchKind: "search" | "vector" | undefined;
   readonly isBuilding: boolean;
   readonly options: readonly (readonly [string, DocumentValue])[];
   readonly bytes: number | undefined;
@@ -34,7 +37,7 @@ interface IndexRow {
 }
 
 export function IndexesTab(name: CollectionName): VNode {
-  const [isCreating, setCreating] = useState(false);
+  const [creating, setCreating] = useState<"ordinary" | "search">();
   const [dropped, setDropped] = useState<IndexRow>();
   /** An index whose build has outlasted its dialog. */
   const [awaited, setAwaited] = useState<string>();
@@ -50,10 +53,11 @@ export function IndexesTab(name: CollectionName): VNode {
   );
   const close = (): void => {
     if (dropped) setAwaited(undefined);
-    setCreating(false);
+    setCreating(undefined);
     setDropped(undefined);
     list.reload();
   };
+  const Creation = creating === "search" ? SearchIndexDialog : IndexDialog;
   return (
     <>
       <div class="row">
@@ -61,7 +65,10 @@ export function IndexesTab(name: CollectionName): VNode {
           An index lets a query find its documents without reading the others. Explain suggests one.
         </p>
         <Button icon="refresh" label="Refresh" onClick={list.reload} />
-        <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
+        <Button icon="search" onClick={() => setCreating("search")}>
+          Create search index
+        </Button>
+        <Button kind="primary" icon="plus" onClick={() => setCreating("ordinary")}>
           Create index
         </Button>
       </div>
@@ -75,7 +82,7 @@ export function IndexesTab(name: CollectionName): VNode {
             <Table
               label="Indexes"
               rows={rows}
-              keyOf={(row) => row.name}
+              keyOf={(row) => `${row.name} ${row.isBuilding}`}
               columns={columnsOf(setDropped)}
               empty={<EmptyState icon="list" title="This collection has no indexes" />}
             />
@@ -86,7 +93,7 @@ export function IndexesTab(name: CollectionName): VNode {
           </>
         )}
       </Loaded>
-      {isCreating && <IndexDialog name={name} onBuilding={setAwaited} onClose={close} />}
+      {creating && <Creation name={name} onBuilding={setAwaited} onClose={close} />}
       {dropped && <DropDialog name={name} index={dropped} onClose={close} />}
     </>
   );
@@ -98,20 +105,44 @@ async function loadIndexes(api: Api, name: CollectionName, signal: AbortSignal) 
   const nodes = await askNodes(api, signal, (to) => askUsage(api, name, to));
   const usages = itemsOf(nodes, ({ indexes }) => indexes);
   const rows = described.map((description): IndexRow => {
-    const { name: index, key, state, ...rest } = Object.fromEntries(entriesOf(description));
+    const {
+      name: index,
+      key,
+      state,
+      definition,
+      analyzerVersion: _version,
+      ...rest
+    } = Object.fromEntries(entriesOf(description));
     const own = usages.filter((usage) => usage.name === index);
     return {
       name: index as string,
       key: key!,
+      searchKind: searchKindOf(entriesIn(key).map(([, order]) => order)),
       isBuilding: state === "building",
-      options: Object.entries(rest).filter(([, value]) => value !== false),
+      options: [...optionsIn(definition), ...Object.entries(rest)].filter(
+        ([, value]) => value !== false,
+      ),
       bytes: own[0]?.bytes,
-      progress: own[0]?.progress ?? 1,
+      progress: own.find(({ progress }) => progress !== undefined)?.progress ?? 1,
       readCount: own.reduce((sum, { count }) => sum + count, 0),
     };
   });
   const sinceMs = Math.max(...nodes.answers.map(({ value }) => value.sinceMs));
   return { rows, failures: nodes.failures, sinceMs };
+}
+
+/** What the definition of a search or vector index says beyond its key, under the names of the short form. */
+function optionsIn(definition: DocumentValue | undefined): [string, DocumentValue][] {
+  const { fields, ...rest } = Object.fromEntries(entriesIn(definition));
+  const vector = [fields]
+    .flat()
+    .map((field) => new Map(entriesIn(field)))
+    .find((field) => field.has("numDimensions"));
+  if (vector === undefined) return Object.entries(rest);
+  return [
+    ["dimensions", vector.get("numDimensions")!],
+    ["similarity", vector.get("similarity")!],
+  ];
 }
 
 function columnsOf(drop: (row: IndexRow) => void): Column<IndexRow>[] {
@@ -120,8 +151,9 @@ function columnsOf(drop: (row: IndexRow) => void): Column<IndexRow>[] {
     {
       title: "Fields",
       kind: "wide",
-      cell: ({ key, options }) => (
+      cell: ({ key, searchKind, options }) => (
         <div class="row">
+          {searchKind && <Badge kind="accent">{searchKind}</Badge>}
           <code>{preview(key, TEXT_CHARACTERS)}</code>
           {options.map(([option, value]) => (
             <Badge key={option}>
@@ -180,7 +212,8 @@ function DropDialog(props: {
       {index.isBuilding
         ? "Its build is stopped."
         : `It was read ${counted(index.readCount, "time")}.`}{" "}
-      Queries of {name.database}.{name.collection} that need it become slower.
+      {index.searchKind ? "Searches" : "Queries"} of {name.database}.{name.collection} that need it{" "}
+      {index.searchKind ? "fail" : "become slower"}.
       {isUnique && " Duplicates are no longer refused."}
     </Confirmation>
   );

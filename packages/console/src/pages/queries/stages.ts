@@ -34,6 +34,34 @@ export const STAGE_KINDS: ReadonlyMap<string, readonly [summary: string, example
         '{from: "people", localField: "by", foreignField: "_id", as: "person"}',
       ],
     ],
+    [
+      "$search",
+      [
+        "Finds documents by their words, the best first. It must come first.",
+        '{text: {query: "red shoes", path: "title"}}',
+      ],
+    ],
+    [
+      "$searchMeta",
+      [
+        "Counts what a search finds. It must come first.",
+        '{text: {query: "shoes", path: "title"}, count: {type: "total"}}',
+      ],
+    ],
+    [
+      "$vectorSearch",
+      [
+        "Finds the documents with the nearest vectors. It must come first.",
+        '{path: "embedding", queryVector: [0.1, 0.7], limit: 10}',
+      ],
+    ],
+    [
+      "$rankFusion",
+      [
+        "Merges the rankings of several pipelines. It must come first.",
+        '{input: {pipelines: {words: [{$search: {text: {query: "shoes", path: "title"}}}], newest: [{$sort: {added: -1}}]}}}',
+      ],
+    ],
     ["$count", ["Counts the documents.", '"count"']],
     ["$sortByCount", ["Counts each value, the most frequent first.", '"$city"']],
     ["$sample", ["Picks documents at random.", "{size: 10}"]],
@@ -72,7 +100,7 @@ export const STAGE_KINDS: ReadonlyMap<string, readonly [summary: string, example
 export const EXPRESSION_OPERATORS: readonly string[] = (
   "$sum $avg $min $max $first $last $push $addToSet $count $add $subtract $multiply $divide $round $concat $toUpper $toLower " +
   "$toString $size $arrayElemAt $filter $map $cond $ifNull $switch $eq $ne $gt $gte $lt $lte $in $and $or $not $year $month " +
-  "$dateToString $dateTrunc $literal"
+  "$dateToString $dateTrunc $literal $meta"
 ).split(" ");
 
 /** What the builder knows of a stage before it asks the server. */
