@@ -234,6 +234,12 @@ test("the example of a job queue passes its tests", async () => {
   expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 3\n# fail 0\n");
 });
 
+test("the example of a search passes its tests", async () => {
+  const cwd = await installExample("search-texts", [KVSDB]);
+
+  expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 3\n# fail 0\n");
+});
+
 test("the example of a replicated counter passes its test, without the database", async () => {
   const layers = ["env", "codec", "node", "wal", "raft"];
   const cwd = await installExample("replicated-counter", [
