@@ -65,6 +65,8 @@ export class Insertion {
   readonly ids: DocumentValue[] = [];
   #flatCount = 0;
   readonly #writer: ByteWriter;
+  /** Holds a document while an `_id` that is no text is put before it. */
+  #rest: ByteWriter | undefined;
   readonly #uuids: UuidSource;
   readonly #ends: number[] = [];
   readonly #given: InsertRequest["ids"];
@@ -101,6 +103,7 @@ export class Insertion {
     const writer = this.#writer;
     const from = writer.position;
     writeDocumentHead(writer, 1);
+    const restFrom = writer.position;
     const flat = tryWriteFlatWithout(writer, bytes, "_id");
     if (flat === undefined) {
       checkDocument(bytes);
@@ -111,9 +114,14 @@ export class Insertion {
       if (flat !== undefined) this.#flatCount++;
       return this.#end(text);
     }
+    const walk = new MemberWalk(bytes, ID);
+    walk.find();
+    const id = idAt(walk);
+    const rest = (this.#rest ??= new ByteWriter({ initialBytes: bytes.length }));
+    rest.reset();
+    rest.bytes(writer.view(restFrom));
     writer.truncate(from);
-    const { id, rest } = splitChecked(bytes);
-    writeRow(writer, 1, id!, rest);
+    writeRow(writer, 1, id, rest.view());
     return this.#end(id);
   }
 
