@@ -20,6 +20,9 @@ export class TermCursor {
   readonly #segment: Segment;
   readonly #reader = new VarintReader();
   #leaf = -1;
+  /** The separator that was looked up last, and its leaf. */
+  #separator = "";
+  #separatorLeaf = -1;
 
   constructor(loader: Loader, segment: Segment) {
     this.#loader = loader;
@@ -42,8 +45,7 @@ export class TermCursor {
     const segment = this.#segment;
     if (this.#leaf >= 0) {
       if (!this.isBefore(target)) return;
-      const next = this.#leaf + 1;
-      if (next === segment.leafCount || target < segment.separator(this.#loader, next)) {
+      if (this.#isInLeaf(target)) {
         this.#reader.reset(this.page, this.to);
         return this.#scan(this.#leaf, target, this.key.sharedWithText(target));
       }
@@ -51,6 +53,16 @@ export class TermCursor {
     const leaf = segment.leafOf(this.#loader, target);
     this.#reader.reset(segment.page(this.#loader, Part.leaves, leaf), 0);
     this.#scan(leaf, target, 0);
+  }
+
+  #isInLeaf(target: string): boolean {
+    const next = this.#leaf + 1;
+    if (next === this.#segment.leafCount) return true;
+    if (next !== this.#separatorLeaf) {
+      this.#separator = this.#segment.separator(this.#loader, next);
+      this.#separatorLeaf = next;
+    }
+    return target < this.#separator;
   }
 
   next(): void {

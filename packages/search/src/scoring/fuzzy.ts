@@ -12,9 +12,8 @@ export class FuzzyWord {
   /** What every match begins with. */
   readonly prefix: string;
   readonly #prefixLength: number;
-  /** The code points of the word after the prefix, and the same in ascending order. */
+  /** The code points of the word after the prefix. */
   readonly #word: readonly number[];
-  readonly #alphabet: readonly number[];
   readonly #maxEdits: number;
   readonly #hasTranspositions: boolean;
   /** The characters of the last term after the prefix, up to the one with which it was too far. */
@@ -29,7 +28,6 @@ export class FuzzyWord {
     this.#prefixLength = Math.min(prefixLength, characters.length);
     this.prefix = characters.slice(0, prefixLength).join("");
     this.#word = characters.slice(prefixLength).map((character) => character.codePointAt(0)!);
-    this.#alphabet = this.#word.toSorted((left, right) => left - right);
     this.#maxEdits = maxEdits;
     this.#hasTranspositions = transpositions;
     this.#rows = [Array.from({ length: this.#word.length + 1 }, (_, length) => length)];
@@ -68,9 +66,14 @@ export class FuzzyWord {
     for (let at = 0; at < this.#length; at++)
       head += encodeText(String.fromCodePoint(this.#term[at]!));
     if (!this.#isTooFar) return keyAfter(head);
-    // If this character was too far, so is every character that the word does not have.
-    const point = this.#alphabet.find((other) => other > this.#term[this.#length]!);
-    return head + (point === undefined ? AFTER_TEXT : encodeText(String.fromCodePoint(point)));
+    // If this character was too far, no edit is left. So only a character that goes on in the word from a near place will do.
+    const row = this.#rows[this.#length]!;
+    let least = Infinity;
+    for (const [at, point] of this.#word.entries()) {
+      if (row[at]! <= this.#maxEdits && point > this.#term[this.#length]!)
+        least = Math.min(least, point);
+    }
+    return head + (least === Infinity ? AFTER_TEXT : encodeText(String.fromCodePoint(least)));
   }
 
   /** @returns The least distance in the row. No later row has a lower one. */

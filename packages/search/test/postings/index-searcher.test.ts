@@ -199,6 +199,31 @@ test("a fuzzy term ranks the word above its rarer misspellings", async () => {
   expect([...scores.keys()]).toEqual(["house 1", "house 2", "house 3", "hause 0", "horses 1"]);
 });
 
+test("seeking finds the same fuzzy terms as testing each, among all short words of four letters", async () => {
+  const words = [1, 2, 3, 4, 5].flatMap((length) =>
+    Array.from({ length: 4 ** length }, (_, number) => number.toString(4).padStart(length, "0")),
+  );
+  const stored = new MapIndex({ hasTinyLimits: true });
+  await stored.replace(texts(words));
+  const searcher = await stored.open();
+
+  for (const [at, word] of ["0", "31", "120", "3012", "2203", "13021", "320103"].entries()) {
+    for (const maxEdits of [1, 2]) {
+      const query: Query = {
+        type: "fuzzy",
+        field: "body",
+        term: word,
+        maxEdits,
+        maxExpansions: 2000,
+        transpositions: at !== 4,
+      };
+      expect(await searcher.count(query)).toBe(
+        words.filter((other) => matches(query, text(other))).length,
+      );
+    }
+  }
+});
+
 test("a wildcard takes an escaped star as a character, and needs no long search for many stars", () => {
   const fits = (pattern: string, word: string): boolean =>
     matches({ type: "wildcard", field: "body", pattern }, text(word));
