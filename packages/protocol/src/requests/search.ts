@@ -33,8 +33,9 @@ export function searchRequest(
   for (const name of ["text", "complete"])
     if (typeof members[name] === "string") members[name] = members[name].toWellFormed();
   const { vector } = given as SearchQuery;
-  if (vector instanceof Float32Array) {
-    const elements = new Uint8Array(vector.slice().buffer);
+  // Not `instanceof`: under Jest, an array may come from another context.
+  if (ArrayBuffer.isView(vector)) {
+    const elements = new Uint8Array(new Float32Array(vector).buffer);
     members["vector"] = new Binary(
       concatBytes([Uint8Array.of(FLOAT32, 0), elements]),
       VECTOR_SUBTYPE,

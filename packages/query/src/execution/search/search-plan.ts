@@ -30,6 +30,8 @@ export const PLACE = "search";
 const LIMIT_MAX = 10_000;
 const NEAREST_DEFAULT = 100;
 const NEAREST_MAX = 10_000;
+/** The most results of `$vectorSearch`. */
+const RANKED_MAX = 100_000;
 
 const SHARED = {
   filter: true,
@@ -107,6 +109,7 @@ export class SearchPlan {
     this.limit = integerOf("limit", given.limit, 0, LIMIT_MAX) ?? 10;
     const nearest = integerOf("nearest", given.nearest, 1, NEAREST_MAX) ?? NEAREST_DEFAULT;
     this.nearest = Math.max(nearest, this.skip + this.limit);
+    if (this.hasVector) checkInteger("skip plus limit", this.skip + this.limit, 0, RANKED_MAX);
     this.sort = sortPairs(given.sort ?? {});
     this.wantsTotal = given.total === true;
     this.wantsHighlights = highlight !== false;
@@ -201,7 +204,8 @@ function checkOptions(given: Given<SearchQuery>): void {
   checkChoice("match", given.match, ["all", "any"]);
   checkPaths("fields", given.fields);
   checkPaths("highlight", pathsOf(given.highlight));
-  if (given.filter !== undefined) membersOf("filter", given.filter);
+  if (given.filter !== undefined && "$text" in membersOf("filter", given.filter))
+    throw badArgument("filter", "the filter of a search takes no $text; give the words as text");
   if (given.weights !== undefined) WEIGHTS.read(membersOf("weights", given.weights));
   if (given.syntax === "lucene" && (given.fuzzy === true || given.prefix === true))
     throw badArgument("syntax", "Lucene's syntax takes no fuzzy or prefix; write word~ or word*");

@@ -76,7 +76,10 @@ const PLACE_IN_MESSAGE = new RegExp(`^at ${PLACE}\\b\\S*(?: … \\S*)?[:,] `, "u
 function withoutPlace(error: unknown): unknown {
   if (!isKvsError(error) || !PLACE_IN_MESSAGE.test(withoutCode(error))) return error;
   const { code, outcome, retryable, details } = error;
-  const message = withoutCode(error).replace(PLACE_IN_MESSAGE, "");
+  // Such a message does not say what it is about, so it keeps the name of the option.
+  const message = withoutCode(error)
+    .replace(/^at \S*\.(\w+): (?=expected )/u, "$1: ")
+    .replace(PLACE_IN_MESSAGE, "");
   return new KvsError(code, message, { outcome, retryable, details });
 }
 
