@@ -10,6 +10,8 @@ export interface Analyzer {
   analyzeInSlices(text: string, sink: TokenSink): Generator<undefined, number, undefined>;
   /** Folds case and characters as in a term, but neither splits nor stems: for prefixes, wildcards, fuzzy terms and ranges. */
   normalize(text: string): string;
+  /** About how many times more terms a text gives than it has words, so that a caller can bound their memory. Default: 1. */
+  readonly cost?: number;
 }
 
 /**

@@ -112,7 +112,7 @@ function namedCharacter(name: string): string | undefined {
 }
 
 /** Replacements may make a text this many times as long, and a short one by `SLICE_CHARACTERS`. The rest is left out. */
-const GROWTH_MAX = 4;
+export const TEXT_GROWTH_MAX = 4;
 
 function* rewrite(
   text: string,
@@ -139,7 +139,7 @@ function* rewrite(
     if (by.length !== end - at) offsets.add(at + growth, by.length, at, end);
     growth += by.length - (end - at);
     at = copied = end;
-    if (growth > GROWTH_MAX * text.length + SLICE_CHARACTERS) at = copied = text.length;
+    if (growth > TEXT_GROWTH_MAX * text.length + SLICE_CHARACTERS) at = copied = text.length;
   }
   return {
     text: [...slices, ...parts, text.slice(copied)].join(""),

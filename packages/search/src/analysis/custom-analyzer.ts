@@ -1,7 +1,12 @@
 /** Compiles a custom analyzer in the form of Atlas Search: `{name, charFilters, tokenizer, tokenFilters}`. */
 import { isKvsError, withoutCode } from "@kvs/env";
 import { type Analyzer, TERM_CHARACTERS_MAX } from "./analyzer.ts";
-import { compatibilityFilter, htmlFilter, mappingFilter } from "./character-filters.ts";
+import {
+  TEXT_GROWTH_MAX,
+  compatibilityFilter,
+  htmlFilter,
+  mappingFilter,
+} from "./character-filters.ts";
 import { SPACE, classOf } from "./characters.ts";
 import type { DefinitionReader } from "./definition-reader.ts";
 import {
@@ -50,12 +55,16 @@ interface Build {
   readonly normalizers: ((text: string) => string)[];
   /** How many tokens the parts so far may make of one. */
   growth: number;
+  /** As `Analyzer.cost`, of the parts so far. */
+  cost: number;
 }
 
 type Parts<T> = Readonly<Record<string, (options: DefinitionReader, build: Build) => T>>;
 
 /** Filters that multiply tokens could otherwise be chained until one word fills the memory. */
 const GROWTH_MAX = 1000;
+/** The characters of a usual word, with its space. */
+const WORD_CHARACTERS = 6;
 const CHARACTER_FILTERS_MAX = 4;
 const TOKEN_FILTERS_MAX = 32;
 /** Of stop words, mappings and tags. An analyzer is compiled within one turn. */
@@ -70,7 +79,7 @@ export function customAnalyzer(
   definition: DefinitionReader,
   compilePattern: PatternCompiler | undefined,
 ): Analyzer {
-  const build: Build = { compilePattern, normalizers: [], growth: 1 };
+  const build: Build = { compilePattern, normalizers: [], growth: 1, cost: 1 };
   const characterFilters = definition
     .objects("charFilters", CHARACTER_FILTERS_MAX)
     .map((options) => partOf(CHARACTER_FILTERS, options, build));
@@ -79,14 +88,17 @@ export function customAnalyzer(
     .objects("tokenFilters", TOKEN_FILTERS_MAX)
     .map((options) => partOf(TOKEN_FILTERS, options, build));
   definition.finish();
-  const { growth, normalizers } = build;
+  const { growth, cost, normalizers } = build;
   if (growth > GROWTH_MAX)
     throw definition.refusal(
       `its grams and shingles could make ${growth} tokens of one, and the limit is ${GROWTH_MAX}; narrow their sizes`,
     );
   const normalize = (text: string): string =>
     normalizers.reduce((result, step) => step(result), text);
-  return analyzerFrom({ characterFilters, tokenizer, tokenFilters, growth, normalize });
+  return {
+    ...analyzerFrom({ characterFilters, tokenizer, tokenFilters, growth, normalize }),
+    cost,
+  };
 }
 
 function partOf<T>(parts: Parts<T>, options: DefinitionReader, build: Build): T {
@@ -110,14 +122,16 @@ const CHARACTER_FILTERS: Parts<CharacterFilter> = {
         `give at most ${LIST_MAX} keys of 1 to ${TERM_CHARACTERS_MAX} characters`,
       );
     const entries = keys.map((key) => [key, mappings.string(key, TERM_CHARACTERS_MAX)] as const);
+    const stretches = entries.map(([key, value]) => Math.floor(value.length / key.length));
+    build.cost *= Math.min(Math.max(1, ...stretches), 1 + TEXT_GROWTH_MAX);
     return normalizingText(mappingFilter(new Map(entries)), build);
   },
 };
 
 const TOKENIZERS: Parts<Tokenizer> = {
-  edgeGram: (options, build) => gramTokenizer(gramSizes(options, build), true),
+  edgeGram: (options, build) => gramTokenizer(gramSizes(options, build, true), true),
   keyword: () => keywordTokenizer,
-  nGram: (options, build) => gramTokenizer(gramSizes(options, build), false),
+  nGram: (options, build) => gramTokenizer(gramSizes(options, build, false), false),
   regexCaptureGroup: (options, build) => {
     const pattern = patternOf(options, build);
     return patternTokenizer(pattern, options.integer("group", 0, pattern.groupCount));
@@ -136,7 +150,7 @@ const TOKEN_FILTERS: Parts<TokenFilter> = {
     return mapping(asciiFolded, keepsOriginal);
   },
   edgeGram: (options, build) =>
-    grams(gramSizes(options, build), true, includes(options, "termNotInBounds")),
+    grams(gramSizes(options, build, true), true, includes(options, "termNotInBounds")),
   englishPossessive: () => mapping(withoutPossessive),
   // It repairs graphs of tokens, which no filter here makes.
   flattenGraph: () => (next) => next,
@@ -153,7 +167,7 @@ const TOKEN_FILTERS: Parts<TokenFilter> = {
   },
   lowercase: (_options, build) => normalizing(lowerCase, build),
   nGram: (options, build) =>
-    grams(gramSizes(options, build), false, includes(options, "termNotInBounds")),
+    grams(gramSizes(options, build, false), false, includes(options, "termNotInBounds")),
   porterStemming: () => mapping((term) => stemOf(term, "porter")),
   regex: (options, build) => {
     const pattern = patternOf(options, build);
@@ -167,6 +181,7 @@ const TOKEN_FILTERS: Parts<TokenFilter> = {
     const min = options.integer("minShingleSize", 2, SHINGLE_TOKENS_MAX);
     const max = options.integer("maxShingleSize", min, SHINGLE_TOKENS_MAX);
     build.growth *= max;
+    build.cost *= max - min + 1;
     return shingles({ min, max });
   },
   snowballStemming: (options) => {
@@ -193,10 +208,12 @@ function normalizingText(filter: CharacterFilter, build: Build): CharacterFilter
   return filter;
 }
 
-function gramSizes(options: DefinitionReader, build: Build): GramSizes {
+function gramSizes(options: DefinitionReader, build: Build, isEdge: boolean): GramSizes {
   const min = options.integer("minGram", 1, TERM_CHARACTERS_MAX);
   const max = Math.min(TERM_CHARACTERS_MAX, options.integer("maxGram", min, LENGTH_MAX));
-  build.growth *= max - min + 1;
+  const lengths = max - min + 1;
+  build.growth *= lengths;
+  build.cost *= isEdge ? Math.min(lengths, WORD_CHARACTERS) : lengths * WORD_CHARACTERS;
   return { min, max };
 }
 

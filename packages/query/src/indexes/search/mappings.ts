@@ -53,7 +53,7 @@ export interface Mappings {
   readonly paths: readonly string[];
   /** Whether documents can add paths. */
   readonly isDynamic: boolean;
-  /** The highest `cost` of any text. */
+  /** The highest cost of any text: the sum of `cost` over all that a path makes of it. */
   readonly costMax: number;
   /** What `returnStoredSource` gives of a document. */
   readonly storedSource: Projection | undefined;
@@ -164,6 +164,12 @@ class MappingReader {
     }
     const dynamic = this.#dynamic(options);
     this.isDynamic ||= dynamic !== undefined;
+    for (const { texts } of dynamic === undefined
+      ? fields.values()
+      : [...fields.values(), dynamic]) {
+      const cost = texts.reduce((sum, text) => sum + text.cost, 0);
+      this.costMax = Math.max(this.costMax, cost);
+    }
     return { fields, dynamic };
   }
 
@@ -232,14 +238,15 @@ class MappingReader {
     const source = options.text("analyzer") === undefined ? this.#definition : options;
     const analyzerName = source.text("analyzer") ?? STANDARD;
     const searchName = options.text("searchAnalyzer") ?? source.text("searchAnalyzer");
+    const analyzer = this.#analyzer(source, "analyzer", analyzerName);
     return {
       prefix,
       analyzerName,
-      analyzer: this.#analyzer(source, "analyzer", analyzerName),
+      analyzer,
       searchAnalyzer: this.#analyzer(options, "searchAnalyzer", searchName ?? analyzerName),
       charactersMax: options.integer("ignoreAbove", 0) ?? Infinity,
       isStemmed: analyzerName.startsWith("lucene.") && !UNSTEMMED_ANALYZERS.has(analyzerName),
-      cost: 1,
+      cost: analyzer.cost ?? 1,
     };
   }
 
@@ -272,8 +279,7 @@ class MappingReader {
     const base = this.#analyzer(options, "analyzer", analyzerName);
     const { index, query } = autocompleteAnalyzers(base, grams);
     const lengths = grams.maxGrams - grams.minGrams + 1;
-    const cost = grams.tokenization === "nGram" ? 6 * lengths : lengths;
-    this.costMax = Math.max(this.costMax, cost);
+    const cost = (base.cost ?? 1) * (grams.tokenization === "nGram" ? 6 * lengths : lengths);
     return {
       prefix: AUTOCOMPLETE,
       analyzerName,

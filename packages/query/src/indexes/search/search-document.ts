@@ -95,7 +95,7 @@ export class DocumentValues {
   #at(path: string, mapping: Mapping, characters: number): PathValues {
     this.characters += characters;
     if (this.characters > CHARACTERS_MAX)
-      this.problem = `its indexed fields are longer than ${CHARACTERS_MAX} characters, where autocomplete counts many times`;
+      this.problem = `its indexed fields are longer than ${CHARACTERS_MAX} characters, where autocomplete, grams and shingles count many times`;
     let found = this.paths.get(path);
     if (found !== undefined) return found;
     this.paths.set(path, (found = { path, mapping, texts: [], values: [] }));
