@@ -1,5 +1,5 @@
 import type { Turns } from "@kvs/codec";
-import { KvsError, type TestHooks, assert } from "@kvs/env";
+import { KvsError, MemoryBudget, type TestHooks, assert } from "@kvs/env";
 import { type Evaluation, type Mutation, UNORDERED } from "@kvs/txn";
 import { type Catalog, type Catalogs, withState } from "../indexes/catalog.ts";
 import { progressKey } from "../indexes/index-rows.ts";
@@ -27,15 +27,30 @@ const MAINTAIN_SHARE = 2;
 /** In simulations, so that a small collection takes many steps, and writers have to wait. */
 const TINY = { documents: 4, gatherMs: 20 };
 
+/** About the most that a step holds: a slice of documents, and what a kind makes of them. */
+const STEP_BYTES: number = 48 << 20;
+/** With two, one step computes while another waits for its commit. More would share the same thread. */
+const STEPS_AT_ONCE = 2;
+
+/** What the packers of one engine share, so that their memory does not grow with the number of indexes. */
+export function newPackingMemory(): MemoryBudget {
+  return new MemoryBudget(STEPS_AT_ONCE * STEP_BYTES);
+}
+
 export interface IndexPackerDependencies {
   readonly rows: RowStore;
   readonly catalogs: Catalogs;
   readonly hooks: TestHooks;
+  /** From `newPackingMemory`. Only packers take from it, so they never wait for a writer. */
+  readonly memory: MemoryBudget;
   /** That of the collection. */
   readonly space: number;
   /** Called when the index is no longer maintained, and the packer has ended. */
   readonly onGone: () => void;
 }
+
+/** The pause after a step, as `BackgroundTask` takes it, or that the index can become ready. */
+type Next = number | undefined | "ready";
 
 /** What one step reads, all at one snapshot. */
 interface Step {
@@ -108,7 +123,8 @@ export class IndexPacker {
 
   async #stepAndTell(): Promise<number | undefined> {
     try {
-      const delayMs = await this.#step();
+      const next = await this.#stepInMemory();
+      const delayMs = next === "ready" ? await this.#makeReady() : next;
       this.#backlog.endStep();
       return delayMs;
     } catch (error) {
@@ -117,7 +133,18 @@ export class IndexPacker {
     }
   }
 
-  async #step(): Promise<number | undefined> {
+  /** The wait comes before the catalog is read: the rows of an index that is dropped meanwhile are no longer whole. */
+  async #stepInMemory(): Promise<Next> {
+    const { memory } = this.#deps;
+    if (!memory.tryTake(STEP_BYTES)) await memory.take(STEP_BYTES);
+    try {
+      return this.#isStopped ? undefined : await this.#step();
+    } finally {
+      memory.give(STEP_BYTES);
+    }
+  }
+
+  async #step(): Promise<Next> {
     const { rows, catalogs, space } = this.#deps;
     const catalog = await catalogs.current(space);
     const index = this.#indexIn(catalog);
@@ -127,13 +154,20 @@ export class IndexPacker {
     }
     // The build's snapshot must have all writes that did not know the index.
     if (catalog.version > rows.publishedTs) return this.#untilDurable().then(() => DOUBT_MS);
-    const isPackDue = rows.clock.monotonicMs() >= this.#packAtMs;
+    return this.#work(index);
+  }
+
+  async #work(index: PackedIndex): Promise<Next> {
+    const isPackDue = this.#deps.rows.clock.monotonicMs() >= this.#packAtMs;
     const isBuilding = index.state === "building";
     const hasDocuments = isPackDue || (isBuilding && !this.#isWalked);
     if (this.#needsMaintenance && (this.#maintenanceMs >= 0 || !hasDocuments))
       await this.#maintain(index);
-    else if (isBuilding && (this.#isTurnOfBuild || !isPackDue)) await this.#build(index);
-    else if (isPackDue) await this.#pack(index);
+    else if (isBuilding && (this.#isTurnOfBuild || !isPackDue)) {
+      this.#isTurnOfBuild = false;
+      if (this.#isWalked) return "ready";
+      await this.#build(index);
+    } else if (isPackDue) await this.#pack(index);
     else return this.#untilPacking();
     return STEP_MS;
   }
@@ -168,14 +202,20 @@ export class IndexPacker {
     }
   }
 
-  /** Under a steady load `maintain` may never come to its end, so that does not keep the index from being ready. */
+  /**
+   * Under a steady load `maintain` may never come to its end, so that does not keep the index from being ready.
+   * This may wait for a transaction, so it holds none of the memory that other packers need.
+   */
+  async #makeReady(): Promise<number> {
+    const { catalogs, space } = this.#deps;
+    await catalogs.change(space, (entry) =>
+      withState(entry, this.#indexSpace, "building", "ready"),
+    );
+    return STEP_MS;
+  }
+
   async #build(index: PackedIndex): Promise<void> {
     const { catalogs, space } = this.#deps;
-    this.#isTurnOfBuild = false;
-    if (this.#isWalked) {
-      await catalogs.change(space, (entry) => withState(entry, index.space, "building", "ready"));
-      return;
-    }
     const key = progressKey(index);
     const build = async ({ snapshot, context }: Step, documents: number): Promise<void> => {
       const done = await context.collection.rows.read(key);

@@ -32,7 +32,7 @@ import {
   withState,
 } from "../indexes/catalog.ts";
 import { IndexBuilder } from "./index-builder.ts";
-import { IndexPacker } from "./index-packer.ts";
+import { IndexPacker, newPackingMemory } from "./index-packer.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../indexes/index-definition.ts";
 import type { NamedDefinition } from "../indexes/index-kind.ts";
 import { featureOf, kindOf } from "../indexes/index-kinds.ts";
@@ -57,6 +57,7 @@ export class IndexService {
   readonly #tasks = new Map<number, BackgroundTask>();
   /** By the space of the index, with that of its collection. */
   readonly #packers = new Map<number, { readonly space: number; readonly packer: IndexPacker }>();
+  readonly #packingMemory = newPackingMemory();
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
   /** The accounts that have begun the latest builds, by the space of the index. */
@@ -277,6 +278,7 @@ export class IndexService {
         rows: this.#rows,
         catalogs: this.#catalogs,
         hooks: this.#hooks,
+        memory: this.#packingMemory,
         space,
         onGone,
       };
