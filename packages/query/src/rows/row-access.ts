@@ -176,8 +176,11 @@ export interface RowView {
   readonly hasWrites: boolean;
   /** Views with the same timestamp have the same rows. Absent in a transaction, which has to note each read. */
   readonly timestamp?: Timestamp;
-  /** The same for a transaction that has read, whose own writes this names too. */
-  readonly moment?: () => string;
+  /**
+   * The same for a transaction that has read, whose own writes this names too. It is `undefined` after a rollback to a
+   * savepoint: the view may then lose writes, and see a part of a later one.
+   */
+  readonly moment?: () => string | undefined;
   close(): void;
 }
 

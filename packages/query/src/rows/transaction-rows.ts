@@ -314,6 +314,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
     const snapshot = this.#isOfOneMoment ? undefined : this.#rows.snapshot();
     // Otherwise a cursor would find a document again that its reader has moved to a later part of an index.
     const { mark } = this.#transaction.savepoint();
+    const { rollbackCount } = this.#transaction;
     const moment = snapshot === undefined ? { mark } : { mark, snapshot };
     const { isolation, readOnly } = this.#transaction.options;
     const isValidated = isolation === "serializable" && !readOnly;
@@ -333,7 +334,8 @@ export class TransactionRows extends ManyFields implements RowAccess {
       estimate: (range) => this.#rows.estimate(range),
       hasWrites: mark > 0,
       moment: () => {
-        const { id, readTimestamp = snapshot?.timestamp, rollbackCount } = this.#transaction;
+        if (this.#transaction.rollbackCount !== rollbackCount) return undefined;
+        const { id, readTimestamp = snapshot?.timestamp } = this.#transaction;
         return `${id} ${readTimestamp} ${rollbackCount} ${mark}`;
       },
       created: this.created,

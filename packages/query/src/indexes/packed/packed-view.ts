@@ -1,7 +1,7 @@
 /** How a query reads a packed index. packing.ts has the idea. */
 import { type AnyDocument, SHORT_DOCUMENT_BYTES, type Turns } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import type { RowFilter } from "@kvs/txn";
+import type { RowFilter, Timestamp } from "@kvs/txn";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { CollectionView } from "../../plans/collection-view.ts";
 import { keyOfRow, rowKey, rowRange, storedDocument } from "../../rows/rows.ts";
@@ -58,7 +58,7 @@ export async function openPacked<Derived>(
 ): Promise<PackedView<Derived>> {
   const { space } = view;
   const rows = view.rows.readByPredicate?.(predicateOf(space, index, query)) ?? view.rows;
-  const moment = view.rows.timestamp ?? view.rows.moment?.();
+  const moment = (): Timestamp | string | undefined => view.rows.timestamp ?? view.rows.moment?.();
   const source = { rows, space, index, turns: query.turns, moment };
   const pending = await view.catalogs.pending.documentsAt(source);
   return {

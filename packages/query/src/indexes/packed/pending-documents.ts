@@ -70,7 +70,7 @@ interface PendingSource<Derived> {
   readonly index: PackedIndex<Derived>;
   readonly turns: Turns;
   /** `RowView.timestamp`, or else its `moment`. */
-  readonly moment: Timestamp | string | undefined;
+  readonly moment: () => Timestamp | string | undefined;
 }
 
 /** The latest sets of the packed indexes of one engine. */
@@ -90,7 +90,10 @@ export class PendingCache {
 
   /** @throws {KvsError} `MEMORY_LIMIT`; errors of reading. */
   async documentsAt<Derived>(source: PendingSource<Derived>): Promise<PendingDocuments<Derived>> {
-    const { rows, index, moment } = source;
+    const { rows, index } = source;
+    const moment = source.moment();
+    // A view whose rows have changed under it may have a transaction's document without its pending row, against rule 2.
+    const isSteady = (): boolean => moment !== undefined && source.moment() === moment;
     const cached = this.#setsOf(index.space);
     const seen = cached.own?.seenAt === moment ? cached.own : cached.committed;
     if (moment !== undefined && seen?.seenAt === moment) return this.#use(seen);
@@ -102,14 +105,14 @@ export class PendingCache {
       const earlier = [cached[slot], cached[slot === "own" ? "committed" : "own"]];
       const set = await new SetMaker(source, generation, earlier, this.shared).make(pendingRows);
       // A transaction with an old snapshot must not push out what all other queries need.
-      if (slot === "own" || generation >= (cached.committed?.generation ?? 0))
-        this.#keep(index.space, cached, slot, set);
+      const isWanted = slot === "own" || generation >= (cached.committed?.generation ?? 0);
+      if (isWanted && isSteady()) this.#keep(index.space, cached, slot, set);
       return set;
     };
     // Queries that come together would each derive the same documents.
     const waits = slot === "committed" && cached.committed?.isOf(generation, pendingRows) !== true;
     const set = await (waits ? cached.making.run(make) : make());
-    set.seenAt = moment;
+    if (isSteady()) set.seenAt = moment;
     return this.#use(set);
   }
 
