@@ -1,6 +1,6 @@
 import { damagedIndex } from "./index-error.ts";
 import type { Loader } from "./loader.ts";
-import { PAGE_BYTES, Part, type SegmentInfo, pageKey } from "./manifest.ts";
+import { PAGE_BYTES, PENDING_SEGMENT, Part, type SegmentInfo, pageKey } from "./manifest.ts";
 import type { CachedPage } from "./page-cache.ts";
 import { byteString } from "./term-key.ts";
 
@@ -117,7 +117,11 @@ export class Segment {
       const length = reader.next();
       separators.push(byteString(reader.bytes, reader.at, (reader.at += length)));
     }
-    loader.cache.add(this.#pages, slot, separators, reader.at + separators.length * STRING_BYTES);
+    const bytes = reader.at + separators.length * STRING_BYTES;
+    // An entry in the cache would keep all pages of a pending segment alive.
+    if (this.id === PENDING_SEGMENT)
+      this.#pages.set(slot, { value: separators, bytes, isUsed: true });
+    else loader.cache.add(this.#pages, slot, separators, bytes);
     return separators;
   }
 }

@@ -248,6 +248,19 @@ describe("the cache", () => {
     expect(cache.bytes).toBeLessThanOrEqual(10_000);
   });
 
+  test("has nothing of pending documents, which it would keep in memory without counting them", async () => {
+    const cache = new PageCache();
+    const pending = await PendingDocuments.of(all, NEVER_WAITS);
+    const searcher = await new InvertedIndex({ cache }).open(
+      rowsOf(new Map()),
+      NEVER_WAITS,
+      pending,
+    );
+
+    expect(await searcher.count(term("common"))).toBe(3000);
+    expect(cache.bytes).toBe(0);
+  });
+
   test("is not misled by pending documents that are used at two moments", async () => {
     const stored = new MapIndex();
     const pending = await PendingDocuments.of(
