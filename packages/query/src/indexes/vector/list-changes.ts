@@ -50,7 +50,11 @@ export class ListChanges {
   readonly #changed = new Map<number, { added: ListEntry[]; deletedSlots: number[] }>();
   readonly #writes: PackedWrite[] = [];
 
-  constructor(lists: InvertedLists, { rows, turns, hasTinyLimits }: PackContext, { directory }: Layout) {
+  constructor(
+    lists: InvertedLists,
+    { rows, turns, hasTinyLimits }: PackContext,
+    { directory }: Layout,
+  ) {
     this.directory = { ...directory };
     this.#lists = lists;
     this.#rows = rows;
@@ -63,7 +67,14 @@ export class ListChanges {
   /** @returns The number of the new list. */
   createList(centroid: Uint8Array): number {
     const number = this.directory.nextList++;
-    const counts = { slotCount: 0, count: 0, openSlot: 0, shortSlot: 0, shortCount: 0, isTouched: false };
+    const counts = {
+      slotCount: 0,
+      count: 0,
+      openSlot: 0,
+      shortSlot: 0,
+      shortCount: 0,
+      isTouched: false,
+    };
     this.#summaries.set(number, { number, generation: this.#generation, ...counts });
     this.directory.centroidsGeneration = this.#generation;
     this.write(this.#lists.keys.centroid(number), centroid);

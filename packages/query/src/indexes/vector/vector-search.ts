@@ -125,7 +125,10 @@ function cursorOf(
       let bytes = 0;
       while (at < hits.length && batch.length < BATCH.documents && bytes < BATCH.bytes) {
         const { idKey, distance, document } = hits[at++]!;
-        const { id, data } = document ?? (await packed.documentOf(idKey))!;
+        const found = document ?? (await packed.documentOf(idKey));
+        // A rollback to a savepoint may have undone its insert since.
+        if (found === undefined) continue;
+        const { id, data } = found;
         batch.push(withMeta({ id, data }, { vectorSearchScore: scoreOf(field.field, distance) }));
         bytes += data.length;
       }

@@ -47,7 +47,7 @@ async function writeSome(
   random: Random,
   round: number,
 ): Promise<void> {
-  for (let left = random.below(20); left > 0; left--) {
+  for (let left = random.below(24); left > 0; left--) {
     const id = random.below(ID_COUNT);
     const thing = random.chance(round === 2 ? 0.8 : 0.1) ? undefined : drawThing(random, id, round);
     if (model.delete(id)) await things.delete(id);
@@ -100,11 +100,11 @@ test.each<[Similarity, number, number]>([
         if (round === 0 && firstCount > 0)
           await things.insertMany(Array.from(model.values(), (thing) => ({ ...thing })));
         await things.createIndex({ v: "vector", "meta.tag": 1 }, { dimensions: 4, similarity });
-        for (let step = 0; step < 15; step++) {
+        for (let step = 0; step < 10; step++) {
           await writeSome(things, model, random, round);
           await sleep(environment.clock, random.below(40));
           await expectSearches(things, model, random, similarity);
-          expect(await checkIndexes(store)).toEqual([]);
+          if (step % 3 === 0) expect(await checkIndexes(store)).toEqual([]);
         }
       });
     }

@@ -145,6 +145,24 @@ test("an index with two vector fields searches the one that the stage names", ()
     await expect(nearestIds(things, ORIGIN)).rejects.toThrow("name one as path");
   }));
 
+test("a cursor passes over a result whose insert its transaction rolls back meanwhile", () =>
+  withVectors(newStorage(), {}, async ({ things, database }) => {
+    const text = "x".repeat(600_000);
+    await things.insertMany([1, 2, 3, 4].map((n) => ({ _id: n, v: [n, 0], text })));
+    await things.createIndex({ v: "vector" }, PLANE);
+    await using transaction = await database.begin();
+    const own: Things = transaction.collection("things");
+    const savepoint = await transaction.savepoint();
+    await own.insert({ _id: 5, v: [5, 0], text });
+
+    const ids: unknown[] = [];
+    for await (const { _id } of own.aggregate([{ $vectorSearch: { ...ORIGIN, limit: 100 } }])) {
+      if (ids.push(_id) === 1) await transaction.rollbackTo(savepoint);
+    }
+
+    expect(ids).toEqual([1, 2, 3, 4]);
+  }));
+
 test("explain tells how a small index was searched", () =>
   withLine(async ({ things }) => {
     await things.insert({ _id: 6, v: [9, 9] });
