@@ -257,7 +257,6 @@ export class IndexPacker {
         collection: new CollectionView(space, view, catalogs),
         isBuilding: index.state === "building" && !this.#isWalked,
         shared: catalogs.pending.shared,
-        membersOf: async (idKey) => (await snapshot.documentOf(idKey)).members,
       };
       return await body({ snapshot, context });
     } finally {

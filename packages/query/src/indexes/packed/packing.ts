@@ -99,8 +99,6 @@ export interface PackedRows {
   read(key: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
   /** The rows of a range, some at a time. Keys and values are views of a larger buffer: copy one to keep it for long. */
   scan(range: PackedRange): AsyncGenerator<readonly Entry[], void, undefined>;
-  /** The first rows of a range at once, for a caller that expects few. `undefined` if that would take waiting: use `scan`. */
-  readFirst(range: Pick<PackedRange, "gte" | "lt">, limit: number): readonly Entry[] | undefined;
 }
 
 /** An absent bound is that end of the kind's rows. */
@@ -132,8 +130,6 @@ export interface PackContext {
   /** True while a build has documents ahead of it. */
   readonly isBuilding: boolean;
   readonly shared: Shared;
-  /** As `PackedDocument.members`, at the moment of `rows`. For a pending id, this is not what is packed. */
-  membersOf(idKey: Uint8Array): Promise<AnyDocument | undefined>;
 }
 
 export interface CheckContext {

@@ -183,10 +183,6 @@ export function packedRows(rows: ReadRows, space: number, generation: number): P
   return {
     generation,
     read: (key) => rows.read(rowKey(space, key)),
-    readFirst: (range, limit) =>
-      rows
-        .readFirst(rangeOf(range), limit)
-        ?.map(({ key, value, version }) => ({ key: key.subarray(SPACE_BYTES), value, version })),
     async *scan(range) {
       const { limit, reverse = false } = range;
       const whole: ScanRange = {

@@ -46,7 +46,7 @@ export const mutants = [
     find: "if (base !== undefined) this.#noteLacking(base);",
     replace: "",
     tests: { [VIEW]: "follows a transaction's writes and savepoints" },
-    seeds: { search: 1 },
+    seeds: { search: 2 },
   },
   {
     id: "packed.keep-old-version",
