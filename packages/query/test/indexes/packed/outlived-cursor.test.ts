@@ -12,8 +12,9 @@ const GREEN = { text: { query: "green", path: "color" } };
  * @returns What reads the cursor to its end.
  */
 async function outlive(tx: Transaction): Promise<() => Promise<unknown>> {
+  const own: Things = tx.collection("things");
   const savepoint = await tx.savepoint();
-  await tx.collection("things").update(1, { color: "blue" });
+  await own.update(1, { color: "blue" });
   const cursor = tx
     .collection("long")
     .aggregate([{ $unionWith: { coll: "things", pipeline: [{ $search: GREEN }] } }]);
