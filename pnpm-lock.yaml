@@ -869,6 +869,22 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
 
+  packages/geo:
+    dependencies:
+      '@kvs/codec':
+        specifier: workspace:*
+        version: link:../codec
+      '@kvs/env':
+        specifier: workspace:*
+        version: link:../env
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
   packages/http:
     dependencies:
       '@kvs/codec':
@@ -1060,6 +1076,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      '@kvs/geo':
+        specifier: workspace:*
+        version: link:../geo
       '@kvs/node':
         specifier: workspace:*
         version: link:../node

@@ -1,0 +1,199 @@
+/**
+ * Coverings: a few cells that together hold a shape, and little else. Each function returns them in order, and none lies
+ * within another. Two shapes that touch have a cell each of which one lies within the other, so a query reads `rangesOf`
+ * and `ancestorsOf` its covering.
+ *
+ * A cell is judged by the circle around it. That takes one distance, and errs only toward keeping a cell.
+ */
+import { type Grid, LEAF_LEVEL, cellAt, cellOfPoint, vectorOnFace } from "./cells.ts";
+import { TOUCH } from "./edge.ts";
+import { type FlatRegion, type Region, type SphereRegion, isOnSphere } from "./region.ts";
+import { type Figure, type Shape, flatDistance } from "./shape.ts";
+import { Steps } from "./steps.ts";
+import {
+  type Position,
+  RADIANS_PER_DEGREE,
+  type Vector,
+  chordBetween,
+  chordOfAngle,
+  vectorOf,
+} from "./vector.ts";
+
+/** The points whose distance from the center is between the two radii. With an inner radius of 0 it is a disc. */
+export interface Ring {
+  readonly center: Position;
+  readonly inner: number;
+  readonly outer: number;
+}
+
+/** Indexes store the cells of shapes, so this number and all that `coverShape` computes must never change. */
+const STORED_CELLS_MAX = 8;
+
+/** Each range costs a query one seek, and fewer cells cost it more entries that do not match. */
+const QUERY_CELLS_MAX = 16;
+
+/**
+ * The cells under which an index stores a shape: one for a point, which must be on the Earth, and at most 8 for others.
+ *
+ * @throws {KvsError} `GEO_TOO_COMPLEX`.
+ */
+export function coverShape(shape: Shape): number[] {
+  if (shape.type === "point") return [cellOfPoint(shape)];
+  return coverSphere(judgeFigure(shape), STORED_CELLS_MAX);
+}
+
+/** @throws {KvsError} `GEO_TOO_COMPLEX`. */
+export function coverRegion(region: SphereRegion, cellsMax: number = QUERY_CELLS_MAX): number[] {
+  return coverSphere(judgeRegion(region), cellsMax);
+}
+
+/** @param ring Its radii are angles in radians. */
+export function coverRing(ring: Ring, cellsMax: number = QUERY_CELLS_MAX): number[] {
+  return coverSphere(judgeSphereRing(ring), cellsMax);
+}
+
+/** Cells of a grid. For a region on the sphere, the grid's coordinates are longitudes and latitudes. */
+export function coverRegionInGrid(
+  grid: Grid,
+  region: Region,
+  cellsMax: number = QUERY_CELLS_MAX,
+): number[] {
+  const judge = isOnSphere(region) ? inDegrees(judgeRegion(region)) : judgeFlat(region);
+  return coverGrid(grid, judge, cellsMax);
+}
+
+/** @param space On the sphere the radii are angles in radians, and in the plane they have the units of the grid. */
+export function coverRingInGrid(
+  grid: Grid,
+  ring: Ring,
+  space: "sphere" | "plane",
+  cellsMax: number = QUERY_CELLS_MAX,
+): number[] {
+  const judge = space === "sphere" ? inDegrees(judgeSphereRing(ring)) : judgeFlatRing(ring);
+  return coverGrid(grid, judge, cellsMax);
+}
+
+/** How much of a cell belongs to what is covered. "some" is never wrong. */
+type Share = "none" | "some" | "all";
+
+/** Judges all within a chord of `center`. */
+type SphereJudge = (center: Vector, chord: number) => Share;
+
+/** Judges the square that reaches `half` to each side of `center`. */
+type FlatJudge = (center: Position, half: number) => Share;
+
+interface Square {
+  readonly face: number;
+  readonly i: number;
+  readonly j: number;
+  readonly level: number;
+}
+
+/** Splits the largest cells first, as long as their parts fit into `cellsMax`. The faces are kept in any case. */
+function cover(
+  faces: number,
+  judge: (square: Square) => Share,
+  levelMax: number,
+  cellsMax: number,
+): number[] {
+  const judged = (squares: Square[]): { square: Square; share: Share }[] =>
+    squares
+      .map((square) => ({ square, share: judge(square) }))
+      .filter(({ share }) => share !== "none");
+  const queue = judged(
+    Array.from({ length: faces }, (_, face) => ({ face, i: 0, j: 0, level: 0 })),
+  );
+  const cells: number[] = [];
+  for (let next = 0; next < queue.length; next++) {
+    const { square, share } = queue[next]!;
+    const parts =
+      share === "some" && square.level < levelMax ? judged(quartersOf(square)) : undefined;
+    const others = cells.length + queue.length - next - 1;
+    if (parts !== undefined && (parts.length <= 1 || others + parts.length <= cellsMax))
+      queue.push(...parts);
+    else cells.push(cellAt(square.face, square.i, square.j, square.level));
+  }
+  return cells.toSorted((a, b) => a - b);
+}
+
+function quartersOf({ face, i, j, level }: Square): Square[] {
+  return [0, 1, 2, 3].map((at) => ({
+    face,
+    i: 2 * i + (at >> 1),
+    j: 2 * j + (at & 1),
+    level: level + 1,
+  }));
+}
+
+/** No point of a cell is further from its center than this angle times 2^-level. S2's longest diagonal is 2.44 times that. */
+const CELL_RADIUS_MAX = 1.25;
+
+function coverSphere(judge: SphereJudge, cellsMax: number): number[] {
+  const judgeSquare = ({ face, i, j, level }: Square): Share => {
+    const width = 1 / (1 << level);
+    const center = vectorOnFace(face, (i + 0.5) * width, (j + 0.5) * width);
+    return judge(center, CELL_RADIUS_MAX * width + 2 * TOUCH);
+  };
+  return cover(6, judgeSquare, LEAF_LEVEL, cellsMax);
+}
+
+function coverGrid({ min, max, bits }: Grid, judge: FlatJudge, cellsMax: number): number[] {
+  // Rounding may put a point into the cell next to its own.
+  const margin = 8 * Number.EPSILON * Math.max(Math.abs(min), Math.abs(max));
+  const judgeSquare = ({ i, j, level }: Square): Share => {
+    const width = (max - min) / (1 << level);
+    return judge({ x: min + (i + 0.5) * width, y: min + (j + 0.5) * width }, width / 2 + margin);
+  };
+  return cover(1, judgeSquare, Math.min(bits, LEAF_LEVEL), cellsMax);
+}
+
+function judgeRegion(region: SphereRegion): SphereJudge {
+  if (region.type === "geometry") return judgeFigure(region.figure);
+  return (center, chord) =>
+    shareOfRing(chordBetween(region.center, center), chord, 0, region.chord);
+}
+
+function judgeFigure(figure: Figure): SphereJudge {
+  const steps = new Steps();
+  return (center, chord) => {
+    if (figure.hasEdgeWithin(center, chord, steps)) return "some";
+    return figure.covers(center, steps) ? "all" : "none";
+  };
+}
+
+function judgeSphereRing(ring: Ring): SphereJudge {
+  const axis = vectorOf(ring.center);
+  const inner = chordOfAngle(ring.inner);
+  const outer = chordOfAngle(ring.outer);
+  return (center, chord) => shareOfRing(chordBetween(axis, center), chord, inner, outer);
+}
+
+function judgeFlatRing({ center: middle, inner, outer }: Ring): FlatJudge {
+  return (center, half) =>
+    shareOfRing(flatDistance(middle, center), half * Math.SQRT2, inner, outer);
+}
+
+function shareOfRing(distance: number, radius: number, inner: number, outer: number): Share {
+  if (distance - radius > outer || distance + radius < inner) return "none";
+  return distance + radius <= outer && Math.max(0, distance - radius) >= inner ? "all" : "some";
+}
+
+function judgeFlat(region: FlatRegion): FlatJudge {
+  if (region.type === "circle")
+    return judgeFlatRing({ center: region.center, inner: 0, outer: region.radius });
+  const { min, max } = region.type === "box" ? region : region.polygon;
+  return ({ x, y }, half) => {
+    const outside = Math.max(min.x - x, x - max.x, min.y - y, y - max.y);
+    if (outside > half) return "none";
+    return outside <= -half ? "all" : "some";
+  };
+}
+
+/** No way is longer on the sphere than on the map of longitudes and latitudes, so a square's circle holds it there too. */
+function inDegrees(judge: SphereJudge): FlatJudge {
+  return (center, half) => {
+    if (Math.abs(center.x) - half > 180 || Math.abs(center.y) - half > 90) return "none";
+    if (half > 90) return "some";
+    return judge(vectorOf(center), half * Math.SQRT2 * RADIANS_PER_DEGREE + 2 * TOUCH);
+  };
+}

@@ -1,0 +1,32 @@
+export {
+  CELL_BYTES,
+  type CellRange,
+  type Grid,
+  ancestorsOf,
+  cellInGrid,
+  cellOfPoint,
+  rangesOf,
+  readCell,
+  writeCell,
+} from "./cells.ts";
+export {
+  type Ring,
+  coverRegion,
+  coverRegionInGrid,
+  coverRing,
+  coverRingInGrid,
+  coverShape,
+} from "./covering.ts";
+export { POSITIONS_MAX, readPair, readPoint, readShape } from "./read-shape.ts";
+export {
+  type FlatRegion,
+  type Region,
+  type Relation,
+  type SphereRegion,
+  isOnSphere,
+  readRegion,
+  relates,
+} from "./region.ts";
+export { type Figure, type Point, type Shape, anglesFrom, flatDistance } from "./shape.ts";
+export { type GeoErrorCode } from "./steps.ts";
+export { EARTH_RADIUS_METERS, type Position, isOnEarth } from "./vector.ts";

@@ -1,0 +1,76 @@
+import {
+  type Edge,
+  type Path,
+  TOUCH,
+  chordToEdge,
+  crossClearly,
+  isSameEdge,
+  middleOf,
+} from "./edge.ts";
+import { type Polygon } from "./polygon.ts";
+import { type Steps } from "./steps.ts";
+import { isSame } from "./vector.ts";
+
+/**
+ * Why MongoDB would refuse a polygon whose rings are closed, if it would:
+ *
+ * 1. No two edges cross, and no ring has a vertex twice.
+ * 2. No two rings share an edge, and a hole shares at most one vertex with the first ring.
+ * 3. Each hole lies within the first ring, and within no other hole.
+ *
+ * Where a vertex lies on another edge, the rounding of its coordinates decides in MongoDB whether they cross. Here they
+ * do not, so that what MongoDB has stored can be restored.
+ *
+ * @param show Names the vertex at which an edge begins.
+ */
+export function polygonProblem(
+  polygon: Polygon,
+  show: (edge: Edge) => string,
+  steps: Steps,
+): string | undefined {
+  const touchingHoles = new Set<number>();
+  const problemOf = (first: Edge, second: Edge): string | undefined => {
+    if (crossClearly(first, second))
+      return `the edges from ${show(first)} and from ${show(second)} cross`;
+    if (first.ring === second.ring)
+      return isSame(first.a, second.a)
+        ? `a loop has duplicate vertices: ${show(first)} and ${show(second)}`
+        : undefined;
+    if (isSameEdge(first, second))
+      return `two loops share the edge from ${show(first)} and from ${show(second)}`;
+    if (Math.min(first.ring, second.ring) > 0 || !isSame(first.a, second.a)) return undefined;
+    const hole = first.ring > 0 ? first : second;
+    if (touchingHoles.has(hole.ring))
+      return `a hole shares more than one vertex with the first loop, one of them ${show(hole)}`;
+    touchingHoles.add(hole.ring);
+    return undefined;
+  };
+  let problem: string | undefined;
+  polygon.tree.somePair(
+    (first, second) => (problem = problemOf(first, second)) !== undefined,
+    steps,
+  );
+  for (const hole of polygon.rings.slice(1)) problem ??= holeProblem(polygon, hole, show, steps);
+  return problem;
+}
+
+/** No rings cross, so one point of the hole that touches no other ring tells where all of it lies. */
+function holeProblem(
+  polygon: Polygon,
+  hole: Path,
+  show: (edge: Edge) => string,
+  steps: Steps,
+): string | undefined {
+  for (const edge of hole) {
+    const point = middleOf(edge.a, edge.b);
+    const touches = (other: Edge): boolean =>
+      other.ring !== edge.ring && chordToEdge(point, other) <= TOUCH;
+    if (polygon.tree.someNear(edge, touches, steps)) continue;
+    const around = polygon.ringsAround(point, steps);
+    around.delete(edge.ring);
+    if (!around.has(0))
+      return `the loop with ${show(edge)} is not within the first loop; further loops must be holes, and a MultiPolygon takes several areas`;
+    return around.size > 1 ? `the hole with ${show(edge)} lies within another hole` : undefined;
+  }
+  return undefined;
+}

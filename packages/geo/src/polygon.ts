@@ -1,0 +1,187 @@
+import { EdgeTree, meetsPlane } from "./edge-tree.ts";
+import { type Edge, type Path, TOUCH, contacts, middleOf, passage } from "./edge.ts";
+import { type Steps } from "./steps.ts";
+import { type Vector, add, chordBetween, cross, dot, normalize, scale } from "./vector.ts";
+
+/** Where a point lies. Where a path runs is a sum of these bits. */
+export const INSIDE = 1;
+export const OUTSIDE = 2;
+export const BORDER = 4;
+
+/**
+ * A point of which each ring knows whether it lies inside. Any other point is on the same side if the way between the
+ * two crosses the ring an even number of times. No border that people draw runs through it, as many do through a pole.
+ */
+const REFERENCE = normalize({
+  x: -0.412_739_561_803,
+  y: -0.538_196_274_911,
+  z: -0.734_871_093_457,
+});
+
+/** An area of the sphere: what its first ring encloses, without what the other rings enclose. */
+export class Polygon {
+  readonly rings: readonly Path[];
+  /** Whether the area is the one to the left of its only ring, as MongoDB's strict winding asks. Else a ring encloses its smaller side. */
+  readonly isBig: boolean;
+  readonly #center: Vector;
+  /** No point of the polygon is further from `#center` than this chord. */
+  readonly #reach: number;
+  #tree: EdgeTree | undefined;
+  #aroundReference: readonly number[] | undefined;
+
+  constructor(rings: readonly Path[], isBig: boolean) {
+    this.rings = rings;
+    this.isBig = isBig;
+    const shell = rings[0]!;
+    this.#center = middleOf(shell[0]!.a, shell[shell.length >>> 1]!.a);
+    let reach = 0;
+    for (const { a } of shell) reach = Math.max(reach, chordBetween(this.#center, a));
+    // Only a cap of less than a hemisphere holds the edges between its points, and the smaller side of their ring.
+    this.#reach = isBig || reach >= 0.99 ? Infinity : reach + 2 * TOUCH;
+  }
+
+  get tree(): EdgeTree {
+    return (this.#tree ??= new EdgeTree(this.rings));
+  }
+
+  /** False only if all of the polygon is further from the point than this chord. It costs next to nothing. */
+  mayReach(point: Vector, chord: number): boolean {
+    return chordBetween(this.#center, point) <= this.#reach + chord;
+  }
+
+  /** `INSIDE`, `OUTSIDE` or `BORDER`. */
+  locate(point: Vector, steps: Steps): number {
+    steps.take(1);
+    if (!this.mayReach(point, 0)) return OUTSIDE;
+    if (this.tree.reaches(point, TOUCH, steps)) return BORDER;
+    let count = this.#ringsAroundReference().length;
+    this.#crossings(point, () => count++, steps);
+    return count % 2 === 1 ? INSIDE : OUTSIDE;
+  }
+
+  /** The numbers of the rings that enclose a point. A ring on which the point lies may be among them or not. */
+  ringsAround(point: Vector, steps: Steps): Set<number> {
+    const rings = new Set(this.#ringsAroundReference());
+    this.#crossings(point, ({ ring }) => rings.delete(ring) || rings.add(ring), steps);
+    return rings;
+  }
+
+  /** Where the paths run, as a sum of bits. It ends early once it has found one of the bits in `enough`. */
+  trace(paths: readonly Path[], enough: number, steps: Steps): number {
+    let found = 0;
+    for (const path of paths) {
+      let isKnown = false;
+      for (const edge of path) {
+        const cuts = edge.a === edge.b ? [] : this.#cutsOf(edge, steps);
+        // A path that meets no border stays on its side, so one point tells for all such edges in a row.
+        if (cuts.length > 0) found |= BORDER | this.#tracePieces(edge, cuts, enough, steps);
+        else if (!isKnown) found |= this.locate(edge.a, steps);
+        isKnown = cuts.length === 0;
+        if ((found & enough) !== 0) return found;
+      }
+    }
+    return found;
+  }
+
+  /** Whether no part of the other polygon is outside. They may share borders. */
+  contains(other: Polygon, steps: Steps): boolean {
+    steps.take(1);
+    if (!this.mayReach(other.#center, other.#reach)) return false;
+    const found = this.trace(other.rings, OUTSIDE, steps);
+    if ((found & OUTSIDE) !== 0 || other.#isEnteredBy(this, steps)) return false;
+    // A polygon that has its whole border on ours is either this one or one of its holes.
+    return (found & INSIDE) !== 0 || this.#holdsInteriorOf(other, steps);
+  }
+
+  /** Whether the two share some area. As in MongoDB, neighbors that share only a border do not. */
+  overlaps(other: Polygon, steps: Steps): boolean {
+    steps.take(1);
+    if (!this.mayReach(other.#center, other.#reach)) return false;
+    return (
+      this.#isEnteredBy(other, steps) ||
+      other.#isEnteredBy(this, steps) ||
+      this.#holdsInteriorOf(other, steps)
+    );
+  }
+
+  /** Whether the other's border runs through our interior. Only edges within our reach are looked at. */
+  #isEnteredBy(other: Polygon, steps: Steps): boolean {
+    const paths =
+      other.#reach <= this.#reach
+        ? other.rings
+        : other.tree.pathsWithin(this.#center, this.#reach, steps);
+    return (this.trace(paths, INSIDE, steps) & INSIDE) !== 0;
+  }
+
+  /** Asks about one point that lies just inside the other polygon. */
+  #holdsInteriorOf(other: Polygon, steps: Steps): boolean {
+    for (const { a, b, normal } of other.rings[0]!) {
+      for (const side of [3 * TOUCH, -3 * TOUCH]) {
+        const point = normalize(add(middleOf(a, b), normal, side));
+        if (other.locate(point, steps) === INSIDE) return this.locate(point, steps) === INSIDE;
+      }
+    }
+    // The other polygon has no area, so its border stands for it.
+    return this.locate(other.rings[0]![0]!.a, steps) !== OUTSIDE;
+  }
+
+  #cutsOf(edge: Edge, steps: Steps): Vector[] {
+    const cuts: Vector[] = [];
+    const collect = (other: Edge): boolean => {
+      cuts.push(...contacts(edge, other));
+      return false;
+    };
+    this.tree.someNear(edge, collect, steps);
+    return cuts;
+  }
+
+  /** Between two cuts an edge stays on one side, so the middle of each piece tells. */
+  #tracePieces({ a, b }: Edge, cuts: readonly Vector[], enough: number, steps: Steps): number {
+    const ends = cuts.toSorted((first, second) => chordBetween(a, first) - chordBetween(a, second));
+    let found = 0;
+    let start = a;
+    for (const end of [...ends, b]) {
+      if (chordBetween(start, end) > TOUCH) found |= this.locate(middleOf(start, end), steps);
+      if ((found & enough) !== 0) break;
+      start = end;
+    }
+    return found;
+  }
+
+  /** Visits the edges that the way from the reference to the point crosses. */
+  #crossings(point: Vector, visit: (edge: Edge) => unknown, steps: Steps): void {
+    const normal = cross(REFERENCE, point);
+    const afterStart = cross(normal, REFERENCE);
+    const beforeEnd = cross(point, normal);
+    const look = (edge: Edge): boolean => {
+      const at = passage(edge, normal);
+      if (at !== undefined && dot(at, afterStart) > 0 && dot(at, beforeEnd) > 0) visit(edge);
+      return false;
+    };
+    this.tree.some((box) => meetsPlane(box, normal), look, steps);
+  }
+
+  #ringsAroundReference(): readonly number[] {
+    return (this.#aroundReference ??= this.rings.flatMap((ring, number) =>
+      enclosesReference(ring, this.isBig) ? [number] : [],
+    ));
+  }
+}
+
+/** Rings whose sides differ by less than this area are great circles, which enclose their left side. */
+const HEMISPHERE_TOLERANCE = 1e-9;
+
+/**
+ * The triangles from the reference's antipode to the edges add up to the area of the side without the reference. The sum
+ * is positive if that is the left side. The formula of a triangle is Van Oosterom and Strackee's (1983).
+ */
+function enclosesReference(ring: Path, isBig: boolean): boolean {
+  const apex = scale(REFERENCE, -1);
+  let area = 0;
+  for (const { a, b } of ring) {
+    const volume = dot(apex, cross(a, add(b, a, -1)));
+    area += 2 * Math.atan2(volume, 1 + dot(apex, a) + dot(apex, b) + dot(a, b));
+  }
+  const excess = Math.abs(area) - 2 * Math.PI;
+  return isBig || Math.abs(excess) < HEMISPHERE_TOLERANCE ? area < 0 : excess > 0;
+}

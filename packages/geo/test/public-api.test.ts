@@ -1,0 +1,32 @@
+import { expect, test } from "vitest";
+import * as api from "../src/index.ts";
+
+test("the package exports these names", () => {
+  expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
+    [
+      "CELL_BYTES",
+      "EARTH_RADIUS_METERS",
+      "POSITIONS_MAX",
+      "ancestorsOf",
+      "anglesFrom",
+      "cellInGrid",
+      "cellOfPoint",
+      "coverRegion",
+      "coverRegionInGrid",
+      "coverRing",
+      "coverRingInGrid",
+      "coverShape",
+      "flatDistance",
+      "isOnEarth",
+      "isOnSphere",
+      "rangesOf",
+      "readCell",
+      "readPair",
+      "readPoint",
+      "readRegion",
+      "readShape",
+      "relates",
+      "writeCell",
+    ]
+  `);
+});
