@@ -133,7 +133,7 @@ class Search {
   async #hitStages(): Promise<GivenStage[]> {
     const plan = this.#plan;
     const { skip, limit, sort, text, hasVector } = plan;
-    const page = [stageOf("$skip", skip), stageOf("$limit", limit)];
+    const page = [...(skip > 0 ? [stageOf("$skip", skip)] : []), stageOf("$limit", limit)];
     if (sort.length === 0) return [this.#firstStage(skip + limit), ...page];
     const isByIndex =
       text !== undefined &&
