@@ -43,6 +43,9 @@ export interface Token {
 /** In UTF-16 code units, as in Lucene's tokenizers. A term therefore has at most 765 bytes of UTF-8, and fits into a key. */
 export const TERM_CHARACTERS_MAX = 255;
 
+/** The characters of a usual word, with its space. */
+export const WORD_CHARACTERS = 6;
+
 /** The tokens of a short text, such as a query. */
 export function tokensOf(analyzer: Analyzer, text: string): Token[] {
   const tokens: Token[] = [];

@@ -1,5 +1,5 @@
 /** The analyzers that Atlas Search names after those of Lucene. */
-import { type Analyzer, TERM_CHARACTERS_MAX } from "./analyzer.ts";
+import { type Analyzer, TERM_CHARACTERS_MAX, WORD_CHARACTERS } from "./analyzer.ts";
 import { asciiFolded, composed, lowerCase, widthFolded } from "./folding.ts";
 import { once } from "./once.ts";
 import { type Tokenizer, analyzerFrom, cut } from "./pipeline.ts";
@@ -66,11 +66,12 @@ function wordAnalyzer(
 function cjkAnalyzer(hasUnigrams: boolean): Analyzer {
   const stopWords = new Set([...shortEnglishStopWords(), "s", "t", "www"]);
   stopWords.delete("an");
-  return wordAnalyzer(
+  const analyzer = wordAnalyzer(
     bigramTokenizer(hasUnigrams),
     (word) => lowerCase(widthFolded(word)),
     (word) => (stopWords.has(word) ? "" : word),
   );
+  return { ...analyzer, cost: WORD_CHARACTERS }; // each character begins a term
 }
 
 /** What a language needs beside its stop words and its stemmer, in the order of the steps. */

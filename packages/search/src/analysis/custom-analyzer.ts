@@ -1,6 +1,6 @@
 /** Compiles a custom analyzer in the form of Atlas Search: `{name, charFilters, tokenizer, tokenFilters}`. */
 import { isKvsError, withoutCode } from "@kvs/env";
-import { type Analyzer, TERM_CHARACTERS_MAX } from "./analyzer.ts";
+import { type Analyzer, TERM_CHARACTERS_MAX, WORD_CHARACTERS } from "./analyzer.ts";
 import {
   TEXT_GROWTH_MAX,
   compatibilityFilter,
@@ -63,8 +63,6 @@ type Parts<T> = Readonly<Record<string, (options: DefinitionReader, build: Build
 
 /** Filters that multiply tokens could otherwise be chained until one word fills the memory. */
 const GROWTH_MAX = 1000;
-/** The characters of a usual word, with its space. */
-const WORD_CHARACTERS = 6;
 const CHARACTER_FILTERS_MAX = 4;
 const TOKEN_FILTERS_MAX = 32;
 /** Of stop words, mappings and tags. An analyzer is compiled within one turn. */

@@ -32,7 +32,7 @@ export interface PathValues {
 const CHARACTERS_MAX: number = 4 << 20;
 /** A number, a date or an id counts as a word. */
 const VALUE_CHARACTERS = 8;
-/** Only a custom analyzer that makes n-grams reaches this. The rest of such a field is left out. */
+/** Only a text with far more terms than its analyzer's cost allows for reaches this. The rest of such a field is left out. */
 const FIELD_TERMS_MAX: number = 2 << 20;
 /** As in Atlas. A longer token is cut. */
 const TOKEN_CHARACTERS_MAX = 8181;
@@ -95,7 +95,7 @@ export class DocumentValues {
   #at(path: string, mapping: Mapping, characters: number): PathValues {
     this.characters += characters;
     if (this.characters > CHARACTERS_MAX)
-      this.problem = `its indexed fields are longer than ${CHARACTERS_MAX} characters, where autocomplete, grams and shingles count many times`;
+      this.problem = `its indexed fields are longer than ${CHARACTERS_MAX} characters, where autocomplete, bigrams, n-grams and shingles count many times`;
     let found = this.paths.get(path);
     if (found !== undefined) return found;
     this.paths.set(path, (found = { path, mapping, texts: [], values: [] }));

@@ -67,3 +67,14 @@ describe("a mapping that makes many terms of a text", () => {
     }),
   );
 });
+
+test("a text of Chinese, whose every character begins a term, counts six times", () =>
+  withIndex(
+    defined({ analyzer: "lucene.cjk", mappings: { dynamic: true } }),
+    [],
+    async ({ things }) => {
+      await expect(things.insert({ _id: 1, text: "字".repeat(700_000) })).rejects.toMatchObject({
+        code: "INDEX_BAD_DOCUMENT",
+      });
+    },
+  ));
