@@ -82,54 +82,46 @@ type SphereJudge = (center: Vector, chord: number) => Share;
 /** Judges the square that reaches `half` to each side of `center`. */
 type FlatJudge = (center: Position, half: number) => Share;
 
+/** Judges the cell in column `i` and row `j` of a level. */
+type CellJudge = (face: number, i: number, j: number, level: number) => Share;
+
 interface Square {
   readonly face: number;
   readonly i: number;
   readonly j: number;
   readonly level: number;
+  readonly isFinal: boolean;
 }
 
 /** Splits the largest cells first, as long as their parts fit into `cellsMax`. The faces are kept in any case. */
-function cover(
-  faces: number,
-  judge: (square: Square) => Share,
-  levelMax: number,
-  cellsMax: number,
-): number[] {
-  const judged = (squares: Square[]): { square: Square; share: Share }[] =>
-    squares
-      .map((square) => ({ square, share: judge(square) }))
-      .filter(({ share }) => share !== "none");
-  const queue = judged(
-    Array.from({ length: faces }, (_, face) => ({ face, i: 0, j: 0, level: 0 })),
-  );
+function cover(faces: number, judge: CellJudge, levelMax: number, cellsMax: number): number[] {
+  const queue: Square[] = [];
+  const offer = (face: number, i: number, j: number, level: number): void => {
+    const share = judge(face, i, j, level);
+    if (share !== "none")
+      queue.push({ face, i, j, level, isFinal: share === "all" || level >= levelMax });
+  };
+  for (let face = 0; face < faces; face++) offer(face, 0, 0, 0);
   const cells: number[] = [];
   for (let next = 0; next < queue.length; next++) {
-    const { square, share } = queue[next]!;
-    const parts =
-      share === "some" && square.level < levelMax ? judged(quartersOf(square)) : undefined;
-    const others = cells.length + queue.length - next - 1;
-    if (parts !== undefined && (parts.length <= 1 || others + parts.length <= cellsMax))
-      queue.push(...parts);
-    else cells.push(cellAt(square.face, square.i, square.j, square.level));
+    const { face, i, j, level, isFinal } = queue[next]!;
+    if (!isFinal) {
+      const before = queue.length;
+      for (let at = 0; at < 4; at++) offer(face, 2 * i + (at >> 1), 2 * j + (at & 1), level + 1);
+      const count = cells.length + queue.length - next - 1;
+      if (queue.length <= before + 1 || count <= cellsMax) continue;
+      queue.length = before;
+    }
+    cells.push(cellAt(face, i, j, level));
   }
   return cells.toSorted((a, b) => a - b);
-}
-
-function quartersOf({ face, i, j, level }: Square): Square[] {
-  return [0, 1, 2, 3].map((at) => ({
-    face,
-    i: 2 * i + (at >> 1),
-    j: 2 * j + (at & 1),
-    level: level + 1,
-  }));
 }
 
 /** No point of a cell is further from its center than this angle times 2^-level. S2's longest diagonal is 2.44 times that. */
 const CELL_RADIUS_MAX = 1.25;
 
 function coverSphere(judge: SphereJudge, cellsMax: number): number[] {
-  const judgeSquare = ({ face, i, j, level }: Square): Share => {
+  const judgeSquare: CellJudge = (face, i, j, level) => {
     const width = 1 / (1 << level);
     const center = vectorOnFace(face, (i + 0.5) * width, (j + 0.5) * width);
     return judge(center, CELL_RADIUS_MAX * width + 2 * TOUCH);
@@ -140,7 +132,7 @@ function coverSphere(judge: SphereJudge, cellsMax: number): number[] {
 function coverGrid({ min, max, bits }: Grid, judge: FlatJudge, cellsMax: number): number[] {
   // Rounding may put a point into the cell next to its own.
   const margin = 8 * Number.EPSILON * Math.max(Math.abs(min), Math.abs(max));
-  const judgeSquare = ({ i, j, level }: Square): Share => {
+  const judgeSquare: CellJudge = (_face, i, j, level) => {
     const width = (max - min) / (1 << level);
     return judge({ x: min + (i + 0.5) * width, y: min + (j + 0.5) * width }, width / 2 + margin);
   };

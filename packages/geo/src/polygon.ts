@@ -1,5 +1,5 @@
 import { EdgeTree, meetsPlane } from "./edge-tree.ts";
-import { type Edge, type Path, TOUCH, contacts, middleOf, passage } from "./edge.ts";
+import { type Edge, type Path, TOUCH, contacts, isSameEdge, middleOf, passage } from "./edge.ts";
 import { type Steps } from "./steps.ts";
 import { type Vector, add, chordBetween, cross, dot, normalize, scale } from "./vector.ts";
 
@@ -17,6 +17,9 @@ const REFERENCE = normalize({
   y: -0.538_196_274_911,
   z: -0.734_871_093_457,
 });
+
+/** Finding the contacts of two edges takes as long as so many looks at a box. */
+const CONTACT_STEPS = 4;
 
 /** An area of the sphere: what its first ring encloses, without what the other rings enclose. */
 export class Polygon {
@@ -66,7 +69,10 @@ export class Polygon {
     return rings;
   }
 
-  /** Where the paths run, as a sum of bits. It ends early once it has found one of the bits in `enough`. */
+  /**
+   * Where the paths run, as a sum of bits. A line has `BORDER` only if it runs along the border, not if it meets it at a
+   * point. The search ends once it has found one of the bits in `enough`.
+   */
   trace(paths: readonly Path[], enough: number, steps: Steps): number {
     let found = 0;
     for (const path of paths) {
@@ -74,9 +80,10 @@ export class Polygon {
       for (const edge of path) {
         const cuts = edge.a === edge.b ? [] : this.#cutsOf(edge, steps);
         // A path that meets no border stays on its side, so one point tells for all such edges in a row.
-        if (cuts.length > 0) found |= BORDER | this.#tracePieces(edge, cuts, enough, steps);
+        if (cuts === "shared") found |= BORDER;
+        else if (cuts.length > 0) found |= this.#tracePieces(edge, cuts, enough, steps);
         else if (!isKnown) found |= this.locate(edge.a, steps);
-        isKnown = cuts.length === 0;
+        isKnown = cuts !== "shared" && cuts.length === 0;
         if ((found & enough) !== 0) return found;
       }
     }
@@ -125,14 +132,16 @@ export class Polygon {
     return this.locate(other.rings[0]![0]!.a, steps) !== OUTSIDE;
   }
 
-  #cutsOf(edge: Edge, steps: Steps): Vector[] {
+  /** Where the edge meets the border. Neighbors have many edges in common, which need no further look. */
+  #cutsOf(edge: Edge, steps: Steps): Vector[] | "shared" {
     const cuts: Vector[] = [];
     const collect = (other: Edge): boolean => {
+      if (isSameEdge(edge, other)) return true;
+      steps.take(CONTACT_STEPS);
       cuts.push(...contacts(edge, other));
       return false;
     };
-    this.tree.someNear(edge, collect, steps);
-    return cuts;
+    return this.tree.someNear(edge, collect, steps) ? "shared" : cuts;
   }
 
   /** Between two cuts an edge stays on one side, so the middle of each piece tells. */
@@ -145,7 +154,7 @@ export class Polygon {
       if ((found & enough) !== 0) break;
       start = end;
     }
-    return found;
+    return found === 0 ? BORDER : found;
   }
 
   /** Visits the edges that the way from the reference to the point crosses. */

@@ -18,12 +18,12 @@ import { type Edge, type Path, appendEdge, pathOfPoint } from "./edge.ts";
 import { Polygon } from "./polygon.ts";
 import { polygonProblem } from "./polygon-problem.ts";
 import { Figure, type Point, type Shape } from "./shape.ts";
-import { Steps } from "./steps.ts";
+import { Steps, tooComplex } from "./steps.ts";
 import { type Position, type Vector, isOnEarth, isSame, scale, vectorOf } from "./vector.ts";
 
 type Value = DocumentValue | undefined;
 
-/** Positions in one shape. Reading and validating cannot pause, and take about 2 µs for each. */
+/** Positions in one shape. Reading and validating cannot pause, and take a few microseconds for each. */
 export const POSITIONS_MAX = 250_000;
 
 /**
@@ -98,7 +98,7 @@ const USUAL_CRS = ["urn:ogc:def:crs:OGC:1.3:CRS84", "EPSG:4326"];
 const STRICT_WINDING = "urn:x-mongodb:crs:strictwinding:EPSG:4326";
 
 /** Whether the geometry asks for strict winding. */
-function readCrs(geometry: AnyDocument, isPolygon: boolean): boolean | string {
+function readCrs(geometry: AnyDocument, mayBeBig: boolean): boolean | string {
   const crs = memberOf(geometry, "crs");
   if (crs === undefined) return false;
   const isNamed = isDocument(crs) && memberOf(crs, "type") === "name";
@@ -106,7 +106,8 @@ function readCrs(geometry: AnyDocument, isPolygon: boolean): boolean | string {
   const name = isDocument(properties) ? memberOf(properties, "name") : undefined;
   if (typeof name !== "string") return 'a crs must be {type: "name", properties: {name: "…"}}';
   if (USUAL_CRS.includes(name)) return false;
-  if (name === STRICT_WINDING) return isPolygon || "only a Polygon can have strict winding order";
+  if (name === STRICT_WINDING)
+    return mayBeBig || "only a Polygon by itself can have strict winding order";
   return `the crs ${JSON.stringify(name.slice(0, 60))} is unknown; known are ${USUAL_CRS.join(", ")} and ${STRICT_WINDING}`;
 }
 
@@ -132,22 +133,24 @@ class FigureReader {
   }
 
   read(geometry: AnyDocument): string | undefined {
-    if (memberOf(geometry, "type") !== "GeometryCollection") return this.#simple(geometry);
+    if (memberOf(geometry, "type") !== "GeometryCollection") return this.#simple(geometry, true);
     return eachOf(memberOf(geometry, "geometries"), "geometries", (part, at) => {
       if (!isDocument(part)) return `${at} must be an object`;
       const isNested = memberOf(part, "type") === "GeometryCollection";
-      const problem = isNested ? "a GeometryCollection cannot hold another" : this.#simple(part);
+      const problem = isNested
+        ? "a GeometryCollection cannot hold another"
+        : this.#simple(part, false);
       return problem === undefined ? undefined : `in ${at}, ${problem}`;
     });
   }
 
-  #simple(geometry: AnyDocument): string | undefined {
+  #simple(geometry: AnyDocument, isAlone: boolean): string | undefined {
     const type = memberOf(geometry, "type");
     if (typeof type !== "string" || !SIMPLE_TYPES.includes(type)) {
       const given = typeof type === "string" ? ` ${JSON.stringify(type.slice(0, 40))}` : "";
       return `unknown GeoJSON type${given}: the type must be ${SIMPLE_TYPES.join(", ")} or GeometryCollection`;
     }
-    const isBig = readCrs(geometry, type === "Polygon");
+    const isBig = readCrs(geometry, isAlone && type === "Polygon");
     if (typeof isBig === "string") return isBig;
     const coordinates = memberOf(geometry, "coordinates");
     const readPart = (part: Value, at: string): string | undefined => {
@@ -212,8 +215,8 @@ class FigureReader {
   }
 
   #position(value: Value): Vector | string {
-    if (++this.#positions > POSITIONS_MAX)
-      return `the shape has more than the ${POSITIONS_MAX} positions allowed; simplify it`;
+    // Such a shape may be valid, so a query must not pass over it as it does over invalid ones.
+    if (++this.#positions > POSITIONS_MAX) throw tooComplex("positions", POSITIONS_MAX);
     if (!Array.isArray(value)) return "a position must be an array: [longitude, latitude]";
     const pair = readPair(value, true);
     if (typeof pair === "string") return pair;

@@ -55,15 +55,13 @@ export function isOnSphere(region: Region): region is SphereRegion {
  * @throws {KvsError} `GEO_TOO_COMPLEX`.
  */
 export function readRegion(relation: Relation, operand: DocumentValue): Region | string {
-  let region: Region | string = `it needs an object with one of ${SPECIFIERS}`;
-  for (const [name, value] of isDocument(operand) ? entriesOf(operand) : []) {
-    // Old applications still send this option, which MongoDB ignores.
-    if (name === "$uniqueDocs") continue;
-    region =
-      READERS.get(name)?.(value) ??
-      `unknown geo specifier ${JSON.stringify(name.slice(0, 40))}; known are ${SPECIFIERS}`;
-    if (typeof region === "string") return region;
-  }
+  const [first, second] = isDocument(operand) ? entriesOf(operand) : [];
+  if (first === undefined || second !== undefined)
+    return `the operand must be an object with exactly one of ${SPECIFIERS}`;
+  const [name, value] = first;
+  const region =
+    READERS.get(name)?.(value) ??
+    `unknown geo specifier ${JSON.stringify(name.slice(0, 40))}; known are ${SPECIFIERS}`;
   if (typeof region === "string") return region;
   if (relation === "intersects")
     return region.type === "geometry" ? region : "$geoIntersects takes only a $geometry";

@@ -33,9 +33,9 @@ export class Figure {
     this.polygons = polygons;
   }
 
-  /** Whether a polygon has MongoDB's strict winding, which only queries may use. */
+  /** Whether it is a polygon with MongoDB's strict winding, which only queries may use. */
   get isBig(): boolean {
-    return this.polygons.some(({ isBig }) => isBig);
+    return this.polygons[0]?.isBig === true;
   }
 
   /** Whether a polygon holds the point, inside or on its border. */

@@ -1,8 +1,8 @@
 import { KvsError } from "@kvs/env";
 
 /**
- * - `GEO_TOO_COMPLEX`: validating, covering or comparing shapes takes too many steps, because very many of their edges
- *   lie close together; simplify the shapes, or split them.
+ * - `GEO_TOO_COMPLEX`: a shape has too many positions, or so many edges close together that validating or comparing it
+ *   takes too many steps; simplify the shape, or split it.
  */
 export type GeoErrorCode = "GEO_TOO_COMPLEX";
 
@@ -19,12 +19,15 @@ export class Steps {
   /** @throws {KvsError} `GEO_TOO_COMPLEX`. */
   take(count: number): void {
     this.#left -= count;
-    if (this.#left >= 0) return;
-    throw new KvsError<GeoErrorCode>(
-      "GEO_TOO_COMPLEX",
-      `a shape needs more than the ${STEPS_MAX} steps allowed, because too many edges lie close together; ` +
-        "simplify it, or split it into several shapes",
-      { outcome: "none", details: { max: STEPS_MAX, mongoCode: 2 } },
-    );
+    if (this.#left < 0)
+      throw tooComplex("steps, because too many of its edges lie close together", STEPS_MAX);
   }
+}
+
+export function tooComplex(what: string, max: number): KvsError<GeoErrorCode> {
+  return new KvsError(
+    "GEO_TOO_COMPLEX",
+    `a shape takes more than the limit of ${max} ${what}; simplify it, or split it into several shapes`,
+    { outcome: "none", details: { max, mongoCode: 2 } },
+  );
 }

@@ -29,6 +29,7 @@ import type {
   UpdateOneOptions,
   UpdateResult,
 } from "./write-options.ts";
+import type { GeoRegion, Geometry, LegacyPair } from "./geometry.ts";
 
 /** Values that a path does not enter. */
 type Scalar =
@@ -141,6 +142,8 @@ export interface FieldOperators<V> {
   readonly $bitsAllClear?: Bits;
   readonly $bitsAnySet?: Bits;
   readonly $bitsAnyClear?: Bits;
+  readonly $geoWithin?: IfAny<V, object, GeoRegion>;
+  readonly $geoIntersects?: IfAny<V, object, { readonly $geometry: Geometry | LegacyPair }>;
 }
 
 type Condition<V> = Matcher<V> | FieldOperators<V>;

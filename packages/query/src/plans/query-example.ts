@@ -6,7 +6,8 @@ import {
   encodeDocument,
 } from "@kvs/codec";
 import { isKvsError, unreachable } from "@kvs/env";
-import { type FilterNode, type ValueTest } from "../language/filter/filter-node.ts";
+import { type FilterNode, type RegexTest, type ValueTest } from "../language/filter/filter-node.ts";
+import { operatorOfGeo } from "../language/filter/geo-test.ts";
 import { type QueryPlan } from "./query-plan.ts";
 
 /** The table of slow queries keeps one for each of its 500 shapes. */
@@ -82,22 +83,19 @@ function operatorOf(test: ValueTest): DocumentObject {
     case "compare":
       return { [test.operator]: test.value };
     case "in": {
-      const expressions = test.expressions.map((each) => each.written ?? each);
-      const stored = expressions.map(
-        ({ pattern, options }) => new RegularExpression(pattern, options),
-      );
+      const stored = test.expressions.map(storedOf);
       return {
         $in: stored.length === 0 ? test.values : [...test.values, ...stored],
       };
     }
-    case "regex": {
-      const { pattern, options } = test.written ?? test;
-      return { $regex: new RegularExpression(pattern, options) };
-    }
+    case "regex":
+      return { $regex: storedOf(test) };
     case "mod":
       return { $mod: [test.divisor, test.remainder] };
     case "bits":
       return { [test.operator]: [...test.positions] };
+    case "geo":
+      return { [operatorOfGeo(test)]: test.operand };
     case "exists":
       return { $exists: true };
     case "type":
@@ -109,6 +107,11 @@ function operatorOf(test: ValueTest): DocumentObject {
     default:
       return unreachable(test);
   }
+}
+
+function storedOf(test: RegexTest): RegularExpression {
+  const { pattern, options } = test.written ?? test;
+  return new RegularExpression(pattern, options);
 }
 
 /** A document or a regular expression would mean something else without `$eq`. */

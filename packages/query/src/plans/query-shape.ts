@@ -1,4 +1,5 @@
 import { type FilterNode, type ValueTest } from "../language/filter/filter-node.ts";
+import { operatorOfGeo } from "../language/filter/geo-test.ts";
 import { type SortSpec } from "../language/sort/sort-spec.ts";
 import { comparisonOf } from "./expression-bounds.ts";
 
@@ -23,11 +24,15 @@ function textOf(part: FilterNode | ValueTest): string {
     return `$${part.type}(${textOf(part.filter)})`;
   const comparison = part.type === "expr" ? comparisonOf(part) : undefined;
   if (comparison !== undefined) return `$expr(${comparison.path} ${comparison.operator})`;
-  if (!("filters" in part)) return `$${part.type}`;
+  if (part.type === "geo") return operatorOfGeo(part);
+  return "filters" in part ? `$${part.type}(${listOf(part.filters)})` : `$${part.type}`;
+}
+
+function listOf(filters: readonly FilterNode[]): string {
   let parts = "";
-  for (const filter of part.filters) {
+  for (const filter of filters) {
     if (parts.length > SHAPE_CHARACTERS_MAX) break;
     parts += `${parts === "" ? "" : ", "}${textOf(filter)}`;
   }
-  return `$${part.type}(${parts})`;
+  return parts;
 }

@@ -18,6 +18,7 @@ import { queryError } from "../query-error.ts";
 import { compileSchema } from "../schema/compile-schema.ts";
 import { compileComparison } from "./comparison.ts";
 import { type FilterNode, type ValueTest } from "./filter-node.ts";
+import { compileGeo } from "./geo-test.ts";
 import { compileBits, compileMod } from "./integer-tests.ts";
 import { Membership } from "./membership.ts";
 import { isArray, isObject, type MutableObject } from "./value-kind.ts";
@@ -136,6 +137,8 @@ export function compileTest(test: ValueTest, within: Compilation): ValueQuestion
       return compileMod(test);
     case "bits":
       return compileBits(test);
+    case "geo":
+      return compileGeo(test);
     case "exists":
       return (value) => value !== undefined;
     case "type": {

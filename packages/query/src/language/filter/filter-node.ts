@@ -38,6 +38,7 @@ export type ValueTest =
   | RegexTest
   | ModTest
   | BitsTest
+  | GeoTest
   | { readonly type: "exists" }
   | { readonly type: "type"; readonly names: readonly TypeName[] }
   | { readonly type: "size"; readonly size: number }
@@ -89,6 +90,14 @@ export interface BitsTest {
   readonly operator: BitsOperator;
   /** Ascending; 0 is the lowest bit. */
   readonly positions: readonly number[];
+}
+
+/** A shape within a region, or one that intersects it. */
+export interface GeoTest {
+  readonly type: "geo";
+  readonly relation: "within" | "intersects";
+  /** As it was given: `{$geometry: …}`, `{$box: …}` and so on. */
+  readonly operand: DocumentValue;
 }
 
 /** Types as `$type` names them, of those that documents can hold. */

@@ -26,7 +26,7 @@ export const REFERENCE_NAMES: readonly string[] = ["$ref", "$id", "$db"];
 
 /** MongoDB's operators that KVS lacks, with the reason. Their names are no spelling mistakes. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
-  ..."$near $nearSphere $geoNear $geoWithin $within $geoIntersects $minDistance $maxDistance"
+  ..."$near $nearSphere $geoNear $minDistance $maxDistance"
     .split(" ")
     .map((name) => [name, "KVS has no geographic queries"] as const),
   ["$where", "the server runs no JavaScript; use $expr"],

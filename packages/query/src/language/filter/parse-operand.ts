@@ -6,6 +6,7 @@ import {
   type RegexTest,
   type ValueTest,
 } from "./filter-node.ts";
+import { GEO_RELATIONS, parseGeo } from "./geo-test.ts";
 import { integerOf, parseBits, parseMod } from "./integer-tests.ts";
 import { REFERENCE_NAMES, TOP_OPERATORS, unknownOperator } from "./operator-names.ts";
 import { badOperand, type QueryReader } from "./query-reader.ts";
@@ -74,6 +75,14 @@ const PARSERS: ReadonlyMap<string, Parser> = new Map<string, Parser>([
   ["$elemMatch", parseElemMatch],
   ["$eq", (context, operand, at) => parseComparison(context, "$eq", operand, at)],
   ["$exists", parseExists],
+  ...Array.from(GEO_RELATIONS, ([operator, relation]): [string, Parser] => [
+    operator,
+    ({ reader, ask }, operand, at, beside) => {
+      if (beside.length > 1)
+        throw badOperand(at, `${operator} stands beside other operators`, "join them with $and");
+      return ask(parseGeo(reader, relation, operand, at));
+    },
+  ]),
   ["$gt", (context, operand, at) => parseComparison(context, "$gt", operand, at)],
   ["$gte", (context, operand, at) => parseComparison(context, "$gte", operand, at)],
   ["$in", parseIn],

@@ -5,6 +5,7 @@ import {
   RegularExpression,
   documentOf,
 } from "@kvs/codec";
+import { POSITIONS_MAX } from "@kvs/geo";
 import {
   type GivenMember,
   QUERY_BYTES_MAX,
@@ -24,6 +25,9 @@ import { copyDate, isDate } from "./value-kind.ts";
 /** Each `$expr` and `$jsonSchema` may take milliseconds to compile, and as long for each document. */
 const WHOLE_TESTS_MAX = 100;
 
+/** The values of all shapes in a filter. A position is an array and two numbers, and may have an altitude. */
+const SHAPE_VALUES_MAX = 4 * POSITIONS_MAX;
+
 /** Is given one of `INDEX_OPERATORS` with its operand, and where it stands. */
 export type IndexOperatorSink = (operator: string, operand: DocumentValue, at: string) => void;
 
@@ -36,6 +40,8 @@ export class QueryReader {
   #tests = 0;
   #wholes = 0;
   #values = 0;
+  #shapeValues = 0;
+  #isInShape = false;
   #bytes = 0;
   #expressionsLeft: number;
 
@@ -87,6 +93,14 @@ export class QueryReader {
     throw noDocumentValue(at, value);
   }
 
+  /** As `value`, for the operand of a geospatial operator. A country's border has more values than other operands may have. */
+  shape(value: unknown, at: string): DocumentValue {
+    this.#isInShape = true;
+    const copy = this.value(value, at);
+    this.#isInShape = false;
+    return copy;
+  }
+
   /** A value of a list; its place is put together only if something is wrong with it. */
   element(value: unknown, at: string, position: number): DocumentValue {
     const isText = typeof value === "string" && value.isWellFormed();
@@ -98,8 +112,10 @@ export class QueryReader {
 
   /** @throws {KvsError} `QUERY_TOO_LARGE`. */
   countValue(): void {
-    this.#values++;
-    if (this.#values > FILTER_VALUES_MAX) throw tooLarge("values", FILTER_VALUES_MAX);
+    if (this.#isInShape) {
+      if (++this.#shapeValues > SHAPE_VALUES_MAX)
+        throw tooLarge("values in shapes", SHAPE_VALUES_MAX);
+    } else if (++this.#values > FILTER_VALUES_MAX) throw tooLarge("values", FILTER_VALUES_MAX);
   }
 
   #countBytes(bytes: number): void {

@@ -219,8 +219,12 @@ export function costOf(
 /** The work of `$expr` and `$jsonSchema` hardly depends on the document's length. At this cost a pause follows every few documents. */
 const WHOLE_DOCUMENT_COST = 256;
 
+/** Reading and testing a position takes as long as many comparisons, and more so against a long border. */
+const GEO_COST = 64;
+
 function conditionsOf(part: FilterNode | ValueTest): number {
   if (part.type === "expr" || part.type === "jsonSchema") return WHOLE_DOCUMENT_COST;
+  if (part.type === "geo") return GEO_COST;
   if ("test" in part) return conditionsOf(part.test);
   if ("filter" in part) return Math.max(1, conditionsOf(part.filter));
   return "filters" in part

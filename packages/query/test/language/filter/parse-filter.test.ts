@@ -32,7 +32,7 @@ test("an operator that is misspelt is named, with what was meant", () => {
   expect(errorOf({ $where: "1" })).toContain(
     "$where is not supported: the server runs no JavaScript",
   );
-  for (const name of ["$near", "$nearSphere", "$geoWithin", "$within", "$geoIntersects"])
+  for (const name of ["$near", "$nearSphere"])
     expect(errorOf({ at: { [name]: [1, 2] } })).toContain(
       `${name} is not supported: KVS has no geographic`,
     );
