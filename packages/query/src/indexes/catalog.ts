@@ -453,7 +453,9 @@ export async function readStoredCatalog(
   id: number,
 ): Promise<{ readonly options: object; readonly indexKeys: ReadonlyMap<string, IndexFields> }> {
   const entry = entryOf(await store.getEntry(catalogKey(id)));
-  const keys = living(entry).map(({ definition }) => [definition.name, definition.key] as const);
+  // An index that is being built to replace another comes after it, and must not take its name here.
+  const indexes = living(entry).toReversed();
+  const keys = indexes.map(({ definition }) => [definition.name, definition.key] as const);
   return { options: entry.options ?? {}, indexKeys: new Map(keys) };
 }
 
