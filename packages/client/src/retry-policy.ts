@@ -11,6 +11,7 @@ import { type RequestKind, retryAfterMsOf } from "@kvs/protocol";
  * | answered: retryable, outcome none | again, 6 times | again, 6 times | fails |
  * | answered: over a rate | again, in order, until the deadline | the same | fails; the server lets them wait first |
  * | answered: overloaded | again, 6 times | again, in order; 6 times once it is the first | fails |
+ * | answered: a burst of queries has all cursors | again, until the deadline | – | – |
  * | answered: the disk is full | – | fails | fails |
  * | answered: another node leads | again there | again there | fails |
  * | answered: outcome unknown | – | with a number: again; else fails | fails |
@@ -71,8 +72,9 @@ export function afterLimit(request: Repeatable, error: KvsError, leftMs: number)
   return request.isInDoubt || retryAfterMsOf(error)! < leftMs ? "again" : "fail";
 }
 
-function attemptsMax({ code }: KvsError): number {
-  if (code === "NOT_LEADER") return Infinity;
+function attemptsMax({ code, details }: KvsError): number {
+  if (code === "NOT_LEADER" || (code === "TOO_MANY_CURSORS" && details["isBurst"] === true))
+    return Infinity;
   // The server has already freed what it could; an operator must do the rest.
   return code === "DISK_FULL" ? 1 : ATTEMPTS_MAX;
 }

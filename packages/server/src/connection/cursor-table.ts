@@ -8,6 +8,8 @@ import { type ClientTransaction } from "./client-transaction.ts";
  * abandoned cursors do not lock the connection out for their whole lifetime.
  */
 const ABANDONED_MS = 60_000;
+/** A full table that has taken a cursor within this time is busy with a burst of queries, which will make room by themselves. */
+const BURST_MS = 1000;
 
 /** What a cursor walks over, and how its items are written. */
 export interface CursorSource {
@@ -29,6 +31,8 @@ interface OpenCursor {
   readonly source: CursorSource;
   /** Whether a step is under way. */
   isBusy: boolean;
+  /** Whether its first step has ended. Most queries end with that step. */
+  hasBegun: boolean;
   lastUsedMs: number;
   /** The steps that a follower has asked for ahead: how many are open, and the last of them. */
   queue?: { count: number; last: Promise<unknown> };
@@ -51,6 +55,7 @@ export class CursorTable {
   readonly #options: CursorTableOptions;
   readonly #cursors = new FreshMap<number, OpenCursor>();
   #lastId = 0;
+  #lastOpenedMs = -Infinity;
 
   constructor(options: CursorTableOptions) {
     this.#options = options;
@@ -77,11 +82,14 @@ export class CursorTable {
       .filter(([, { isBusy, lastUsedMs }]) => !isBusy && nowMs - lastUsedMs >= ABANDONED_MS)
       .toSorted(([, left], [, right]) => left.lastUsedMs - right.lastUsedMs);
     if (oldest !== undefined) return this.close(oldest[0]);
+    const isBurst =
+      nowMs - this.#lastOpenedMs < BURST_MS ||
+      [...this.#cursors.values()].some(({ hasBegun }) => !hasBegun);
     throw protocolError(
       "TOO_MANY_CURSORS",
       `${cursorsMax} cursors of this connection are open, as many as it may have; ` +
         "read them to their end, or leave their loops",
-      { details: { cursorsMax } },
+      { details: { cursorsMax, isBurst } },
     );
   }
 
@@ -89,7 +97,8 @@ export class CursorTable {
   open(source: CursorSource, nowMs: number): number {
     assert(this.#cursors.size < this.#options.cursorsMax, "there was room for the cursor");
     this.#lastId++;
-    this.#cursors.set(this.#lastId, { source, isBusy: false, lastUsedMs: nowMs });
+    this.#lastOpenedMs = nowMs;
+    this.#cursors.set(this.#lastId, { source, isBusy: false, hasBegun: false, lastUsedMs: nowMs });
     return this.#lastId;
   }
 
@@ -121,6 +130,7 @@ export class CursorTable {
       throw error;
     } finally {
       cursor.isBusy = false;
+      cursor.hasBegun = true;
       cursor.lastUsedMs = this.#options.clock.monotonicMs();
     }
   }
