@@ -118,36 +118,47 @@ function widen(): WasmFunction {
   return { parameters: ["i32", "i32", "f64"], locals, results: [], code };
 }
 
+/**
+ * Each row reads its own part of the block from start to end. The processor prefetches one stream in each page, so rows that took
+ * neighboring vectors would wait for the memory twice as long.
+ */
 function scan(): WasmFunction {
-  const [address, count, strideBytes, length, left, from, to, query] = [0, 1, 2, 3, 4, 5, 6, 7];
+  const [address, count, strideBytes, length, left, from, to, share, query] = [
+    0, 1, 2, 3, 4, 5, 6, 7, 8,
+  ];
   const rows = Array.from({ length: SCAN_ROWS }, (_, row) => ({
-    offset: 4 * row,
-    at: 8 + 2 * row,
-    sums: 9 + 2 * row,
+    row,
+    at: 9 + 2 * row,
+    sums: 10 + 2 * row,
   }));
   const lanesOf = (sums: number): Code =>
     [0, 1, 2, 3].map((lane) => i32x4Lane(get(sums), lane)).reduce((a, b) => i32Add(a, b));
-  const code = countDown(count, SCAN_ROWS, [
-    ...rows.flatMap(({ at, sums }) => [
-      set(at, get(address)),
-      set(address, i32Add(get(address), get(strideBytes))),
-      set(sums, f64x2Splat(f64(0))),
-    ]),
-    set(left, get(length)),
-    set(from, i32(0)),
-    countDown(left, LANES, [
-      set(query, v128Load(get(from), ADDRESS.query)),
-      advance(from, 2 * LANES),
-      ...rows.flatMap(({ at, sums }) => [
-        set(sums, i32x4Add(get(sums), i32x4DotI16x8(loadEightBytes(get(at), 0), get(query)))),
-        advance(at, LANES),
+  const ofRow = (base: number, row: number, bytes: Code): Code =>
+    i32Add(get(base), i32Mul(i32Mul(get(share), bytes), i32(row)));
+  const code = [
+    set(share, i32DivU(i32Add(get(count), i32(SCAN_ROWS - 1)), i32(SCAN_ROWS))),
+    countDown(count, SCAN_ROWS, [
+      ...rows.flatMap(({ row, at, sums }) => [
+        set(at, ofRow(address, row, get(strideBytes))),
+        set(sums, f64x2Splat(f64(0))),
       ]),
+      set(left, get(length)),
+      set(from, i32(0)),
+      countDown(left, LANES, [
+        set(query, v128Load(get(from), ADDRESS.query)),
+        advance(from, 2 * LANES),
+        ...rows.flatMap(({ at, sums }) => [
+          set(sums, i32x4Add(get(sums), i32x4DotI16x8(loadEightBytes(get(at), 0), get(query)))),
+          advance(at, LANES),
+        ]),
+      ]),
+      ...rows.map(({ row, sums }) => i32Store(ofRow(to, row, i32(4)), ADDRESS.dots, lanesOf(sums))),
+      set(address, i32Add(get(address), get(strideBytes))),
+      advance(to, 4),
     ]),
-    ...rows.map(({ offset, sums }) => i32Store(get(to), ADDRESS.dots + offset, lanesOf(sums))),
-    advance(to, 4 * SCAN_ROWS),
-  ]);
+  ].flat();
   const ofRows = rows.flatMap(() => ["i32", "v128"] as const);
-  const locals = ["i32", "i32", "i32", "v128", ...ofRows] as const;
+  const locals = ["i32", "i32", "i32", "i32", "v128", ...ofRows] as const;
   return { parameters: ["i32", "i32", "i32", "i32"], locals, results: [], code };
 }
 
@@ -193,6 +204,8 @@ const set = (local: number, value: Code): Code => [...value, 0x21, local];
 const i32 = (value: number): Code => [0x41, value & 0x7f];
 const i32GtS = operator(0x4a);
 const i32Add = operator(0x6a);
+const i32Mul = operator(0x6c);
+const i32DivU = operator(0x6e);
 const f64Add = operator(0xa0);
 const f64Div = operator(0xa3);
 const f64Max = operator(0xa5);
