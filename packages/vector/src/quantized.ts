@@ -130,9 +130,6 @@ export class QuantizedQuery {
   readonly #rounded: Rounded;
   readonly #form: DistanceForm;
   #distances = new Float64Array(0);
-  #bounds = new Float64Array(0);
-  /** The block of the last scan, until its bounds are computed. */
-  #unbounded: Uint8Array | undefined;
 
   /** @internal Takes the query that the quantizer holds. */
   constructor(quantizer: Quantizer, rounded: Rounded, form: DistanceForm) {
@@ -142,21 +139,69 @@ export class QuantizedQuery {
     this.#form = form;
   }
 
-  /** Estimates the distance to each vector of a block. The result is valid until the next scan of this query. */
+  /** Estimates the distance to each vector of a block. The result is valid until the next `scan` of this query. */
   scan(block: Uint8Array): Float64Array {
-    const { recordBytes, partCount, memory, queryCodes } = this.#quantizer;
+    const { recordBytes, partCount } = this.#quantizer;
     const count = countOf(block, recordBytes);
-    if (this.#distances.length < count) this.#distances = new Float64Array(2 * count);
-    this.#unbounded = block;
-    queryCodes.set(this.#codes);
-    for (let first = 0; first < count; first += partCount) {
-      const part =
-        count <= partCount
-          ? block
-          : block.subarray(first * recordBytes, (first + partCount) * recordBytes);
-      this.#estimate(memory.stage(part), part.length / recordBytes, first);
-    }
+    if (this.#distances.length < count) this.#distances = new Float64Array(count);
+    for (let first = 0; first < count; first += partCount)
+      this.#estimate(this.#stage(block, first), Math.min(partCount, count - first), first);
     return this.#distances.subarray(0, count);
+  }
+
+  /**
+   * Visits, in their order, the vectors of a block whose exact distance may be at most `limit`. The visitor must not scan or
+   * restore a block in the same memory.
+   */
+  visitWithin(block: Uint8Array, limit: number, visit: BoundsVisitor): void {
+    const { recordBytes, partCount, memory } = this.#quantizer;
+    const { view } = memory;
+    const { constant, squaresWeight, dotWeight, originNorm } = this.#form;
+    const { scale: queryScale, squares: querySquares, error: queryError } = this.#rounded;
+    const base = constant + squaresWeight * queryScale * queryScale * querySquares;
+    const dotFactor = dotWeight * queryScale;
+    const queryNorm = queryScale * Math.sqrt(querySquares);
+    const querySquare = (queryNorm + originNorm) * (queryNorm + originNorm);
+    const inverseWeight = 1 / squaresWeight;
+    const count = countOf(block, recordBytes);
+    let most = limit;
+    for (let first = 0; first < count; first += partCount) {
+      const length = Math.min(partCount, count - first);
+      let at = this.#stage(block, first);
+      const dots = this.#quantizer.dots(at, length);
+      for (let index = 0; index < length; index++, at += recordBytes) {
+        const scale = view.getFloat32(at + SCALE, true);
+        const error = view.getFloat32(at + ERROR, true);
+        const squares = view.getUint32(at + SQUARES, true);
+        const estimate =
+          base + scale * (squaresWeight * scale * squares - dotFactor * dots[index]!);
+        if (squaresWeight === 0) {
+          // The inequality of Cauchy and Schwarz bounds what each error adds to the dot product.
+          const norm = scale * Math.sqrt(squares) + error;
+          const slack = FLOAT64_SLACK * (queryNorm + queryError) * (norm + originNorm);
+          const margin = queryNorm * error + queryError * norm + slack;
+          if (estimate - margin <= most)
+            most = visit(first + index, estimate - margin, estimate + margin);
+          continue;
+        }
+        // By the triangle inequality, each error moves the Euclidean distance by at most its own length.
+        const slack = 2 * FLOAT64_SLACK * (scale * scale * squares + querySquare);
+        const squared = estimate * inverseWeight;
+        const least = squared > slack ? Math.sqrt(squared - slack) - error - queryError : 0;
+        const lower = squaresWeight * ((least > 0 ? least * least : 0) - slack);
+        if (lower > most) continue;
+        const farthest = Math.sqrt(squared + slack) + error + queryError;
+        most = visit(first + index, lower, squaresWeight * (farthest * farthest + slack));
+      }
+    }
+  }
+
+  /** Prepares the kernel for the part of a block that begins with the record `first`, and returns the address of that part. */
+  #stage(block: Uint8Array, first: number): number {
+    const { recordBytes, partCount, memory, queryCodes } = this.#quantizer;
+    const [from, to] = [first * recordBytes, (first + partCount) * recordBytes];
+    queryCodes.set(this.#codes);
+    return memory.stage(from === 0 && block.length <= to ? block : block.subarray(from, to));
   }
 
   #estimate(address: number, count: number, first: number): void {
@@ -175,48 +220,10 @@ export class QuantizedQuery {
         base + scale * (squaresWeight * scale * squares - dotFactor * dots[index]!);
     }
   }
-
-  /**
-   * A number that the exact distance to a vector of the last scan is not below. A vector whose bound exceeds the k-th exact
-   * distance cannot be among the k nearest. The block must still be valid.
-   */
-  lowerBound(index: number): number {
-    if (this.#unbounded !== undefined) this.#bound(this.#unbounded);
-    return this.#bounds[index]!;
-  }
-
-  /** Computes the bounds of a whole block, which takes a fifth of the time of one after the other. */
-  #bound(block: Uint8Array): void {
-    this.#unbounded = undefined;
-    const distances = this.#distances;
-    if (this.#bounds.length < distances.length) this.#bounds = new Float64Array(distances.length);
-    const bounds = this.#bounds;
-    const view = new DataView(block.buffer, block.byteOffset, block.length);
-    const { recordBytes } = this.#quantizer;
-    const { squaresWeight, originNorm } = this.#form;
-    const queryError = this.#rounded.error;
-    const queryNorm = this.#rounded.scale * Math.sqrt(this.#rounded.squares);
-    const querySquare = (queryNorm + originNorm) * (queryNorm + originNorm);
-    const inverseWeight = 1 / squaresWeight;
-    for (let index = 0, at = 0; at < block.length; index++, at += recordBytes) {
-      const error = view.getFloat32(at + ERROR, true);
-      const scale = view.getFloat32(at + SCALE, true);
-      const squares = view.getUint32(at + SQUARES, true);
-      if (squaresWeight === 0) {
-        // The inequality of Cauchy and Schwarz bounds what each error adds to the dot product.
-        const norm = scale * Math.sqrt(squares) + error;
-        const slack = FLOAT64_SLACK * (queryNorm + queryError) * (norm + originNorm);
-        bounds[index] = distances[index]! - queryNorm * error - queryError * norm - slack;
-        continue;
-      }
-      // By the triangle inequality, each error moves the Euclidean distance by at most its own length.
-      const slack = 2 * FLOAT64_SLACK * (scale * scale * squares + querySquare);
-      const squared = distances[index]! * inverseWeight - slack;
-      const least = squared > 0 ? Math.sqrt(squared) - error - queryError : 0;
-      bounds[index] = squaresWeight * ((least > 0 ? least * least : 0) - slack);
-    }
-  }
 }
+
+/** Takes a vector's position in its block, and two numbers between which its exact distance lies. Returns the limit from here on. */
+export type BoundsVisitor = (index: number, lowerBound: number, upperBound: number) => number;
 
 /** The header of a record, or the same of a query. */
 export interface Rounded {

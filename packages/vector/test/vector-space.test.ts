@@ -1,6 +1,12 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { Centroids, type Similarity, VectorMemory, VectorSpace } from "../src/index.ts";
+import {
+  Centroids,
+  type QuantizedQuery,
+  type Similarity,
+  VectorMemory,
+  VectorSpace,
+} from "../src/index.ts";
 import { SIMILARITIES, floats, plainMemory, split } from "./fixture.ts";
 
 const memory = new VectorMemory({ cacheBytes: 1 << 20 });
@@ -19,6 +25,15 @@ function distanceByDefinition(similarity: Similarity, a: Float32Array, b: Float3
   if (similarity === "dotProduct") return -dot(a, b);
   if (similarity === "cosine") return 1 - dot(a, b) / Math.sqrt(dot(a, a) * dot(b, b));
   return a.reduce((sum, value, i) => sum + (value - b[i]!) ** 2, 0);
+}
+
+function boundsOf(query: QuantizedQuery, block: Uint8Array): [lower: number, upper: number][] {
+  const bounds: [number, number][] = [];
+  query.visitWithin(block, Infinity, (index, lower, upper) => {
+    bounds[index] = [lower, upper];
+    return Infinity;
+  });
+  return bounds;
 }
 
 test.each(SIMILARITIES)("%s: exact distances follow their definition", (similarity) => {
@@ -49,7 +64,7 @@ test.each(SIMILARITIES)("%s: SIMD and JavaScript give the same bits", (similarit
           block,
           space.restore(block, origin),
           query.scan(block),
-          Float64Array.of(query.lowerBound(4), space.distance(wanted!, origin!)),
+          Float64Array.of(...boundsOf(query, block).flat(), space.distance(wanted!, origin!)),
           new Centroids(space, vectors).assign(wanted!),
         ];
         return Buffer.concat(results.map((r) => Buffer.from(r.buffer, r.byteOffset, r.byteLength)));
@@ -60,7 +75,7 @@ test.each(SIMILARITIES)("%s: SIMD and JavaScript give the same bits", (similarit
   }
 });
 
-test.each(SIMILARITIES)("%s: no exact distance is below its bound", (similarity) => {
+test.each(SIMILARITIES)("%s: each exact distance lies between its bounds", (similarity) => {
   const random = createRandom(3);
   for (const dimensions of DIMENSIONS) {
     const space = new VectorSpace(memory, dimensions, similarity);
@@ -70,12 +85,13 @@ test.each(SIMILARITIES)("%s: no exact distance is below its bound", (similarity)
       for (const origin of [undefined, vectors[1]]) {
         const query = space.query(vectors[0]!, origin);
 
-        query.scan(space.quantize(all, origin));
+        const bounds = boundsOf(query, space.quantize(all, origin));
 
-        const below = vectors.findIndex(
-          (vector, index) => !(query.lowerBound(index) <= space.distance(vectors[0]!, vector)),
-        );
-        expect(below, `${dimensions} dimensions within ${reach}`).toBe(-1);
+        const outside = vectors.findIndex((vector, index) => {
+          const distance = space.distance(vectors[0]!, vector);
+          return !(bounds[index]![0] <= distance && distance <= bounds[index]![1]);
+        });
+        expect(outside, `${dimensions} dimensions within ${reach}`).toBe(-1);
       }
     }
   }
@@ -90,14 +106,37 @@ test.each(SIMILARITIES)("%s: estimates and bounds are close to the distance", (s
     const query = space.query(wanted, origin);
 
     const estimates = query.scan(space.quantize(all, origin));
+    const bounds = boundsOf(query, space.quantize(all, origin));
 
     for (const [index, vector] of split(all, 100).entries()) {
       const distance = space.distance(wanted, vector);
       expect(Math.abs(estimates[index]! - distance)).toBeLessThan(0.005 * typical);
-      expect(distance - query.lowerBound(index)).toBeLessThan(0.02 * typical);
+      expect(distance - bounds[index]![0]).toBeLessThan(0.02 * typical);
+      expect(bounds[index]![1] - distance).toBeLessThan(0.02 * typical);
     }
   }
 });
+
+test.each(SIMILARITIES)(
+  "%s: a visitor narrows the limit for the rest of a long block",
+  (similarity) => {
+    const space = new VectorSpace(memory, 5, similarity);
+    const random = createRandom(6);
+    const block = space.quantize(floats(random, 17_001 * 5));
+    const query = space.query(floats(random, 5));
+    const lowers = boundsOf(query, block).map(([lower]) => lower);
+    const limit = lowers.toSorted((a, b) => a - b)[100]!;
+    const visited: number[] = [];
+
+    query.visitWithin(block, Infinity, (index) => {
+      visited.push(index);
+      return limit;
+    });
+
+    expect(lowers).toHaveLength(17_001);
+    expect(visited).toEqual([...lowers.keys()].filter((at) => at === 0 || lowers[at]! <= limit));
+  },
+);
 
 test("the largest dot product of codes does not overflow", () => {
   for (const dimensions of [516, 517, 8192]) {

@@ -4,6 +4,7 @@
  * The search reads the pending documents, and then lists in the order of their centroids' distance. Each quantized vector becomes a
  * candidate, with a bound that its exact distance is not below. Candidates are decided in the order of these bounds, by reading
  * their documents, until no bound is within the distance of the last hit. So the result is exact for the lists that were read.
+ * Without a filter, the upper bounds of k candidates rule out most vectors before any document is read.
  *
  * It reads lists for as long as one of these rules asks for more:
  *
@@ -83,6 +84,10 @@ export class NearestSearch {
   readonly #candidates = new MinHeap();
   /** The pending documents are the first. */
   readonly #read: ReadList[] = [];
+  /** The lists from here on have labels that may lie in the cache. */
+  #firstBorrowed = 0;
+  /** The negated upper bounds of the `limit` nearest candidates. Absent if candidates may be rejected. */
+  #upperBounds: MinHeap | undefined;
   #storedTest: ByteTest | undefined;
   #rejectedCount = 0;
   #documentCount = 0;
@@ -98,10 +103,17 @@ export class NearestSearch {
     return this.hits.length < this.#query.limit ? Infinity : this.hits.at(-1)!.distance;
   }
 
+  /** The last hit will be at most so far away. */
+  get #distanceBound(): number {
+    const bounds = this.#upperBounds;
+    return bounds?.size === this.#query.limit ? -bounds.leastKey : Infinity;
+  }
+
   async run(): Promise<void> {
     const { index, context } = this.#source;
     const { filter } = context;
     if (filter === undefined) {
+      this.#upperBounds = new MinHeap();
       await this.#searchLists(Infinity);
       return;
     }
@@ -116,32 +128,44 @@ export class NearestSearch {
 
   /** @returns False if it has given up, because it has cost more than reading `costMax` documents. */
   async #searchLists(costMax: number): Promise<boolean> {
-    const { field, context } = this.#source;
+    const { field } = this.#source;
     const query = field.lists.space.query(this.#query.vector);
-    const order = this.#orderOfLists(query);
+    const distances = this.#distancesOfLists(query);
     const isExact = this.#query.isExact || this.#layout.directory.effort === undefined;
     this.method = isExact ? "exact" : "approximate";
     this.#addCandidates(query, this.#pendingBlock());
     while (this.#documentCount + this.vectorCount * Cost.VECTOR <= costMax) {
       const count = this.#candidatesLeft();
-      const needsList = order.size > 0 && count <= CANDIDATES_MAX && this.#needsList(count);
+      const needsList =
+        this.listCount < distances.length && count <= CANDIDATES_MAX && this.#needsList(count);
       if (!needsList && count === 0) return true;
       const working = needsList
-        ? this.#readList(query, order.pop())
+        ? this.#readList(query, takeLeast(distances))
         : this.#decide(this.#candidates.pop());
-      if (working !== undefined) await working;
-      const waiting = context.turns.wait();
-      if (waiting !== undefined) await waiting;
+      const waiting = this.#pauseAfter(working);
+      if (waiting === undefined) continue;
+      this.#copyLabels();
+      await waiting;
     }
     return false;
   }
 
-  #orderOfLists(query: QuantizedQuery): MinHeap {
-    const order = new MinHeap();
-    if (this.#layout.centroids.length === 0) return order;
-    const distances = query.scan(this.#source.field.lists.cachedCentroids(this.#layout));
-    for (let at = 0; at < distances.length; at++) order.push(distances[at]!, at);
-    return order;
+  #pauseAfter(working: Promise<void> | undefined): Promise<void> | undefined {
+    const { turns } = this.#source.context;
+    return working === undefined ? turns.wait() : working.then(() => turns.wait());
+  }
+
+  #distancesOfLists(query: QuantizedQuery): Float64Array {
+    if (this.#layout.centroids.length === 0) return new Float64Array(0);
+    return query.scan(this.#source.field.lists.cachedCentroids(this.#layout));
+  }
+
+  /** While the search waits, its lists may leave the cache. */
+  #copyLabels(): void {
+    for (; this.#firstBorrowed < this.#read.length; this.#firstBorrowed++) {
+      const list = this.#read[this.#firstBorrowed]!;
+      list.labels = list.labels?.copy();
+    }
   }
 
   /** The three rules. */
@@ -183,9 +207,10 @@ export class NearestSearch {
       return undefined;
     }
     // A scan would have to copy a block from outside the cache.
-    return field.lists
-      .load(packed.rows, list)
-      .then((block) => this.#addCandidates(query, field.lists.cached(list) ?? block));
+    return field.lists.load(packed.rows, list).then((block) => {
+      this.#addCandidates(query, field.lists.cached(list) ?? block);
+      this.#copyLabels();
+    });
   }
 
   #addCandidates(query: QuantizedQuery, block: Block): void {
@@ -193,18 +218,29 @@ export class NearestSearch {
     const { distanceMax } = this;
     const candidates = this.#candidates;
     const before = candidates.size;
-    query.scan(block.records);
-    for (let at = 0; at < block.count; at++) {
-      const bound = query.lowerBound(at);
-      if (bound <= distanceMax) candidates.push(bound, first + at);
-    }
+    let reach = Math.min(distanceMax, this.#distanceBound);
+    query.visitWithin(block.records, reach, (at, lowerBound, upperBound) => {
+      candidates.push(lowerBound, first + at);
+      const bounds = this.#upperBounds;
+      if (bounds === undefined || upperBound >= reach) return reach;
+      if (this.#isOutdated(this.#read.length, block.labels, at)) return reach;
+      bounds.push(-upperBound, 0);
+      if (bounds.size > this.#query.limit) bounds.pop();
+      return (reach = Math.min(distanceMax, this.#distanceBound));
+    });
     const candidateCount = candidates.size - before;
     this.#read.push({
-      labels: candidateCount > 0 ? block.labels.copy() : undefined,
+      labels: candidateCount > 0 ? block.labels : undefined,
       candidateCount,
     });
     this.vectorCount += block.count;
     this.#source.context.examined.keysExamined += block.count;
+  }
+
+  /** Whether the document of a vector in a list has changed since it was packed. */
+  #isOutdated(listCount: number, labels: Labels, at: number): boolean {
+    const { pending } = this.#source.packed;
+    return listCount > 0 && pending.idKeys.length > 0 && pending.has(labels.idKeyAt(at));
   }
 
   /** Drops all candidates once none of them can be a hit. */
@@ -217,7 +253,7 @@ export class NearestSearch {
     return candidates.size;
   }
 
-  /** @returns `undefined` if the candidate is rejected without reading its document. */
+  /** @returns `undefined` if nothing had to be waited for. */
   #decide(candidate: number): Promise<void> | undefined {
     const listCount = Math.floor(candidate / LIST_FACTOR);
     const at = candidate % LIST_FACTOR;
@@ -229,22 +265,37 @@ export class NearestSearch {
       (this.#storedTest !== undefined &&
         valuesAt < labels.startOf(2 * at + 2) &&
         this.#storedTest(labels.bytes, valuesAt) === NO) ||
-      (listCount > 0 && this.#source.packed.pending.has(labels.idKeyAt(at)));
+      this.#isOutdated(listCount, labels, at);
     if (!isRejected) return this.#readCandidate(labels.idKeyAt(at).slice(), listCount);
     this.#rejectedCount++;
     return undefined;
   }
 
-  async #readCandidate(idKey: Uint8Array, listCount: number): Promise<void> {
-    const { packed, context } = this.#source;
-    const reading = packed.documentOf(idKey);
-    const document = reading instanceof Promise ? await reading : reading;
+  #readCandidate(idKey: Uint8Array, listCount: number): Promise<void> | undefined {
+    const reading = this.#source.packed.documentOf(idKey);
+    if (reading instanceof Promise)
+      return reading.then((read) => this.#test(read, idKey, listCount));
+    return this.#test(reading, idKey, listCount);
+  }
+
+  #test(
+    document: StoredDocument | undefined,
+    idKey: Uint8Array,
+    listCount: number,
+  ): Promise<void> | undefined {
+    const { filter, examined } = this.#source.context;
     this.#documentCount++;
-    context.examined.documentsExamined++;
-    if (document === undefined) return;
-    if (context.filter === undefined || (await context.filter.matching([document])).length > 0)
+    examined.documentsExamined++;
+    if (document === undefined) return undefined;
+    if (filter === undefined) {
       this.#offer(document, idKey, listCount);
-    else this.#rejectedCount++;
+      return undefined;
+    }
+    return filter.matching([document]).then((matches) => {
+      if (matches.length > 0) this.#offer(document, idKey, listCount);
+      else this.#rejectedCount++;
+      return undefined;
+    });
   }
 
   async #rankMatches(filter: RankedFilter): Promise<void> {
@@ -279,4 +330,20 @@ export class NearestSearch {
     hits.splice(low, 0, { idKey, distance, document: isHeld ? document : undefined, listCount });
     if (hits.length > limit) hits.pop();
   }
+}
+
+/**
+ * The position of the least distance, which is then left out; of equal ones, the first. A search takes few of all lists, so
+ * this costs less than a heap. For all of them it adds a few percent to their scans.
+ */
+function takeLeast(distances: Float64Array): number {
+  let position = 0;
+  let least = Infinity;
+  for (let at = 0; at < distances.length; at++) {
+    if (distances[at]! >= least) continue;
+    least = distances[at]!;
+    position = at;
+  }
+  distances[position] = Infinity;
+  return position;
 }

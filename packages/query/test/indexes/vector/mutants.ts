@@ -24,7 +24,7 @@ export const mutants = [
     id: "vector-index.unhidden",
     breaks: "a pending document is also found by its packed vector",
     file: `${SOURCES}/nearest-search.ts`,
-    find: "(listCount > 0 && this.#source.packed.pending.has(labels.idKeyAt(at)))",
+    find: "pending.has(labels.idKeyAt(at))",
     replace: "false",
     tests: { [`${TESTS}/vector-search.test.ts`]: "a database finds its own transaction's vectors" },
   },
