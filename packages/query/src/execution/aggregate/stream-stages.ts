@@ -2,10 +2,12 @@
 import {
   type AnyDocument,
   type DocumentValue,
+  MemberNames,
   MemberWalk,
   compareBytes,
   documentOf,
   encodeDocument,
+  entriesIn,
   isDocument,
   isEncodedArray,
 } from "@kvs/codec";
@@ -13,7 +15,7 @@ import { QueryExecution } from "../query-execution.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";
 import { parsePath } from "../../language/document-path.ts";
 import { exactLong, isNumber } from "../../language/expression/arithmetic.ts";
-import { Evaluation, type Value, isArray } from "../../language/expression/evaluation.ts";
+import { Evaluation, type Value, isArray, isTruthy } from "../../language/expression/evaluation.ts";
 import { describe } from "../../language/expression/operator.ts";
 import { compileReshape } from "../../language/expression/reshape.ts";
 import { type ExternalSorter } from "../../language/sort/external-sorter.ts";
@@ -105,7 +107,23 @@ function reshape(call: StageCall): Stage {
   const apply = compileReshape({ [name]: operand }, place, expressionOptions(within));
   const change = (root: AnyDocument): Soon<StoredDocument> =>
     run.encode(apply(root, within.scope), at);
-  return (input) => mapped(input, run, (document) => run.read(document, undefined, change));
+  const names = name === "$project" ? namesKeptBy(operand) : undefined;
+  return (input) => mapped(input, run, (document) => run.read(document, names, change));
+}
+
+/** The members to decode for a checked `$project` that only includes fields and adds `$meta`; `undefined` for any other. */
+function namesKeptBy(projection: DocumentValue): MemberNames | undefined {
+  const names = new Set<string>();
+  for (const [path, value] of entriesIn(projection)) {
+    const isFlag = typeof value === "boolean" || isNumber(value);
+    const isKept = isFlag ? isTruthy(value) : entriesIn(value)[0]?.[0] === "$meta";
+    if (isFlag && !isKept && path === "_id") continue;
+    if (!isKept) return undefined;
+    // The decoded members are a plain object, which would move a name such as "7" to the front.
+    if (/^\d/u.test(path)) return undefined;
+    names.add(path.split(".", 1)[0]!);
+  }
+  return names.size === 0 ? undefined : new MemberNames(names.add("_id"));
 }
 
 export function cutting(skip: number, limit: number): Stage {

@@ -476,3 +476,20 @@ test("a pipeline of as many stages as are allowed does not overflow the stack", 
 
     expect(found).toEqual([{ n: 1 }]);
   }));
+
+test.each<[object, string]>([
+  [{ _id: 1 }, '{"_id":100}'],
+  [{ _id: 0 }, '{"b":{"c":1,"d":2},"a":3}'],
+  [{ a: 1, "b.d": 1 }, '{"_id":100,"b":{"d":2},"a":3}'],
+  [{ _id: 0, a: true, b: { c: 1 } }, '{"b":{"c":1},"a":3}'],
+  [{ a: 1, e: "$b.c" }, '{"_id":100,"a":3,"e":1}'],
+  [{ b: 0 }, '{"_id":100,"a":3}'],
+])("$project %j has the members that it needs, in their order", ($project, expected) =>
+  withThings(async ({ things }) => {
+    await things.insert({ _id: 100, b: { c: 1, d: 2 }, a: 3 });
+
+    const found = await things.aggregate([{ $match: { _id: 100 } }, { $project }]).first();
+
+    expect(JSON.stringify(found)).toBe(expected);
+  }),
+);
