@@ -28,5 +28,5 @@ export {
   relates,
 } from "./region.ts";
 export { type Figure, type Point, type Shape, anglesFrom, flatDistance } from "./shape.ts";
-export { type GeoErrorCode } from "./steps.ts";
+export { type GeoErrorCode, Steps } from "./steps.ts";
 export { EARTH_RADIUS_METERS, type Position, isOnEarth } from "./vector.ts";

@@ -30,15 +30,16 @@ export const POSITIONS_MAX = 250_000;
  * Reads what a document holds: GeoJSON, or an array or object that begins with two numbers.
  *
  * @param isTrusted Leaves out the costly checks of how rings lie, for a value that passed them before.
+ * @param steps Bounds the validation of several shapes together.
  * @returns The shape, or why the value is none.
  * @throws {KvsError} `GEO_TOO_COMPLEX`.
  */
-export function readShape(value: Value, isTrusted = false): Shape | string {
+export function readShape(value: Value, isTrusted = false, steps?: Steps): Shape | string {
   if (Array.isArray(value)) return readPair(value, true);
   if (!isDocument(value)) return "a shape must be an array or an object";
   if (beginsWithNumber(value)) return readPair(value, true);
   if (memberOf(value, "type") === "Point") return readGeoJsonPoint(value);
-  const reader = new FigureReader(isTrusted);
+  const reader = new FigureReader(isTrusted ? undefined : (steps ?? new Steps()));
   return reader.read(value) ?? new Figure(reader.paths, reader.polygons);
 }
 
@@ -124,12 +125,12 @@ const SIMPLE_TYPES = [
 class FigureReader {
   readonly paths: Path[] = [];
   readonly polygons: Polygon[] = [];
-  readonly #isTrusted: boolean;
-  readonly #steps = new Steps();
+  /** Absent if polygons are not validated. */
+  readonly #steps: Steps | undefined;
   #positions = 0;
 
-  constructor(isTrusted: boolean) {
-    this.#isTrusted = isTrusted;
+  constructor(steps: Steps | undefined) {
+    this.#steps = steps;
   }
 
   read(geometry: AnyDocument): string | undefined {
@@ -191,7 +192,7 @@ class FigureReader {
       return "a polygon with strict winding order can have only one loop";
     const polygon = new Polygon(rings, isBig);
     this.polygons.push(polygon);
-    if (this.#isTrusted) return undefined;
+    if (this.#steps === undefined) return undefined;
     const show = ({ ring, index }: Edge): string =>
       `${showVertex(membersOf(coordinates)![ring], index)} (${at}[${ring}][${index}])`;
     return polygonProblem(polygon, show, this.#steps);

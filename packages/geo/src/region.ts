@@ -1,4 +1,4 @@
-import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { type DocumentValue, entriesIn, isDocument } from "@kvs/codec";
 import { unreachable } from "@kvs/env";
 import { TOUCH } from "./edge.ts";
 import { FlatPolygon } from "./flat-polygon.ts";
@@ -51,16 +51,22 @@ export function isOnSphere(region: Region): region is SphereRegion {
 /**
  * Reads the operand of `$geoWithin` or `$geoIntersects`, such as `{$box: [[0, 0], [1, 1]]}`.
  *
+ * @param steps Bounds the validation of several regions together.
  * @returns The region, or what is wrong with the operand.
  * @throws {KvsError} `GEO_TOO_COMPLEX`.
  */
-export function readRegion(relation: Relation, operand: DocumentValue): Region | string {
-  const [first, second] = isDocument(operand) ? entriesOf(operand) : [];
+export function readRegion(
+  relation: Relation,
+  operand: DocumentValue,
+  steps?: Steps,
+): Region | string {
+  // Old applications still send this option, which MongoDB ignores.
+  const [first, second] = entriesIn(operand).filter(([name]) => name !== "$uniqueDocs");
   if (first === undefined || second !== undefined)
     return `the operand must be an object with exactly one of ${SPECIFIERS}`;
   const [name, value] = first;
   const region =
-    READERS.get(name)?.(value) ??
+    READERS.get(name)?.(value, steps) ??
     `unknown geo specifier ${JSON.stringify(name.slice(0, 40))}; known are ${SPECIFIERS}`;
   if (typeof region === "string") return region;
   if (relation === "intersects")
@@ -108,7 +114,7 @@ function holdsFlat(region: FlatRegion, point: Position): boolean {
   }
 }
 
-const READERS = new Map<string, (value: DocumentValue) => Region | string>([
+const READERS = new Map<string, (value: DocumentValue, steps?: Steps) => Region | string>([
   ["$geometry", readGeometry],
   ["$box", readBox],
   ["$polygon", readPolygon],
@@ -118,9 +124,9 @@ const READERS = new Map<string, (value: DocumentValue) => Region | string>([
 
 const SPECIFIERS = [...READERS.keys()].join(", ");
 
-function readGeometry(value: DocumentValue): Region | string {
+function readGeometry(value: DocumentValue, steps?: Steps): Region | string {
   const isGeoJson = isDocument(value) && !beginsWithNumber(value);
-  const shape = isGeoJson ? readShape(value) : readPair(value);
+  const shape = isGeoJson ? readShape(value, false, steps) : readPair(value);
   if (typeof shape === "string") return shape;
   if (shape.type === "point" && !isOnEarth(shape)) return offEarth(shape);
   return { type: "geometry", figure: figureOf(shape) };

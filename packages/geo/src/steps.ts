@@ -7,20 +7,25 @@ import { KvsError } from "@kvs/env";
 export type GeoErrorCode = "GEO_TOO_COMPLEX";
 
 /**
- * The most boxes and edges that one operation looks at. An operation cannot pause, and this many take about half a
- * second. Validating a border takes about 10 steps for each vertex.
+ * The most boxes and edges that one operation looks at. An operation cannot pause, and this many take up to a second.
+ * Validating a border takes about 7 steps for each vertex, and comparing two that coincide about 70.
  */
 const STEPS_MAX = 10_000_000;
 
 /** Counts the work of one operation, which for contrived shapes grows with the square of their edges. */
 export class Steps {
-  #left = STEPS_MAX;
+  readonly #max: number;
+  #taken = 0;
+
+  constructor(max: number = STEPS_MAX) {
+    this.#max = max;
+  }
 
   /** @throws {KvsError} `GEO_TOO_COMPLEX`. */
   take(count: number): void {
-    this.#left -= count;
-    if (this.#left < 0)
-      throw tooComplex("steps, because too many of its edges lie close together", STEPS_MAX);
+    this.#taken += count;
+    if (this.#taken > this.#max)
+      throw tooComplex("steps, because too many of its edges lie close together", this.#max);
   }
 }
 

@@ -7,6 +7,7 @@ test("the package exports these names", () => {
       "CELL_BYTES",
       "EARTH_RADIUS_METERS",
       "POSITIONS_MAX",
+      "Steps",
       "ancestorsOf",
       "anglesFrom",
       "cellInGrid",

@@ -22,13 +22,17 @@ export function parseGeo(
   at: string,
 ): GeoTest {
   const test: GeoTest = { type: "geo", relation, operand: reader.shape(operand, at) };
+  const value = validRegion(readRegion(relation, test.operand, reader.shapeSteps), at);
   // Validating a large polygon twice would be costly. The region is not enumerable, so the test stays plain data.
-  return Object.defineProperty(test, "region", { value: regionOf(test, at) });
+  return Object.defineProperty(test, "region", { value });
 }
 
 /** The region of a test, ready to be compared and covered. */
-export function regionOf(test: GeoTest & { readonly region?: Region }, at = "filter"): Region {
-  const region = test.region ?? readRegion(test.relation, test.operand);
+export function regionOf(test: GeoTest & { readonly region?: Region }): Region {
+  return test.region ?? validRegion(readRegion(test.relation, test.operand), "filter");
+}
+
+function validRegion(region: Region | string, at: string): Region {
   if (typeof region === "string") throw badOperand(at, region, "correct the shape");
   return region;
 }

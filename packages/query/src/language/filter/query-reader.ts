@@ -5,7 +5,7 @@ import {
   RegularExpression,
   documentOf,
 } from "@kvs/codec";
-import { POSITIONS_MAX } from "@kvs/geo";
+import { POSITIONS_MAX, Steps } from "@kvs/geo";
 import {
   type GivenMember,
   QUERY_BYTES_MAX,
@@ -42,6 +42,7 @@ export class QueryReader {
   #values = 0;
   #shapeValues = 0;
   #isInShape = false;
+  #shapeSteps: Steps | undefined;
   #bytes = 0;
   #expressionsLeft: number;
 
@@ -99,6 +100,11 @@ export class QueryReader {
     const copy = this.value(value, at);
     this.#isInShape = false;
     return copy;
+  }
+
+  /** Bounds the validation of all shapes in the filter together. */
+  get shapeSteps(): Steps {
+    return (this.#shapeSteps ??= new Steps());
   }
 
   /** A value of a list; its place is put together only if something is wrong with it. */
