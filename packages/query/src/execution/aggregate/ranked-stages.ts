@@ -45,23 +45,25 @@ export const RANKED_STAGES: Stages = Object.fromEntries(
 );
 
 function ranked(call: StageCall): Stage {
-  const { name, following, within, run } = call;
+  const { name, following, within } = call;
   const stage = new RankedStage(call);
-  const { variables } = within.scope;
-  const isMetaOnly = name === "$searchMeta";
   const setsMeta = name === "$search" && following.some(({ operand }) => readsSearchMeta(operand));
-  if (setsMeta) variables.set(SEARCH_META, null);
-  const wanted = isMetaOnly ? 0 : wantedBy(following);
-  return async function* () {
-    const search = await stage.open(wanted, isMetaOnly || setsMeta);
-    try {
-      if (setsMeta) variables.set(SEARCH_META, await search.meta());
-      if (isMetaOnly) yield [await run.encode(await search.meta(), call.at)];
-      else yield* search.documents();
-    } finally {
-      await search.close();
-    }
-  };
+  if (setsMeta) within.scope.variables.set(SEARCH_META, null);
+  return () => resultsOf(stage, setsMeta);
+}
+
+/** It is no closure, for V8 makes a new prototype for each closure of a generator. */
+async function* resultsOf(stage: RankedStage, setsMeta: boolean): Stream {
+  const { name, following, within, run, at } = stage.call;
+  const isMetaOnly = name === "$searchMeta";
+  const search = await stage.open(isMetaOnly ? 0 : wantedBy(following), isMetaOnly || setsMeta);
+  try {
+    if (setsMeta) within.scope.variables.set(SEARCH_META, await search.meta());
+    if (isMetaOnly) yield [await run.encode(await search.meta(), at)];
+    else yield* search.documents();
+  } finally {
+    await search.close();
+  }
 }
 
 function readsSearchMeta(part: DocumentValue): boolean {

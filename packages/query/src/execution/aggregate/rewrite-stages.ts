@@ -31,6 +31,14 @@ import { type GivenStage, JOIN_STAGE } from "./stage.ts";
 const STEPS_MAX = 16_384;
 /** Stages that are added to sub-pipelines. Each could get one from every later filter, and they count towards the limit of stages. */
 const ADDED_STAGES_MAX = 32;
+/** Each rule begins at one of these. */
+const MOVING_STAGES: ReadonlySet<string> = new Set([
+  "$match",
+  JOIN_STAGE,
+  "$skip",
+  "$limit",
+  "$sample",
+]);
 
 /** A stage, with what is known of it. */
 interface Place {
@@ -42,7 +50,7 @@ interface Place {
 
 /** The stages in an order that gives the same results with less work. It changes none of those given. */
 export function rewriteStages(given: readonly GivenStage[]): GivenStage[] {
-  if (given.length < 2) return [...given];
+  if (given.length < 2 || !given.some(({ name }) => MOVING_STAGES.has(name))) return [...given];
   const filtered = new FilterMoves();
   for (const stage of given) filtered.add(stage);
   const places: Place[] = [];

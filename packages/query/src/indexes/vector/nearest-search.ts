@@ -62,6 +62,8 @@ const CANDIDATES_PER_RESULT = 20;
 const CANDIDATES_MAX = 32_768;
 /** A candidate is the number of its list in the search times this, and its position in the list. */
 const LIST_FACTOR: number = 2 ** 24;
+/** In `ListOrder`. */
+const GROUP_LISTS = 32;
 const HELD_BYTES_MAX: number = 4 << 20;
 /** Costs in documents read: of the lists that any search reads, of one quantized vector, and of a rejection by stored values. */
 const Cost = { LISTS: 100, VECTOR: 1 / 32, STORED_REJECTION: 1 / 4 } as const;
@@ -130,17 +132,19 @@ export class NearestSearch {
   async #searchLists(costMax: number): Promise<boolean> {
     const { field } = this.#source;
     const query = field.lists.space.query(this.#query.vector);
-    const distances = this.#distancesOfLists(query);
+    const order = new ListOrder(this.#distancesOfLists(query));
     const isExact = this.#query.isExact || this.#layout.directory.effort === undefined;
     this.method = isExact ? "exact" : "approximate";
     this.#addCandidates(query, this.#pendingBlock());
     while (this.#documentCount + this.vectorCount * Cost.VECTOR <= costMax) {
       const count = this.#candidatesLeft();
       const needsList =
-        this.listCount < distances.length && count <= CANDIDATES_MAX && this.#needsList(count);
+        this.listCount < this.#layout.directory.lists.length &&
+        count <= CANDIDATES_MAX &&
+        this.#needsList(count);
       if (!needsList && count === 0) return true;
       const working = needsList
-        ? this.#readList(query, takeLeast(distances))
+        ? this.#readList(query, order.next())
         : this.#decide(this.#candidates.pop());
       const waiting = this.#pauseAfter(working);
       if (waiting === undefined) continue;
@@ -332,18 +336,30 @@ export class NearestSearch {
   }
 }
 
-/**
- * The position of the least distance, which is then left out; of equal ones, the first. A search takes few of all lists, so
- * this costs less than a heap. For all of them it adds a few percent to their scans.
- */
-function takeLeast(distances: Float64Array): number {
-  let position = 0;
-  let least = Infinity;
-  for (let at = 0; at < distances.length; at++) {
-    if (distances[at]! >= least) continue;
-    least = distances[at]!;
-    position = at;
+/** Gives the lists by their distances. A search takes few of them, so only the nearest of each group is in the heap. */
+class ListOrder {
+  readonly #distances: Float64Array;
+  readonly #heap = new MinHeap();
+
+  /** @param distances Are overwritten. */
+  constructor(distances: Float64Array) {
+    this.#distances = distances;
+    for (let from = 0; from < distances.length; from += GROUP_LISTS) this.#addNearest(from);
   }
-  distances[position] = Infinity;
-  return position;
+
+  /** The position of the nearest list that is left. There is one. */
+  next(): number {
+    const position = this.#heap.pop();
+    this.#distances[position] = Infinity;
+    this.#addNearest(position - (position % GROUP_LISTS));
+    return position;
+  }
+
+  #addNearest(from: number): void {
+    const distances = this.#distances;
+    const to = Math.min(from + GROUP_LISTS, distances.length);
+    let nearest = from;
+    for (let at = from + 1; at < to; at++) if (distances[at]! < distances[nearest]!) nearest = at;
+    this.#heap.push(distances[nearest]!, nearest);
+  }
 }
