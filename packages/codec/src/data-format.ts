@@ -61,6 +61,8 @@ export const TEXT_LANGUAGES: Feature = {
 };
 /** An older program would take such an index for an ordered one, and write an entry for each number of a vector. */
 export const VECTOR_INDEXES: Feature = { name: "vector indexes", format: 11 };
+/** An older program would take such an index for an ordered one, and write an entry for each coordinate. */
+export const GEO_INDEXES: Feature = { name: "geospatial indexes", format: 12 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -80,6 +82,7 @@ const FEATURES: readonly Feature[] = [
   SEARCH_INDEXES,
   TEXT_LANGUAGES,
   VECTOR_INDEXES,
+  GEO_INDEXES,
 ];
 
 /** The newest format that this program knows. */

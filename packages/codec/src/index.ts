@@ -19,6 +19,7 @@ export {
   FIRST_FORMAT,
   FOLLOWERS,
   type Feature,
+  GEO_INDEXES,
   INDEXES,
   NEW_VALUES,
   RETRYABLE_WRITES,

@@ -24,6 +24,7 @@ test("the package exports these names", () => {
       "ExtensionType",
       "FIRST_FORMAT",
       "FOLLOWERS",
+      "GEO_INDEXES",
       "INDEXES",
       "JsonParser",
       "KEY_MAX_BYTES",

@@ -118,7 +118,7 @@ function cover(faces: number, judge: CellJudge, levelMax: number, cellsMax: numb
 }
 
 /** No point of a cell is further from its center than this angle times 2^-level. S2's longest diagonal is 2.44 times that. */
-const CELL_RADIUS_MAX = 1.25;
+export const CELL_RADIUS_MAX = 1.25;
 
 function coverSphere(judge: SphereJudge, cellsMax: number): number[] {
   const judgeSquare: CellJudge = (face, i, j, level) => {

@@ -17,6 +17,7 @@ export {
   coverRingInGrid,
   coverShape,
 } from "./covering.ts";
+export { type NearCell, NearCells } from "./near-cells.ts";
 export { POSITIONS_MAX, readPair, readPoint, readShape } from "./read-shape.ts";
 export {
   type FlatRegion,

@@ -6,6 +6,7 @@ test("the package exports these names", () => {
     [
       "CELL_BYTES",
       "EARTH_RADIUS_METERS",
+      "NearCells",
       "POSITIONS_MAX",
       "Steps",
       "ancestorsOf",

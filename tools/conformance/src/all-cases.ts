@@ -5,6 +5,7 @@ import { COLLECTION_CASES } from "./cases/collection-cases.ts";
 import { DATABASE_CASES } from "./cases/database-cases.ts";
 import { FIND_CASES } from "./cases/find-cases.ts";
 import { FIRST_CALL_CASES } from "./cases/first-call-cases.ts";
+import { GEO_CASES } from "./cases/geo-cases.ts";
 import { INDEX_CASES } from "./cases/index-cases.ts";
 import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
@@ -37,6 +38,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...AGGREGATE_CASES,
   ...SEARCH_CASES,
   ...VECTOR_CASES,
+  ...GEO_CASES,
   ...INPUT_CASES,
   ...FIRST_CALL_CASES,
   ...DATABASE_CASES,

@@ -86,6 +86,8 @@ test("the program of the README does what it says", async () => {
 
 test("the examples of docs/transactions.md run", () => run("docs/transactions.md"));
 
+test("the examples of docs/geo.md run", () => run("docs/geo.md"));
+
 test("the examples of docs/vectors.md run", () => run("docs/vectors.md"));
 
 test("the examples of docs/schemas.md print what they say", async () => {

@@ -433,10 +433,11 @@ const NEWER_INDEXES = [
     { dimensions: 2, similarity: "cosine" },
     { $vectorSearch: { queryVector: [1, 2], limit: 1 } },
   ],
+  [{ place: "2dsphere" }, {}, { $geoNear: { near: [1, 2], spherical: true } }],
 ] as const;
 
 function testNewerIndexes(): void {
-  test("search and vector indexes are refused until the last node is upgraded", async () => {
+  test("search, vector and geospatial indexes are refused until the last node is upgraded", async () => {
     await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
     const upgrade = async (name: string): Promise<void> => {
       await nodes.stop(name);
@@ -458,7 +459,9 @@ function testNewerIndexes(): void {
           .catch(() => undefined);
         await expect(things.createIndex(fields, options)).rejects.toMatchObject({
           code: "CLUSTER_VERSION",
-          message: expect.stringContaining(`${Object.values(fields)[0]} indexes`),
+          message: expect.stringContaining(
+            `${Object.values(fields)[0]!.replace("2dsphere", "geospatial")} indexes`,
+          ),
           details: { nodes: "n2" },
         });
       }, PATIENCE_MS);

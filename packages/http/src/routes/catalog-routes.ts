@@ -56,7 +56,7 @@ const SIZES: Fields = {
 };
 const INDEX_KEY = described(
   OBJECT,
-  'Fields with 1, -1, "hashed", "text", "search" or "vector", the most significant first.',
+  'Fields with 1, -1, "hashed", "text", "search", "vector", "2dsphere" or "2d", the most significant first.',
 );
 const INDEX_OPTIONS: Fields = {
   unique: FLAG,
@@ -75,6 +75,9 @@ const INDEX_OPTIONS: Fields = {
   dimensions: COUNT,
   similarity: TEXT,
   recall: NUMBER,
+  min: NUMBER,
+  max: NUMBER,
+  bits: COUNT,
 };
 const INDEX_STATE: Fields = { name: TEXT, state: choice("building", "ready") };
 const JSON_SCHEMA: Fields = { schema: described(OBJECT, "A JSON Schema.") };

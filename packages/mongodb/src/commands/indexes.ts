@@ -37,11 +37,12 @@ const KINDS: readonly IndexSyntax[] = Object.values(INDEX_SYNTAX).filter(
 const KIND_OPTIONS = KINDS.flatMap(({ options }) => Object.entries(options));
 const KIND_VERSIONS = KINDS.flatMap(({ version }) => version ?? []);
 
-/** The last four have no effect in MongoDB either. */
+/** The levels only tune how MongoDB covers shapes, and the last four have no effect there either. */
 const SPECIFIED: ReadonlySet<string> = new Set([
   ..."key name unique sparse partialFilterExpression expireAfterSeconds collation".split(" "),
   ...KIND_OPTIONS.map(([name]) => name),
   ...KIND_VERSIONS.map(({ option }) => option),
+  ..."finestIndexedLevel coarsestIndexedLevel".split(" "),
   ..."hidden prepareUnique storageEngine background v ns".split(" "),
 ]);
 

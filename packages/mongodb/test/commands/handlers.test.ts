@@ -63,7 +63,11 @@ test.each<[BSON.Document, string, string]>([
   [{ aggregate: "c", pipeline: [{ $no: 1 }], cursor: {} }, "Location40324", "Unrecognized"],
   [{ create: "c", capped: true, size: 9 }, "NamespaceExists", "already exists"],
   [{ create: "c", validator: { n: 1 } }, "NamespaceExists", "already exists"],
-  [{ createIndexes: "c", indexes: [{ key: { n: "2d" } }] }, "CommandNotSupported", "2d"],
+  [
+    { createIndexes: "c", indexes: [{ key: { n: "geoHaystack" } }] },
+    "CommandNotSupported",
+    "geoHaystack",
+  ],
   [{ collMod: "c", index: { name: "_id_", hidden: true } }, "BadValue", "_id"],
   [
     { createIndexes: "c", indexes: [{ key: { n: 1 }, uniq: 1 }] },

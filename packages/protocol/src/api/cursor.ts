@@ -41,8 +41,8 @@ export interface FindQuery {
 
 export type Hint =
   | string
-  | Readonly<Record<string, 1 | -1 | "hashed">>
-  | readonly (readonly [string, 1 | -1 | "hashed"])[];
+  | Readonly<Record<string, 1 | -1 | "hashed" | "2dsphere" | "2d">>
+  | readonly (readonly [string, 1 | -1 | "hashed" | "2dsphere" | "2d"])[];
 
 /**
  * The documents that a query finds, as of the moment of the first step. Use it once: as an async

@@ -33,6 +33,12 @@ export type Geometry = SimpleGeometry | GeometryCollection;
 /** `[x, y]`, or an object with two numbers in this order. */
 export type LegacyPair = Position | Readonly<Record<string, number>>;
 
+/** The operand of `$near` and `$nearSphere`. The distances beside `$geometry` are in meters. */
+export type GeoCenter =
+  | { readonly $geometry: GeoPoint; readonly $minDistance?: number; readonly $maxDistance?: number }
+  | GeoPoint
+  | LegacyPair;
+
 /** The operand of `$geoWithin`. `$box`, `$polygon` and `$center` lie in the plane, and hold only points. */
 export type GeoRegion =
   | { readonly $geometry: Area | GeometryCollection }

@@ -3,8 +3,8 @@ import { KnownOptions } from "./known-options.ts";
 import { protocolError } from "../protocol-error.ts";
 import { queryDocument } from "../requests/query-document.ts";
 
-/** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`, a search or vector field only searches. */
-export type IndexOrder = 1 | -1 | "hashed" | "text" | "search" | "vector";
+/** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`, a search or vector field only searches, a `2dsphere` or `2d` field locations. */
+export type IndexOrder = 1 | -1 | "hashed" | "text" | "search" | "vector" | "2dsphere" | "2d";
 
 /**
  * The fields of an index, the most significant first: `{ country: 1, size: -1 }`, `"email"`, or a list or `Map` of
@@ -54,6 +54,12 @@ export interface IndexOptions {
   readonly similarity?: "cosine" | "dotProduct" | "euclidean";
   /** Of a vector index: the share of the true nearest vectors that searches find on average, from 0.5 to 1. Default: 0.95. */
   readonly recall?: number;
+  /** Of a `2d` index: the least coordinate that a point may have. Default: -180. */
+  readonly min?: number;
+  /** Of a `2d` index: the greatest coordinate that a point may have. Default: 180. */
+  readonly max?: number;
+  /** Of a `2d` index, from 1 to 32. It is listed and has no effect: the index holds exact coordinates. */
+  readonly bits?: number;
   /** Has no effect: every index is built while writes go on. */
   readonly background?: boolean;
 }
@@ -92,7 +98,7 @@ export interface IndexSyntax {
 
 /** The kinds of indexes, as the client, the MongoDB gateway and the parser of filters know them. `@kvs/query` implements them. */
 export const INDEX_SYNTAX: Readonly<
-  Record<"ordered" | "text" | "wildcard" | "search" | "vector", IndexSyntax>
+  Record<"ordered" | "text" | "wildcard" | "search" | "vector" | "sphere" | "plane", IndexSyntax>
 > = {
   ordered: {
     hasField: (_path, order) => order === "hashed",
@@ -126,6 +132,19 @@ export const INDEX_SYNTAX: Readonly<
     options: { dimensions: "any", similarity: "text", recall: "any", definition: "any" },
     operators: [],
   },
+  sphere: {
+    hasField: (_path, order) => order === "2dsphere",
+    orders: ["2dsphere"],
+    options: {},
+    operators: [],
+    version: { option: "2dsphereIndexVersion", number: 4 },
+  },
+  plane: {
+    hasField: (_path, order) => order === "2d",
+    orders: ["2d"],
+    options: { bits: "any", min: "any", max: "any" },
+    operators: [],
+  },
 };
 
 const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex", {
@@ -147,6 +166,9 @@ const INDEX_OPTIONS: KnownOptions<IndexOptions> = new KnownOptions("createIndex"
   dimensions: true,
   similarity: true,
   recall: true,
+  min: true,
+  max: true,
+  bits: true,
   background: true,
 });
 

@@ -29,7 +29,7 @@ import type {
   UpdateOneOptions,
   UpdateResult,
 } from "./write-options.ts";
-import type { GeoRegion, Geometry, LegacyPair } from "./geometry.ts";
+import type { GeoCenter, GeoRegion, Geometry, LegacyPair } from "./geometry.ts";
 
 /** Values that a path does not enter. */
 type Scalar =
@@ -142,6 +142,10 @@ export interface FieldOperators<V> {
   readonly $bitsAllClear?: Bits;
   readonly $bitsAnySet?: Bits;
   readonly $bitsAnyClear?: Bits;
+  readonly $near?: IfAny<V, object, GeoCenter>;
+  readonly $nearSphere?: IfAny<V, object, GeoCenter>;
+  readonly $minDistance?: number;
+  readonly $maxDistance?: number;
   readonly $geoWithin?: IfAny<V, object, GeoRegion>;
   readonly $geoIntersects?: IfAny<V, object, { readonly $geometry: Geometry | LegacyPair }>;
 }

@@ -92,7 +92,7 @@ export class WriteOperation {
     const { indexSearch } = plan;
     const after = {
       ...before,
-      filter: indexSearch ? { [indexSearch.operator]: indexSearch.operand } : {},
+      filter: indexSearch?.filter ?? {},
     };
     const shared = { projection, ...(plan.variables && { let: plan.variables }) };
     this.projecting = planOf({ ...(returns === "before" ? before : after), ...shared });

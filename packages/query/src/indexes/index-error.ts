@@ -8,7 +8,8 @@ import { type ErrorDetails, KvsError } from "@kvs/env";
  * - `INDEX_CONFLICT`: the collection has an index with this name and other options, or the same index under another
  *   name. Drop that one first.
  * - `INDEX_BAD_DOCUMENT`: an index cannot hold a document: two of its fields are different arrays, a hashed field is an
- *   array, it names a language that a text index lacks, or it has more than 100,000 keys. Change the document or the index.
+ *   array, it names a language that a text index lacks, a geo field is no valid location, or it has more than 100,000 keys.
+ *   Change the document or the index.
  * - `INDEX_DROPPED`: the index was dropped before it was built.
  * - `INDEX_NOT_FOUND`: a search needs a search or vector index that the collection lacks; create it, or check its name.
  * - `INDEX_NOT_READY`: the index of a search is still being built; search again when it is ready.

@@ -34,6 +34,7 @@ import type { SortSpace } from "../language/sort/external-sorter.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 import type { AccessPath } from "../plans/access-path.ts";
 import type { CollectionView } from "../plans/collection-view.ts";
+import type { Hint } from "../plans/hint.ts";
 import type { IndexPlan, PlannedIndex } from "../plans/index-plan.ts";
 import type { PlanSearch, PlannedQuery } from "../plans/plan-search.ts";
 import type { FoundFlags, IndexKeys, KeyedEntry } from "./index-keys.ts";
@@ -55,6 +56,8 @@ export interface IndexKind {
   readonly isOnePerCollection: boolean;
   /** Whether its indexes have `packed`. Queries choose those by name, so a collection may have equal ones. Default: false. */
   readonly isPacked?: boolean;
+  /** Operators that only an index can answer, and that stand beside a field. Their operand is that field's whole condition. */
+  readonly fieldOperators?: readonly string[];
 
   /** Whether the path of a field is a pattern, such as `$**`. Any other path is refused if a name in it begins with `$`. */
   isPattern(path: string, order: unknown): boolean;
@@ -75,7 +78,7 @@ export interface IndexKind {
   compile(index: IndexBase): Index;
 
   /**
-   * Parses one of the operators of `syntax`, in the filter of one query.
+   * Parses one of the operators of `syntax` or `fieldOperators`, in the filter of one query.
    *
    * @param at Where it stands, for messages.
    * @throws {KvsError} `QUERY_…`.
@@ -168,23 +171,31 @@ export interface IndexPlanner {
 
 /**
  * The operator of a kind, such as `$text`, in one query. It is not a node of the filter, because its meaning depends on
- * the collection's index. No other index can answer it, so it competes with no plan, and the query takes no hint.
+ * the collection's index. No other index can answer it, so it competes with no plan.
  */
 export interface IndexSearch {
   readonly kind: IndexKind;
   readonly operator: string;
-  readonly operand: DocumentValue;
+  /** A filter with only this operator. */
+  readonly filter: AnyDocument;
+  /** Whether a hint may choose among the indexes that can answer it. Default: false. */
+  readonly takesHint?: boolean;
   /** Of the latest document that `matching` has kept: a write that returns its document has one. */
   readonly lastMeta: DocumentMeta;
 
   /** Has the `DocumentMeta` of each match computed if `$meta` stands in these parts of a query or a pipeline. */
   prepareMeta(parts: unknown): void;
 
-  /** The error for a collection that has no index of the kind, or does not exist. */
-  missingIndex(): Error;
+  /** The error for a collection that does not exist. Without one, the query finds nothing there. */
+  missingIndex(): Error | undefined;
 
   /** How to read the documents that match the operator. The caller tests the rest of the filter. */
-  accessPath(view: CollectionView, query: PlannedQuery, turns: Turns): Promise<AccessPath>;
+  accessPath(
+    view: CollectionView,
+    query: PlannedQuery,
+    turns: Turns,
+    hint?: Hint,
+  ): Promise<AccessPath>;
 
   /** The documents that match, each with its `DocumentMeta`. A write asks this after `accessPath`, when it has locked them and read them again. */
   matching(

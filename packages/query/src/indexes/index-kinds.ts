@@ -1,5 +1,6 @@
 import type { Feature } from "@kvs/codec";
 import type { IndexDefinition } from "@kvs/protocol";
+import { PLANE_KIND, SPHERE_KIND } from "./geo/geo-kinds.ts";
 import type { IndexKind } from "./index-kind.ts";
 import { ORDERED_KIND } from "./ordered/ordered-kind.ts";
 import { SEARCH_KIND } from "./search/search-kind.ts";
@@ -9,6 +10,8 @@ import { WILDCARD_KIND } from "./wildcard/wildcard-kind.ts";
 
 /** Every kind of index; index-kind.ts says how to add one. Where several have a field of a key, the first one wins. */
 export const INDEX_KINDS: readonly IndexKind[] = [
+  SPHERE_KIND,
+  PLANE_KIND,
   VECTOR_KIND,
   SEARCH_KIND,
   TEXT_KIND,
@@ -29,7 +32,10 @@ export function featureOf(definition: IndexDefinition): Feature {
   return kind.laterFeature?.(definition) ?? kind.feature;
 }
 
-/** The kind that has an operator which `INDEX_SYNTAX` lists. */
+/** The kind that has an operator which `INDEX_SYNTAX` or its `fieldOperators` list. */
 export function kindWithOperator(operator: string): IndexKind {
-  return INDEX_KINDS.find(({ syntax }) => syntax.operators.includes(operator))!;
+  return INDEX_KINDS.find(
+    ({ syntax, fieldOperators }) =>
+      syntax.operators.includes(operator) || fieldOperators?.includes(operator),
+  )!;
 }

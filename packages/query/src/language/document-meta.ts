@@ -27,6 +27,10 @@ export type DocumentMeta = {
   readonly score?: number;
   /** Of the same stages, with their option `scoreDetails`. */
   readonly scoreDetails?: DocumentValue;
+  /** Of `$near` and `$geoNear`, in the unit of the search. */
+  readonly geoNearDistance?: number;
+  /** The location that has this distance, as the document has it. */
+  readonly geoNearPoint?: DocumentValue;
 };
 
 /** Gives the value of `{$meta: name}` for a document. @throws {KvsError} `QUERY_BAD_OPERAND` if it lacks a score. */
@@ -67,6 +71,9 @@ export const META_READERS: Readonly<Record<keyof DocumentMeta, MetaReader>> = {
     metaOf(carrier)?.scoreDetails ??
     metaOf(carrier)?.searchScoreDetails ??
     lacks("scoreDetails", "a stage with scoreDetails: true"),
+  geoNearDistance: (carrier) =>
+    asDouble(metaOf(carrier)?.geoNearDistance ?? lacks("geoNearDistance", "$geoNear")),
+  geoNearPoint: (carrier) => metaOf(carrier)?.geoNearPoint ?? lacks("geoNearPoint", "$geoNear"),
 };
 
 /** The names that a pipeline can sort by, the highest score first. */

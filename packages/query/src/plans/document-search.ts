@@ -119,7 +119,8 @@ export class DocumentSearch implements ObservedQuery {
     const { indexSearch, hint } = this.#query;
     if (view === undefined) {
       this.#deps.source.observer?.begin(this);
-      if (indexSearch !== undefined && !this.#isById) throw indexSearch.missingIndex();
+      const missing = this.#isById ? undefined : indexSearch?.missingIndex();
+      if (missing !== undefined) throw missing;
       if (explains)
         this.explained = { plan: this.describePlan(), rejectedPlans: [], isCached: false };
       return;
@@ -130,7 +131,7 @@ export class DocumentSearch implements ObservedQuery {
     if (indexSearch === undefined) {
       const planner = new Planner(view, query, turns);
       path = new PlannedPath(await planner.choose(hint), planner, hint !== undefined);
-    } else path = await indexSearch.accessPath(view, query, turns);
+    } else path = await indexSearch.accessPath(view, query, turns, hint);
     this.#path = path;
     source.observer?.begin(this);
     this.isSorted = path.isSorted;

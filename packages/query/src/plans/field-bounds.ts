@@ -39,6 +39,11 @@ export class FieldSearch {
     this.#values = values;
   }
 
+  /** Whether the field has its multikey flag. */
+  get hasArrays(): boolean {
+    return this.#field.hasArrays;
+  }
+
   /**
    * The bounds of conditions that all have to hold.
    *

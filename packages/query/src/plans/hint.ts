@@ -22,7 +22,7 @@ export function parseHint(hint: unknown): Hint | undefined {
     );
   }
   const key = pairs.map(
-    ([path, order]) => [path, order === "hashed" ? order : toDouble(order)] as const,
+    ([path, order]) => [path, typeof order === "string" ? order : toDouble(order)] as const,
   );
   if (key.length === 0) return undefined;
   const [path, direction] = key[0]!;
@@ -32,9 +32,9 @@ export function parseHint(hint: unknown): Hint | undefined {
   throw badHint("$natural stands alone in a hint, with 1 or -1");
 }
 
-function isPair(pair: unknown): pair is [string, "hashed" | NumberValue] {
+function isPair(pair: unknown): pair is [string, string | NumberValue] {
   if (!Array.isArray(pair) || pair.length !== 2 || typeof pair[0] !== "string") return false;
-  return pair[1] === "hashed" || isNumber(pair[1]);
+  return ["hashed", "2dsphere", "2d"].includes(pair[1]) || isNumber(pair[1]);
 }
 
 /** @throws {KvsError} `QUERY_BAD_HINT` unless exactly one index fits. */

@@ -75,6 +75,11 @@ export class PlanSearch {
     return this.#plan(index, this.#conditions, true)!;
   }
 
+  /** The plan on one index, however much it reads, unless the index may lack documents that match. */
+  completePlanOn(index: PlannedIndex): IndexPlan | undefined {
+    return this.#plan(index, this.#conditions);
+  }
+
   /** The plans that read a part of an index, or that it spares a sort. */
   plans(indexes: readonly IndexPlanner[]): IndexPlan[] {
     const plans: IndexPlan[] = [];

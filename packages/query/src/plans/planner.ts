@@ -404,7 +404,7 @@ export class Planner {
 }
 
 /** @param rows Those that exist. */
-function flagsOf(rows: readonly FlagRow[]): IndexFlags {
+export function flagsOf(rows: readonly FlagRow[]): IndexFlags {
   const hasArrays: boolean[] = [];
   for (const { field } of rows) if (field !== undefined) hasArrays[field] = true;
   return { hasArrays, hasCutKeys: rows.some(({ field }) => field === undefined) };

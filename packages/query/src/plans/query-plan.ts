@@ -116,7 +116,9 @@ export function parseConditions(
       throw errorAt(
         "QUERY_BAD_OPERAND",
         at,
-        `a query has one ${earlier.operator}; join the searches`,
+        earlier.operator === "$text" && operator === "$text"
+          ? "a query has one $text; join the searches"
+          : `${operator} cannot stand in a query that has ${earlier.operator}; leave one out`,
         2,
       );
   };
@@ -163,7 +165,7 @@ function checkIndexSearch(
     if (sort.some(isByScore) || projection?.hasScore === true) throw noScore();
     return;
   }
-  if (hint !== undefined) {
+  if (hint !== undefined && indexSearch.takesHint !== true) {
     const message = `${indexSearch.operator} reads the ${indexSearch.kind.name} index; leave the hint out`;
     throw queryError("QUERY_BAD_HINT", message, { mongoCode: 2 });
   }

@@ -54,7 +54,8 @@ export class SeenIds {
   }
 }
 
-function giveBack({ memory }: SortSpace, taken: { bytes: number }): void {
+/** Gives back the memory that a query has taken. A second call does nothing. */
+export function giveBack({ memory }: SortSpace, taken: { bytes: number }): void {
   if (taken.bytes > 0) memory.give(taken.bytes);
   taken.bytes = 0;
 }

@@ -30,7 +30,7 @@ export const INDEX_CASES: readonly ConformanceCase[] = [
       await expectError("INDEX_CONFLICT", () =>
         things.createIndex("email", { ...options, name: "twin" }),
       );
-      for (const fields of [{}, { a: 2 }, { "$**.a": 1 }, { a: "2d" }]) {
+      for (const fields of [{}, { a: 2 }, { "$**.a": 1 }, { a: "3d" }]) {
         await expectError("INDEX_BAD_DEFINITION", () => things.createIndex(fields as never));
       }
       await expectError("QUERY_BAD_OPERAND", () =>

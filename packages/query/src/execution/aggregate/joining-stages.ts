@@ -130,7 +130,7 @@ async function lookup(call: StageCall): Promise<Stage> {
     const foreignPath = call.outputPath(members.get("foreignField"), "foreignField");
     const test = { name: JOIN_STAGE, operand: foreignPath.join("."), at: call.at };
     if (stages.every(({ name }) => name !== JOIN_STAGE))
-      stages.splice(Number(isSource(stages[0])), 0, test);
+      stages.splice(Number(isSource(stages[0]) || stages[0]?.name === "$geoNear"), 0, test);
   }
   const pipeline = await inner.compile(stages, inner, from);
   // The variables keep their values until the next document.

@@ -3,7 +3,12 @@ import { type AnyDocument, type DocumentValue, bsonTypeOf } from "@kvs/codec";
 import { type Explanation, type SortDirection } from "@kvs/protocol";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { QueryExecution } from "../query-execution.ts";
-import { type QueryPlan, narrowed, parseConditions } from "../../plans/query-plan.ts";
+import {
+  type Conditions,
+  type QueryPlan,
+  narrowed,
+  parseConditions,
+} from "../../plans/query-plan.ts";
 import { rowRange } from "../../rows/rows.ts";
 import { isArray } from "../../language/expression/evaluation.ts";
 import { type Need } from "../../plans/document-search.ts";
@@ -14,6 +19,7 @@ import { sortKeyOf } from "../../language/sort/sort-key.ts";
 import { META_READERS } from "../../language/document-meta.ts";
 import { type SortField } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
+import { GEO_NEAR, geoNearConditions, refuseNear } from "./geo-near.ts";
 import { type JoinKey, JoinTable } from "./join-table.ts";
 import {
   type GivenStage,
@@ -32,16 +38,39 @@ const WASTED_DOCUMENTS_MAX = 64;
 /** Paths for which a join's table is made. Each takes memory for every document. */
 const TABLE_PATHS_MAX = 4;
 
-/** Takes the leading stages out of the list: filters and one sort in any order, then skips and limits. */
+/**
+ * Takes the leading stages out of the list: filters and one sort in any order, then skips and limits. A `$geoNear` takes
+ * the place of the filters and the sort, and stays in the list to write its fields.
+ */
 export function takeQuery(
   stages: GivenStage[],
   within: PipelineContext,
   { collection, ...options }: PipelineSource,
 ): PipelineQuery {
+  const near = stages[0]?.name === GEO_NEAR ? stages.shift() : undefined;
+  const { conditions, sort, joinPath }: Selection =
+    near === undefined
+      ? takeSelection(stages, within)
+      : { conditions: geoNearConditions(new StageCall(near, within)), sort: [] };
+  const { skip, limit } = takeCut(stages, within);
+  if (near !== undefined) stages.unshift(near);
+  const plan = { ...planWithin(within, { ...options, sort, skip }, conditions), limit };
+  plan.indexSearch?.prepareMeta(readersOfMeta(stages, within));
+  return new PipelineQuery(within, within.run.source(collection), plan, joinPath);
+}
+
+interface Selection {
+  readonly conditions: Conditions;
+  readonly sort: ReturnType<typeof pairOf>[];
+  readonly joinPath?: string | undefined;
+}
+
+function takeSelection(stages: GivenStage[], within: PipelineContext): Selection {
   const isNext = (name: string): boolean => stages[0]?.name === name;
   const take = (): StageCall => new StageCall(stages.shift()!, within);
+  const at = stages[0]?.at ?? "";
   const filters: object[] = [];
-  let sort: ReturnType<typeof pairOf>[] = [];
+  let sort: Selection["sort"] = [];
   let joinPath: string | undefined;
   for (;;) {
     if (isNext("$match")) filters.push(filterOf(take()));
@@ -49,18 +78,20 @@ export function takeQuery(
     else if (isNext("$sort") && sort.length === 0) sort = pairsOf(take());
     else break;
   }
+  const conditions = parseConditions(filters, [...within.scope.variables.keys()]);
+  refuseNear(conditions.indexSearch, at);
+  return { conditions, sort, joinPath };
+}
+
+function takeCut(stages: GivenStage[], within: PipelineContext): Pick<QueryPlan, "skip" | "limit"> {
   let [skip, end] = [0, Number.MAX_SAFE_INTEGER];
-  while (isNext("$skip") || isNext("$limit")) {
-    const call = take();
+  while (stages[0]?.name === "$skip" || stages[0]?.name === "$limit") {
+    const call = new StageCall(stages.shift()!, within);
     const position = Math.min(end, skip + countOf(call));
     if (call.name === "$skip") skip = position;
     else end = position;
   }
-  const limit = end === Number.MAX_SAFE_INTEGER ? Infinity : end - skip;
-  const conditions = parseConditions(filters, [...within.scope.variables.keys()]);
-  const plan = { ...planWithin(within, { ...options, sort, skip }, conditions), limit };
-  plan.indexSearch?.prepareMeta(readersOfMeta(stages, within));
-  return new PipelineQuery(within, within.run.source(collection), plan, joinPath);
+  return { skip, limit: end === Number.MAX_SAFE_INTEGER ? Infinity : end - skip };
 }
 
 /** A fusion reads the scores of its inputs, as a `$meta` in a later stage would. */

@@ -7,6 +7,7 @@ import { errorAt } from "../../language/expression/operator.ts";
 import { queryError } from "../../language/query-error.ts";
 import { BUCKET_STAGES } from "./buckets.ts";
 import { GAP_STAGES } from "./gap-stages.ts";
+import { GEO_NEAR, geoNearStage } from "./geo-near.ts";
 import { GROUP_STAGES, countName } from "./group.ts";
 import { needOf } from "./input-needs.ts";
 import { JOINING_STAGES, isSource } from "./joining-stages.ts";
@@ -44,6 +45,7 @@ const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
     ...RANKED_STAGES,
     ...FUSION_STAGES,
     $score: scoreStage,
+    [GEO_NEAR]: geoNearStage,
   }),
 );
 
@@ -53,7 +55,6 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
     [
       ["$changeStream", "use watch; the gateway for MongoDB takes it as the first stage"],
       ["$changeStreamSplitLargeEvent", "leave out large members with $project"],
-      ["$geoNear", "there are no geographic indexes"],
       ["$listSearchIndexes", "use indexes; the gateway for MongoDB takes it as the first stage"],
       [
         "$collStats $indexStats $planCacheStats $queryStats $querySettings $currentOp $listSessions $listLocalSessions " +
@@ -67,6 +68,7 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
 /** Stages whose operands hold filters or pipelines, which have limits of their own. */
 const HOLDS_QUERIES: ReadonlySet<string> = new Set([
   "$match",
+  GEO_NEAR,
   ...Object.keys({ ...JOINING_STAGES, ...RANKED_STAGES, ...FUSION_STAGES }),
 ]);
 
@@ -137,6 +139,11 @@ function checkPlaces(given: readonly GivenStage[], within: PipelineContext): voi
   for (const [position, stage] of given.entries()) {
     checkPlace(stage, position, parents);
     if (isSource(stage) && stage.name !== "$documents") checkSearchPlace(stage, position, within);
+    if (stage.name === GEO_NEAR && (position > 0 || within.source === undefined)) {
+      const problem =
+        "$geoNear has to be the first stage of a pipeline on a collection; move it there";
+      throw errorAt("QUERY_BAD_OPERAND", stage.at, problem, position > 0 ? 40_603 : 40_600);
+    }
   }
 }
 

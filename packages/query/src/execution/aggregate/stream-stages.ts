@@ -23,6 +23,7 @@ import { type SortKey, sortKeyOf } from "../../language/sort/sort-key.ts";
 import { type SortField, type SortSpec, withScores } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
 import { EncodedPath } from "./encoded-parts.ts";
+import { refuseNear } from "./geo-near.ts";
 import { type PipelineRun, type Soon } from "./pipeline-run.ts";
 import {
   type GivenStage,
@@ -81,6 +82,7 @@ export function matching(call: StageCall, filter: AnyDocument): Stage {
 
 export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPlan {
   const plan = planWithin(call.within, { filter });
+  refuseNear(plan.indexSearch, call.at);
   const operator = plan.indexSearch?.operator;
   if (operator !== undefined)
     throw call.malformed(

@@ -55,6 +55,24 @@ export function orderedEntries(index: IndexLayout): Index["entries"] {
   };
 }
 
+/** The values of one field by the same rules, for a kind that combines each with all values of its other fields. */
+export function valuesOfField(
+  index: IndexLayout,
+  field: number,
+  members: AnyDocument,
+  flags: FoundFlags,
+): readonly FieldValue[] {
+  const own = index.fields[field]!;
+  const { value } = follow(members, own.path.names, 0);
+  if (!isArray(value)) return [value];
+  flags.arrays |= 1 << field;
+  const alone = new Expansion({ ...index, fields: [own] }, members, { arrays: 0, isCut: false });
+  const values: FieldValue[] = [];
+  for (const [each] of alone.all())
+    if (values.push(each) > DOCUMENT_ENTRIES_MAX) throw tooMany(index, members);
+  return values;
+}
+
 /** A field that has its value, in place of the number of its next name. */
 const DONE = -1;
 const NO_ELEMENT: readonly FieldValue[] = [EMPTY_ARRAY];

@@ -1,4 +1,10 @@
-import { type DocumentValue, MemberNames, type Turns, isDocument } from "@kvs/codec";
+import {
+  type AnyDocument,
+  type DocumentValue,
+  MemberNames,
+  type Turns,
+  isDocument,
+} from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { type FilterNode } from "../../language/filter/filter-node.ts";
 import type { IndexKind, IndexSearch } from "../index-kind.ts";
@@ -29,7 +35,7 @@ import { type DocumentMeta, asksForMeta, withMeta } from "../../language/documen
 export class TextSearch implements IndexSearch {
   readonly kind: IndexKind;
   readonly operator = "$text";
-  readonly operand: DocumentValue;
+  readonly filter: AnyDocument;
   /** The document that an upsert inserts has matched nothing, and has the score 0. */
   lastMeta: DocumentMeta = { textScore: 0 };
   /** Whether every document that the plan leads to matches, and needs no score. */
@@ -41,7 +47,7 @@ export class TextSearch implements IndexSearch {
   /** @throws {KvsError} as `parseText`. */
   constructor(kind: IndexKind, operand: DocumentValue, at: string) {
     this.kind = kind;
-    this.operand = operand;
+    this.filter = { $text: operand };
     this.#condition = parseText(operand, at);
   }
 

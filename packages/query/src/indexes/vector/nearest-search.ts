@@ -25,7 +25,7 @@ import type { RankedContext, RankedFilter } from "../ranked-search.ts";
 import type { FieldIndex } from "./field-index.ts";
 import type { Layout } from "./inverted-lists.ts";
 import { listsFor } from "./measure-recall.ts";
-import { MinHeap } from "./min-heap.ts";
+import { MinHeap } from "../min-heap.ts";
 import { Block, type Labels, encodeBlock } from "./vector-block.ts";
 import type { PendingEntries, VectorIndex } from "./vector-index.ts";
 

@@ -52,6 +52,7 @@ const ROWS: readonly (readonly [
   ["$graphLookup", 9, 40_104, 40_105],
   ["$unionWith $setWindowFields $densify $fill", 9, 40_415, 40_414],
   ["$score $rankFusion $scoreFusion", 9, 40_415, 40_414],
+  ["$geoNear", 10_065, 2, 5_860_400],
   ["$out", 16_990, 40_415, 40_414],
   ["$merge $minMaxScaler range", 14, 40_415, 40_414],
 ];

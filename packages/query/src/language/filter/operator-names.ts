@@ -10,6 +10,9 @@ export const INDEX_OPERATORS: readonly string[] = Object.values(INDEX_SYNTAX).fl
   ({ operators }) => operators,
 );
 
+/** Operators beside a field that only a geo index can answer. `$geoNear` is an old name of `$near`. */
+export const NEAR_OPERATORS: readonly string[] = ["$near", "$nearSphere", "$geoNear"];
+
 /** Operators that test the document as a whole, and not one of its fields. */
 export const DOCUMENT_OPERATORS: readonly string[] = ["$expr", "$jsonSchema", "$sampleRate"];
 
@@ -26,9 +29,6 @@ export const REFERENCE_NAMES: readonly string[] = ["$ref", "$id", "$db"];
 
 /** MongoDB's operators that KVS lacks, with the reason. Their names are no spelling mistakes. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
-  ..."$near $nearSphere $geoNear $minDistance $maxDistance"
-    .split(" ")
-    .map((name) => [name, "KVS has no geographic queries"] as const),
   ["$where", "the server runs no JavaScript; use $expr"],
 ]);
 
@@ -50,7 +50,11 @@ export function unknownOperator(
   }
   const nearest = closestName(name, known);
   let advice = `known here are ${known.join(", ")}`;
-  if (elsewhere.includes(name)) {
+  if (NEAR_OPERATORS.includes(name)) {
+    advice = `it stands directly beside a field, outside of $not and $elemMatch: {field: {${name}: …}}`;
+  } else if (name === "$minDistance" || name === "$maxDistance") {
+    advice = "it belongs to $near or $nearSphere";
+  } else if (elsewhere.includes(name)) {
     advice =
       elsewhere === TOP_OPERATORS
         ? `it ${LOGICAL_OPERATORS.includes(name) ? "combines whole filters" : "concerns the whole document"} and stands outside of fields`

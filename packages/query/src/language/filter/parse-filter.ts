@@ -8,6 +8,7 @@ import { type FilterNode } from "./filter-node.ts";
 import {
   INDEX_OPERATORS,
   LOGICAL_OPERATORS,
+  NEAR_OPERATORS,
   REFERENCE_NAMES,
   TOP_OPERATORS,
   unknownOperator,
@@ -91,7 +92,7 @@ function parseDocumentFilter(
     else if (!name.startsWith("$") || REFERENCE_NAMES.includes(name))
       filters.push(parseField(reader, member));
     else if (LOGICAL_OPERATORS.includes(name)) filters.push(parseLogical(reader, member));
-    else if (INDEX_OPERATORS.includes(name)) filters.push(takeOut(reader, member));
+    else if (INDEX_OPERATORS.includes(name)) filters.push(takeOut(reader, member, name, operand));
     else filters.push(parseWhole(reader, member));
   }
   return conjunction(filters);
@@ -121,14 +122,19 @@ function parseWhole(reader: QueryReader, { name, operand, at, isInElement }: Mem
 }
 
 /** Hands an operator of an index to the reader's caller. What stays in the filter is true of every document. */
-function takeOut(reader: QueryReader, { name, operand, at, isInElement }: Member): FilterNode {
+function takeOut(
+  reader: QueryReader,
+  { name, at, isInElement }: Member,
+  operator: string,
+  operand: unknown,
+): FilterNode {
   const { takeIndexOperator } = reader;
-  const isAtTop = !isInElement && /^filter(?:\.\$and\[\d+\])*\.\$\w+$/.test(at);
+  const isAtTop = !isInElement && /^filter(?:\.\$and\[\d+\])*\.$/.test(at.slice(0, -name.length));
   if (takeIndexOperator === undefined || !isAtTop) {
-    const problem = `${name} is supported only at the top of a query's filter, or in $and; move it there`;
+    const problem = `${operator} is supported only at the top of a query's filter, or in $and; move it there`;
     throw errorAt("QUERY_UNSUPPORTED", at, problem, 2);
   }
-  takeIndexOperator(name, reader.value(operand, at), at);
+  takeIndexOperator(operator, reader.value(operand, at), at);
   return conjunction([]);
 }
 
@@ -158,12 +164,16 @@ function parseLogical(
   return { type: name === "$or" ? "or" : "nor", filters };
 }
 
-function parseField(reader: QueryReader, { name, operand, at, depth }: Member): FilterNode {
+function parseField(reader: QueryReader, member: Member): FilterNode {
+  const { name, operand, at, depth } = member;
   const path = parsePath(name, at).text;
   const context = contextOf(reader, depth, (test) => ({ type: "field", path, test }));
   const members = givenMembers(operand);
-  if (members !== undefined && hasOperators(members, at))
-    return conjunction(parseOperators(context, members, at));
+  if (members !== undefined && hasOperators(members, at)) {
+    const near = members.find(([operator]) => NEAR_OPERATORS.includes(operator));
+    if (near === undefined) return conjunction(parseOperators(context, members, at));
+    return takeOut(reader, member, near[0], new Map([[name, operand]]));
+  }
   reader.countTest();
   if (isExpression(operand))
     return context.ask(reader.expression(() => fromExpression(operand, at)));

@@ -131,7 +131,7 @@ function search(kind: IndexKind, tag: string): IndexSearch {
   return {
     kind,
     operator: "$text",
-    operand: tag,
+    filter: { $text: tag },
     lastMeta: {},
     prepareMeta: () => undefined,
     missingIndex,

@@ -34,7 +34,7 @@ test("an operator that is misspelt is named, with what was meant", () => {
   );
   for (const name of ["$near", "$nearSphere"])
     expect(errorOf({ at: { [name]: [1, 2] } })).toContain(
-      `${name} is not supported: KVS has no geographic`,
+      `${name} is supported only at the top of a query's filter`,
     );
   expect(errorOf({ $script: "1" })).toMatchInlineSnapshot(
     `"QUERY_UNKNOWN_OPERATOR: at filter.$script: "$script" is no operator here; known here are $and, $or, $nor, $comment, $expr, $jsonSchema, $sampleRate, $text"`,

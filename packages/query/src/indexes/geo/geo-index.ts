@@ -1,0 +1,129 @@
+/**
+ * The entries of `2dsphere` and `2d` indexes. They are those of index-rows.ts, where the value of a geo field is an array:
+ *
+ *   [cell, x, y]   for a point, with its smallest cell
+ *   [cell]         for each cell of the covering of any other shape
+ *
+ * 1. A point's entry has its exact coordinates. So `$near` orders points without reading their documents, and a unique
+ *    index tells apart two points in one cell.
+ * 2. A document has an entry for each combination of the values of its fields, and none if no geo field has a location.
+ * 3. The multikey flag of a geo field says that some document has had several locations there, or one that is no point.
+ *    Without it, a query need not read larger cells nor remove duplicates.
+ *
+ * Format: docs/formats/geo-index.md.
+ */
+import { type AnyDocument, type DocumentValue } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import { type Grid, type Shape, cellInGrid, coverShape } from "@kvs/geo";
+import type { IndexDefinition } from "@kvs/protocol";
+import { parsePath } from "../../language/document-path.ts";
+import { showValue } from "../../language/show-value.ts";
+import {
+  DOCUMENT_ENTRIES_MAX,
+  type FoundFlags,
+  type KeyedEntry,
+  refused,
+  tooMany,
+} from "../index-keys.ts";
+import type { Index, IndexBase, IndexField, IndexLayout } from "../index-kind.ts";
+import type { FieldValue } from "../index-rows.ts";
+import { valuesOfField } from "../ordered/ordered-entries.ts";
+import { GeoPlanner } from "./geo-planner.ts";
+import { locationsIn, problemInGrid, problemOnSphere, valuesOfPath } from "./locations.ts";
+
+export interface GeoLayout extends IndexLayout {
+  /** The places of the geo fields among `fields`. */
+  readonly geoFields: readonly number[];
+  /** The square of a `2d` index. */
+  readonly grid: Grid | undefined;
+}
+
+export function compileGeoIndex(base: IndexBase): Index {
+  const { key } = base.definition;
+  const fields = key.map(([text, order]): IndexField => {
+    const path = parsePath(text);
+    return typeof order === "number" ? { path, order } : { path, order: 1, ignoresCollation: true };
+  });
+  const layout: GeoLayout = {
+    ...base,
+    fields,
+    isSparse: true,
+    geoFields: key.flatMap(([, order], field) => (typeof order === "string" ? [field] : [])),
+    grid: key[0]![1] === "2d" ? gridOf(base.definition) : undefined,
+  };
+  return {
+    ...layout,
+    members: new Set(fields.map(({ path }) => path.names[0]!)),
+    hasCostlyEntries: true,
+    planner: new GeoPlanner(layout),
+    entries(members, idKey, flags, keys) {
+      const lists = valuesOfFields(layout, members, flags);
+      const count = lists?.reduce((product, { length }) => product * length, 1) ?? 0;
+      if (count > DOCUMENT_ENTRIES_MAX) throw tooMany(layout, members);
+      const entryAt = (number: number): KeyedEntry =>
+        keys.entry(layout, combinationAt(lists!, number), idKey, flags, false);
+      return count === 1 ? [entryAt(0)] : numbered(count, entryAt);
+    },
+  };
+}
+
+/** Entries hold exact coordinates, so the option `bits` has nothing to decide. */
+export function gridOf({ min = -180, max = 180 }: IndexDefinition): Grid {
+  return { min, max, bits: Infinity };
+}
+
+/** The values of each field, or `undefined` if the document has no location. */
+function valuesOfFields(
+  index: GeoLayout,
+  members: AnyDocument,
+  flags: FoundFlags,
+): (readonly FieldValue[])[] | undefined {
+  const cells = index.geoFields.map((field) => cellsOfField(index, field, members, flags));
+  if (cells.every(({ length }) => length === 0)) return undefined;
+  return index.fields.map((_, field) => {
+    const own =
+      cells[index.geoFields.indexOf(field)] ?? valuesOfField(index, field, members, flags);
+    return own.length === 0 ? [undefined] : own;
+  });
+}
+
+function cellsOfField(
+  index: GeoLayout,
+  field: number,
+  members: AnyDocument,
+  flags: FoundFlags,
+): DocumentValue[] {
+  const { grid } = index;
+  const { path } = index.fields[field]!;
+  const values = valuesOfPath(members, path);
+  const refusal = (why: string, mongoCode: number): Error =>
+    refused(index, members, `at ${showValue(path.text)}, ${why}`, mongoCode);
+  try {
+    const problem = grid === undefined ? problemOnSphere(values) : problemInGrid(values, grid);
+    if (problem !== undefined) throw refusal(...problem);
+    const shapes = locationsIn(values).map(({ shape }) => shape);
+    if (shapes.length > 1 || shapes[0]?.type === "figure") flags.arrays |= 1 << field;
+    return shapes.flatMap((shape) => cellsOf(shape, grid));
+  } catch (error) {
+    if (!isKvsError(error, "GEO_TOO_COMPLEX")) throw error;
+    throw refusal("too many edges of the shape lie close together; simplify it", 16_755);
+  }
+}
+
+function cellsOf(shape: Shape, grid: Grid | undefined): DocumentValue[] {
+  if (shape.type === "figure") return coverShape(shape).map((cell) => [cell]);
+  return [[grid === undefined ? coverShape(shape)[0]! : cellInGrid(grid, shape), shape.x, shape.y]];
+}
+
+function combinationAt(lists: readonly (readonly FieldValue[])[], number: number): FieldValue[] {
+  let rest = number;
+  return lists.map((list) => {
+    const value = list[rest % list.length];
+    rest = Math.floor(rest / list.length);
+    return value;
+  });
+}
+
+function* numbered<T>(count: number, itemAt: (number: number) => T): Iterable<T> {
+  for (let number = 0; number < count; number++) yield itemAt(number);
+}

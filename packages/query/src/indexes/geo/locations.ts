@@ -1,0 +1,105 @@
+/** Which locations a document has at a path, and which values there a geo index refuses. The rules and codes are MongoDB's. */
+import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import { type Grid, type Shape, isOnEarth, readPair, readShape } from "@kvs/geo";
+import { type DocumentPath, valuesAt } from "../../language/document-path.ts";
+import { isNumber } from "../../language/expression/arithmetic.ts";
+import { showValue } from "../../language/show-value.ts";
+import { follow, isArray } from "../index-keys.ts";
+
+export interface Location {
+  readonly shape: Shape;
+  /** As the document has it. */
+  readonly value: DocumentValue;
+}
+
+type Problem = readonly [why: string, mongoCode: number];
+
+/** The values that a path reaches. An array at its end is one value, because it may be a pair. */
+export function valuesOfPath(members: AnyDocument, path: DocumentPath): readonly DocumentValue[] {
+  const { value, at } = follow(members, path.names, 0);
+  if (value === undefined) return [];
+  return at === path.names.length ? [value] : valuesAt(members, path, "whole");
+}
+
+/** The locations in values that an index has accepted. They include all shapes that a filter finds in these values. */
+export function locationsIn(values: readonly DocumentValue[]): Location[] {
+  const locations: Location[] = [];
+  const add = (value: DocumentValue): boolean => {
+    const shape = readShape(value, true);
+    return typeof shape !== "string" && locations.push({ shape, value }) > 0;
+  };
+  for (const value of values) {
+    // A filter also looks at the elements that follow the numbers of a pair.
+    const hasMore = !add(value) || (isArray(value) && value.length > 2);
+    if (hasMore) for (const member of membersOf(value) ?? []) add(member);
+  }
+  return locations;
+}
+
+/** Why a `2dsphere` index cannot hold these values. One that is null or empty stands for no location. */
+export function problemOnSphere(values: readonly DocumentValue[]): Problem | undefined {
+  if (values.length === 1 && isEmpty(values[0]!)) return undefined;
+  for (const value of values) {
+    for (const each of [value, ...shapesBehindPair(value)]) {
+      const why = whyNotOnSphere(each);
+      if (why !== undefined) return [why, 16_755];
+    }
+  }
+  return undefined;
+}
+
+function whyNotOnSphere(value: DocumentValue): string | undefined {
+  const shape = readShape(value);
+  if (typeof shape === "string") {
+    const isList = isArray(value) && membersOf(value[0]) !== undefined;
+    return isList
+      ? "a list of locations is no shape; use a MultiPoint, or a list of documents that have one location each"
+      : shape;
+  }
+  if (shape.type === "figure")
+    return shape.isBig
+      ? "a polygon with strict winding order can stand only in a query"
+      : undefined;
+  return isOnEarth(shape)
+    ? undefined
+    : `longitude/latitude is out of bounds in [${shape.x}, ${shape.y}]: the longitude comes first, from -180 to 180, then the latitude, from -90 to 90`;
+}
+
+/** Why a `2d` index cannot hold these values. Each is a pair, a list or object of pairs, or a scalar, which is left out. */
+export function problemInGrid(values: readonly DocumentValue[], grid: Grid): Problem | undefined {
+  for (const value of values) {
+    const members = membersOf(value) ?? [];
+    const isPair = members.length > 0 && isNumber(members[0]);
+    for (const pair of isPair ? [value, ...shapesBehindPair(value)] : members) {
+      const problem = problemOfPair(pair, grid);
+      if (problem !== undefined) return problem;
+    }
+  }
+  return undefined;
+}
+
+function problemOfPair(value: DocumentValue, { min, max }: Grid): Problem | undefined {
+  const members = membersOf(value);
+  if (members === undefined)
+    return [`${showValue(value)} is no pair [x, y]; GeoJSON needs a 2dsphere index`, 16_804];
+  if (members.length === 0) return undefined;
+  const point = readPair(value, true);
+  if (typeof point === "string") return [point, members.length === 1 ? 13_068 : 13_026];
+  const { x, y } = point;
+  if (Math.min(x, y) >= min && Math.max(x, y) <= max) return undefined;
+  return [`the point [${x}, ${y}] is outside of the index's range, from ${min} to ${max}`, 13_027];
+}
+
+function shapesBehindPair(value: DocumentValue): readonly DocumentValue[] {
+  if (!isArray(value) || value.length <= 2) return [];
+  return value.filter((element) => typeof readShape(element, true) !== "string");
+}
+
+function isEmpty(value: DocumentValue): boolean {
+  return value === null || membersOf(value)?.length === 0;
+}
+
+function membersOf(value: DocumentValue | undefined): readonly DocumentValue[] | undefined {
+  if (isArray(value)) return value;
+  return isDocument(value) ? entriesOf(value).map(([, member]) => member) : undefined;
+}
