@@ -98,7 +98,7 @@ export interface IndexSyntax {
 
 /** The kinds of indexes, as the client, the MongoDB gateway and the parser of filters know them. `@kvs/query` implements them. */
 export const INDEX_SYNTAX: Readonly<
-  Record<"ordered" | "text" | "wildcard" | "search" | "vector" | "sphere" | "plane", IndexSyntax>
+  Record<"ordered" | "text" | "wildcard" | "search" | "vector" | "2dsphere" | "2d", IndexSyntax>
 > = {
   ordered: {
     hasField: (_path, order) => order === "hashed",
@@ -132,14 +132,14 @@ export const INDEX_SYNTAX: Readonly<
     options: { dimensions: "any", similarity: "text", recall: "any", definition: "any" },
     operators: [],
   },
-  sphere: {
+  "2dsphere": {
     hasField: (_path, order) => order === "2dsphere",
     orders: ["2dsphere"],
     options: {},
     operators: [],
     version: { option: "2dsphereIndexVersion", number: 4 },
   },
-  plane: {
+  "2d": {
     hasField: (_path, order) => order === "2d",
     orders: ["2d"],
     options: { bits: "any", min: "any", max: "any" },

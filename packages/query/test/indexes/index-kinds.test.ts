@@ -7,8 +7,10 @@ test("each row of the syntax has its kind, which parses the row's operators", ()
   const rows = INDEX_KINDS.map(({ name, syntax }) => [name, syntax]);
 
   expect(Object.fromEntries(rows)).toEqual(INDEX_SYNTAX);
-  for (const kind of INDEX_KINDS)
-    expect("parseOperator" in kind, kind.name).toBe(kind.syntax.operators.length > 0);
+  for (const kind of INDEX_KINDS) {
+    const operators = [...kind.syntax.operators, ...(kind.fieldOperators ?? [])];
+    expect("parseOperator" in kind, kind.name).toBe(operators.length > 0);
+  }
 });
 
 test("an order that no kind takes is refused with those that the kinds take", () => {

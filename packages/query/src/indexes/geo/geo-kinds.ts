@@ -12,7 +12,7 @@ import { nearSearchOf } from "./parse-near.ts";
 /** The index of points, lines and polygons on the Earth. It also parses `$near`, which either kind may answer. */
 export const SPHERE_KIND: IndexKind = {
   name: "2dsphere",
-  syntax: INDEX_SYNTAX.sphere,
+  syntax: INDEX_SYNTAX["2dsphere"],
   feature: GEO_INDEXES,
   inheritsCollation: true,
   isOnePerCollection: false,
@@ -29,7 +29,7 @@ export const SPHERE_KIND: IndexKind = {
 /** The index of points in a square. */
 export const PLANE_KIND: IndexKind = {
   name: "2d",
-  syntax: INDEX_SYNTAX.plane,
+  syntax: INDEX_SYNTAX["2d"],
   feature: GEO_INDEXES,
   inheritsCollation: false,
   isOnePerCollection: false,
