@@ -12,7 +12,7 @@ import {
   named,
   thenById,
   updateResultOf,
-  searchesText,
+  needsIndex,
 } from "./scenario.ts";
 
 const EXACT = { exact: true };
@@ -29,7 +29,7 @@ export class KvsSide {
 
   /** The hints under which a read must give the same answer; `undefined` lets the planner choose. */
   hintsFor(call: Call): readonly (DocumentValue | undefined)[] {
-    return this.#indexes.size > 0 && call.method !== "aggregate" && !searchesText(call)
+    return this.#indexes.size > 0 && call.method !== "aggregate" && !needsIndex(call)
       ? [
           undefined,
           { $natural: 1 },

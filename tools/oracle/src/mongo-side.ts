@@ -26,11 +26,12 @@ import {
   type Scenario,
   bulkEntry,
   countsOf,
+  isByDistance,
   isRead,
   named,
   thenById,
   updateResultOf,
-  searchesText,
+  needsIndex,
 } from "./scenario.ts";
 
 const SCAN = { $natural: 1 };
@@ -78,7 +79,7 @@ export class MongoSide {
     const filter = toBson(call.filter ?? {}) as Document;
     const options = {
       ...(toBson(call.options) as Document),
-      ...(!searchesText(call) && { hint: SCAN }),
+      ...(!needsIndex(call) && { hint: SCAN }),
     };
     if (call.method === "countDocuments") {
       return { value: await this.#collection.countDocuments(filter, options) };
@@ -93,8 +94,12 @@ export class MongoSide {
       };
       return { value: fromBson((await this.#collection.db.command(command, RAW))["values"]) };
     }
+    return this.#answerFind(call, filter, options);
+  }
+
+  async #answerFind(call: Call, filter: Document, options: Document): Promise<Answer> {
     const { sort, skip, limit } = call.options ?? {};
-    if (isDocument(sort) && memberOf(sort, "_id") !== undefined)
+    if (isByDistance(call) || (isDocument(sort) && memberOf(sort, "_id") !== undefined))
       return { value: await this.#find(filter, options) };
     const window = (skip ?? limit) === undefined ? undefined : await this.#find(filter, options);
     const ties = await this.#ties(filter, options);

@@ -2,6 +2,7 @@
 import {
   type DocumentValue,
   documentOf,
+  entriesIn,
   entriesOf,
   isDocument,
   memberOf,
@@ -84,9 +85,21 @@ export function isRead({ method, operand }: Call): boolean {
   return method === "find" || method === "countDocuments" || method === "distinct";
 }
 
-/** A query with `$text` takes no hint. The scenarios have it only at the top of a filter. */
-export function searchesText({ filter }: Call): boolean {
-  return isDocument(filter) && memberOf(filter, "$text") !== undefined;
+/** A query with `$text` or by distance takes no hint. The scenarios have those only at the top of a filter or a pipeline. */
+export function needsIndex(call: Call): boolean {
+  const { filter } = call;
+  return (isDocument(filter) && memberOf(filter, "$text") !== undefined) || isByDistance(call);
+}
+
+/** Such a query has an order without a sort. The scenarios have no two documents at the same distance. */
+export function isByDistance({ method, filter, operand }: Call): boolean {
+  const parts =
+    method === "aggregate"
+      ? (operand as DocumentValue[])
+      : entriesIn(filter).map(([, part]) => part);
+  return parts.some((part) =>
+    entriesIn(part).some(([name]) => /^\$(?:near|nearSphere|geoNear)$/.test(name)),
+  );
 }
 
 /** Whether a call writes only the first document that it finds. */
