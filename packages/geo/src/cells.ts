@@ -13,9 +13,6 @@ import { type Position, type Vector, normalize, vectorOf } from "./vector.ts";
 export const LEAF_LEVEL = 24;
 const LEAVES_PER_SIDE = 1 << LEAF_LEVEL;
 
-/** The length of a cell as bytes. */
-export const CELL_BYTES = 7;
-
 /** The square of a `2d` index. */
 export interface Grid {
   readonly min: number;
@@ -131,20 +128,4 @@ export function ancestorsOf(cells: readonly number[]): number[] {
   return [...ancestors]
     .filter((cell) => !ranges.some(({ first, last }) => first <= cell && cell <= last))
     .toSorted((a, b) => a - b);
-}
-
-/** Writes `CELL_BYTES` bytes that sort as the numbers do. It also takes `last + 1` of a range. */
-export function writeCell(cell: number, bytes: Uint8Array, offset: number): void {
-  let rest = cell;
-  for (let at = CELL_BYTES - 1; at >= 0; at--) {
-    const higher = Math.floor(rest / 256);
-    bytes[offset + at] = rest - higher * 256;
-    rest = higher;
-  }
-}
-
-export function readCell(bytes: Uint8Array, offset: number): number {
-  let cell = 0;
-  for (let at = 0; at < CELL_BYTES; at++) cell = cell * 256 + bytes[offset + at]!;
-  return cell;
 }

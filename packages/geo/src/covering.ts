@@ -15,16 +15,8 @@ import {
   RADIANS_PER_DEGREE,
   type Vector,
   chordBetween,
-  chordOfAngle,
   vectorOf,
 } from "./vector.ts";
-
-/** The points whose distance from the center is between the two radii. With an inner radius of 0 it is a disc. */
-export interface Ring {
-  readonly center: Position;
-  readonly inner: number;
-  readonly outer: number;
-}
 
 /** Indexes store the cells of shapes, so this number and all that `coverShape` computes must never change. */
 const STORED_CELLS_MAX = 8;
@@ -47,11 +39,6 @@ export function coverRegion(region: SphereRegion, cellsMax: number = QUERY_CELLS
   return coverSphere(judgeRegion(region), cellsMax);
 }
 
-/** @param ring Its radii are angles in radians. */
-export function coverRing(ring: Ring, cellsMax: number = QUERY_CELLS_MAX): number[] {
-  return coverSphere(judgeSphereRing(ring), cellsMax);
-}
-
 /** Cells of a grid. For a region on the sphere, the grid's coordinates are longitudes and latitudes. */
 export function coverRegionInGrid(
   grid: Grid,
@@ -59,17 +46,6 @@ export function coverRegionInGrid(
   cellsMax: number = QUERY_CELLS_MAX,
 ): number[] {
   const judge = isOnSphere(region) ? inDegrees(judgeRegion(region)) : judgeFlat(region);
-  return coverGrid(grid, judge, cellsMax);
-}
-
-/** @param space On the sphere the radii are angles in radians, and in the plane they have the units of the grid. */
-export function coverRingInGrid(
-  grid: Grid,
-  ring: Ring,
-  space: "sphere" | "plane",
-  cellsMax: number = QUERY_CELLS_MAX,
-): number[] {
-  const judge = space === "sphere" ? inDegrees(judgeSphereRing(ring)) : judgeFlatRing(ring);
   return coverGrid(grid, judge, cellsMax);
 }
 
@@ -141,8 +117,7 @@ function coverGrid({ min, max, bits }: Grid, judge: FlatJudge, cellsMax: number)
 
 function judgeRegion(region: SphereRegion): SphereJudge {
   if (region.type === "geometry") return judgeFigure(region.figure);
-  return (center, chord) =>
-    shareOfRing(chordBetween(region.center, center), chord, 0, region.chord);
+  return (center, chord) => shareOfDisc(chordBetween(region.center, center), chord, region.chord);
 }
 
 function judgeFigure(figure: Figure): SphereJudge {
@@ -153,26 +128,16 @@ function judgeFigure(figure: Figure): SphereJudge {
   };
 }
 
-function judgeSphereRing(ring: Ring): SphereJudge {
-  const axis = vectorOf(ring.center);
-  const inner = chordOfAngle(ring.inner);
-  const outer = chordOfAngle(ring.outer);
-  return (center, chord) => shareOfRing(chordBetween(axis, center), chord, inner, outer);
-}
-
-function judgeFlatRing({ center: middle, inner, outer }: Ring): FlatJudge {
-  return (center, half) =>
-    shareOfRing(flatDistance(middle, center), half * Math.SQRT2, inner, outer);
-}
-
-function shareOfRing(distance: number, radius: number, inner: number, outer: number): Share {
-  if (distance - radius > outer || distance + radius < inner) return "none";
-  return distance + radius <= outer && Math.max(0, distance - radius) >= inner ? "all" : "some";
+/** @param distance From the center of a disc to that of a cell, which reaches as far as `cellRadius`. */
+function shareOfDisc(distance: number, cellRadius: number, radius: number): Share {
+  if (distance - cellRadius > radius) return "none";
+  return distance + cellRadius <= radius ? "all" : "some";
 }
 
 function judgeFlat(region: FlatRegion): FlatJudge {
   if (region.type === "circle")
-    return judgeFlatRing({ center: region.center, inner: 0, outer: region.radius });
+    return (center, half) =>
+      shareOfDisc(flatDistance(region.center, center), half * Math.SQRT2, region.radius);
   const { min, max } = region.type === "box" ? region : region.polygon;
   return ({ x, y }, half) => {
     const outside = Math.max(min.x - x, x - max.x, min.y - y, y - max.y);

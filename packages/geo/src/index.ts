@@ -1,22 +1,12 @@
 export {
-  CELL_BYTES,
   type CellRange,
   type Grid,
   ancestorsOf,
   cellInGrid,
   cellOfPoint,
   rangesOf,
-  readCell,
-  writeCell,
 } from "./cells.ts";
-export {
-  type Ring,
-  coverRegion,
-  coverRegionInGrid,
-  coverRing,
-  coverRingInGrid,
-  coverShape,
-} from "./covering.ts";
+export { coverRegion, coverRegionInGrid, coverShape } from "./covering.ts";
 export { type NearCell, NearCells } from "./near-cells.ts";
 export { POSITIONS_MAX, readPair, readPoint, readShape } from "./read-shape.ts";
 export {

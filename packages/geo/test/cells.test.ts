@@ -1,15 +1,6 @@
-import { compareBytes } from "@kvs/codec";
 import { expect, test } from "vitest";
 import { cellAt } from "../src/cells.ts";
-import {
-  CELL_BYTES,
-  ancestorsOf,
-  cellInGrid,
-  cellOfPoint,
-  rangesOf,
-  readCell,
-  writeCell,
-} from "../src/index.ts";
+import { ancestorsOf, cellInGrid, cellOfPoint, rangesOf } from "../src/index.ts";
 
 // The tokens are those of the library s2js at level 24.
 test.each([
@@ -32,23 +23,6 @@ test("the corners of a grid, and points outside it, get cells of the grid", () =
   expect(cellInGrid(grid, { x: -10, y: -10 })).toBe(1);
   expect(cellInGrid(grid, { x: 10, y: -10 })).toBe(2 ** 49 - 1);
   expect(cellInGrid(grid, { x: 99, y: -99 })).toBe(2 ** 49 - 1);
-});
-
-test("cells as bytes sort as their numbers do, and are read back", () => {
-  const cells = [1, 255, 257, 2 ** 32 + 1, 6 * 2 ** 49 - 1];
-
-  const keys = cells.map((cell) => {
-    const key = new Uint8Array(1 + CELL_BYTES);
-    writeCell(cell, key, 1);
-    return key;
-  });
-
-  expect(
-    keys
-      .toReversed()
-      .toSorted(compareBytes)
-      .map((key) => readCell(key, 1)),
-  ).toEqual(cells);
 });
 
 test("neighbors make one range, and each larger cell around them is in it or an ancestor", () => {

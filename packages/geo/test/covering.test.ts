@@ -5,13 +5,10 @@ import {
   type Point,
   type SphereRegion,
   ancestorsOf,
-  anglesFrom,
   cellInGrid,
   cellOfPoint,
   coverRegion,
   coverRegionInGrid,
-  coverRing,
-  coverRingInGrid,
   coverShape,
   flatDistance,
   rangesOf,
@@ -85,48 +82,40 @@ test.each(seeds(2))("a covering of the sphere misses no shape that matches, seed
 });
 
 test.each(seeds(2))(
-  "a covering of a ring or of a flat region misses no point in it, seed %i",
+  "a covering of a flat region misses no point on its border, seed %i",
   (seed) => {
     const random = createRandom(seed);
 
     for (let round = 0; round < 100; round++) {
       const center = drawPlace(random);
       const place = shapeOf(travel(center, 7 * random.nextFloat(), 3 * drawAngle(random))) as Point;
-      const [angle, distance] = [anglesFrom(center)(place)!, flatDistance(center, place)];
-      const ring = { center, inner: angle, outer: angle };
       const corners = pairs(center.x, center.y, place.x, place.y);
-      const flat = [
+      const operands = [
         { $box: corners },
         { $polygon: [...corners, corners[0]!] },
-        { $center: [corners[0]!, distance] },
+        { $center: [corners[0]!, flatDistance(center, place)] },
       ];
 
-      const coverings = [
-        coverRingInGrid(MAP, ring, "sphere"),
-        coverRingInGrid(MAP, { center, inner: distance, outer: distance }, "plane"),
-        ...flat.map((operand) =>
-          coverRegionInGrid({ ...MAP, bits: 1 + (round % 32) }, regionOf(operand)),
-        ),
-      ];
+      const coverings = operands.map((operand) =>
+        coverRegionInGrid({ ...MAP, bits: 1 + (round % 32) }, regionOf(operand)),
+      );
 
-      expect(reader(coverRing(ring))(cellOfPoint(place))).toBe(true);
       expect(coverings.filter((cells) => !reader(cells)(cellInGrid(MAP, place)))).toEqual([]);
     }
   },
 );
 
-test("a covering has few cells, and leaves out what is far away or in a ring's middle", () => {
-  const center = { x: 11, y: 48 };
+test("a covering has few cells, and leaves out what is far away", () => {
   const cellAway = (angle: number): number => {
-    const [x, y] = travel(center, 1, angle);
+    const [x, y] = travel({ x: 11, y: 48 }, 1, angle);
     return cellOfPoint({ x, y });
   };
 
-  const cells = coverRing({ center, inner: 0.0009, outer: 0.001 }, 40);
+  const cells = coverRegion(regionOf({ $centerSphere: [[11, 48], 0.001] }) as SphereRegion, 40);
 
   expect(cells.length).toBeLessThanOrEqual(40);
-  expect([0, 0.00095, 0.002].map((angle) => reader(cells)(cellAway(angle)))).toEqual([
-    false,
+  expect([0, 0.001, 0.002].map((angle) => reader(cells)(cellAway(angle)))).toEqual([
+    true,
     true,
     false,
   ]);

@@ -4,7 +4,6 @@ import * as api from "../src/index.ts";
 test("the package exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
-      "CELL_BYTES",
       "EARTH_RADIUS_METERS",
       "NearCells",
       "POSITIONS_MAX",
@@ -15,20 +14,16 @@ test("the package exports these names", () => {
       "cellOfPoint",
       "coverRegion",
       "coverRegionInGrid",
-      "coverRing",
-      "coverRingInGrid",
       "coverShape",
       "flatDistance",
       "isOnEarth",
       "isOnSphere",
       "rangesOf",
-      "readCell",
       "readPair",
       "readPoint",
       "readRegion",
       "readShape",
       "relates",
-      "writeCell",
     ]
   `);
 });
