@@ -60,7 +60,13 @@ export class Instance {
     const { environment, network, server, parameters } = (this.#running ??=
       await this.#open(settings));
     const { setName, hasTestCommands: testCommands } = settings;
-    const ofTests = { testCommands, parameters, onDifference, isolation: "snapshot" } as const;
+    const ofTests = {
+      testCommands,
+      parameters,
+      onDifference,
+      isolation: "snapshot",
+      insertionOrder: true,
+    } as const;
     network.isPortFixed = isPortFixed;
     try {
       await this.#members.start(key, environment, {

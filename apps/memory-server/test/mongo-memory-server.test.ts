@@ -135,7 +135,7 @@ test("reset ends the transactions and cursors that are open", async () => {
 test("transactions have MongoDB's isolation: a change of what one has only read is no conflict", async () => {
   await using server = await empty.fork();
   const client = await connect(server.getUri("shop"));
-  const people = client.db().collection("people");
+  const people = await client.db().createCollection("people"); // two callers that create it would conflict
   await using session = client.startSession();
   session.startTransaction();
   await people.countDocuments({}, { session });

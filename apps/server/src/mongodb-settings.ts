@@ -12,6 +12,7 @@ export interface MongodbConfig {
   /** `host:port,…` of the gateways of the standby or primary; "" for none. */
   readonly mongodbOtherSite?: string;
   readonly mongodbIsolation?: "snapshot" | "serializable";
+  readonly mongodbInsertionOrder?: boolean;
   readonly mongodbTestCommands?: boolean;
 }
 
@@ -58,6 +59,14 @@ export const MONGODB_SETTINGS: {
     schema: choice("snapshot", "serializable"),
     fallback: "serializable",
   },
+  mongodbInsertionOrder: {
+    path: "mongodb.insertion_order",
+    variable: "KVS_MONGODB_INSERTION_ORDER",
+    flag: "--mongodb-insertion-order",
+    description: "keep the new collections of those drivers in the order of insertion",
+    schema: flagValue,
+    fallback: false,
+  },
   mongodbTestCommands: {
     path: "mongodb.test_commands",
     variable: "KVS_MONGODB_TEST_COMMANDS",
@@ -89,6 +98,7 @@ export async function loadGateway(
   const setName = mongodbReplicaSet === "" ? undefined : mongodbReplicaSet;
   const { mongodbIsolation: isolation, mongodbTestCommands: testCommands } = config;
   const otherSite = otherGatewaysOf(config);
-  const options = { port, address, setName, otherSite, isolation, testCommands };
+  const insertionOrder = config.mongodbInsertionOrder;
+  const options = { port, address, setName, otherSite, isolation, insertionOrder, testCommands };
   return async (host) => (await Gateway.start(environment, { host, ...options })).port;
 }

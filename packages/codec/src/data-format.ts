@@ -63,6 +63,11 @@ export const TEXT_LANGUAGES: Feature = {
 export const VECTOR_INDEXES: Feature = { name: "vector indexes", format: 11 };
 /** An older program would take such an index for an ordered one, and write an entry for each coordinate. */
 export const GEO_INDEXES: Feature = { name: "geospatial indexes", format: 12 };
+/** An older program could not read the rows of their documents, and would neither number nor evict any. */
+export const INSERTION_ORDER: Feature = {
+  name: "insertion order and capped collections",
+  format: 13,
+};
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -83,6 +88,7 @@ const FEATURES: readonly Feature[] = [
   TEXT_LANGUAGES,
   VECTOR_INDEXES,
   GEO_INDEXES,
+  INSERTION_ORDER,
 ];
 
 /** The newest format that this program knows. */

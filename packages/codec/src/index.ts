@@ -21,6 +21,7 @@ export {
   type Feature,
   GEO_INDEXES,
   INDEXES,
+  INSERTION_ORDER,
   NEW_VALUES,
   RETRYABLE_WRITES,
   SCHEMAS,

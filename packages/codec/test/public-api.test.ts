@@ -26,6 +26,7 @@ test("the package exports these names", () => {
       "FOLLOWERS",
       "GEO_INDEXES",
       "INDEXES",
+      "INSERTION_ORDER",
       "JsonParser",
       "KEY_MAX_BYTES",
       "ListedObject",

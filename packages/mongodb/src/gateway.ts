@@ -30,6 +30,8 @@ export interface GatewayConfig {
    * `serializable`, a transaction also fails if another has changed what it read. Default: `serializable`.
    */
   readonly isolation?: "snapshot" | "serializable" | undefined;
+  /** Whether the collections that drivers create keep their documents in the order of insertion. Default: false. */
+  readonly insertionOrder?: boolean | undefined;
   /** Whether administrators may make commands fail, by `configureFailPoint`. For tests only. Default: false. */
   readonly testCommands?: boolean | undefined;
   /** For tests only: with them, administrators may use `setParameter`. Default: the gateway has no such command. */
@@ -77,7 +79,7 @@ export class Gateway implements AsyncDisposable {
       otherNames,
     });
     const known = new Topology(environment, options);
-    const sessions = new Sessions(environment, handlers, () => known.cluster, options.isolation);
+    const sessions = new Sessions(environment, handlers, () => known.cluster, options);
     let port: GatewayPort | undefined;
     const topology = (): Topology => {
       if (port !== undefined) known.update(port.cluster());

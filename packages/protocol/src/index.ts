@@ -491,3 +491,4 @@ export {
   readTraceNote,
   withTraceNote,
 } from "./wire/trace-note.ts";
+export { TAIL_WAIT_MS } from "./requests/query-requests.ts";

@@ -68,8 +68,9 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  *   cannot change it.
  * - `BULK_WRITE_FAILED`: operations of a list have failed, and the others are committed; the error has `result` and
  *   `writeErrors`.
- * - `HISTORY_LOST`: the change log does not reach back to this token, or the token is from other data. Read the data
- *   again and watch from there; `details.oldestToken` is the oldest token that works.
+ * - `HISTORY_LOST`: a capped collection has evicted documents before a tailable cursor reached them; or the change log
+ *   does not reach back to this token, or the token is from other data. Read the data again and watch from there;
+ *   `details.oldestToken` is the oldest token that works.
  * - `CHANGES_OFF`: the change log is turned off; an administrator turns it on with `setChangeRetention`.
  * - `BAD_OPTION`: an argument or option is invalid; the message says what to write.
  */

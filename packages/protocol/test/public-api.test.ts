@@ -72,6 +72,7 @@ test("the package exports these names", () => {
       "ScanFlag",
       "ScramClient",
       "ScramServer",
+      "TAIL_WAIT_MS",
       "TRACE_NOTES_MAX",
       "TRANSACTIONS_MAX",
       "TRANSACTION_TIMEOUT_MS",

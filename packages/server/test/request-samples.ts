@@ -63,6 +63,7 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   find: { "": [{ collection, query }] },
   count: { "": [{ collection, query }, 1] },
   explain: { "": [{ collection, query }] },
+  tail: { "": [{ collection, query, id: 0, after: 0, waitMs: 0 }] },
   distinct: { "": [{ collection, query, field: "a" }] },
   modify: {
     "": [modify(update), { matched: 1, modified: 1 }],

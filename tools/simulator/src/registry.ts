@@ -7,6 +7,7 @@ import { failoverScenario } from "./scenarios/failover.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
+import { cappedScenario } from "./scenarios/capped.ts";
 import { searchScenario } from "./scenarios/search.ts";
 import { standbyScenario } from "./scenarios/standby.ts";
 import { storageScenario } from "./scenarios/storage.ts";
@@ -22,6 +23,7 @@ export const scenarios: readonly Scenario[] = [
   raftScenario,
   clusterScenario,
   searchScenario,
+  cappedScenario,
   backupScenario,
   regionsScenario,
   standbyScenario,

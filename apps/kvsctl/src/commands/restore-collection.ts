@@ -2,7 +2,7 @@
  * Brings one collection from a backup into a running server.
  *
  * 1. The whole store is restored into a scratch folder, because the log's batches are not sorted by collection.
- * 2. The documents go into a staging collection, in the order of their ids, and each batch in one commit. The number of
+ * 2. The documents go into a staging collection, in the order of their ids or of their insertion, and each batch in one commit. The number of
  *    documents there therefore says where an interrupted copy continues.
  * 3. Validator, schema and indexes follow the documents, since stored documents may break rules that were set later.
  * 4. A rename, which replaces nothing, gives the collection its name. Programs never see a part of it.
@@ -269,6 +269,9 @@ async function createView(live: Database, collection: string, definition: object
   if (made === "different") await requireFreeName(live, collection);
 }
 
+/** The highest `size` of a capped collection. */
+const CAPPED_BYTES_MAX: number = 2 ** 50;
+
 async function copyCollection(
   progress: Progress,
   original: Original,
@@ -276,14 +279,28 @@ async function copyCollection(
 ): Promise<{ readonly documents: number; readonly indexes: string[] }> {
   const { collection: from, options } = original;
   const { collation, validator, validationLevel, validationAction } = options;
+  const { insertionOrder, capped } = options;
   if ((await live.collections(staging)).length === 0) {
-    await live.createCollection(staging, { collation } as CreateCollectionOptions);
+    // A capped collection may be above its limits until its next insert, so it gets them when it is full.
+    const size = capped && CAPPED_BYTES_MAX;
+    await live.createCollection(staging, {
+      collation,
+      insertionOrder,
+      capped,
+      size,
+    } as CreateCollectionOptions);
   }
   const to = live.collection<object>(staging);
   const documents = await from.count();
   // An index shows that all documents were copied, although it may have let some of them expire since.
   if ((await to.indexes()).length === 1) await copyDocuments(progress, from, to, documents);
-  const rules = { validator, validationLevel, validationAction };
+  const rules = {
+    validator,
+    validationLevel,
+    validationAction,
+    size: options.size,
+    max: options.max,
+  };
   if (Object.values(rules).some((each) => each !== undefined)) {
     await live.changeCollection(staging, rules as CollectionChanges);
   }

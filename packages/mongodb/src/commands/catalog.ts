@@ -21,6 +21,7 @@ import {
   objectOf,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
+import { cappedChanges, cappedOptions } from "./capped.ts";
 import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";
 import { clusteredNameOf, indexesOf, namedIndex, withDefaults } from "./indexes.ts";
@@ -43,16 +44,14 @@ export async function create(command: Command, scope: Scope, uuid?: string): Pro
     mongoError("NamespaceExists", `collection ${namespace} already exists with other options`);
   const collation = members.filled("collation") && members.value("collation");
   const own = present({ collation, clusteredName: clusteredNameOf(members), uuid });
-  const given = { ...validatorOf(members), ...viewOf(members), ...own };
+  const given = { ...validatorOf(members), ...viewOf(members), ...cappedOptions(members), ...own };
   checkAdvice(members);
   try {
-    members.refuse("capped", "timeseries", "expireAfterSeconds", "encryptedFields");
+    members.refuse("timeseries", "expireAfterSeconds", "encryptedFields");
     if (given.viewOn !== undefined) await checkView(scope, collection, given);
   } catch (error) {
     throw (await optionsOf(collection, scope)) === undefined ? error : exists();
   }
-  if (members.stored("size") ?? members.stored("max"))
-    throw mongoError("InvalidOptions", "size and max are options of capped collections");
   const options = Object.keys(given).length === 0 ? undefined : encodeCatalogOptions(given);
   const made = await executor.execute({ type: "createCollection", collection, options }, context);
   if (made === "different") throw exists();
@@ -81,7 +80,7 @@ function checkAdvice(members: Members): void {
 export async function collMod(command: Command, scope: Scope): Promise<Reply> {
   const members = membersOf(command);
   const collection = collectionOf(command);
-  members.refuse("timeseries", "expireAfterSeconds", "dryRun", "cappedSize", "cappedMax");
+  members.refuse("timeseries", "expireAfterSeconds", "dryRun");
   checkAdvice(members);
   const view = viewOf(members);
   const old = Object.keys(view).length > 0 ? await optionsOf(collection, scope) : undefined;
@@ -92,6 +91,7 @@ export async function collMod(command: Command, scope: Scope): Promise<Reply> {
   const changes = encodeCatalogOptions({
     ...validatorOf(members),
     ...view,
+    ...cappedChanges(members),
     ...(change && { index: change.index }),
   });
   await scope.executor.execute({ type: "changeCollection", collection, changes }, scope.context);
@@ -262,7 +262,8 @@ export async function listCollections(
 }
 
 function describeCollection({ name, options: all }: CollectionDescription): DocumentObject {
-  const { clusteredName, uuid, ...options } = all;
+  // MongoDB knows no option for the order of insertion, and would refuse a dump that has one.
+  const { clusteredName, uuid, insertionOrder: _, ...options } = all;
   const info = { readOnly: false, ...(uuid !== undefined && { uuid: new UUID(uuid) }) };
   const collation = options.collation && { collation: withDefaults(options.collation) };
   const shown = { ...options, ...collation } as DocumentObject;

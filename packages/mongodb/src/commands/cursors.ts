@@ -41,7 +41,7 @@ export interface CursorOptions {
   readonly isSingleBatch?: boolean | undefined;
   /** `noCursorTimeout`. */
   readonly isLongLived?: boolean | undefined;
-  /** Its batches, if it is a change stream. */
+  /** Its batches, if it is a change stream or a tailable cursor. */
   readonly stream?: Stream;
 }
 
@@ -49,8 +49,8 @@ export interface CursorOptions {
 export interface Stream extends Batches<FoundDocument> {
   /** Says how long the next step waits for an event. */
   waitFor(waitMs: number | undefined): void;
-  /** The place after the last step. */
-  readonly resumeToken: Reply;
+  /** The place after the last step of a change stream. */
+  readonly resumeToken: Reply | undefined;
 }
 
 /** The cursors of one gateway. */
@@ -142,7 +142,7 @@ export class Cursors {
     return { cursor: { nextBatch, postBatchResumeToken, id: cursor.isComplete ? 0n : id, ns } };
   }
 
-  /** Whether the cursor of a `getMore` is a change stream. */
+  /** Whether the cursor of a `getMore` is a change stream or tailable. */
   isStream(getMore: Command): boolean {
     return this.#named(getMore)?.facts.stream !== undefined;
   }

@@ -209,6 +209,7 @@ const CODES = {
   ConflictingOperationInProgress: 117,
   DocumentValidationFailure: 121,
   ReadConcernMajorityNotAvailableYet: 134,
+  CappedPositionLost: 136,
   CursorInUse: 143,
   ExceededMemoryLimit: 146,
   ViewDepthLimitExceeded: 165,

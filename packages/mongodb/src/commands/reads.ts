@@ -31,6 +31,7 @@ import { currentOpRequest } from "./operations.ts";
 import { type QueryParts, pipelineOf, queryOf, requestOver, withinBounds } from "./query.ts";
 import { listingOfStage } from "./search-indexes.ts";
 import { statsRequest } from "./statistics.ts";
+import { findTailable } from "./tailable.ts";
 import { isViewError, withoutViews } from "./views.ts";
 
 type PipelineRequest = AggregateRequest | AggregateIntoRequest;
@@ -58,6 +59,8 @@ export function find(
   };
   if (options.namespace === "local.oplog.rs") throw unsupported("reading local.oplog.rs", NO_OPLOG);
   const parts = findParts(members);
+  if (members.flag("tailable") === true)
+    return findTailable(command, scope, cursors, { options, parts });
   const start = (request: RequestOf<"find" | "aggregate">): Promise<Reply> =>
     cursors.start(command, scope, options, (context) => scope.executor.execute(request, context));
   if (collection === PROFILE_COLLECTION)
@@ -71,7 +74,12 @@ export function find(
 }
 
 export function findParts(members: Members): QueryParts {
-  members.refuse("tailable", "awaitData", "returnKey", "showRecordId");
+  members.refuse("returnKey", "showRecordId");
+  if (members.flag("awaitData") === true && members.flag("tailable") !== true)
+    throw mongoError(
+      "FailedToParse",
+      "awaitData is an option of tailable cursors; add tailable: true",
+    );
   members.boolean("allowDiskUse");
   return {
     filter: withinBounds(members, members.document("filter")),

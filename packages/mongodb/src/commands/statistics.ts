@@ -29,6 +29,7 @@ const SAMPLE_BYTES: number = 16 << 20;
 
 interface Figures extends CollectionSizes {
   readonly bsonBytes: number;
+  readonly options?: CollectionDescription["options"];
 }
 
 const NO_FIGURES: Figures = {
@@ -129,13 +130,15 @@ function scaleOf(members: Members): number {
 
 function storageStats(figures: Figures, scaleFactor: number): DocumentObject {
   const { documentCount: count, bsonBytes, indexBytes } = figures;
+  const { capped = false, size, max = 0 } = figures.options ?? {};
   const scaled = (bytes: number): number => Math.floor(bytes / scaleFactor);
   return {
     size: scaled(bsonBytes),
     count,
     ...(count > 0 && { avgObjSize: Math.floor(bsonBytes / count) }),
     storageSize: scaled(figures.documentBytes),
-    capped: false,
+    capped,
+    ...(capped && { max, maxSize: scaled(Number(size)) }),
     nindexes: indexBytes.size,
     totalIndexSize: scaled(sum(indexBytes.values())),
     indexSizes: new Map(Array.from(indexBytes, ([name, bytes]) => [name, scaled(bytes)])),
@@ -159,7 +162,8 @@ async function figuresIfAny(
 ): Promise<Figures | undefined> {
   const request = { type: "collections", name: collectionOf(command), sizes: "counted" } as const;
   const [found] = await scope.executor.execute(request, scope.context);
-  if (found === undefined || !isView(found)) return found && figuresOf(found, scope, turns);
+  if (found === undefined || !isView(found))
+    return found && { ...(await figuresOf(found, scope, turns)), options: found.options };
   throw mongoError("CommandNotSupportedOnView", `${quote(found.name)} is a view, not a collection`);
 }
 

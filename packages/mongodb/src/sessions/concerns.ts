@@ -36,7 +36,7 @@ const PROVENANCES =
   );
 /** As in MongoDB. */
 const W_MAX = 50;
-const LOCAL: ReadConsistency = { consistency: "local" };
+export const LOCAL: ReadConsistency = { consistency: "local" };
 
 export interface ReadConcern {
   readonly level: string;

@@ -38,12 +38,19 @@ export const SESSION_COMMANDS: readonly string[] = [...ENDS, ...OF_SESSIONS];
 const OF_CURSORS: ReadonlySet<string> = new Set(["getMore", "killCursors"]);
 const OF_SNAPSHOTS: ReadonlySet<string> = new Set(["find", "aggregate", "distinct"]);
 
+/** As in `GatewayConfig`. */
+interface SessionsOptions {
+  readonly isolation?: Isolation | undefined;
+  readonly insertionOrder?: boolean | undefined;
+}
+
 export class Sessions {
   readonly #environment: Environment;
   readonly #handlers: Handlers;
   readonly #cluster: () => GatewayCluster;
   readonly #transactions: Transactions;
   readonly #snapshots: Snapshots;
+  readonly #insertionOrder: boolean | undefined;
   readonly #isClosing = (): boolean => this.#cluster().isClosing;
 
   /** @param cluster Is asked for each command. It is at least as new as the last answer to `hello`. */
@@ -51,11 +58,12 @@ export class Sessions {
     environment: Environment,
     handlers: Handlers,
     cluster: () => GatewayCluster,
-    isolation?: Isolation,
+    { isolation, insertionOrder }: SessionsOptions = {},
   ) {
     this.#environment = environment;
     this.#handlers = handlers;
     this.#cluster = cluster;
+    this.#insertionOrder = insertionOrder;
     this.#transactions = new Transactions(environment.clock, handlers.parameters, isolation);
     this.#snapshots = new Snapshots(environment);
   }
@@ -126,7 +134,13 @@ export class Sessions {
     const mayWrite = access === "write" || access === "admin" || command.name === "aggregate";
     const scope: Scope = {
       executor: mayWrite ? retryingLockTimeouts(use.executor) : use.executor,
-      context: { signal: command.signal, kill: command.kill, consistency, retryable },
+      context: {
+        signal: command.signal,
+        kill: command.kill,
+        consistency,
+        retryable,
+        insertionOrder: this.#insertionOrder,
+      },
       isInTransaction: false,
       isClosing: this.#isClosing,
       within: async (database, work) => {
@@ -166,8 +180,13 @@ export class Sessions {
     if (command.body.names.includes("writeConcern"))
       throw mongoError("InvalidOptions", "only the end of a transaction has a writeConcern");
     readConcernOf(command, numbering);
+    const context = {
+      signal: command.signal,
+      kill: command.kill,
+      insertionOrder: this.#insertionOrder,
+    };
     return this.#transactions.run(command, numbering, async (scope) =>
-      entry.handler(command, { ...scope, context: { signal: command.signal, kill: command.kill } }),
+      entry.handler(command, { ...scope, context }),
     );
   }
 

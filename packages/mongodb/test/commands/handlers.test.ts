@@ -32,7 +32,7 @@ async function idsOf(db: Db, filter = {}): Promise<unknown[]> {
 }
 
 test.each<[BSON.Document, string, string]>([
-  [{ find: "c", tailable: true }, "CommandNotSupported", "tailable"],
+  [{ find: "c", tailable: true }, "BadValue", "not capped"],
   [{ find: "c", min: { n: 1 }, hint: { n: 1 } }, "CommandNotSupported", "min"],
   [{ find: "c", min: { n: 1 }, hint: "_id_" }, "Location51174", "fields"],
   [
@@ -53,7 +53,7 @@ test.each<[BSON.Document, string, string]>([
   [{ find: "c", limt: 1 }, "IDLUnknownField", "limt"],
   [{ find: "c", filter: 5 }, "TypeMismatch", "find.filter"],
   [{ find: 5 }, "InvalidNamespace", "name of a collection"],
-  [{ create: "d", capped: true, size: 9 }, "CommandNotSupported", "capped"],
+  [{ create: "d", capped: true }, "InvalidOptions", "needs size"],
   [{ create: "d", timeseries: { timeField: "t" } }, "CommandNotSupported", "timeseries"],
   [{ create: "d", size: 9 }, "InvalidOptions", "capped"],
   [{ create: "d", idIndex: { key: { n: 1 } } }, "BadValue", "idIndex"],

@@ -14,6 +14,7 @@ import { FIND_QUERY } from "./known-options.ts";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { protocolError } from "../protocol-error.ts";
+import { TAIL_WAIT_MS } from "../requests/query-requests.ts";
 import { noFilter } from "../requests/query-document.ts";
 import type { CollationOptions, ProjectionSpec, Sort, SortDirection } from "./query-spelling.ts";
 import type { Projected } from "./typed-collection.ts";
@@ -62,6 +63,20 @@ export interface Cursor<T> extends AsyncIterable<T> {
    * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
    */
   explain(): Promise<Explanation>;
+  /**
+   * Gives the matching documents of a capped collection in the order of their insertion, and then waits for new ones. It
+   * goes on after a failover. The loop ends when you leave it, or within a second after the signal is aborted.
+   *
+   * @example
+   * ```ts
+   * for await (const line of log.find({ filter: { level: "error" } }).tail()) console.log(line);
+   * ```
+   * @throws {KvsError} `HISTORY_LOST` if documents were evicted before the cursor reached them; `COLLECTION_NOT_FOUND`;
+   *   `BAD_OPTION` for a collection that is not capped, a sort, skip or limit, and within a transaction.
+   */
+  tail(options?: {
+    readonly signal?: { readonly aborted: boolean };
+  }): AsyncGenerator<T, void, undefined>;
   /**
    * Sets `FindQuery.filter`. Like the methods that follow, it replaces what the query had, and comes before the cursor is used.
    *
@@ -153,6 +168,31 @@ export class ExecutorCursor<T> implements Cursor<T> {
     this.#use();
     const request = { type: "explain", collection: this.#collection, query: this.#query } as const;
     return this.#executor.execute(request, this.#context);
+  }
+
+  async *tail({ signal }: Parameters<Cursor<T>["tail"]>[0] = {}): AsyncGenerator<
+    T,
+    void,
+    undefined
+  > {
+    this.#use();
+    const [collection, query] = [this.#collection, this.#query];
+    const request = {
+      type: "tail",
+      collection,
+      query,
+      id: 0,
+      after: 0,
+      waitMs: TAIL_WAIT_MS,
+    } as const;
+    const step = (): Batches<FoundDocument> =>
+      new OpenBatches(this.#executor.execute({ ...request }, this.#context));
+    for (;;) {
+      if (signal?.aborted === true) return;
+      const [position, ...documents] = await readAll(step);
+      Object.assign(request, position);
+      yield* documents as T[];
+    }
   }
 
   filter(filter: object): this {

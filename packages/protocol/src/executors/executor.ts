@@ -48,6 +48,8 @@ export interface RequestContext {
    * whose build is awaited. The request fails with its reason: a `KvsError` with the outcome `none` that is not retryable.
    */
   readonly kill?: CancelSignal | undefined;
+  /** Whether a collection that the request creates gets insertion order. Gateways set it; it has no form on the wire. */
+  readonly insertionOrder?: boolean | undefined;
   /** Is told of the queries that the request runs, for a profiler. It has no form on the wire. */
   readonly queries?: QueryObserver | undefined;
   /** What a remote caller says about its trace, as `Tracer.sample` takes it. */

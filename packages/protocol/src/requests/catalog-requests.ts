@@ -28,6 +28,14 @@ export interface ValidatorOptions extends Pick<ValidationOptions, "validationAct
 export interface CreateCollectionOptions extends ValidatorOptions {
   /** How its queries, updates, new indexes and ids compare texts, unless they name a collation. It never changes. */
   readonly collation?: CollationOptions;
+  /** Whether a query without a sort gives documents as they were inserted, and not by `_id`. It never changes. Default: false. */
+  readonly insertionOrder?: boolean;
+  /** Whether an insert removes the oldest documents beyond `size` and `max`. It implies `insertionOrder`. Default: false. */
+  readonly capped?: boolean;
+  /** The most bytes of a capped collection's documents, counted as BSON. */
+  readonly size?: number;
+  /** The most documents of a capped collection. Default: no limit. */
+  readonly max?: number;
 }
 
 /** What makes a collection a view. The gateway for MongoDB sets them, checks them, and reads through them. */
@@ -46,7 +54,8 @@ export interface GatewayCollectionOptions extends ViewOptions {
 }
 
 /** What is left out stays as it is. */
-export interface CollectionChanges extends ValidatorOptions {
+export interface CollectionChanges
+  extends ValidatorOptions, Pick<CreateCollectionOptions, "size" | "max"> {
   /** An index, by its name or its fields, and the options that it has from now on. */
   readonly index?: {
     readonly name?: string;
@@ -66,7 +75,8 @@ export interface CollectionDescription {
   /** No other collection of the store has it. A collection keeps it when it is renamed. */
   readonly id: number;
   /** Those that were set. The collation lacks what is its default. */
-  readonly options: ValidatorOptions & GatewayCollectionOptions & { readonly collation?: object };
+  readonly options: Omit<CreateCollectionOptions, "collation"> &
+    GatewayCollectionOptions & { readonly collation?: object };
   /** Present if the request asked for sizes, unless the caller may not learn them. */
   readonly sizes?: CollectionSizes | undefined;
 }
@@ -132,14 +142,18 @@ const OPTIONS_LIMITS: DocumentLimits = { depthMax: QUERY_DEPTH_MAX, maxBytes: 25
 const LIST_LIMITS: DocumentLimits = { depthMax: QUERY_DEPTH_MAX + 2, maxBytes: 48 << 20 };
 
 const VALIDATOR = { validator: true, validationLevel: true, validationAction: true } as const;
+const CAP = { size: true, max: true } as const;
+const ORDER = { insertionOrder: true, capped: true, ...CAP } as const;
 const VIEW = { viewOn: true, pipeline: true } as const;
 
 const CREATE_OPTIONS: KnownOptions<CreateCollectionOptions> = new KnownOptions("createCollection", {
   ...VALIDATOR,
+  ...ORDER,
   collation: true,
 });
 const CHANGE_OPTIONS: KnownOptions<CollectionChanges> = new KnownOptions("changeCollection", {
   ...VALIDATOR,
+  ...CAP,
   index: true,
 });
 
@@ -151,11 +165,12 @@ export const CATALOG_OPTIONS: {
   create: new KnownOptions("createCollection", {
     ...VALIDATOR,
     ...VIEW,
+    ...ORDER,
     collation: true,
     clusteredName: true,
     uuid: true,
   }),
-  change: new KnownOptions("changeCollection", { ...VALIDATOR, ...VIEW, index: true }),
+  change: new KnownOptions("changeCollection", { ...VALIDATOR, ...VIEW, ...CAP, index: true }),
 };
 
 export const RENAME_OPTIONS: KnownOptions<RenameOptions> = new KnownOptions("renameCollection", {

@@ -11,7 +11,19 @@ export type QueryRequest =
   | ({ readonly type: "find" } & QueryFields)
   | ({ readonly type: "count" } & QueryFields)
   | ({ readonly type: "explain" } & QueryFields)
-  | ({ readonly type: "distinct"; readonly field: string } & QueryFields);
+  | ({ readonly type: "distinct"; readonly field: string } & QueryFields)
+  | ({ readonly type: "tail"; readonly waitMs: number } & TailPosition & QueryFields);
+
+/** Where a tailable cursor stands in a capped collection. Both numbers are 0 before its first step. */
+export interface TailPosition {
+  /** As in the collection's description. */
+  readonly id: number;
+  /** The sequence number of the last document that was tested. */
+  readonly after: number;
+}
+
+/** The longest that one request `tail` waits for a document. */
+export const TAIL_WAIT_MS = 1000;
 
 export interface QueryFields {
   readonly collection: string;
@@ -25,59 +37,82 @@ export interface QueryAnswers {
   readonly explain: Explanation;
   /** For each value a document whose member `v` holds it. */
   readonly distinct: Batches<FoundDocument>;
+  /** The next `TailPosition`, and then some of the documents that match. */
+  readonly tail: Batches<FoundDocument>;
 }
 
-export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinct: 28 }> = {
-  find: {
-    code: 25,
-    access: "read",
-    scope: "data",
-    targets: [{ scope: "collection" }],
-    audit: { values: byQuery },
-    fields: 2,
-    write: writeQuery,
-    read: (reader) => ({ type: "find", ...readQuery(reader) }),
-    answer: DOCUMENTS,
-  },
-  count: {
-    code: 26,
-    access: "read",
-    scope: "data",
-    targets: [{ scope: "collection" }],
-    audit: { values: byQuery },
-    isLong: true,
-    fields: 2,
-    write: writeQuery,
-    read: (reader) => ({ type: "count", ...readQuery(reader) }),
-    answer: NUMBER,
-  },
-  explain: {
-    code: 29,
-    access: "read",
-    scope: "data",
-    targets: [{ scope: "collection" }],
-    audit: { values: byQuery },
-    isLong: true,
-    fields: 2,
-    write: writeQuery,
-    read: (reader) => ({ type: "explain", ...readQuery(reader) }),
-    answer: EXPLANATION,
-  },
-  distinct: {
-    code: 28,
-    access: "read",
-    scope: "data",
-    targets: [{ scope: "collection" }],
-    audit: { values: ({ field, query }) => ({ field, query }) },
-    fields: 3,
-    write(frame, request) {
-      writeQuery(frame, request);
-      frame.text(request.field);
+export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinct: 28; tail: 95 }> =
+  {
+    find: {
+      code: 25,
+      access: "read",
+      scope: "data",
+      targets: [{ scope: "collection" }],
+      audit: { values: byQuery },
+      fields: 2,
+      write: writeQuery,
+      read: (reader) => ({ type: "find", ...readQuery(reader) }),
+      answer: DOCUMENTS,
     },
-    read: (reader) => ({ type: "distinct", ...readQuery(reader), field: reader.text() }),
-    answer: DOCUMENTS,
-  },
-};
+    count: {
+      code: 26,
+      access: "read",
+      scope: "data",
+      targets: [{ scope: "collection" }],
+      audit: { values: byQuery },
+      isLong: true,
+      fields: 2,
+      write: writeQuery,
+      read: (reader) => ({ type: "count", ...readQuery(reader) }),
+      answer: NUMBER,
+    },
+    explain: {
+      code: 29,
+      access: "read",
+      scope: "data",
+      targets: [{ scope: "collection" }],
+      audit: { values: byQuery },
+      isLong: true,
+      fields: 2,
+      write: writeQuery,
+      read: (reader) => ({ type: "explain", ...readQuery(reader) }),
+      answer: EXPLANATION,
+    },
+    distinct: {
+      code: 28,
+      access: "read",
+      scope: "data",
+      targets: [{ scope: "collection" }],
+      audit: { values: ({ field, query }) => ({ field, query }) },
+      fields: 3,
+      write(frame, request) {
+        writeQuery(frame, request);
+        frame.text(request.field);
+      },
+      read: (reader) => ({ type: "distinct", ...readQuery(reader), field: reader.text() }),
+      answer: DOCUMENTS,
+    },
+    tail: {
+      code: 95,
+      access: "read",
+      scope: "data",
+      targets: [{ scope: "collection", operation: "find" }],
+      audit: { values: byQuery },
+      fields: 5,
+      write(frame, request) {
+        writeQuery(frame, request);
+        for (const number of [request.id, request.after, request.waitMs]) frame.uint(number);
+      },
+      read: (reader) => ({
+        type: "tail",
+        ...readQuery(reader),
+        id: reader.uint(),
+        after: reader.uint(),
+        waitMs: reader.uint(),
+      }),
+      answer: DOCUMENTS,
+    },
+  };
 
 function byQuery({ query }: QueryFields): object {
   return { query };

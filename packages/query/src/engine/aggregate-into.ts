@@ -75,6 +75,7 @@ export class AggregateInto {
     try {
       // A pipeline that is refused does not make its collection.
       const isOut = await this.#withResults(this.#documents, async ({ writer }) => writer.isOut);
+      await this.#deps.collections.createImplied(this.#request.into, this.#context);
       const isAtomic = this.#request.atomicity !== "document";
       if (isAtomic || this.#readsTarget) {
         const hasWritten = await this.#inOneCommit(!isAtomic).catch(unlessTooLarge);

@@ -20,6 +20,7 @@ import {
 } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
 import { type Mutation, type Store, type Timestamp } from "@kvs/txn";
+import { isOrderDefinition } from "../indexes/natural/order-index.ts";
 import { type CatalogEntry, entryOf } from "../indexes/catalog.ts";
 import { COUNTER_ROW, readSpace } from "../indexes/space-list.ts";
 import {
@@ -219,6 +220,7 @@ export class ChangeDescriber {
       this.#catalogs.get(space) ?? (this.#newSpaces.has(space) ? { indexes: [] } : undefined);
     const changes = entry.indexes.flatMap((index): DescribedChange[] => {
       const { state, definition } = index;
+      if (isOrderDefinition(definition)) return [];
       const earlier = before?.indexes.find((each) => each.space === index.space);
       const named = { ...place, index: definition.name };
       if (state === "dropping") {

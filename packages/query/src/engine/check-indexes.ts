@@ -18,6 +18,7 @@ import type { Index } from "../indexes/index-kind.ts";
 import { IndexKeys, PAUSE } from "../indexes/index-keys.ts";
 import { FIRST_ENTRY } from "../indexes/index-rows.ts";
 import { indexedMembers, namesOf } from "../indexes/indexed-members.ts";
+import { checkOrder } from "../indexes/natural/check-order.ts";
 import { PackedSnapshot } from "../indexes/packed/packed-snapshot.ts";
 import type { PackedIndex } from "../indexes/packed/packed-view.ts";
 
@@ -40,11 +41,13 @@ export async function checkIndexes(store: Store): Promise<string[]> {
     const problems: string[] = [];
     const catalogs = rowRange(SPACE_CATALOG, undefined, undefined);
     for await (const row of store.scan({ ...catalogs, snapshot })) {
-      const { ready, space } = new Catalog(spaceOfRow(keyOfRow(row.key)), row);
+      const { ready, space, order } = new Catalog(spaceOfRow(keyOfRow(row.key)), row);
       for (const index of ready) {
         const { problem } = await checkIndex({ rows, pause: () => undefined }, space, index);
         if (problem !== undefined) problems.push(`the index ${showValue(index.name)} ${problem}`);
       }
+      const problem = order && (await checkOrder(rows, space, order, { wait: () => undefined }));
+      if (problem !== undefined) problems.push(`the order of insertion ${problem}`);
     }
     return problems;
   } finally {
@@ -81,6 +84,10 @@ export async function validateCollection(
     const indexes: Answers["validate"]["indexes"][number][] = [];
     for (const index of damagedCount > 0 ? [] : (await view.catalog()).ready)
       indexes.push({ name: index.name, ...(await checkIndex({ rows, pause }, space, index)) });
+    const order = damagedCount > 0 ? undefined : (await view.catalog()).order;
+    const problem = order && (await checkOrder(rows, space, order, { wait: pause }));
+    if (problem !== undefined)
+      indexes.push({ name: "$natural", entryCount: documentCount, problem });
     return { documentCount, damagedCount, indexes };
   } finally {
     view.close();

@@ -3,6 +3,8 @@ import {
   COLLECTION_UUIDS,
   type DocumentObject,
   type DocumentValue,
+  type Feature,
+  INSERTION_ORDER,
   compareValues,
   encodeDocument,
   entriesOf,
@@ -29,6 +31,8 @@ import { droppedMark } from "../rows/change-log-rows.ts";
 import { parseCollation } from "../language/collation/collation.ts";
 import { type CatalogEntry, type StoredIndex, droppedEntry } from "../indexes/catalog.ts";
 import { ID_INDEX } from "../indexes/index-definition.ts";
+import { ORDER_DEFINITION } from "../indexes/natural/order-index.ts";
+import { checkCapChange, hasOrder, storedOrderOptions } from "../indexes/natural/order-options.ts";
 import { withChangedIndex } from "./index-service.ts";
 import { checkValidator } from "../indexes/collection-schema.ts";
 import { mutationsFor } from "../execution/mutations-for.ts";
@@ -109,26 +113,28 @@ export class CollectionService {
 
   async create(
     { collection, options: given }: RequestOf<"createCollection">,
-    number: NumberedWrite | undefined,
+    { write: number, insertionOrder }: RequestContext,
   ): Promise<Answers["createCollection"]> {
     checkCollectionName(collection);
-    const options = checkedOptions(
-      given === undefined ? {} : decodeOptions(given, CATALOG_OPTIONS.create),
-    );
+    const asked = given === undefined ? {} : decodeOptions(given, CATALOG_OPTIONS.create);
+    const options = checkedOptions(asked, insertionOrder);
     const { collation } = options;
     const view = options.viewOn !== undefined && { isView: true };
     const hasOptions = Object.keys(options).length > 0;
     const compare = (own: Options | undefined): "same" | "different" => {
       // An application that creates its collections at each start does not know their UUIDs.
       const wanted = { ...(own?.uuid !== undefined && { uuid: own.uuid }), ...options };
+      // Nor does it know whether a gateway has given them insertion order.
+      if (asked.insertionOrder === undefined)
+        Object.assign(wanted, { insertionOrder: own?.insertionOrder });
       return compareValues(comparable(own), comparable(wanted)) === 0 ? "same" : "different";
     };
     if (hasOptions) {
       const there = await this.#describe(collection);
       if (there !== undefined) return compare(there.options as CreateCollectionOptions);
-      await this.#rows.enable(options.uuid === undefined ? COLLECTIONS : COLLECTION_UUIDS);
+      await this.#rows.enable(featureOfOptions(options));
     }
-    const indexes = collation === undefined || view ? [] : [await this.#idIndex(collation)];
+    const indexes = await hiddenIndexes(options, this.#spaces);
     let answer: Answers["createCollection"] = "created";
     const decide = ([found]: readonly Found[]): Outcome[] => {
       const { listed, exists, entry } = found!;
@@ -144,6 +150,18 @@ export class CollectionService {
       await this.#rewrite([collection], decide, number);
     });
     return answer;
+  }
+
+  /** Creates a collection for the write that is about to, if the context asks for insertion order. */
+  createImplied(
+    collection: string,
+    { insertionOrder }: RequestContext,
+  ): Promise<unknown> | undefined {
+    if (insertionOrder !== true || this.#spaces.knows(this.#database, collection)) return undefined;
+    return this.create(
+      { type: "createCollection", collection, options: undefined },
+      { insertionOrder },
+    );
   }
 
   async change(
@@ -396,12 +414,6 @@ export class CollectionService {
     return spaces;
   }
 
-  /** Ids are stored by their bytes. That no two are equal under a collation takes an index. */
-  async #idIndex(collation: object): Promise<StoredIndex> {
-    const definition = { ...ID_INDEX, unique: true, collation };
-    return { space: await this.#spaces.takeNumber(), state: "ready", definition };
-  }
-
   async #require(collection: string): Promise<CollectionDescription> {
     checkCollectionName(collection);
     const found = await this.#describe(collection);
@@ -466,10 +478,38 @@ function detached({ listed, entry }: Found): Outcome {
   };
 }
 
-/** Options in the one form in which they are stored. @throws {KvsError} `BAD_OPTION`, `QUERY_…`. */
-export function checkedOptions(given: Options): Options {
+/**
+ * Options in the one form in which they are stored.
+ *
+ * @param isOrderDefault As `RequestContext.insertionOrder`. A clustered collection has the order of its ids.
+ * @throws {KvsError} `BAD_OPTION`, `QUERY_…`.
+ */
+export function checkedOptions(given: Options, isOrderDefault = false): Options {
   checkValidator(given);
-  return storedOptions({ ...given, collation: parseCollation(given.collation)?.options as never });
+  const takesDefault = isOrderDefault && (given.viewOn ?? given.clusteredName) === undefined;
+  return storedOptions({
+    ...(takesDefault && { insertionOrder: true }),
+    ...given,
+    collation: parseCollation(given.collation)?.options as never,
+  });
+}
+
+/** What must be on before a collection with these options is stored. */
+export function featureOfOptions(options: Options): Feature {
+  if (hasOrder(options)) return INSERTION_ORDER;
+  return options.uuid === undefined ? COLLECTIONS : COLLECTION_UUIDS;
+}
+
+/** The indexes that these options need. Ids are stored by their bytes, so it takes one to keep them apart under a collation. */
+export async function hiddenIndexes(options: Options, spaces: SpaceList): Promise<StoredIndex[]> {
+  const { collation, viewOn } = options;
+  const definitions: StoredIndex["definition"][] = hasOrder(options) ? [ORDER_DEFINITION] : [];
+  if (collation !== undefined && viewOn === undefined)
+    definitions.push({ ...ID_INDEX, unique: true, collation });
+  const indexes: StoredIndex[] = [];
+  for (const definition of definitions)
+    indexes.push({ space: await spaces.takeNumber(), state: "ready", definition });
+  return indexes;
 }
 
 function storedOptions(options: Options): Options {
@@ -483,6 +523,7 @@ function storedOptions(options: Options): Options {
     ...(validationAction !== undefined && { validationAction }),
     ...(collation !== undefined && { collation }),
     ...(typeof options.clusteredName === "string" && { clusteredName: options.clusteredName }),
+    ...storedOrderOptions(options),
     ...(options.uuid !== undefined && { uuid: checkedUuid(options.uuid) }),
   };
 }
@@ -514,6 +555,7 @@ function changed(
 ): CatalogEntry {
   if (changes.viewOn !== undefined && entry.options?.viewOn === undefined)
     throw badView("a collection does not become a view");
+  checkCapChange(entry.options, changes);
   const options = storedOptions({ ...entry.options, ...changes });
   return { ...(index === undefined ? entry : withChangedIndex(entry, index)), options };
 }

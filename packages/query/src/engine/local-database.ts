@@ -1,6 +1,8 @@
 import { type Clock, type Random, assert } from "@kvs/env";
 import {
+  type AnswerTo,
   type Answers,
+  type DataRequest,
   type Batch,
   type Batches,
   type DatabaseExecutor,
@@ -24,6 +26,7 @@ import { type IndexService } from "./index-service.ts";
 import { setSchema } from "./schema-requests.ts";
 import { describeIndexUsage, listSlowQueries } from "./query-statistics.ts";
 import { validateCollection } from "./check-indexes.ts";
+import { impliedCollection } from "./implied-collection.ts";
 import { CollectionService } from "./collection-service.ts";
 import { CompactionSteps } from "./compaction.ts";
 import { type EngineDependencies } from "./database-engine.ts";
@@ -101,6 +104,17 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     this.#collections = new CollectionService(name, rows, spaces);
   }
 
+  override execute<R extends DataRequest>(
+    request: R,
+    context: RequestContext,
+  ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    const implied = context.insertionOrder === true ? impliedCollection(request) : undefined;
+    const creating =
+      implied === undefined ? undefined : this.#collections.createImplied(implied, context);
+    if (creating === undefined) return super.execute(request, context);
+    return creating.then<AnswerTo<R>>(() => super.execute(request, context));
+  }
+
   async begin(options: BeginOptions): Promise<TransactionExecutor> {
     const { rows, spaces, answers, transactions } = this.#deps;
     const transaction = transactions.begin({ ...options, database: this.#name });
@@ -152,9 +166,9 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
 
   createCollection(
     request: RequestOf<"createCollection">,
-    { write }: RequestContext,
+    context: RequestContext,
   ): Promise<Answers["createCollection"]> {
-    return this.#collections.create(request, write);
+    return this.#collections.create(request, context);
   }
 
   changeCollection(

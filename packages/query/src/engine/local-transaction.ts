@@ -14,6 +14,7 @@ import {
 } from "@kvs/protocol";
 import { type PreparedTransactions, type Transaction, type WriteCall } from "@kvs/txn";
 import { type KeyRows } from "../execution/key-rows.ts";
+import { impliedCollection } from "./implied-collection.ts";
 import { NewCollections } from "./new-collections.ts";
 import { RowExecutor, type RowExecutorDependencies } from "./row-executor.ts";
 import { type RowStore } from "../rows/row-store.ts";
@@ -108,7 +109,11 @@ export class LocalTransaction
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (request.type !== "rollback") this.#transaction.span = context.span;
-    return super.execute(request, context);
+    const implied = context.insertionOrder === true ? impliedCollection(request) : undefined;
+    if (implied === undefined || this.#deps.spaces.knows(this.#deps.database, implied))
+      return super.execute(request, context);
+    const creating = this.#newCollections().createImplied(implied, context);
+    return creating.then<AnswerTo<R>>(() => super.execute(request, context));
   }
 
   /** Only a call that has not taken effect when it returns enters the queue. */
@@ -182,8 +187,11 @@ export class LocalTransaction
     return this.keys.getForUpdate(keyBytes(key), this.#rows);
   }
 
-  createCollection(request: RequestOf<"createCollection">): Promise<Answers["createCollection"]> {
-    return this.#newCollections().create(request);
+  createCollection(
+    request: RequestOf<"createCollection">,
+    context: RequestContext,
+  ): Promise<Answers["createCollection"]> {
+    return this.#newCollections().create(request, context);
   }
 
   createIndex(request: RequestOf<"createIndex">): Promise<Answers["createIndex"]> {

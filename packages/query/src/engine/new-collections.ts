@@ -1,9 +1,10 @@
-import { COLLECTIONS, COLLECTION_UUIDS, type DocumentObject, encodeDocument } from "@kvs/codec";
+import { type DocumentObject, encodeDocument } from "@kvs/codec";
 import { KvsError, quote } from "@kvs/env";
 import {
   type Answers,
   CATALOG_OPTIONS,
   type CollectionDescription,
+  type RequestContext,
   type RequestOf,
   checkCollectionName,
   decodeOptions,
@@ -14,7 +15,7 @@ import { Catalog, type CatalogEntry, type NewCatalogs, encodeEntry } from "../in
 import { ID_INDEX } from "../indexes/index-definition.ts";
 import { featureOf } from "../indexes/index-kinds.ts";
 import { askedIndex, sameAs, withIndex } from "./index-service.ts";
-import { checkedOptions } from "./collection-service.ts";
+import { checkedOptions, featureOfOptions, hiddenIndexes } from "./collection-service.ts";
 import type { RowAccess } from "../rows/row-access.ts";
 import type { RowStore } from "../rows/row-store.ts";
 import { rowRange } from "../rows/rows.ts";
@@ -66,27 +67,41 @@ export class NewCollections implements NewCatalogs {
   }
 
   /** @throws {KvsError} `COLLECTION_EXISTS`, `BAD_OPTION`, `CLUSTER_VERSION`. */
-  async create(request: RequestOf<"createCollection">): Promise<Answers["createCollection"]> {
-    const { database, store, spaces } = this.#deps;
+  async create(
+    request: RequestOf<"createCollection">,
+    { insertionOrder }: RequestContext,
+  ): Promise<Answers["createCollection"]> {
+    const { database } = this.#deps;
     const { collection, options: given } = request;
     checkCollectionName(collection);
-    const options = checkedOptions(given ? decodeOptions(given, CATALOG_OPTIONS.create) : {});
+    const options = checkedOptions(
+      given ? decodeOptions(given, CATALOG_OPTIONS.create) : {},
+      insertionOrder,
+    );
     if (options.viewOn !== undefined) throw notInTransaction("a view cannot be created");
     if (await this.#exists(collection)) {
       const message = `collection ${database}.${collection} already exists`;
       throw protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });
     }
+    await this.#create(collection, options);
+    return "created";
+  }
+
+  async #create(collection: string, options: NonNullable<CatalogEntry["options"]>): Promise<void> {
+    const { store, spaces } = this.#deps;
     const hasOptions = Object.keys(options).length > 0;
-    if (hasOptions) await store.enable(options.uuid === undefined ? COLLECTIONS : COLLECTION_UUIDS);
-    const { collation } = options;
-    const definition = collation && { ...ID_INDEX, unique: true, collation };
-    const idIndex =
-      definition && ({ space: await spaces.takeNumber(), state: "ready", definition } as const);
+    if (hasOptions) await store.enable(featureOfOptions(options));
     await this.#add(collection, {
-      indexes: idIndex ? [idIndex] : [],
+      indexes: await hiddenIndexes(options, spaces),
       ...(hasOptions && { options }),
     });
-    return "created";
+  }
+
+  /** As `CollectionService.createImplied`. */
+  async createImplied(collection: string, context: RequestContext): Promise<void> {
+    checkCollectionName(collection);
+    if (await this.#exists(collection)) return;
+    await this.#create(collection, checkedOptions({}, context.insertionOrder));
   }
 
   /** @throws {KvsError} `BAD_OPTION` unless the index is there or rule 3 allows it; as `IndexService.create`. */

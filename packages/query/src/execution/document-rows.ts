@@ -362,6 +362,7 @@ export class DocumentRows {
         newCatalogsOf(this.rows)?.collationOf(collection) ??
         this.#spaces.collationFor(this.rows, this.#database, collection),
       open: () => this.#open(collection),
+      untilCommit: this.rows.untilCommit,
       byId: async (id) => {
         const idKey = idKeyOf(id);
         const found = idKey && (await this.#find(collection, idKey));

@@ -1,5 +1,5 @@
 import { NEW_VALUES, SHORT_DOCUMENT_BYTES, usesNewTypes, usesNewTypesInTurns } from "@kvs/codec";
-import { type Evaluation, type Mutation } from "@kvs/txn";
+import { type DependentWrite, type Evaluation, type Mutation } from "@kvs/txn";
 import { replacedMark } from "../rows/change-log-rows.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
 import { IndexChanges } from "../indexes/index-changes.ts";
@@ -8,6 +8,7 @@ import { REPLACEMENT_NOTE } from "../language/update/update-trace.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { decodeDocumentRow } from "../rows/rows.ts";
 import { type PartSize, type DocumentChange } from "../rows/write-parts.ts";
+import { OrderedWrite } from "./ordered-writes.ts";
 
 /** A collection that is written. */
 export interface CollectionRows {
@@ -58,11 +59,38 @@ function withCatalog(
   if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
   target.requireNamed?.();
   const derive = (): Evaluation | Promise<Evaluation> =>
-    catalog.maintained.length === 0
-      ? withoutIndexes(target, catalog, changes)
-      : withIndexes(target, catalog, changes);
+    catalog.order === undefined
+      ? withEntries(target, catalog, changes)
+      : withOrder(target, catalog, changes);
   if (catalog.rules.length === 0 || target.bypassesValidation === true) return derive();
   return enforce(target, catalog, changes).then(derive);
+}
+
+function withEntries(
+  target: CollectionRows,
+  catalog: Catalog,
+  changes: readonly DocumentChange[],
+): DependentWrite | Promise<DependentWrite> {
+  return catalog.maintained.length === 0
+    ? withoutIndexes(target, catalog, changes)
+    : withIndexes(target, catalog, changes);
+}
+
+async function withOrder(
+  target: CollectionRows,
+  catalog: Catalog,
+  changes: readonly DocumentChange[],
+): Promise<DependentWrite> {
+  const { rows, space, catalogs, part } = target;
+  const order = catalog.order!;
+  const write = new OrderedWrite(rows, space, order);
+  if (order.cap === undefined) {
+    const counter = await catalogs.sequences.counterOf(space, order);
+    return write.uncapped(changes, counter, (all) => withEntries(target, catalog, all));
+  }
+  // Evictions do not count for a part: a shorter one might need as many.
+  if (part !== undefined) for (const change of changes) part.addDocument(change);
+  return write.capped(changes, (all) => withEntries({ ...target, part: undefined }, catalog, all));
 }
 
 async function enforce(
@@ -77,7 +105,7 @@ function withoutIndexes(
   target: CollectionRows,
   catalog: Catalog,
   changes: readonly DocumentChange[],
-): Evaluation {
+): DependentWrite {
   if (target.part !== undefined) for (const change of changes) target.part.addDocument(change);
   return { catalog, mutations: marked(target, changes) };
 }
@@ -86,7 +114,7 @@ async function withIndexes(
   target: CollectionRows,
   catalog: Catalog,
   changes: readonly DocumentChange[],
-): Promise<Evaluation> {
+): Promise<DependentWrite> {
   if (catalog.packed.length > 0) return withPackedIndexes(target, catalog, changes);
   const secondary = new IndexChanges(target.rows, catalog.unpacked, catalog.members);
   await secondary.find(changes, target.part);
@@ -101,7 +129,7 @@ async function withPackedIndexes(
   target: CollectionRows,
   catalog: Catalog,
   changes: readonly DocumentChange[],
-): Promise<Evaluation> {
+): Promise<DependentWrite> {
   const { rows, catalogs, part } = target;
   const { unpacked, members } = catalog;
   const entries = unpacked.length === 0 ? undefined : new IndexChanges(rows, unpacked, members);

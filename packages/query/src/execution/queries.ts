@@ -43,6 +43,7 @@ import { type DocumentSource } from "../plans/collection-view.ts";
 import { describeIdOf } from "../rows/document-id.ts";
 import { OneById, isOneById } from "./one-by-id.ts";
 import { QueryExecution } from "./query-execution.ts";
+import { TailStep } from "./tail.ts";
 
 type Queries = {
   readonly [T in Extract<DataRequest, QueryFields>["type"]]: (
@@ -72,6 +73,12 @@ export const QUERIES: Queries = {
       false,
     );
   },
+  tail: (request, source) =>
+    new TailStep(
+      request,
+      source,
+      (execution, documents) => new FoundDocuments(execution, oneStep(documents), source, false),
+    ),
   count: ({ query }, source, { signal }) =>
     whileAwaited(new QueryExecution(query, source, false), signal, (execution) =>
       execution.count(),
@@ -83,6 +90,10 @@ export const QUERIES: Queries = {
 };
 
 type Steps = AsyncGenerator<readonly StoredDocument[], void, undefined>;
+
+async function* oneStep(documents: readonly StoredDocument[]): Steps {
+  yield documents;
+}
 
 /** What a query finds, some at a time: as it is stored, and decoded only where it must be. */
 class FoundDocuments implements Batches<FoundDocument> {

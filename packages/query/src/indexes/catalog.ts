@@ -32,6 +32,8 @@ import { namesOf } from "./indexed-members.ts";
 import type { Index, IndexPlanner, NamedDefinition } from "./index-kind.ts";
 import { kindOf } from "./index-kinds.ts";
 import { IndexReads } from "./index-reads.ts";
+import { type OrderIndex, Sequences, isOrderDefinition } from "./natural/order-index.ts";
+import { capOf } from "./natural/order-options.ts";
 import { Backlogs } from "./packed/backlog.ts";
 import type { PackedIndex } from "./packed/packed-view.ts";
 import { PendingCache } from "./packed/pending-documents.ts";
@@ -81,6 +83,8 @@ export class Catalog extends ManyFields {
   readonly version: Timestamp;
   readonly entry: CatalogEntry;
   readonly indexes: readonly Index[];
+  /** Present if it has insertion order. Of the lists here, only `indexes` has that index. */
+  readonly order: OrderIndex | undefined;
   /** The indexes that writes maintain. */
   readonly maintained: readonly Index[];
   /** Those of them that have entries, and the members of a document that these read; and the others. */
@@ -110,12 +114,18 @@ export class Catalog extends ManyFields {
     this.indexes = this.entry.indexes.map((each) =>
       compileIndex(each.definition, each.space, each.state),
     );
-    this.ready = this.indexes
+    const ordering = this.indexes.find(({ definition }) => isOrderDefinition(definition));
+    const others = this.indexes.filter((index) => index !== ordering);
+    this.order =
+      ordering?.state === "ready"
+        ? { space: ordering.space, cap: capOf(this.entry.options) }
+        : undefined;
+    this.ready = others
       .filter(({ state }) => state === "ready")
       .toSorted((left, right) => (left.name < right.name ? -1 : 1));
     this.visible = this.ready.filter(({ definition }) => definition.hidden !== true);
     this.planners = this.visible.flatMap(({ planner }) => planner ?? []);
-    this.maintained = this.indexes.filter(({ state }) => state !== "dropping");
+    this.maintained = others.filter(({ state }) => state !== "dropping");
     this.unpacked = this.maintained.filter(({ packed }) => packed === undefined);
     this.members = namesOf(this.unpacked);
     this.packed = this.maintained.filter((each): each is PackedIndex => each.packed !== undefined);
@@ -160,6 +170,7 @@ export class Catalogs {
   readonly reads: IndexReads;
   readonly pending: PendingCache;
   readonly backlogs: Backlogs;
+  readonly sequences: Sequences;
   readonly #rows: RowStore;
   readonly #current = new Map<number, Catalog>();
   /** What queries have seen last. */
@@ -177,6 +188,7 @@ export class Catalogs {
     this.reads = new IndexReads(() => rows.clock.wallMs());
     this.pending = new PendingCache(rows.clock);
     this.backlogs = new Backlogs(rows);
+    this.sequences = new Sequences(rows);
   }
 
   /** Gets the warnings of schemas. */
@@ -238,6 +250,7 @@ export class Catalogs {
   forget(space: number): void {
     this.#seen.delete(space);
     this.#current.delete(space);
+    this.sequences.forget(space);
   }
 
   /** A row in this space for people, if it is that of an index which this engine has written. */
@@ -470,7 +483,7 @@ export function withOwnCollation(
     : { ...definition, collation };
 }
 
-/** Without the index that keeps the ids of a collection with a collation apart. */
+/** Without the hidden indexes: that of insertion order, and the one that keeps ids apart under a collation. */
 export function living({ indexes }: CatalogEntry): StoredIndex[] {
   return indexes.filter(
     ({ state, definition }) => state !== "dropping" && definition.name !== ID_INDEX.name,

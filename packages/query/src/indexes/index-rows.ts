@@ -100,7 +100,7 @@ export function endFields(writer: ByteWriter, fieldsFrom: number): boolean {
 /** Appends what follows the fields in the key of an entry, and returns the entry's value. */
 export function endEntry(
   writer: ByteWriter,
-  index: IndexLayout,
+  index: Pick<IndexLayout, "isUnique">,
   idKey: Uint8Array,
   covers: boolean,
 ): Uint8Array {

@@ -9,7 +9,7 @@ import type { Choice, Planner } from "./planner.ts";
 export interface AccessPath {
   /** Whether the documents come in the order of the query. */
   readonly isSorted: boolean;
-  /** Whether it reads all documents in the order of their ids, or its reverse. */
+  /** Whether it reads all documents in the order of their ids or of their insertion, or in its reverse. */
   readonly isScan: boolean;
   /** The indexes that it reads, and how. */
   readonly plans: Plans;

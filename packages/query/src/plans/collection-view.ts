@@ -7,7 +7,7 @@ import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type Plans, isScan } from "./index-plan.ts";
 import type { QueryPlan } from "./query-plan.ts";
-import { type RowView } from "../rows/row-access.ts";
+import { type RowAccess, type RowView } from "../rows/row-access.ts";
 import { type SlowQueryTable } from "../rows/slow-query-table.ts";
 import { rowFilterOf } from "./row-filter.ts";
 import { rowRange, storedDocument } from "../rows/rows.ts";
@@ -31,6 +31,8 @@ export interface DocumentSource {
   expressionScope(): ExpressionScope;
   /** The collection's own collation, which a query without one takes. */
   collation?(): object | undefined | Promise<object | undefined>;
+  /** As `RowAccess.untilCommit`. */
+  readonly untilCommit?: RowAccess["untilCommit"];
   byId(id: DocumentValue): Promise<StoredDocument | undefined>;
   /** The collection as it is now; `undefined` if nothing was ever written into it. */
   open(): Promise<CollectionView | undefined>;

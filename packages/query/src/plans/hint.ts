@@ -32,6 +32,13 @@ export function parseHint(hint: unknown): Hint | undefined {
   throw badHint("$natural stands alone in a hint, with 1 or -1");
 }
 
+/** The scan that the sort `{$natural: 1}` or `{$natural: -1}` asks for; `undefined` for any other sort. */
+export function naturalSort(sort: unknown): Hint | undefined {
+  const pairs: unknown = isDocument(sort) ? entriesOf(sort) : sort;
+  const only: unknown = Array.isArray(pairs) && pairs.length === 1 ? pairs[0] : undefined;
+  return isPair(only) && only[0] === "$natural" ? parseHint(pairs) : undefined;
+}
+
 function isPair(pair: unknown): pair is [string, string | NumberValue] {
   if (!Array.isArray(pair) || pair.length !== 2 || typeof pair[0] !== "string") return false;
   return ["hashed", "2dsphere", "2d"].includes(pair[1]) || isNumber(pair[1]);

@@ -4,6 +4,7 @@ import { parsePath } from "../language/document-path.ts";
 import type { FilterNode } from "../language/filter/filter-node.ts";
 import type { IndexField, IndexLayout } from "../indexes/index-kind.ts";
 import { cutKeyFlag, multikeyFlag } from "../indexes/index-rows.ts";
+import { ORDER_FIELDS } from "../indexes/natural/order-index.ts";
 import type { FieldBounds, FieldSearch } from "./field-bounds.ts";
 import { ALL, type Intervals, mirrored } from "./intervals.ts";
 
@@ -102,6 +103,11 @@ export function idIndex(space: number): PlannedIndex {
   };
 }
 
+/** The entries in this space, which lead to all documents in the order of their insertion. */
+export function orderIndex(space: number): PlannedIndex {
+  return { ...idIndex(space), fields: ORDER_FIELDS };
+}
+
 /** The plan that reads every document and decides nothing. */
 export function scanOf(index: PlannedIndex): IndexPlan {
   return {
@@ -132,9 +138,9 @@ export function isBounded({ bounds, index }: IndexPlan): boolean {
   return bounds[0] !== ALL || index.isSparse || index.partial !== undefined;
 }
 
-/** Whether a plan reads all documents in the order of their ids, or its reverse. */
+/** Whether a plan reads all documents in the order of their ids or of their insertion, or in its reverse. */
 export function isScan(plan: IndexPlan): boolean {
-  return isIdIndex(plan.index) && !isBounded(plan);
+  return (isIdIndex(plan.index) && !isBounded(plan)) || plan.index.fields === ORDER_FIELDS;
 }
 
 /** How many ranges the first `fields` of some bounds give. */

@@ -15,6 +15,7 @@ import {
   isBounded,
   isIdIndex,
   isScan,
+  orderIndex,
   rangeAt,
   scanOf,
 } from "./index-plan.ts";
@@ -93,6 +94,8 @@ export class Planner {
   readonly #turns: Turns;
   readonly #search: PlanSearch;
   readonly #id: PlannedIndex;
+  /** What a scan reads. */
+  #scanned: PlannedIndex;
   #cache!: ChoiceCache;
   /** Those that the query may use: the documents themselves first, unless a hint names another. */
   #indexes: readonly IndexPlanner[] = [];
@@ -107,6 +110,7 @@ export class Planner {
     this.#turns = turns;
     this.#search = new PlanSearch(query);
     this.#id = idIndex(view.space);
+    this.#scanned = this.#id;
   }
 
   /** @throws {KvsError} `QUERY_BAD_HINT`. */
@@ -114,6 +118,8 @@ export class Planner {
     const seeing = this.#view.catalog();
     const catalog = seeing instanceof Promise ? await seeing : seeing;
     this.#cache = catalog.choices;
+    if (catalog.order !== undefined && showsOrder(this.#query))
+      this.#scanned = orderIndex(catalog.order.space);
     this.#indexes = [new OrderedPlanner(ID_KEY, this.#id), ...catalog.planners];
     this.#hasIndexes = catalog.planners.length > 0;
     if (hint !== undefined) return { plans: await this.#hinted(hint), isCached: false };
@@ -253,7 +259,12 @@ export class Planner {
   #natural(direction: number): IndexPlan {
     const { filter, sort } = this.#query;
     const isExact = filter.type === "and" && filter.filters.length === 0;
-    return { ...scanOf(this.#id), isExact, isSorted: sort.length === 0, isReverse: direction < 0 };
+    return {
+      ...scanOf(this.#scanned),
+      isExact,
+      isSorted: sort.length === 0,
+      isReverse: direction < 0,
+    };
   }
 
   /** The plan that needs no estimate: the scan if there is no other, or one that reads little whatever the data are. */
@@ -416,7 +427,12 @@ function isOneKey({ rangeCount, isLookup }: IndexPlan): boolean {
 }
 
 function readsDocuments({ plans }: Estimate): boolean {
-  return plans.length === 1 && isIdIndex(plans[0]!.index);
+  return plans.length === 1 && (isIdIndex(plans[0]!.index) || isScan(plans[0]!));
+}
+
+/** Whether the answer depends on the order in which a scan finds the documents. */
+function showsOrder({ isCount, isDistinct, sample }: PlannedQuery): boolean {
+  return !isCount && !isDistinct && sample === undefined;
 }
 
 /** Whether the second plan bounds a field that the first does not, which has to read documents to know. */

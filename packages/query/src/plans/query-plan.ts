@@ -13,7 +13,7 @@ import {
 } from "../language/filter/filter-node.ts";
 import { parseFilterDeferring } from "../language/filter/parse-filter.ts";
 import { costOf } from "../language/filter/sliced-filter.ts";
-import { type Hint, parseHint } from "./hint.ts";
+import { type Hint, naturalSort, parseHint } from "./hint.ts";
 import { type Projection, parseProjection } from "../language/projection/parse-projection.ts";
 import { type SortSpec, isByScore, parseSort } from "../language/sort/sort-spec.ts";
 import { queryError } from "../language/query-error.ts";
@@ -61,7 +61,8 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
   const collation = parseCollation(options.collation);
   const variables = variablesOf(options.let, collation);
   const { filter: parsed, indexSearch } = known ?? parseConditions([filter], variables?.names);
-  const order = parseSort(sort ?? {}, collation, true);
+  const natural = naturalSort(sort);
+  const order = natural === undefined ? parseSort(sort ?? {}, collation, true) : [];
   const scope = { nowMs: Number.NaN };
   const isExact = needsExactValues(parsed);
   const { matches, lists } = compileUnindexed(parsed, collation, scope);
@@ -84,21 +85,24 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
     sort: order,
     skip: countOf("skip", skip, 0),
     limit: countOf("limit", plainLimit(limit), Number.POSITIVE_INFINITY),
-    projection:
-      projection === undefined || projection === null
-        ? undefined
-        : parseProjection(projection, {
-            filter: parsed,
-            collation,
-            scope,
-            variables: variables?.names,
-          }),
-    hint: parseHint(hint),
+    projection: isAbsent(projection)
+      ? undefined
+      : parseProjection(projection, {
+          filter: parsed,
+          collation,
+          scope,
+          variables: variables?.names,
+        }),
+    hint: natural ?? parseHint(hint),
     maxTimeMS: countOf("maxTimeMS", maxTimeMS, 0),
     comment,
   };
   checkIndexSearch(plan, [sort, projection]);
   return plan;
+}
+
+function isAbsent(option: unknown): option is null | undefined {
+  return option === undefined || option === null;
 }
 
 export type Conditions = Pick<QueryPlan, "filter" | "indexSearch">;

@@ -1,5 +1,6 @@
 import { type Feature } from "@kvs/codec";
 import {
+  type CancelSignal,
   type Clock,
   type Random,
   type Span,
@@ -114,6 +115,10 @@ export interface RowAccess {
   walk(options: ScanOptions): AsyncGenerator<readonly Entry[], void, undefined>;
   /** The rows as they are now, for several reads and walks that must agree. */
   view(): RowView | Promise<RowView>;
+  /** Waits until a commit after `seenTs` is published, the time is over, or the signal is set. Absent within a transaction. */
+  readonly untilCommit?:
+    | ((seenTs: Timestamp, waitMs: number, signal: CancelSignal) => Promise<void>)
+    | undefined;
   /** The collections that its transaction creates, if there are any. The layers above read them by `newCatalogsOf`. */
   readonly created?: object | undefined;
   /** Whether it is a transaction that only reads. */

@@ -1,5 +1,6 @@
 import { ByteSlabs, COMMIT_STREAM, FIRST_FORMAT, type Feature } from "@kvs/codec";
 import {
+  type CancelSignal,
   type Clock,
   ManyFields,
   type Random,
@@ -154,6 +155,23 @@ export class RowStore extends ManyFields implements RowAccess {
   readForWrite(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined> {
     return this.transactions.readNewest(row);
   }
+
+  readonly untilCommit = async (
+    seenTs: Timestamp,
+    waitMs: number,
+    signal: CancelSignal,
+  ): Promise<void> => {
+    if (this.publishedTs > seenTs || signal.aborted) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const wake = (): void => resolve();
+    const timer = this.clock.schedule(waitMs, wake);
+    const ignore = this.#rows.onPublished?.(wake);
+    signal.addEventListener("abort", wake);
+    await promise;
+    timer.cancel();
+    ignore?.();
+    signal.removeEventListener("abort", wake);
+  };
 
   /** A view of the rows as they are now; close it. */
   snapshot(): Snapshot {

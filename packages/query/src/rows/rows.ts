@@ -27,6 +27,7 @@ import type { StoredDocument } from "../language/sort/sorted-runs.ts";
  *   a value     flags (1) [ expiresAtMs (8) if bit 0 ] document
  *   a document  0 (1) version (varint) document, without its `_id`, which is the key: a text
  *               1 (1) version (varint) document, whose first member is its `_id`
+ *               2 or 3 (1) sequence number (varint), then as after 0 or 1: in a collection with insertion order
  *
  * Documents and keys are those of `@kvs/codec`. Format: docs/formats/database.md.
  */
@@ -40,7 +41,10 @@ export const FIRST_SPACE = 16;
 export const SPACE_BYTES = 4;
 const EXPIRY_BYTES = 8;
 const FLAG_EXPIRES = 1;
+/** The bits of the first byte of a document's row. */
 const FORM_WITH_ID = 1;
+const FORM_NUMBERED = 2;
+const FORM_MAX = 3;
 /** Half of the longest value of the store. */
 const PART_BYTES: number = 8 << 20;
 
@@ -158,9 +162,10 @@ export function decodeDocumentRow(row: Uint8Array): DocumentRow {
   return guarded(() => {
     const reader = new ByteReader(row);
     const form = reader.u8();
-    if (form > FORM_WITH_ID) throw damagedRow();
+    if (form > FORM_MAX) throw damagedRow();
+    if (form >= FORM_NUMBERED) reader.varint();
     const version = reader.varint();
-    return { version, data: row.subarray(reader.position), hasId: form === FORM_WITH_ID };
+    return { version, data: row.subarray(reader.position), hasId: (form & FORM_WITH_ID) !== 0 };
   });
 }
 
@@ -169,16 +174,35 @@ export function storedDocument(key: Uint8Array, row: Uint8Array): StoredDocument
   const start = documentStart(row, 0);
   if (start < 0 || start >= row.length) throw damagedRow();
   const id =
-    row[0] === FORM_WITH_ID ? undefined : (decodeKey(key, SPACE_BYTES, key.length) as string);
+    (row[0]! & FORM_WITH_ID) !== 0
+      ? undefined
+      : (decodeKey(key, SPACE_BYTES, key.length) as string);
   return { id, data: row.subarray(start) };
 }
 
 /** Where the document begins in the row at `from`; -1 if the row is of no known form. */
 export function documentStart(bytes: Uint8Array, from: number): number {
-  if (bytes[from]! > FORM_WITH_ID) return -1;
   let at = from + 1;
+  if (bytes[from]! > FORM_WITH_ID) {
+    if (bytes[from]! > FORM_MAX) return -1;
+    while (bytes[at++]! >= 0x80);
+  }
   while (bytes[at]! >= 0x80) at++;
   return at + 1;
+}
+
+/** The sequence number in the row of a document; 0 if it has none. */
+export function sequenceOf(row: Uint8Array): number {
+  return row[0]! < FORM_NUMBERED ? 0 : new ByteReader(row.subarray(1)).varint();
+}
+
+/** A copy of a document's row, which has no sequence number, with this one. */
+export function withSequence(row: Uint8Array, number: number): Uint8Array {
+  const numbered = new Uint8Array(row.length + varintLength(number));
+  numbered.set(row, numbered.length - row.length);
+  numbered[0] = row[0]! | FORM_NUMBERED;
+  writeVarint(numbered, 1, number);
+  return numbered;
 }
 
 /** Writes what stands before the document of a row. */

@@ -53,6 +53,7 @@ const KINDS: Partial<Record<DataRequest["type"], UsageKind>> = {
   find: "queries",
   count: "queries",
   distinct: "queries",
+  tail: "queries",
   aggregate: "queries",
   search: "queries",
   fetch: "queries",

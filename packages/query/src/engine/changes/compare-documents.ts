@@ -8,16 +8,14 @@
  * So this computes the lengths of those deltas, and never builds them.
  */
 import {
-  MemberWalk,
   type Turns,
-  bsonTypeOf,
   compareBytes,
   compareStrings,
-  decodeExactAt,
   isEncodedArray,
   isEncodedObject,
   utf8Length,
 } from "@kvs/codec";
+import { EMPTY_BYTES, MEMBER_BYTES, bsonBytes, membersOf } from "../../language/bson-bytes.ts";
 import {
   Edit,
   type Edited,
@@ -27,12 +25,8 @@ import {
 
 /** A value with more edits is taken whole, which bounds the memory of a comparison and the paths of an event. */
 export const EDITS_MAX = 20_000;
-/** In BSON: an empty object or array; a member besides its name and value; what surrounds the delta of a document. */
-const EMPTY_BYTES = 5;
-const MEMBER_BYTES = 2;
+/** In BSON: what surrounds the delta of a document. */
 const ENVELOPE_BYTES = 15;
-
-type Member = readonly [name: string, value: Uint8Array];
 
 interface Delta {
   readonly edited: Edited;
@@ -136,63 +130,4 @@ function objectDelta(members: readonly (readonly [string, Delta])[]): Delta {
     .map(([name, delta]) => [name, delta.edited] as const)
     .toSorted(([, left], [, right]) => rankOf(left) - rankOf(right));
   return { edited, bytes: bytes + sections.size * (MEMBER_BYTES + 1 + EMPTY_BYTES) };
-}
-
-/** Each call gives the name and the value of the next member or element. */
-function membersOf(bytes: Uint8Array, turns: Turns): () => Promise<Member | undefined> {
-  const walk = new MemberWalk(bytes);
-  let at = 0;
-  return async () => {
-    await turns.wait();
-    if (!(await walk.findInTurns(turns))) return undefined;
-    return [isEncodedArray(bytes) ? String(at++) : walk.name(), bytes.subarray(walk.from, walk.to)];
-  };
-}
-
-/** The length of a value in BSON, or some number above `enough` if it is longer than that. */
-async function bsonBytes(value: Uint8Array, turns: Turns, enough = Infinity): Promise<number> {
-  if (!isEncodedObject(value) && !isEncodedArray(value)) return scalarBytes(value);
-  const next = membersOf(value, turns);
-  let bytes = EMPTY_BYTES;
-  for (let member = await next(); member !== undefined && bytes <= enough; member = await next()) {
-    bytes += MEMBER_BYTES + utf8Length(member[0]);
-    bytes += await bsonBytes(member[1], turns, enough - bytes);
-  }
-  return bytes;
-}
-
-/** The bytes before the content of a long text or of binary data, by the first of them: docs/formats/document.md. */
-const HEAD_BYTES: ReadonlyMap<number, number> = new Map([
-  [0xc4, 2],
-  [0xc5, 3],
-  [0xc6, 5],
-  [0xd9, 2],
-  [0xda, 3],
-  [0xdb, 5],
-]);
-/** The other types that are neither texts nor extensions have eight bytes. */
-const FIXED_BYTES: ReadonlyMap<string, number> = new Map([
-  ["null", 0],
-  ["bool", 1],
-  ["int", 4],
-]);
-const EXTENSION_BINARY = 3;
-const EXTENSION_REGEX = 4;
-const EXTENSION_DATE = 0xff;
-
-function scalarBytes(value: Uint8Array): number {
-  const token = value[0]!;
-  const head = token >= 0xa0 && token <= 0xbf ? 1 : HEAD_BYTES.get(token);
-  if (head !== undefined) return 5 + value.length - head;
-  if (token === 0xc7) return extensionBytes(value.subarray(2));
-  if (token === 0xc9) return extensionBytes(value.subarray(5));
-  return FIXED_BYTES.get(bsonTypeOf(decodeExactAt(value, 0))) ?? 8;
-}
-
-/** @param typed The type, and the payload. */
-function extensionBytes(typed: Uint8Array): number {
-  const [type, payload] = [typed[0], typed.length - 1];
-  if (type === EXTENSION_DATE) return 8;
-  if (type === EXTENSION_BINARY) return payload + 4;
-  return type === EXTENSION_REGEX ? payload + 1 : payload;
 }

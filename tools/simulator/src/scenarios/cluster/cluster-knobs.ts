@@ -45,6 +45,8 @@ export interface ClusterKnobs {
   readonly hasIndexes: boolean;
   /** The same for a collection with a search index and a vector index. Only the scenario `search` sets it. */
   readonly hasSearch?: boolean;
+  /** The same for capped collections. Only the scenario `capped` sets it. */
+  readonly hasCapped?: boolean;
   /** Whether clients also make many writes of one key at once. */
   readonly hasHotKeys: boolean;
   /** What a leader may have proposed and not committed. With little, it refuses some writes and takes the next. */

@@ -14,6 +14,7 @@ import { type SeedOptions, type SeedResult } from "../../scenario.ts";
 import { RaftJudge } from "../raft/raft-judge.ts";
 import { DiskSpace } from "../disk-space.ts";
 import { createIndexedWorkloads } from "../documents/workloads/indexed-workloads.ts";
+import { TailedLogs } from "../capped/tailed-logs.ts";
 import { SearchedArticles } from "../search/searched-articles.ts";
 import { connect } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
@@ -72,7 +73,7 @@ export class ClusterRun {
       void this.#trace.push(JSON.stringify(event));
     this.#random = createRandom(seed).split("cluster");
     const knobs = { ...drawClusterKnobs(this.#random.split("knobs")), ...overrides };
-    const { diskBytes, requestBytes, hasIndexes, hasSearch } = knobs;
+    const { diskBytes, requestBytes, hasIndexes, hasSearch, hasCapped } = knobs;
     this.#workloads = [...workloadsOf(knobs), ...(extension?.workloads ?? [])];
     this.simulation = new Simulation({
       seed,
@@ -86,7 +87,7 @@ export class ClusterRun {
     });
     const { simulation } = this;
     this.judge = new RaftJudge((state) => simulation.hooks.probe(state));
-    const readsDisk = requestBytes !== undefined || hasIndexes || hasSearch === true; // these leave no room in the cache
+    const readsDisk = [requestBytes !== undefined, hasIndexes, hasSearch, hasCapped].includes(true); // these leave no room in the cache
     this.notes = new ClusterNotes(simulation, ({ code }) => readsDisk && code === "DISK_IO");
     this.driver = new RunDriver(simulation, this.notes, [this.judge]);
     this.#history = new ClusterHistory(() => simulation.nowMicros);
@@ -288,12 +289,14 @@ export class ClusterRun {
 function workloadsOf({
   hasIndexes,
   hasSearch,
+  hasCapped,
   requestBytes,
   hasHotKeys,
 }: ClusterKnobs): Workload[] {
   const indexed = [
     ...(hasIndexes ? createIndexedWorkloads() : []),
     ...(hasSearch === true ? [new SearchedArticles()] : []),
+    ...(hasCapped === true ? [new TailedLogs()] : []),
   ];
   return [
     // Their prepared transactions are decided before the last of the others looks for any.

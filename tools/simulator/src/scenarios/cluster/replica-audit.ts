@@ -16,7 +16,8 @@ export async function auditReplicas(fleet: ClusterFleet, clock: Clock): Promise<
   const { notes, knobs } = fleet.deps;
   for (const node of fleet.nodes.values()) {
     for (const { message } of await node.store.check()) notes.broke("stores are sound", message);
-    if (knobs.hasIndexes || knobs.hasSearch === true) await auditIndexes(node.store, notes);
+    if (knobs.hasIndexes || (knobs.hasSearch ?? knobs.hasCapped) === true)
+      await auditIndexes(node.store, notes);
   }
   for (;;) {
     const before = placesOf(fleet);

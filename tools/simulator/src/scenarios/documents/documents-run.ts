@@ -62,10 +62,19 @@ export class DocumentsRun {
   #isHealed = false;
   #isDone = false;
 
-  /** @param hasSearch Whether the indexes are a search index and a vector index. */
-  constructor(seed: number, options: SeedOptions, hasSearch = false) {
+  /**
+   * @param hasSearch Whether the indexes are a search index and a vector index.
+   * @param workloads In place of the usual ones.
+   */
+  constructor(
+    seed: number,
+    options: SeedOptions,
+    hasSearch = false,
+    workloads?: readonly Workload[],
+  ) {
     this.#hasSearch = hasSearch;
-    this.#workloads = hasSearch ? [new SearchedArticles()] : createIndexedWorkloads();
+    this.#workloads =
+      workloads ?? (hasSearch ? [new SearchedArticles()] : createIndexedWorkloads());
     this.#options = options;
     this.#random = createRandom(seed).split("documents");
     this.#knobs = drawKnobs(this.#random.split("knobs"));
@@ -80,7 +89,7 @@ export class DocumentsRun {
     this.#history = new ClusterHistory(() => simulation.nowMicros);
     const hasBeenFull = (): boolean =>
       Object.keys(simulation.result().faults).some((kind) => kind.includes("full"));
-    if (!hasSearch && seed >= FIRST_WATCHED_SEED && seed % 3 === 0)
+    if (!hasSearch && workloads === undefined && seed >= FIRST_WATCHED_SEED && seed % 3 === 0)
       this.#replica = new FeedReplica(this.#notes, hasBeenFull);
     this.#host = simulation.addHost("n1", {
       onDiskCall: ({ operation }) => {

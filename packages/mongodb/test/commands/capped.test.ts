@@ -1,0 +1,107 @@
+import { type Document } from "mongodb";
+import { afterAll, expect, test } from "vitest";
+import { startGateway } from "../world.ts";
+
+const world = await startGateway({
+  isReplicated: true,
+  gateway: { setName: "kvs", insertionOrder: true },
+});
+const client = await world.connect();
+const db = client.db("app");
+afterAll(() => world.close());
+
+const IDS = ["m", "z", "a"];
+const named = (name: string) => db.collection<{ _id: string | number; n?: number }>(name);
+const idsOf = async (name: string, options = {}): Promise<unknown[]> =>
+  (await named(name).find({}, options).toArray()).map(({ _id }) => _id);
+const optionsOf = async (name: string): Promise<Document | undefined> =>
+  (await db.listCollections({ name }, { nameOnly: false }).next())?.options;
+
+test.each<[string, (name: string) => Promise<unknown>]>([
+  ["create", (name) => db.createCollection(name)],
+  ["an insert", async () => undefined],
+  ["an index", (name) => named(name).createIndex({ n: 1 })],
+  [
+    "an upsert",
+    (name) => named(name).updateOne({ _id: "m" }, { $set: { n: 1 } }, { upsert: true }),
+  ],
+  [
+    "a pipeline",
+    (name) => db.aggregate([{ $documents: [{ _id: "m" }] }, { $out: name }]).toArray(),
+  ],
+  [
+    "a transaction",
+    (name) =>
+      client.withSession(async (session) => {
+        session.startTransaction();
+        await named(name).findOne({}, { session });
+        await named(name).insertOne({ _id: "m" }, { session });
+        await client.db("other").collection("new").insertOne({}, { session });
+        await client.db("other").collection("new").insertOne({}, { session });
+        await session.commitTransaction();
+      }),
+  ],
+])(
+  "a collection that %s creates has insertion order, and lists no option",
+  async (name, create) => {
+    await create(name);
+    await named(name).deleteMany({});
+
+    for (const _id of IDS) await named(name).insertOne({ _id });
+
+    expect(await idsOf(name)).toEqual(IDS);
+    expect(await idsOf(name, { sort: { $natural: -1 } })).toEqual(IDS.toReversed());
+    expect(await optionsOf(name)).toEqual({});
+    await db.createCollection(name);
+  },
+);
+
+test("a transaction creates a collection in its second database", async () => {
+  await named("first").insertOne({ _id: 1 });
+  const second = client.db("second").collection<{ _id: string }>("new");
+
+  await client.withSession(async (session) => {
+    session.startTransaction();
+    await named("first").insertOne({ _id: 2 }, { session });
+    await second.insertMany(
+      IDS.map((_id) => ({ _id })),
+      { session },
+    );
+    await session.commitTransaction();
+  });
+
+  expect(await second.find().toArray()).toEqual(IDS.map((_id) => ({ _id })));
+});
+
+test("a capped collection tells its limits, and collMod changes them", async () => {
+  await db.createCollection("log", { capped: true, size: 1000.7, max: 0 });
+  expect(await optionsOf("log")).toEqual({ capped: true, size: 1000, max: 2 ** 31 - 1 });
+
+  await db.command({ collMod: "log", cappedSize: 500, cappedMax: 2 });
+  await named("log").insertMany(IDS.map((_id) => ({ _id })));
+
+  const stats = await db.command({ collStats: "log" });
+  expect(stats).toMatchObject({ capped: true, max: 2, maxSize: 500, count: 2, nindexes: 1 });
+  expect(await idsOf("log")).toEqual(["z", "a"]);
+  expect(await db.command({ validate: "log" })).toMatchObject({ valid: true });
+});
+
+test("a tailable cursor waits for later documents, and fails when it is overtaken", async () => {
+  await db.createCollection("queue", { capped: true, size: 1000, max: 2 });
+  const queue = named("queue");
+  await queue.insertMany([{ _id: 2 }, { _id: 1 }]);
+  const waiting = queue.find({}, { tailable: true, awaitData: true, maxAwaitTimeMS: 600_000 });
+  const polling = queue.find({}, { tailable: true, skip: 1 });
+  expect([await waiting.next(), await waiting.next()]).toEqual([{ _id: 2 }, { _id: 1 }]);
+  expect([await polling.tryNext(), await polling.tryNext()]).toEqual([{ _id: 1 }, null]);
+
+  const next = waiting.next();
+  await queue.insertOne({ _id: 0 });
+  expect(await next).toEqual({ _id: 0 });
+  await queue.insertMany([{ _id: 3 }, { _id: 4 }]);
+
+  await expect(polling.tryNext()).rejects.toMatchObject({ codeName: "CappedPositionLost" });
+  await queue.drop();
+  await expect(waiting.next()).rejects.toMatchObject({ codeName: "QueryPlanKilled" });
+  expect(await queue.find({}, { tailable: true }).toArray()).toEqual([]);
+});

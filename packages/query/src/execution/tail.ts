@@ -1,0 +1,170 @@
+/**
+ * One step of a tailable cursor. The caller keeps the position, so any node can answer the next step.
+ *
+ * The inserts of a capped collection commit in the order of their numbers (ordered-writes.ts). So a snapshot that has a
+ * number has all lower ones, and whoever goes on behind it misses nothing, unless a document was evicted first.
+ */
+import { encodeDocument } from "@kvs/codec";
+import { CancelSource, quote } from "@kvs/env";
+import {
+  type Batch,
+  type Batches,
+  CURSOR_BATCH_BYTES,
+  CURSOR_BATCH_DEFAULT,
+  Encoded,
+  type FoundDocument,
+  type RequestOf,
+  TAIL_WAIT_MS,
+  decodeQueryInTurns,
+  protocolError,
+} from "@kvs/protocol";
+import { rowKeyOfEntry } from "../indexes/index-rows.ts";
+import { cappedStateKey, decodeCappedState } from "../indexes/natural/capped-state.ts";
+import { type OrderIndex, entriesAfter, numberOfEntry } from "../indexes/natural/order-index.ts";
+import type { StoredDocument } from "../language/sort/sorted-runs.ts";
+import type { CollectionView, DocumentSource } from "../plans/collection-view.ts";
+import { type QueryPlan, planOf } from "../plans/query-plan.ts";
+import { QueryExecution } from "./query-execution.ts";
+
+/** The documents of a step, and the position behind them. */
+interface Found {
+  readonly documents: readonly StoredDocument[];
+  readonly id: number;
+  readonly after: number;
+  /** Of the snapshot that was read. */
+  readonly timestamp: number;
+}
+
+type Project = (
+  execution: QueryExecution,
+  documents: readonly StoredDocument[],
+) => Batches<FoundDocument>;
+
+/** The answer to the request `tail`: the next position, and then the documents. */
+export class TailStep implements Batches<FoundDocument> {
+  readonly #request: RequestOf<"tail">;
+  readonly #source: DocumentSource;
+  readonly #project: Project;
+  readonly #closing = new CancelSource();
+  #execution: QueryExecution | undefined;
+  #results: Batches<FoundDocument> | undefined;
+
+  constructor(request: RequestOf<"tail">, source: DocumentSource, project: Project) {
+    this.#request = request;
+    this.#source = source;
+    this.#project = project;
+  }
+
+  async next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
+    if (this.#results !== undefined) return this.#results.next(itemsMax, bytesMax);
+    if (itemsMax === 0) return { items: [], isEnd: false };
+    const execution = new QueryExecution(await this.#plan(), this.#source, false);
+    this.#execution = execution;
+    const { documents, id, after } = await this.#await(execution);
+    this.#results = this.#project(execution, documents);
+    const batch = await this.#results.next(itemsMax - 1, bytesMax);
+    return { ...batch, items: [{ data: encodeDocument({ id, after }) }, ...batch.items] };
+  }
+
+  async close(): Promise<void> {
+    this.#closing.cancel();
+    this.#execution?.cancel();
+    await this.#results?.close();
+  }
+
+  async #plan(): Promise<QueryPlan> {
+    const [{ query }, source] = [this.#request, this.#source];
+    if (source.untilCommit === undefined)
+      throw badTail("does not run within a transaction; open it outside", 72);
+    const plan = planOf(
+      query instanceof Encoded ? await decodeQueryInTurns(query.bytes, source.turns) : query,
+    );
+    checkPlan(plan);
+    const own = plan.under && (await source.collation?.());
+    return own === undefined ? plan : plan.under!(own);
+  }
+
+  /** Looks again after each commit, until it finds a document or its time is over. */
+  async #await(execution: QueryExecution): Promise<Found> {
+    const { clock } = this.#source;
+    const { signal } = this.#closing;
+    const endMs = clock.monotonicMs() + Math.min(this.#request.waitMs, TAIL_WAIT_MS);
+    for (let found = await this.#look(execution, this.#request); ;) {
+      const leftMs = Math.ceil(endMs - clock.monotonicMs());
+      if (found.documents.length > 0 || leftMs <= 0 || signal.aborted) return found;
+      await this.#source.untilCommit!(found.timestamp, leftMs, signal);
+      found = await this.#look(execution, found);
+    }
+  }
+
+  async #look(execution: QueryExecution, from: Pick<Found, "id" | "after">): Promise<Found> {
+    const { collection } = this.#source;
+    const isFirst = from.id === 0;
+    await execution.wait();
+    const view = await this.#source.open();
+    try {
+      if (view === undefined || (!isFirst && view.space !== from.id))
+        throw notFound(collection, isFirst);
+      const { order } = await view.catalog();
+      if (order?.cap === undefined)
+        throw badTail(`needs a capped collection, and ${quote(collection)} is not capped`);
+      const { evicted } = decodeCappedState(await view.rows.read(cappedStateKey(order)));
+      if (!isFirst && evicted > from.after) throw overtaken(collection);
+      const found = await matchesAfter(view, order, isFirst ? evicted : from.after, execution);
+      return { ...found, id: view.space, timestamp: view.rows.timestamp! };
+    } finally {
+      view?.close();
+    }
+  }
+}
+
+/** A batch of the documents that match, and the number of the last document that was tested. */
+async function matchesAfter(
+  view: CollectionView,
+  order: OrderIndex,
+  from: number,
+  execution: QueryExecution,
+): Promise<Pick<Found, "documents" | "after">> {
+  const documents: StoredDocument[] = [];
+  let [after, bytes] = [from, 0];
+  for await (const entries of view.rows.walk(entriesAfter(order, from))) {
+    for (const entry of entries) {
+      const { id, data } = (await view.documentAt(rowKeyOfEntry(view.space, entry)))!;
+      const document = { id, data: data.slice() }; // it outlives the snapshot
+      after = numberOfEntry(entry);
+      if (!(await execution.matches(document))) continue;
+      bytes += data.length;
+      // One place of the batch is for the position.
+      if (documents.push(document) === CURSOR_BATCH_DEFAULT - 1 || bytes >= CURSOR_BATCH_BYTES)
+        return { documents, after };
+    }
+    await execution.wait();
+  }
+  return { documents, after };
+}
+
+function checkPlan({ sort, hint, skip, limit, indexSearch }: QueryPlan): void {
+  if (sort.length > 0 || (hint?.type === "natural" && hint.direction < 0))
+    throw badTail("gives documents in the order of their insertion; leave the sort out");
+  if (skip > 0 || limit < Infinity) throw badTail("takes no skip or limit; leave the loop instead");
+  if (indexSearch !== undefined) throw badTail(`cannot use ${indexSearch.operator}`);
+}
+
+function badTail(problem: string, mongoCode = 2): Error {
+  return protocolError("BAD_OPTION", `a tailable cursor ${problem}`, { details: { mongoCode } });
+}
+
+function notFound(collection: string, isFirst: boolean): Error {
+  const message = isFirst
+    ? `there is no collection ${quote(collection)} to tail; create it with capped: true`
+    : `the collection ${quote(collection)} was dropped, renamed or replaced while it was tailed; begin again`;
+  const details = { mongoCode: isFirst ? 26 : 175 };
+  return protocolError("COLLECTION_NOT_FOUND", message, { details });
+}
+
+function overtaken(collection: string): Error {
+  const message =
+    `the capped collection ${quote(collection)} has evicted documents that the cursor had not reached; ` +
+    "begin again, and read faster or raise the collection's size and max";
+  return protocolError("HISTORY_LOST", message, { details: { mongoCode: 136 } });
+}

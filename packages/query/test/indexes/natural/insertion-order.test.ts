@@ -1,0 +1,105 @@
+import { ByteWriter, ObjectId } from "@kvs/codec";
+import { encodeBatch } from "@kvs/txn";
+import { expect, test } from "vitest";
+import { checkIndexes } from "../../../src/engine/check-indexes.ts";
+import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
+import { collect, newStorage } from "../../fixture.ts";
+import { type Opened, type Things, withThings } from "../fixture.ts";
+
+const IDS = ["m", 7, new ObjectId("0".repeat(24)), "z".repeat(400), -1, "a"];
+const ALL = [0, 1, 2, 3, 4, 5];
+
+async function fill({ database, things }: Opened): Promise<void> {
+  await database.createCollection("things", { insertionOrder: true });
+  await things.insertMany(IDS.slice(0, 3).map((_id, n) => ({ _id, n })));
+  for (const n of [3, 4, 5]) await things.insert({ _id: IDS[n], n });
+}
+
+async function orderOf(things: Things, query = {}): Promise<unknown[]> {
+  return (await things.find(query).toArray()).map(({ n }) => n);
+}
+
+test("queries without a sort give documents as they were inserted", () =>
+  withThings(newStorage(), async (opened) => {
+    const { things } = opened;
+    await fill(opened);
+
+    expect(await orderOf(things)).toEqual(ALL);
+    expect(await orderOf(things, { filter: { n: { $ne: 1 } }, skip: 1, limit: 2 })).toEqual([2, 3]);
+    expect(await orderOf(things, { skip: 4 })).toEqual([4, 5]);
+    expect(await orderOf(things, { sort: { $natural: -1 } })).toEqual(ALL.toReversed());
+    expect(await orderOf(things, { hint: { $natural: -1 }, limit: 1 })).toEqual([5]);
+    expect(await orderOf(things, { sort: { _id: 1 } })).toEqual([4, 1, 5, 0, 3, 2]);
+    const group = { $group: { _id: null, all: { $push: "$n" } } };
+    expect(await things.aggregate([group]).toArray()).toEqual([{ _id: null, all: ALL }]);
+    expect(await things.count({ n: { $gt: 3 } })).toBe(2);
+    expect((await things.find().explain()).plan).toMatchObject({ type: "scan", reads: [] });
+    expect(await things.indexes()).toMatchObject([{ name: "_id_", key: { _id: 1 } }]);
+  }));
+
+test("updates and replacements keep their place, and a write of one document takes the oldest", () =>
+  withThings(newStorage(), async (opened) => {
+    const { things, store } = opened;
+    await fill(opened);
+
+    await things.updateOne({}, { $set: { isFirst: true } });
+    await things.update(7, { n: 1, text: "x".repeat(100_000) });
+    await things.updateMany({}, { $set: { seen: true } });
+    await things.deleteOne({ n: { $gt: 1 } });
+    await things.updateOne({ _id: IDS[2] }, { $set: { n: 2 } }, { upsert: true });
+
+    expect(await orderOf(things, { filter: { isFirst: true } })).toEqual([0]);
+    expect(await orderOf(things)).toEqual([0, 1, 3, 4, 5, 2]);
+    expect(await checkIndexes(store)).toEqual([]);
+  }));
+
+test("transactions see their own inserts last, and those that only insert do not conflict", () =>
+  withThings(newStorage(), async (opened) => {
+    const { database, things, store } = opened;
+    await fill(opened);
+    const [first, second] = [await database.begin(), await database.begin()];
+
+    await first.collection("things").insert({ _id: "c", n: 6 });
+    await second.collection("things").insert({ _id: "b", n: 7 });
+    await second.commit();
+    await first.commit();
+    await database.transaction(async (transaction) => {
+      const own: Things = transaction.collection("things");
+      await own.delete("m");
+      await own.insert({ _id: "m", n: 0 });
+      expect(await orderOf(own)).toEqual([1, 2, 3, 4, 5, 6, 7, 0]);
+    });
+
+    expect(await orderOf(things)).toEqual([1, 2, 3, 4, 5, 6, 7, 0]);
+    expect(await checkIndexes(store)).toEqual([]);
+  }));
+
+test("the order lasts through a crash, a rename and $out", async () => {
+  const storage = newStorage();
+  await withThings(storage, fill);
+
+  await withThings(storage, async ({ database, things, store }) => {
+    await things.insert({ _id: -2, n: 6 });
+    await database.renameCollection("things", "others");
+    const others: Things = database.collection("others");
+    expect(await orderOf(others)).toEqual([...ALL, 6]);
+
+    await others.aggregate([{ $sort: { n: -1 } }, { $out: "others" }]).toArray();
+    await others.insert({ _id: -3, n: 7 });
+    expect(await orderOf(others)).toEqual([6, ...ALL.toReversed(), 7]);
+    expect(await checkIndexes(store)).toEqual([]);
+  });
+});
+
+test("checkIndexes finds a document that the order lacks", () =>
+  withThings(newStorage(), async (opened) => {
+    const { store } = opened;
+    await fill(opened);
+    const [entry] = await collect(store.scan(rowRange(FIRST_SPACE, undefined, undefined)));
+
+    const batch = new ByteWriter();
+    encodeBatch(batch, [{ type: "delete", key: entry!.key }]);
+    await store.propose(batch.view());
+
+    expect(await checkIndexes(store)).toEqual(['the order of insertion lacks the document "m"']);
+  }));
