@@ -1,6 +1,7 @@
 import {
   COLLECTIONS,
   COLLECTION_UUIDS,
+  GEO_INDEXES,
   type DocumentObject,
   type DocumentValue,
   type Feature,
@@ -34,7 +35,7 @@ import { ID_INDEX } from "../indexes/index-definition.ts";
 import { ORDER_DEFINITION } from "../indexes/natural/order-index.ts";
 import { checkCapChange, hasOrder, storedOrderOptions } from "../indexes/natural/order-options.ts";
 import { withChangedIndex } from "./index-service.ts";
-import { checkValidator } from "../indexes/collection-schema.ts";
+import { checkValidator, validatesPlaces } from "../indexes/collection-schema.ts";
 import { mutationsFor } from "../execution/mutations-for.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { rowRange } from "../rows/rows.ts";
@@ -129,6 +130,7 @@ export class CollectionService {
         Object.assign(wanted, { insertionOrder: own?.insertionOrder });
       return compareValues(comparable(own), comparable(wanted)) === 0 ? "same" : "different";
     };
+    if (validatesPlaces(options)) await this.#rows.enable(GEO_INDEXES);
     if (hasOptions) {
       const there = await this.#describe(collection);
       if (there !== undefined) return compare(there.options as CreateCollectionOptions);
@@ -172,7 +174,7 @@ export class CollectionService {
     const changes = decodeOptions(given, CATALOG_OPTIONS.change);
     checkValidator(changes);
     changed(await this.#spaces.catalogs.entryIn(this.#rows, id), changes); // rule 5
-    await this.#rows.enable(COLLECTIONS);
+    await this.#rows.enable(validatesPlaces(changes) ? GEO_INDEXES : COLLECTIONS);
     const decide = ([found]: readonly Found[]): Outcome[] => {
       if (!found!.exists) throw this.#notFound(collection);
       const entry = changed(found!.entry, changes);

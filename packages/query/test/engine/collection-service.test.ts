@@ -1,3 +1,4 @@
+import { GEO_INDEXES } from "@kvs/codec";
 import { createRandom, sleep } from "@kvs/env";
 import { type Database } from "@kvs/protocol";
 import { type Store } from "@kvs/txn";
@@ -189,6 +190,23 @@ test("where format 2 cannot be turned on, what needs it is refused and a large d
     expect(await database.collection("a").drop()).toBe(true);
     expect([await contentOf(database), await rowsIn(store, FIRST_SPACE, 1000)]).toEqual(["", 0]);
   }));
+
+test.each(["createCollection", "changeCollection"] as const)(
+  "%s raises the format for a validator with a geospatial operator",
+  (method) =>
+    withThings(newStorage(), async ({ database, store }) => {
+      const validator = { $or: [{ at: { $not: { $geoWithin: { $center: [[0, 0], 1] } } } }] };
+      await database.createCollection("changeCollection", { validator: { n: 1 } });
+      expect(store.format).toBeLessThan(GEO_INDEXES.format);
+
+      await database[method](method, { validator });
+
+      expect(store.format).toBe(GEO_INDEXES.format);
+      await expect(database.collection(method).insert({ at: [0, 0] })).rejects.toThrow(
+        "SCHEMA_VIOLATION",
+      );
+    }),
+);
 
 test("a request that is refused leaves the format as it is", () =>
   withThings(newStorage(), async ({ database, store }) => {

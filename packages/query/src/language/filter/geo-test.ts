@@ -1,6 +1,6 @@
 import { type Region, type Relation, readRegion, readShape, relates } from "@kvs/geo";
 import { type ValueQuestion } from "../document-path.ts";
-import { type GeoTest } from "./filter-node.ts";
+import { type FilterNode, type GeoTest, type ValueTest } from "./filter-node.ts";
 import { type QueryReader, badOperand } from "./query-reader.ts";
 
 /** The operators that relate a stored shape to a region. `$within` is the old name of `$geoWithin`. */
@@ -12,6 +12,12 @@ export const GEO_RELATIONS: ReadonlyMap<string, Relation> = new Map([
 
 export function operatorOfGeo({ relation }: GeoTest): string {
   return relation === "within" ? "$geoWithin" : "$geoIntersects";
+}
+
+export function hasGeoTest(part: FilterNode | ValueTest): boolean {
+  if ("filters" in part) return part.filters.some(hasGeoTest);
+  if ("filter" in part) return hasGeoTest(part.filter);
+  return "test" in part ? hasGeoTest(part.test) : part.type === "geo";
 }
 
 /** @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_TOO_LARGE`, `GEO_TOO_COMPLEX`. */
