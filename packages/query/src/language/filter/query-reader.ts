@@ -5,10 +5,11 @@ import {
   RegularExpression,
   documentOf,
 } from "@kvs/codec";
-import { POSITIONS_MAX, Steps } from "@kvs/geo";
+import { Steps } from "@kvs/geo";
 import {
   type GivenMember,
   QUERY_BYTES_MAX,
+  QUERY_VALUES_MAX,
   givenMembers,
   givenScalar,
   noDocumentValue,
@@ -24,9 +25,6 @@ import { copyDate, isDate } from "./value-kind.ts";
 
 /** Each `$expr` and `$jsonSchema` may take milliseconds to compile, and as long for each document. */
 const WHOLE_TESTS_MAX = 100;
-
-/** The values of all shapes in a filter. A position is an array and two numbers, and may have an altitude. */
-const SHAPE_VALUES_MAX = 4 * POSITIONS_MAX;
 
 /** Is given one of `INDEX_OPERATORS` with its operand, and where it stands. */
 export type IndexOperatorSink = (operator: string, operand: DocumentValue, at: string) => void;
@@ -119,8 +117,8 @@ export class QueryReader {
   /** @throws {KvsError} `QUERY_TOO_LARGE`. */
   countValue(): void {
     if (this.#isInShape) {
-      if (++this.#shapeValues > SHAPE_VALUES_MAX)
-        throw tooLarge("values in shapes", SHAPE_VALUES_MAX);
+      if (++this.#shapeValues > QUERY_VALUES_MAX)
+        throw tooLarge("values in shapes", QUERY_VALUES_MAX);
     } else if (++this.#values > FILTER_VALUES_MAX) throw tooLarge("values", FILTER_VALUES_MAX);
   }
 

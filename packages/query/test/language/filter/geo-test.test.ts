@@ -83,12 +83,12 @@ test("a shape may have more values than other operands, but the shapes of a filt
   ]);
   const filter = { at: { $geoWithin: { $polygon } } };
   const padded = {
-    at: { $geoWithin: { $box: [[0, 0], [1, 1], Array.from({ length: 600_000 }).fill(0)] } },
+    at: { $geoWithin: { $box: [[0, 0], [1, 1], Array.from({ length: 130_000 }).fill(0)] } },
   };
 
   expect(matching(parseFilter(filter))).toBe("point pair object list");
   expect(() => parseFilter({ ...filter, other: $polygon })).toThrow("100000 values allowed");
-  expect(() => parseFilter({ $or: [padded, padded] })).toThrow("1000000 values in shapes");
+  expect(() => parseFilter({ $or: [padded, padded] })).toThrow("250000 values in shapes");
 });
 
 test("updates, pipelines and change streams take the operators", async () => {
