@@ -57,7 +57,9 @@ type Item =
   | { readonly type: "measured"; readonly entry: Entry; readonly nearest: NearestLocation };
 
 /** A cell with so many entries is split. A read costs about as much as ten entries do. */
-const CELL_ENTRIES = 32;
+const CELL_ENTRIES = 16;
+/** Cells that are split without a read. Without a bound, a `2d` index would split all cells along the edge that is a pole. */
+const UNREAD_SPLITS_MAX = 96;
 /** Entries of one read of a range that cannot be split. */
 const RANGE_ENTRIES = 128;
 /** A step ends with so many documents, bytes, or items that it has taken or entries that it has read. */
@@ -90,6 +92,7 @@ export class NearReader extends ManyFields implements DocumentReader {
   readonly #hasWholeKeys: boolean;
   /** Cells at the center are full up to this level, so they are split without a read. */
   #fullLevel = -1;
+  #unreadSplitCount = 0;
   #givenCount = 0;
   #stepBytes = 0;
   #work = 0;
@@ -181,7 +184,7 @@ export class NearReader extends ManyFields implements DocumentReader {
     const cells = this.#cells;
     if (cells.isLeaf(cell))
       return this.#readRange(rowsOfCells(prefix, cells.rangeOf(cell)), distance);
-    if (distance === 0 && cell.level <= this.#fullLevel) {
+    if (this.#isProbablyFull(cell) && this.#unreadSplitCount++ < UNREAD_SPLITS_MAX) {
       this.#split(prefix, cell, 0);
       return undefined;
     }
@@ -189,6 +192,12 @@ export class NearReader extends ManyFields implements DocumentReader {
       if (entries.length < CELL_ENTRIES) this.#addEntries(entries, distance);
       else this.#split(prefix, cell, distance);
     });
+  }
+
+  /** Whether a cell is as large as the smallest full cell at the center, and close to that one. */
+  #isProbablyFull({ level, nearest, furthest }: NearCell): boolean {
+    const levels = this.#fullLevel - level;
+    return levels >= 0 && nearest * 2 ** (levels + 2) <= furthest - nearest;
   }
 
   #split(prefix: Uint8Array, cell: NearCell, distance: number): void {

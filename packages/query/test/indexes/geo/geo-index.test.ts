@@ -106,6 +106,14 @@ test("a search finds all of many documents in one spot, and those behind a key t
     expect(await codeOf(idsOf(things, { at: near(0, 0) }))).toBe(291);
   }));
 
+test("a 2d index finds many points at a pole, which is a whole edge of its square", () =>
+  withThings(newStorage(), async ({ things }) => {
+    await things.createIndex({ at: "2d" });
+    await things.insertMany(Array.from({ length: 40 }, () => ({ at: [0, 90] })));
+
+    expect(await things.count({ at: { $nearSphere: [0, 90] } })).toBe(40);
+  }));
+
 test("$near orders reads and writes, and is refused where MongoDB refuses it", () =>
   withThings(newStorage(), async ({ things }) => {
     const at = near(0, 0);
