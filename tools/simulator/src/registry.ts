@@ -4,6 +4,7 @@ import { clusterScenario } from "./scenarios/cluster.ts";
 import { documentsScenario } from "./scenarios/documents.ts";
 import { envScenario } from "./scenarios/env.ts";
 import { failoverScenario } from "./scenarios/failover.ts";
+import { geoScenario } from "./scenarios/geo.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
@@ -24,6 +25,7 @@ export const scenarios: readonly Scenario[] = [
   clusterScenario,
   searchScenario,
   cappedScenario,
+  geoScenario,
   backupScenario,
   regionsScenario,
   standbyScenario,

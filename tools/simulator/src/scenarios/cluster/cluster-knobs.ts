@@ -47,6 +47,8 @@ export interface ClusterKnobs {
   readonly hasSearch?: boolean;
   /** The same for capped collections. Only the scenario `capped` sets it. */
   readonly hasCapped?: boolean;
+  /** Whether clients also write to a collection with geospatial indexes. Only the scenario `geo` sets it, with `hasIndexes`. */
+  readonly hasPlaces?: boolean;
   /** Whether clients also make many writes of one key at once. */
   readonly hasHotKeys: boolean;
   /** What a leader may have proposed and not committed. With little, it refuses some writes and takes the next. */

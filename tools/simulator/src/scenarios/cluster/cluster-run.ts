@@ -15,6 +15,7 @@ import { RaftJudge } from "../raft/raft-judge.ts";
 import { DiskSpace } from "../disk-space.ts";
 import { createIndexedWorkloads } from "../documents/workloads/indexed-workloads.ts";
 import { TailedLogs } from "../capped/tailed-logs.ts";
+import { createPlaceWorkloads } from "../documents/workloads/moving-places.ts";
 import { SearchedArticles } from "../search/searched-articles.ts";
 import { connect } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
@@ -290,6 +291,7 @@ function workloadsOf({
   hasIndexes,
   hasSearch,
   hasCapped,
+  hasPlaces,
   requestBytes,
   hasHotKeys,
 }: ClusterKnobs): Workload[] {
@@ -297,6 +299,7 @@ function workloadsOf({
     ...(hasIndexes ? createIndexedWorkloads() : []),
     ...(hasSearch === true ? [new SearchedArticles()] : []),
     ...(hasCapped === true ? [new TailedLogs()] : []),
+    ...(hasPlaces === true ? createPlaceWorkloads() : []),
   ];
   return [
     // Their prepared transactions are decided before the last of the others looks for any.

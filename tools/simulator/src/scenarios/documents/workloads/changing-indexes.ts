@@ -14,7 +14,9 @@ const LOOK_MS = 100;
 /** How long a build takes before its caller looks for what holds it up. */
 const PATIENCE_MS = 2000;
 
-interface Shape {
+export interface Shape {
+  /** Of the index. Default: its place in `SHAPES`. */
+  readonly name?: string;
   readonly collection: string;
   readonly fields: IndexFields;
   readonly options?: IndexOptions;
@@ -58,10 +60,15 @@ const SHAPES: readonly Shape[] = [
 /** Creates and drops indexes while the others write, and compares what each finds with what a scan finds. */
 export class ChangingIndexes implements Workload {
   readonly weight = 10;
+  readonly #shapes: readonly Shape[];
+
+  constructor(shapes: readonly Shape[] = SHAPES) {
+    this.#shapes = shapes;
+  }
 
   async step(client: ClusterClient): Promise<void> {
     const { database, random, notes } = client;
-    const shape = pick(random, SHAPES);
+    const shape = pick(random, this.#shapes);
     const collection = collectionOf(database, shape.collection);
     const choice = random.nextFloat();
     // Mostly it is built again at once: builds then meet collections of every size.
@@ -86,7 +93,7 @@ export class ChangingIndexes implements Workload {
     const { clock } = client.environment;
     const endMs = clock.monotonicMs() + BUILD_MS;
     const problems: string[] = [];
-    for (const shape of SHAPES) {
+    for (const shape of this.#shapes) {
       const collection = collectionOf(database, shape.collection);
       while ((await collection.indexes()).some(({ state }) => state !== "ready")) {
         if (clock.monotonicMs() > endMs) return [`a build on ${shape.collection} does not end`];
@@ -110,7 +117,7 @@ async function build(client: ClusterClient, shape: Shape): Promise<void> {
 }
 
 function nameOf(shape: Shape): string {
-  return `shape-${SHAPES.indexOf(shape)}`;
+  return shape.name ?? `shape-${SHAPES.indexOf(shape)}`;
 }
 
 /** As of one moment, if the index is ready then. */
