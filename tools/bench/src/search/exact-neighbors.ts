@@ -29,16 +29,15 @@ export function exactNeighbors(
     const records = Buffer.concat(vectors.map((vector) => space.quantize(vector)));
     const block = memory.cache.set("block", records);
     for (const [number, query] of quantized.entries()) {
-      query.scan(block);
-      for (let index = 0; index < places.length; index++) {
-        const bound = query.lowerBound(index);
+      query.visitWithin(block, Infinity, (index, lowerBound) => {
         const id = ids[places[index]!]!;
         for (let filter = 0; filter < filters.length; filter++) {
           const top = tops[filter]![number]!;
-          if (bound < top.limit && filters[filter]!(id, number))
+          if (lowerBound < top.limit && filters[filter]!(id, number))
             top.offer(space.distance(queries[number]!, vectors[index]!), id);
         }
-      }
+        return Infinity;
+      });
     }
   }
   return tops.map((ofFilter) => ofFilter.map((top) => top.sorted().map(({ item }) => item)));
