@@ -1,7 +1,7 @@
-import { decodeKey, readUnsigned } from "@kvs/codec";
+import { compareBytes, decodeKey, readUnsigned } from "@kvs/codec";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
 import { entryOf } from "../indexes/catalog.ts";
-import { MOVED_NOW, readListed } from "../indexes/space-list.ts";
+import { COUNTER_ROW, MOVED_NOW, readListed } from "../indexes/space-list.ts";
 import { spaceEmptiedBy } from "../rows/change-log-rows.ts";
 import { type RowSource } from "../rows/row-store.ts";
 import {
@@ -40,6 +40,8 @@ interface Findings {
   readonly emptied: number[];
   /** Whether it marks the catalog of a collection as dropped. */
   hasDropped: boolean;
+  /** Whether it takes a new space. A name that is reserved for one is stored as dropped. */
+  isReserving?: boolean;
 }
 
 /**
@@ -103,7 +105,8 @@ export class DeletionNames {
     return space >= FIRST_SPACE && (!this.#isLoaded || this.#names.has(space));
   }
 
-  async #name({ listed, deleted, emptied, hasDropped }: Findings): Promise<NamedDeletion[]> {
+  async #name(findings: Findings): Promise<NamedDeletion[]> {
+    const { listed, deleted, emptied } = findings;
     await this.load();
     this.#follow(listed);
     const found: NamedDeletion[] = [];
@@ -113,7 +116,7 @@ export class DeletionNames {
       if (emptied.includes(space)) found.push({ kind: "replace", name, count: 0 });
       else found.push({ kind: count >= DELETED_MIN ? "delete" : "series", name, count });
     }
-    return [...found, ...lostCollections(listed, hasDropped)];
+    return [...found, ...lostCollections(findings)];
   }
 
   #follow(rows: readonly ListRow[]): void {
@@ -125,13 +128,13 @@ export class DeletionNames {
   }
 }
 
-function lostCollections(listed: readonly ListRow[], hasDropped: boolean): NamedDeletion[] {
+function lostCollections({ listed, hasDropped, isReserving }: Findings): NamedDeletion[] {
   // A rename, or the end of a large `$out`. Its source has lost only its name.
   const arrived = listed.find(({ hasArrived }) => hasArrived);
   if (arrived !== undefined)
     return hasDropped ? [{ kind: "replace", name: arrived.name, count: 0 }] : [];
   return listed
-    .filter(({ isGone }) => isGone)
+    .filter(({ isGone }) => isGone && isReserving !== true)
     .map(({ name }) => ({ kind: "drop", name, count: 0 }));
 }
 
@@ -140,7 +143,8 @@ function noteRow(found: Findings, row: BatchReader, space: number): void {
     return void found.deleted.set(space, (found.deleted.get(space) ?? 0) + 1);
   const key = row.bytes.subarray(row.keyFrom, row.keyTo);
   const value = row.bytes.subarray(row.valueFrom, row.valueTo);
-  if (space === SPACE_LIST) found.listed.push(...readListRow(key, value));
+  if (compareBytes(key, COUNTER_ROW) === 0) found.isReserving = true;
+  else if (space === SPACE_LIST) found.listed.push(...readListRow(key, value));
   else if (space === SPACE_CATALOG)
     found.hasDropped ||= entryOf({ value, version: MOVED_NOW }).isDropped === true;
   else {
