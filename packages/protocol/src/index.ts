@@ -491,4 +491,13 @@ export {
   readTraceNote,
   withTraceNote,
 } from "./wire/trace-note.ts";
+export {
+  LIVE_WAIT_MS,
+  type LiveAnswer,
+  type LiveDocument,
+  type LiveEdit,
+  type LivePosition,
+  type LiveRequest,
+  type LiveStep,
+} from "./requests/live-requests.ts";
 export { TAIL_WAIT_MS } from "./requests/query-requests.ts";

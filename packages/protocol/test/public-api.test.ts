@@ -44,6 +44,7 @@ test("the package exports these names", () => {
       "IDLE_TIMEOUT_MS",
       "INDEX_SYNTAX",
       "KnownOptions",
+      "LIVE_WAIT_MS",
       "NOTHING",
       "NO_REQUEST",
       "NUMBER",

@@ -63,6 +63,13 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   find: { "": [{ collection, query }] },
   count: { "": [{ collection, query }, 1] },
   explain: { "": [{ collection, query }] },
+  live: {
+    "": [
+      { collection, query, since: undefined, waitMs: 0 },
+      { steps: [{ version: 1, edits: [] }] },
+    ],
+    "that finds no difference": [{ collection, query, since: undefined, waitMs: 0 }, { steps: [] }],
+  },
   tail: { "": [{ collection, query, id: 0, after: 0, waitMs: 0 }] },
   distinct: { "": [{ collection, query, field: "a" }] },
   modify: {

@@ -30,6 +30,7 @@ import { AUDIT_ROWS, type AuditAnswers, type AuditRequest } from "./audit-reques
 import { FOLLOW_ROWS, type FollowAnswers, type FollowRequest } from "./follow-requests.ts";
 import { INDEX_ROWS, type IndexAnswers, type IndexRequest } from "./index-requests.ts";
 import { KEY_ROWS, type KeyAnswers, type KeyRequest } from "./key-requests.ts";
+import { LIVE_ROWS, type LiveAnswers, type LiveRequest } from "./live-requests.ts";
 import { MODIFY_ROWS, type ModifyAnswers, type ModifyRequest } from "./modify.ts";
 import {
   MONITORING_ROWS,
@@ -70,6 +71,7 @@ export type DataRequest =
   | SchemaRequest
   | CatalogRequest
   | ChangeRequest
+  | LiveRequest
   | TransactionRequest
   | FollowRequest
   | StoreRequest
@@ -93,6 +95,7 @@ export interface Answers
     SchemaAnswers,
     CatalogAnswers,
     ChangeAnswers,
+    LiveAnswers,
     TransactionAnswers,
     FollowAnswers,
     StoreAnswers,
@@ -113,6 +116,7 @@ type Rows = typeof KEY_ROWS &
   typeof SCHEMA_ROWS &
   typeof CATALOG_ROWS &
   typeof CHANGE_ROWS &
+  typeof LIVE_ROWS &
   typeof TRANSACTION_ROWS &
   typeof FOLLOW_ROWS &
   typeof STORE_ROWS &
@@ -134,6 +138,7 @@ const ROWS: Rows = {
   ...SCHEMA_ROWS,
   ...CATALOG_ROWS,
   ...CHANGE_ROWS,
+  ...LIVE_ROWS,
   ...TRANSACTION_ROWS,
   ...FOLLOW_ROWS,
   ...STORE_ROWS,

@@ -55,6 +55,7 @@ export type ContentRequestType =
   | "drop"
   | "watch"
   | "watchAll"
+  | "live"
   | "collections"
   | "databases"
   | "modify"
@@ -190,6 +191,14 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     throw protocolError(
       "BAD_OPTION",
       "changes are not watched within a transaction; do it outside",
+    );
+  }
+
+  /** A database has its own. */
+  async live(_request: RequestOf<"live">, _context: RequestContext): Promise<Answers["live"]> {
+    throw protocolError(
+      "BAD_OPTION",
+      "a live query does not run within a transaction; open it outside",
     );
   }
 
