@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ALL_CASES } from "../src/all-cases.ts";
 import { ServerCluster } from "../src/server-cluster.ts";
 import { ServerProcess } from "../src/server-process.ts";
-import { type Subject } from "./test-subject.ts";
+import { type Subject } from "../src/subject.ts";
 
 /** Before this case the leader of a cluster dies: the rest is for the two that are left. */
 const KILL_BEFORE = Math.floor(ALL_CASES.length / 2);
