@@ -1088,6 +1088,9 @@ importers:
       '@kvs/search':
         specifier: workspace:*
         version: link:../search
+      '@kvs/series':
+        specifier: workspace:*
+        version: link:../series
       '@kvs/txn':
         specifier: workspace:*
         version: link:../txn
@@ -1165,6 +1168,25 @@ importers:
       stemmer:
         specifier: 'catalog:'
         version: 2.0.1
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/series:
+    dependencies:
+      '@kvs/codec':
+        specifier: workspace:*
+        version: link:../codec
+      '@kvs/env':
+        specifier: workspace:*
+        version: link:../env
     devDependencies:
       '@types/node':
         specifier: 'catalog:'

@@ -57,13 +57,14 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     areas: [{ ...wiring("env", "codec", "txn"), externals: ["node:*", "croner"] }],
   }),
   geo: pure(["env", "codec"], { testImports: [] }),
+  series: pure(["env", "codec"], { testImports: [] }),
   vector: pure(["env", "codec"], { testImports: [] }),
   raft: pure(["env", "codec", "wal"], {
     areas: [{ folder: "src/core/", imports: ["env"], externals: [] }],
   }),
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], { externals: ["msgpackr/pack", "zod/mini"] }),
-  query: pure(["env", "codec", "txn", "archive", "protocol", "search", "vector", "geo"], {
+  query: pure(["env", "codec", "txn", "archive", "protocol", "search", "vector", "geo", "series"], {
     externals: ["zod", "decimal.js", "re2js", "@noble/hashes/legacy.js", "@noble/hashes/sha2.js"],
     areas: [wiring("env", "codec", "txn", "archive", "protocol")],
     folders: [["language"], ["rows"], ["indexes", "plans"], ["execution"], ["engine"]],
