@@ -206,6 +206,7 @@ export {
   type CollectionDescription,
   type CollectionOptions,
   type CreateCollectionOptions,
+  type TimeSeriesOptions,
   type Consistency,
   type Cursor,
   type Database,

@@ -50,6 +50,7 @@ export type {
   CollectionDescription,
   CollectionOptions,
   CreateCollectionOptions,
+  TimeSeriesOptions,
   Consistency,
   Cursor,
   Database,

@@ -68,6 +68,8 @@ export const INSERTION_ORDER: Feature = {
   name: "insertion order and capped collections",
   format: 13,
 };
+/** An older program would take their buckets for damaged documents, and write documents between them. */
+export const TIME_SERIES: Feature = { name: "time series", format: 14 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -89,6 +91,7 @@ const FEATURES: readonly Feature[] = [
   VECTOR_INDEXES,
   GEO_INDEXES,
   INSERTION_ORDER,
+  TIME_SERIES,
 ];
 
 /** The newest format that this program knows. */

@@ -48,6 +48,7 @@ test("the package exports these names", () => {
       "Shape",
       "TEXT_LANGUAGES",
       "TIMESTAMP_TYPE",
+      "TIME_SERIES",
       "Timestamp",
       "Token",
       "USERS",

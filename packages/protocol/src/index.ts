@@ -339,6 +339,7 @@ export {
   type CollectionSizes,
   type CreateCollectionOptions,
   type RenameOptions,
+  type TimeSeriesOptions,
   type ValidatorOptions,
   decodeOptions,
   encodeChanges,

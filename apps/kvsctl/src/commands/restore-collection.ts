@@ -279,7 +279,7 @@ async function copyCollection(
 ): Promise<{ readonly documents: number; readonly indexes: string[] }> {
   const { collection: from, options } = original;
   const { collation, validator, validationLevel, validationAction } = options;
-  const { insertionOrder, capped } = options;
+  const { insertionOrder, capped, timeseries, expireAfterSeconds } = options;
   if ((await live.collections(staging)).length === 0) {
     // A capped collection may be above its limits until its next insert, so it gets them when it is full.
     const size = capped && CAPPED_BYTES_MAX;
@@ -288,18 +288,25 @@ async function copyCollection(
       insertionOrder,
       capped,
       size,
+      timeseries,
     } as CreateCollectionOptions);
   }
   const to = live.collection<object>(staging);
   const documents = await from.count();
-  // An index shows that all documents were copied, although it may have let some of them expire since.
-  if ((await to.indexes()).length === 1) await copyDocuments(progress, from, to, documents);
+  // An index or a retention shows that all documents were copied, although it may have let some of them expire since.
+  const [staged] = await live.collections(staging);
+  const isCopied =
+    (await to.indexes()).length > 1 || staged!.options.expireAfterSeconds !== undefined;
+  if (!isCopied) await copyDocuments(progress, from, to, documents);
+  if (expireAfterSeconds !== undefined)
+    progress.note("kvsctl: the time series removes the restored points that have expired by now");
   const rules = {
     validator,
     validationLevel,
     validationAction,
     size: options.size,
     max: options.max,
+    expireAfterSeconds,
   };
   if (Object.values(rules).some((each) => each !== undefined)) {
     await live.changeCollection(staging, rules as CollectionChanges);

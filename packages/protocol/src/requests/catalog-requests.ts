@@ -36,6 +36,23 @@ export interface CreateCollectionOptions extends ValidatorOptions {
   readonly size?: number;
   /** The most documents of a capped collection. Default: no limit. */
   readonly max?: number;
+  /** Makes it a time series, whose documents are points that are stored compressed, by series and time. */
+  readonly timeseries?: TimeSeriesOptions;
+  /** How long after its time a point of a time series is deleted. Default: never. */
+  readonly expireAfterSeconds?: number;
+}
+
+export interface TimeSeriesOptions {
+  /** The top-level field that holds a `Date` in every point. */
+  readonly timeField: string;
+  /** The top-level field whose value names the series of a point, such as its sensor. */
+  readonly metaField?: string;
+  /** About the time between two points of one series. Default: `seconds`. */
+  readonly granularity?: "seconds" | "minutes" | "hours";
+  /** In place of `granularity`: the longest time that a bucket covers. */
+  readonly bucketMaxSpanSeconds?: number;
+  /** Must equal `bucketMaxSpanSeconds`. */
+  readonly bucketRoundingSeconds?: number;
 }
 
 /** What makes a collection a view. The gateway for MongoDB sets them, checks them, and reads through them. */
@@ -56,6 +73,10 @@ export interface GatewayCollectionOptions extends ViewOptions {
 /** What is left out stays as it is. */
 export interface CollectionChanges
   extends ValidatorOptions, Pick<CreateCollectionOptions, "size" | "max"> {
+  /** Of a time series. `off` keeps its points for ever. */
+  readonly expireAfterSeconds?: number | "off";
+  /** Accepted as in MongoDB. The buckets keep the span that the collection was created with. */
+  readonly timeseries?: Omit<TimeSeriesOptions, "timeField" | "metaField">;
   /** An index, by its name or its fields, and the options that it has from now on. */
   readonly index?: {
     readonly name?: string;
@@ -142,18 +163,18 @@ const OPTIONS_LIMITS: DocumentLimits = { depthMax: QUERY_DEPTH_MAX, maxBytes: 25
 const LIST_LIMITS: DocumentLimits = { depthMax: QUERY_DEPTH_MAX + 2, maxBytes: 48 << 20 };
 
 const VALIDATOR = { validator: true, validationLevel: true, validationAction: true } as const;
-const CAP = { size: true, max: true } as const;
-const ORDER = { insertionOrder: true, capped: true, ...CAP } as const;
+const LIMITS = { size: true, max: true, timeseries: true, expireAfterSeconds: true } as const;
+const LAYOUT = { insertionOrder: true, capped: true, ...LIMITS } as const;
 const VIEW = { viewOn: true, pipeline: true } as const;
 
 const CREATE_OPTIONS: KnownOptions<CreateCollectionOptions> = new KnownOptions("createCollection", {
   ...VALIDATOR,
-  ...ORDER,
+  ...LAYOUT,
   collation: true,
 });
 const CHANGE_OPTIONS: KnownOptions<CollectionChanges> = new KnownOptions("changeCollection", {
   ...VALIDATOR,
-  ...CAP,
+  ...LIMITS,
   index: true,
 });
 
@@ -165,12 +186,12 @@ export const CATALOG_OPTIONS: {
   create: new KnownOptions("createCollection", {
     ...VALIDATOR,
     ...VIEW,
-    ...ORDER,
+    ...LAYOUT,
     collation: true,
     clusteredName: true,
     uuid: true,
   }),
-  change: new KnownOptions("changeCollection", { ...VALIDATOR, ...VIEW, ...CAP, index: true }),
+  change: new KnownOptions("changeCollection", { ...VALIDATOR, ...VIEW, ...LIMITS, index: true }),
 };
 
 export const RENAME_OPTIONS: KnownOptions<RenameOptions> = new KnownOptions("renameCollection", {

@@ -9,6 +9,7 @@
  *    other change is described by its result.
  */
 import {
+  type DocumentObject,
   type DocumentValue,
   compareBytes,
   compareValues,
@@ -16,12 +17,15 @@ import {
   decodeExactInto,
   decodeKey,
   decodeValueKey,
+  memberOf,
   toDate,
 } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
 import { type Mutation, type Store, type Timestamp } from "@kvs/txn";
 import { isOrderDefinition } from "../indexes/natural/order-index.ts";
 import { type CatalogEntry, entryOf } from "../indexes/catalog.ts";
+import { changesOfRow, pointsOfRow } from "../indexes/series/points.ts";
+import { isNewlyAppended, isSeriesKey } from "../indexes/series/series-rows.ts";
 import { COUNTER_ROW, readSpace } from "../indexes/space-list.ts";
 import {
   FIRST_SPACE,
@@ -157,13 +161,19 @@ export class ChangeDescriber {
     yield* this.#describeStructure(structure);
     for (const mutation of mutationsAndMarks(batch)) {
       const place = this.#places.get(spaceOf(mutation) ?? -1);
-      if (place !== undefined) yield rowChange(place, mutation);
+      if (place === undefined) continue;
+      if (!isOfSeries(place, mutation.key)) yield rowChange(place, mutation);
+      else if (mutation.type === "put" && isNewlyAppended(mutation.key, mutation.value)) {
+        for (const { before, after } of changesOfRow(mutation.value))
+          yield pointChange(place, after ?? before!, after === undefined ? "delete" : "put");
+      }
     }
   }
 
   /**
    * The store's rows that were last written in a time for which there are no batches, in the order of their keys. Call it
    * between `preview` and `describe`. Deleted rows leave no trace, and a name that is gone may have been renamed or dropped.
+   * A bucket of a time series gives all of its points, also older ones.
    */
   async *rowsBetween(
     afterTs: Timestamp,
@@ -186,8 +196,11 @@ export class ChangeDescriber {
 
   #describeRow(key: Uint8Array, value: Uint8Array): DescribedChange[] {
     const space = spaceOfRow(key);
-    if (space >= FIRST_SPACE)
-      return [rowChange(this.#places.get(space)!, { type: "put", key, value })];
+    if (space >= FIRST_SPACE) {
+      const place = this.#places.get(space)!;
+      if (!isOfSeries(place, key)) return [rowChange(place, { type: "put", key, value })];
+      return pointsOfRow(key, value).map(({ bytes }) => pointChange(place, bytes, "put"));
+    }
     if (space === SPACE_LIST)
       return nameChanges(
         namesIn(key, value).map((name) => ({ ...name, isMoved: false })),
@@ -291,6 +304,16 @@ function placeOfAny(names: readonly Name[]): Place {
 function originOf({ database, space }: Name, names: readonly Name[]): Place {
   const left = names.find((name) => name.space === undefined);
   return { database, collection: left?.collection ?? `tmp.agg_out.${space}` };
+}
+
+function isOfSeries({ collection, oneOfCollections }: Place, key: Uint8Array): boolean {
+  return (collection ?? oneOfCollections) !== undefined && isSeriesKey(key);
+}
+
+/** A deleted point is given whole, because others may have its `_id`. */
+function pointChange(place: Place, point: Uint8Array, op: "put" | "delete"): DescribedChange {
+  const document = decodeExact(point) as DocumentObject;
+  return { op, ...place, id: memberOf(document, "_id")!, document };
 }
 
 function rowChange(place: Place, mutation: Mutation): DescribedChange {

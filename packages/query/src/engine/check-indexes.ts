@@ -19,6 +19,7 @@ import { IndexKeys, PAUSE } from "../indexes/index-keys.ts";
 import { FIRST_ENTRY } from "../indexes/index-rows.ts";
 import { indexedMembers, namesOf } from "../indexes/indexed-members.ts";
 import { checkOrder } from "../indexes/natural/check-order.ts";
+import { checkSeries } from "../indexes/series/check-series.ts";
 import { PackedSnapshot } from "../indexes/packed/packed-snapshot.ts";
 import type { PackedIndex } from "../indexes/packed/packed-view.ts";
 
@@ -41,13 +42,15 @@ export async function checkIndexes(store: Store): Promise<string[]> {
     const problems: string[] = [];
     const catalogs = rowRange(SPACE_CATALOG, undefined, undefined);
     for await (const row of store.scan({ ...catalogs, snapshot })) {
-      const { ready, space, order } = new Catalog(spaceOfRow(keyOfRow(row.key)), row);
+      const { ready, space, order, series } = new Catalog(spaceOfRow(keyOfRow(row.key)), row);
       for (const index of ready) {
         const { problem } = await checkIndex({ rows, pause: () => undefined }, space, index);
         if (problem !== undefined) problems.push(`the index ${showValue(index.name)} ${problem}`);
       }
       const problem = order && (await checkOrder(rows, space, order, { wait: () => undefined }));
       if (problem !== undefined) problems.push(`the order of insertion ${problem}`);
+      const points = series && (await checkSeries(rows, series, { wait: () => undefined }));
+      if (points?.problem !== undefined) problems.push(`a time series ${points.problem}`);
     }
     return problems;
   } finally {
@@ -75,6 +78,11 @@ export async function validateCollection(
   };
   try {
     const { rows, space } = view;
+    const { series } = await view.catalog();
+    if (series !== undefined) {
+      const { pointCount, damagedRowCount } = await checkSeries(rows, series, { wait: pause });
+      return { documentCount: pointCount, damagedCount: damagedRowCount, indexes: [] };
+    }
     let [documentCount, damagedCount] = [0, 0];
     for await (const some of rows.walk(rowRange(space, undefined, undefined))) {
       throwIfCanceled(signal);

@@ -6,6 +6,7 @@ import {
   type DocumentValue,
   type Feature,
   INSERTION_ORDER,
+  TIME_SERIES,
   compareValues,
   encodeDocument,
   entriesOf,
@@ -34,6 +35,7 @@ import { type CatalogEntry, type StoredIndex, droppedEntry } from "../indexes/ca
 import { ID_INDEX } from "../indexes/index-definition.ts";
 import { ORDER_DEFINITION } from "../indexes/natural/order-index.ts";
 import { checkCapChange, hasOrder, storedOrderOptions } from "../indexes/natural/order-options.ts";
+import { changedSeriesOptions, storedSeriesOptions } from "../indexes/series/series-options.ts";
 import { withChangedIndex } from "./index-service.ts";
 import { checkValidator, validatesPlaces } from "../indexes/collection-schema.ts";
 import { mutationsFor } from "../execution/mutations-for.ts";
@@ -119,8 +121,9 @@ export class CollectionService {
     checkCollectionName(collection);
     const asked = given === undefined ? {} : decodeOptions(given, CATALOG_OPTIONS.create);
     const options = checkedOptions(asked, insertionOrder);
-    const { collation } = options;
+    const { collation, timeseries } = options;
     const view = options.viewOn !== undefined && { isView: true };
+    const window = timeseries && { windowMs: 1000 * timeseries.bucketMaxSpanSeconds! };
     const hasOptions = Object.keys(options).length > 0;
     const compare = (own: Options | undefined): "same" | "different" => {
       // An application that creates its collections at each start does not know their UUIDs.
@@ -130,6 +133,7 @@ export class CollectionService {
         Object.assign(wanted, { insertionOrder: own?.insertionOrder });
       return compareValues(comparable(own), comparable(wanted)) === 0 ? "same" : "different";
     };
+    if (window !== undefined) throw badView("time series cannot be read yet");
     if (validatesPlaces(options)) await this.#rows.enable(GEO_INDEXES);
     if (hasOptions) {
       const there = await this.#describe(collection);
@@ -143,8 +147,9 @@ export class CollectionService {
       if (listed.space === undefined) throw collectionMoved(collection);
       answer = exists ? compare(entry.options) : "created";
       if (exists) return [];
-      const made = { ...entry, indexes: [...entry.indexes, ...indexes], options };
-      const shown = { space: listed.space, movedAt: listed.movedAt, collation, ...view };
+      const made = { ...entry, indexes: [...entry.indexes, ...indexes], options, ...window };
+      const { space, movedAt } = listed;
+      const shown = { space, movedAt, collation, ...view, isSeries: window && true };
       return [{ listed: shown, entry: hasOptions ? made : undefined }];
     };
     await whileMoved(async () => {
@@ -201,10 +206,10 @@ export class CollectionService {
       if (!source!.exists) throw this.#notFound(collection);
       if (source!.listed.isView === true) throw isView(collection);
       if (target!.exists && (!dropTarget || target!.listed.isView === true)) throw taken(to);
-      const { space, collation } = source!.listed;
+      const { space, collation, isSeries } = source!.listed;
       return [
         { listed: { movedAt: MOVED_NOW } },
-        { ...detached(target!), listed: { space, collation, movedAt: MOVED_NOW } },
+        { ...detached(target!), listed: { space, collation, isSeries, movedAt: MOVED_NOW } },
       ];
     };
     return whileMoved(() => this.#rewrite([collection, to], decide, number));
@@ -234,7 +239,8 @@ export class CollectionService {
       const { listed, entry } = found!;
       if (listed.isView === true) throw isView(collection);
       if (compareValues(rulesOf(entry), rulesOf(before)) !== 0) return [];
-      const named = { space, collation: listed.collation, movedAt: MOVED_NOW };
+      const { collation, isSeries } = listed;
+      const named = { space, collation, isSeries, movedAt: MOVED_NOW };
       return [{ ...detached(found!), listed: named, incoming: { ...entry, indexes } }];
     };
     catalogs.hold(space, { ...before, indexes });
@@ -468,9 +474,9 @@ function livingIndexes({ indexes }: CatalogEntry): StoredIndex[] {
 
 /** All that the documents of a collection have to fit, whatever its spaces are. */
 function rulesOf(entry: CatalogEntry): DocumentValue {
-  const { schema = null, options = {} } = entry;
+  const { schema = null, options = {}, windowMs = null } = entry;
   const indexes = livingIndexes(entry).map(({ definition, state }) => [definition, state]);
-  return [schema, options, indexes] as DocumentValue;
+  return [schema, options, windowMs, indexes] as DocumentValue;
 }
 
 function detached({ listed, entry }: Found): Outcome {
@@ -483,12 +489,13 @@ function detached({ listed, entry }: Found): Outcome {
 /**
  * Options in the one form in which they are stored.
  *
- * @param isOrderDefault As `RequestContext.insertionOrder`. A clustered collection has the order of its ids.
+ * @param isOrderDefault As `RequestContext.insertionOrder`. A clustered collection and a time series have their own.
  * @throws {KvsError} `BAD_OPTION`, `QUERY_…`.
  */
 export function checkedOptions(given: Options, isOrderDefault = false): Options {
   checkValidator(given);
-  const takesDefault = isOrderDefault && (given.viewOn ?? given.clusteredName) === undefined;
+  const ownOrder = given.viewOn ?? given.clusteredName ?? given.timeseries;
+  const takesDefault = isOrderDefault && ownOrder === undefined;
   return storedOptions({
     ...(takesDefault && { insertionOrder: true }),
     ...given,
@@ -498,15 +505,16 @@ export function checkedOptions(given: Options, isOrderDefault = false): Options 
 
 /** What must be on before a collection with these options is stored. */
 export function featureOfOptions(options: Options): Feature {
+  if (options.timeseries !== undefined) return TIME_SERIES;
   if (hasOrder(options)) return INSERTION_ORDER;
   return options.uuid === undefined ? COLLECTIONS : COLLECTION_UUIDS;
 }
 
 /** The indexes that these options need. Ids are stored by their bytes, so it takes one to keep them apart under a collation. */
 export async function hiddenIndexes(options: Options, spaces: SpaceList): Promise<StoredIndex[]> {
-  const { collation, viewOn } = options;
+  const { collation, viewOn, timeseries } = options;
   const definitions: StoredIndex["definition"][] = hasOrder(options) ? [ORDER_DEFINITION] : [];
-  if (collation !== undefined && viewOn === undefined)
+  if (collation !== undefined && (viewOn ?? timeseries) === undefined)
     definitions.push({ ...ID_INDEX, unique: true, collation });
   const indexes: StoredIndex[] = [];
   for (const definition of definitions)
@@ -516,6 +524,7 @@ export async function hiddenIndexes(options: Options, spaces: SpaceList): Promis
 
 function storedOptions(options: Options): Options {
   const { collation, validator, validationLevel, validationAction, viewOn, pipeline } = options;
+  const series = storedSeriesOptions(options);
   if (viewOn !== undefined) return storedView(viewOn, options);
   if (pipeline !== undefined) throw badView("only a view has a pipeline");
   const demands = isDocument(validator) && entriesOf(validator).length > 0;
@@ -526,6 +535,7 @@ function storedOptions(options: Options): Options {
     ...(collation !== undefined && { collation }),
     ...(typeof options.clusteredName === "string" && { clusteredName: options.clusteredName }),
     ...storedOrderOptions(options),
+    ...series,
     ...(options.uuid !== undefined && { uuid: checkedUuid(options.uuid) }),
   };
 }
@@ -558,6 +568,7 @@ function changed(
   if (changes.viewOn !== undefined && entry.options?.viewOn === undefined)
     throw badView("a collection does not become a view");
   checkCapChange(entry.options, changes);
-  const options = storedOptions({ ...entry.options, ...changes });
+  const series = changedSeriesOptions(entry.options, changes);
+  const options = storedOptions({ ...entry.options, ...changes, ...series } as Options);
   return { ...(index === undefined ? entry : withChangedIndex(entry, index)), options };
 }

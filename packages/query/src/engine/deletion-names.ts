@@ -1,6 +1,8 @@
 import { compareBytes, decodeKey, readUnsigned } from "@kvs/codec";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
 import { entryOf } from "../indexes/catalog.ts";
+import { deletedCountOf } from "../indexes/series/points.ts";
+import { isNewlyAppended } from "../indexes/series/series-rows.ts";
 import { COUNTER_ROW, MOVED_NOW, readListed } from "../indexes/space-list.ts";
 import { spaceEmptiedBy } from "../rows/change-log-rows.ts";
 import { type RowSource } from "../rows/row-store.ts";
@@ -86,18 +88,19 @@ export class DeletionNames {
       if (reader.tree !== MAIN_TREE) continue;
       const space = readUnsigned(batch, reader.keyFrom, SPACE_BYTES);
       const isDelete = reader.type === MUTATION_DELETE;
-      const matters = isDelete
-        ? space === SPACE_CHANGES || this.#mayBeNamed(space)
-        : space === SPACE_LIST || space === SPACE_CATALOG;
-      if (matters)
-        noteRow(
-          (found ??= { listed: [], deleted: new Map(), emptied: [], hasDropped: false }),
-          reader,
-          space,
-        );
+      if (space >= FIRST_SPACE && batch[reader.keyFrom + SPACE_BYTES] === 0) {
+        const count = this.#names.has(space) ? deletedPoints(reader) : 0;
+        if (count > 0) addDeleted((found ??= noFindings()), space, count);
+      } else if (this.#matters(space, isDelete)) noteRow((found ??= noFindings()), reader, space);
     }
     reader.release();
     return found && this.#name(found);
+  }
+
+  #matters(space: number, isDelete: boolean): boolean {
+    return isDelete
+      ? space === SPACE_CHANGES || this.#mayBeNamed(space)
+      : space === SPACE_LIST || space === SPACE_CATALOG;
   }
 
   /** Each update of an indexed field deletes an entry of the index. */
@@ -138,9 +141,24 @@ function lostCollections({ listed, hasDropped, isReserving }: Findings): NamedDe
     .map(({ name }) => ({ kind: "drop", name, count: 0 }));
 }
 
+function noFindings(): Findings {
+  return { listed: [], deleted: new Map(), emptied: [], hasDropped: false };
+}
+
+function addDeleted({ deleted }: Findings, space: number, count: number): void {
+  deleted.set(space, (deleted.get(space) ?? 0) + count);
+}
+
+/** A time series deletes rows when it packs them, and appends one when it deletes points. */
+function deletedPoints(row: BatchReader): number {
+  if (row.type === MUTATION_DELETE) return 0;
+  const { bytes, keyFrom, keyTo, valueFrom, valueTo } = row;
+  const value = bytes.subarray(valueFrom, valueTo);
+  return isNewlyAppended(bytes.subarray(keyFrom, keyTo), value) ? deletedCountOf(value) : 0;
+}
+
 function noteRow(found: Findings, row: BatchReader, space: number): void {
-  if (space >= FIRST_SPACE)
-    return void found.deleted.set(space, (found.deleted.get(space) ?? 0) + 1);
+  if (space >= FIRST_SPACE) return addDeleted(found, space, 1);
   const key = row.bytes.subarray(row.keyFrom, row.keyTo);
   const value = row.bytes.subarray(row.valueFrom, row.valueTo);
   if (compareBytes(key, COUNTER_ROW) === 0) found.isReserving = true;

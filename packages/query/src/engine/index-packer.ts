@@ -37,6 +37,16 @@ export function newPackingMemory(): MemoryBudget {
   return new MemoryBudget(STEPS_AT_ONCE * STEP_BYTES);
 }
 
+/** Runs a step of a packer once that memory has room for it. */
+export async function inPackingMemory<T>(memory: MemoryBudget, step: () => Promise<T>): Promise<T> {
+  if (!memory.tryTake(STEP_BYTES)) await memory.take(STEP_BYTES);
+  try {
+    return await step();
+  } finally {
+    memory.give(STEP_BYTES);
+  }
+}
+
 export interface IndexPackerDependencies {
   readonly rows: RowStore;
   readonly catalogs: Catalogs;
@@ -99,7 +109,7 @@ export class IndexPacker {
         return rows.budget.wait();
       },
     };
-    this.task = new BackgroundTask(rows.clock, () => this.#stepAndTell());
+    this.task = new BackgroundTask(rows.clock, () => this.#backlog.during(this.#stepInMemory()));
     this.#backlog = new Backlog(rows.clock, index.name, this.#slice, () => this.#onGrowth());
     catalogs.backlogs.add(index.space, this.#backlog);
     this.task.wake(STEP_MS);
@@ -121,30 +131,14 @@ export class IndexPacker {
     if (this.task.failure === undefined) this.task.wake(Math.max(STEP_MS, this.#packAtMs - nowMs));
   }
 
-  async #stepAndTell(): Promise<number | undefined> {
-    try {
-      const next = await this.#stepInMemory();
-      const delayMs = next === "ready" ? await this.#makeReady() : next;
-      this.#backlog.endStep();
-      return delayMs;
-    } catch (error) {
-      this.#backlog.endStep(error);
-      throw error;
-    }
-  }
-
   /** The wait comes before the catalog is read: the rows of an index that is dropped meanwhile are no longer whole. */
-  async #stepInMemory(): Promise<Next> {
-    const { memory } = this.#deps;
-    if (!memory.tryTake(STEP_BYTES)) await memory.take(STEP_BYTES);
-    try {
-      return this.#isStopped ? undefined : await this.#step();
-    } finally {
-      memory.give(STEP_BYTES);
-    }
+  async #stepInMemory(): Promise<number | undefined> {
+    const next = await inPackingMemory(this.#deps.memory, () => this.#step());
+    return next === "ready" ? this.#makeReady() : next;
   }
 
   async #step(): Promise<Next> {
+    if (this.#isStopped) return undefined;
     const { rows, catalogs, space } = this.#deps;
     const catalog = await catalogs.current(space);
     const index = this.#indexIn(catalog);
@@ -306,7 +300,8 @@ export class IndexPacker {
   }
 }
 
-function stopped(): KvsError {
+/** Ends the step of a packer that is stopped. */
+export function stopped(): KvsError {
   return new KvsError("TXN_CLOSED", "the database was closed during a step of packing", {
     outcome: "none",
   });

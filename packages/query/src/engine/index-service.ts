@@ -19,7 +19,7 @@ import {
 } from "@kvs/protocol";
 import { BackgroundTask } from "../rows/background-task.ts";
 import { type RowStore } from "../rows/row-store.ts";
-import { type SpaceList, whileMoved } from "../indexes/space-list.ts";
+import { type SpaceList, collectionMoved, whileMoved } from "../indexes/space-list.ts";
 import { showValue } from "../language/show-value.ts";
 import {
   type Catalog,
@@ -33,6 +33,8 @@ import {
 } from "../indexes/catalog.ts";
 import { IndexBuilder } from "./index-builder.ts";
 import { IndexPacker, newPackingMemory } from "./index-packer.ts";
+import { SeriesPacker } from "./series-packer.ts";
+import { checkSeriesIndex } from "../indexes/series/series-options.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../indexes/index-definition.ts";
 import type { NamedDefinition } from "../indexes/index-kind.ts";
 import { featureOf, kindOf } from "../indexes/index-kinds.ts";
@@ -55,8 +57,11 @@ export class IndexService {
   readonly #hooks: TestHooks;
   /** By the space of the collection. */
   readonly #tasks = new Map<number, BackgroundTask>();
-  /** By the space of the index, with that of its collection. */
-  readonly #packers = new Map<number, { readonly space: number; readonly packer: IndexPacker }>();
+  /** By the space of the index or the time series, with that of its collection. */
+  readonly #packers = new Map<
+    number,
+    { readonly space: number; readonly packer: IndexPacker | SeriesPacker }
+  >();
   readonly #packingMemory = newPackingMemory();
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
@@ -137,13 +142,15 @@ export class IndexService {
       await this.#rows.enable(featureOf(definition));
       const fresh: StoredIndex = {
         space: await this.#spaces.takeNumber(),
-        state: "building",
+        state: entry.windowMs === undefined ? "building" : "ready", // it has no rows in a time series
         definition,
       };
       const add = (found: CatalogEntry): CatalogEntry | undefined => {
         this.#spaces.requireNamed(space, collection);
+        if (found.windowMs !== entry.windowMs) throw collectionMoved(collection);
         index = sameAs(compared(found), definition);
-        return index === undefined ? withIndex(withoutBuildOf(found, name), fresh) : undefined;
+        const others = fresh.state === "ready" ? compared(found) : withoutBuildOf(found, name);
+        return index === undefined ? withIndex(others, fresh) : undefined;
       };
       if (await this.#catalogs.change(space, add, write)) this.#noteCreator(fresh.space, principal);
       index ??= fresh;
@@ -267,11 +274,12 @@ export class IndexService {
     task.wake();
   }
 
-  /** Gives each packed index of a collection its packer. One whose index is gone ends by itself when it is woken. */
-  #keepPacked({ space, packed }: Catalog): void {
+  /** Gives a time series and each packed index of a collection its packer. One whose work is gone ends by itself when it is woken. */
+  #keepPacked({ space, packed, series }: Catalog): void {
     for (const [id, { space: of, packer }] of this.#packers)
       if (of === space && !packed.some((index) => index.space === id)) packer.task.wake();
-    for (const index of this.#isPacking ? packed : []) {
+    if (!this.#isPacking) return;
+    for (const index of series === undefined ? packed : [series]) {
       if (this.#packers.has(index.space)) continue;
       const onGone = (): void => void this.#packers.delete(index.space);
       const deps = {
@@ -282,7 +290,8 @@ export class IndexService {
         space,
         onGone,
       };
-      this.#packers.set(index.space, { space, packer: new IndexPacker(deps, index) });
+      const packer = "packed" in index ? new IndexPacker(deps, index) : new SeriesPacker(deps);
+      this.#packers.set(index.space, { space, packer });
     }
   }
 }
@@ -311,7 +320,10 @@ export function askedIndex(
     });
   if (isOfId(asked)) return undefined;
   const hasCollation = (given as DocumentObject)["collation"] !== undefined;
-  return (entry) => (hasCollation ? asked : withOwnCollation(entry, asked));
+  return (entry) => {
+    if (entry.windowMs !== undefined) checkSeriesIndex(asked, kindOf(asked.key));
+    return hasCollation ? asked : withOwnCollation(entry, asked);
+  };
 }
 
 function accountOf(principal: RequestContext["principal"]): string {
@@ -370,6 +382,7 @@ export function withChangedIndex(
     ...index.definition,
     ...Object.fromEntries(changes),
   } as never);
+  if (entry.windowMs !== undefined) checkSeriesIndex(definition, kindOf(definition.key));
   return {
     ...entry,
     indexes: entry.indexes.map((each) => (each === index ? { ...each, definition } : each)),

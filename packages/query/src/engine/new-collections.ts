@@ -79,6 +79,7 @@ export class NewCollections implements NewCatalogs {
       insertionOrder,
     );
     if (options.viewOn !== undefined) throw notInTransaction("a view cannot be created");
+    if (options.timeseries !== undefined) throw notInTransaction("a time series cannot be created");
     if (await this.#exists(collection)) {
       const message = `collection ${database}.${collection} already exists`;
       throw protocolError("COLLECTION_EXISTS", message, { details: { mongoCode: 48 } });

@@ -14,6 +14,7 @@ import { keyOfRow, rowRange, storedDocument } from "../rows/rows.ts";
 import { type SpaceList, whileMoved } from "../indexes/space-list.ts";
 import { type CatalogEntry } from "../indexes/catalog.ts";
 import { CollectionSchema } from "../indexes/collection-schema.ts";
+import { seriesError } from "../indexes/series/series-options.ts";
 
 /** One part of a check ends after so long or so many documents: well below the timeout of a request. */
 const PART_MS = 250;
@@ -48,12 +49,20 @@ export async function setSchema(
     const change = ({ schema, ...rest }: CatalogEntry): CatalogEntry | undefined => {
       spaces.requireNamed(space, collection);
       if (wanted === undefined) return schema && rest;
+      if (rest.windowMs !== undefined) throw withoutSchemas();
       return schema !== undefined && compareBytes(schema, wanted) === 0
         ? undefined
         : { ...rest, schema: wanted };
     };
     return spaces.catalogs.change(space, change, write);
   });
+}
+
+function withoutSchemas(): Error {
+  return seriesError(
+    "a time series cannot have a schema; check its points before they are inserted",
+    72,
+  );
 }
 
 export async function readSchema(source: DocumentSource): Promise<Answers["schema"]> {
@@ -82,6 +91,7 @@ export async function checkSchema(
   if (view === undefined) return { ...report, next: undefined };
   const endMs = clock.monotonicMs() + PART_MS;
   try {
+    if ((await view.catalog()).series !== undefined) throw withoutSchemas();
     for await (const rows of view.rows.walk(rowRange(view.space, from, undefined))) {
       for (const { key, value } of rows) {
         const isOver =

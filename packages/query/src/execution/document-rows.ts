@@ -9,6 +9,7 @@ import {
   encodeDocument,
   toPlain,
 } from "@kvs/codec";
+import { isKvsError, quote } from "@kvs/env";
 import {
   BATCH_OPERATIONS_MAX,
   Encoded,
@@ -49,6 +50,8 @@ import {
   splitReplacementInTurns,
 } from "../rows/document-input.ts";
 import { isoTime } from "../rows/iso-time.ts";
+import { seriesError } from "../indexes/series/series-options.ts";
+import { PointInsertion } from "./append-points.ts";
 import { type CollectionRows, mutationsFor } from "./mutations-for.ts";
 import { objectWith } from "./queries.ts";
 import { KEYS_AT_ONCE_MAX, type RowAccess, type WriteOrigin } from "../rows/row-access.ts";
@@ -141,6 +144,11 @@ export class DocumentRows {
     return newCatalogsOf(this.rows)?.collationOf(space) ?? this.#spaces.collationOf(space);
   }
 
+  /** Whether the collection is a time series, for the space that `space` gave. */
+  isSeries(space: number | undefined): boolean {
+    return this.#spaces.isSeries(space);
+  }
+
   /** @param makes Whether it is made if there is none. @throws {KvsError} `QUERY_BAD_NAME`. */
   space(collection: string, makes = false): number | undefined | Promise<number | undefined> {
     checkCollectionName(collection);
@@ -158,10 +166,12 @@ export class DocumentRows {
     checkCollectionName(collection);
     if (documents.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(documents.length);
     if (documents.length === 0) return [];
+    if (this.#spaces.knownSeries(this.#database, collection) !== undefined)
+      return this.#insertPoints(request, context, session);
     if (isLong(documents)) {
       return whileMoved((isFirst) =>
         this.#insertInTurns(request, isFirst ? context : { write: context.write }, session),
-      );
+      ).catch((error: unknown) => this.#insertIfSeries(error, request, context, session));
     }
     this.#encoder ??= new ByteWriter({ initialBytes: 1024 });
     const insertion = new Insertion(this.#encoder, this.rows.uuids, request.ids);
@@ -170,8 +180,13 @@ export class DocumentRows {
       else insertion.add(document);
     }
     const { ids } = insertion;
-    const idKeys = ids.map(checkedIdKey);
-    if (ids.length > 1) requireDistinct(collection, ids, new Set());
+    let idKeys: Uint8Array[];
+    try {
+      idKeys = ids.map(checkedIdKey);
+      if (ids.length > 1) requireDistinct(collection, ids, new Set());
+    } catch (error) {
+      return this.#insertIfSeries(error, request, context, session);
+    }
     const rows = insertion.rows(this.memory); // the next call uses the encoder again
     const write = (space: number, call?: WriteCall): Promise<unknown> => {
       const keys = idKeys.map((key) => rowKey(space, key));
@@ -191,6 +206,43 @@ export class DocumentRows {
       return typeof space === "number" ? write(space) : this.#whenFound(space, write);
     });
     return ids;
+  }
+
+  async #insertPoints(
+    request: InsertRequest,
+    context: RequestContext,
+    session: SessionRow | undefined,
+  ): Promise<DocumentValue[]> {
+    const { collection } = request;
+    const insertion = new PointInsertion(request, this.rows);
+    const finding = this.#ensureSpace(collection);
+    const space = typeof finding === "number" ? finding : await finding;
+    try {
+      return await insertion.write(this.target(collection, space), context, session);
+    } catch (error) {
+      if (!isKvsError(error, "COLLECTION_MOVED") || error.outcome !== "none") throw error;
+      const now = this.#unnamedSpace ?? this.#spaces.knownSeries(this.#database, collection);
+      if (now === space) throw error;
+      return this.insert(insertion.request, { write: context.write }, session);
+    }
+  }
+
+  /** The first insert into a time series does not know what it is, and may have refused ids that it takes. */
+  async #insertIfSeries(
+    error: unknown,
+    request: InsertRequest,
+    { write }: RequestContext,
+    session: SessionRow | undefined,
+  ): Promise<DocumentValue[]> {
+    if (!isKvsError(error, "DUPLICATE_KEY", "QUERY_BAD_ID")) throw error;
+    const call = this.rows.begin(false);
+    try {
+      if (!(await this.#spaces.isSeriesFor(this.rows, this.#database, request.collection)))
+        throw error;
+      return await this.#insertPoints(request, { write }, session);
+    } finally {
+      this.rows.end(call);
+    }
   }
 
   /** Lets others have their turns in between. */
@@ -361,6 +413,7 @@ export class DocumentRows {
       collation: () =>
         newCatalogsOf(this.rows)?.collationOf(collection) ??
         this.#spaces.collationFor(this.rows, this.#database, collection),
+      isSeries: () => this.#spaces.isSeriesFor(this.rows, this.#database, collection),
       open: () => this.#open(collection),
       untilCommit: this.rows.untilCommit,
       byId: async (id) => {
@@ -377,6 +430,7 @@ export class DocumentRows {
       const reading = this.rows.read(rowKey(space, idKey));
       const found = reading instanceof Promise ? await reading : reading;
       const now = this.#spaces.isNamed(space, collection) ? space : await this.space(collection);
+      if (found === undefined && this.isSeries(now)) throw notById(collection);
       if (now === space) return found;
       space = now;
     }
@@ -417,6 +471,7 @@ export class DocumentRows {
     const { rows } = this;
     const write = async (space: number | undefined, call = target.call): Promise<boolean> => {
       if (space === undefined) return evaluate(idKey, undefined).length > 0;
+      if (this.isSeries(space)) throw notById(collection);
       const key = rowKey(space, idKey);
       const evaluateFound = (found: VersionedValue | undefined): Evaluation | Promise<Evaluation> =>
         mutationsFor(this.target(collection, space, true), evaluate(key, found?.value));
@@ -517,6 +572,11 @@ class InsertedRow {
     this.key = key;
     this.value = value;
   }
+}
+
+function notById(collection: string): Error {
+  const message = `${quote(collection)} is a time series, whose points are not stored by _id; use a filter, as in findOne, updateOne and deleteOne`;
+  return seriesError(message, 72);
 }
 
 /** The document in a row that was found by its id. */

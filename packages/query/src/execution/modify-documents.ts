@@ -6,8 +6,6 @@ import {
   type Modification,
   type ModifyAnswer,
   type ModifyRequest,
-  type OperationError,
-  type PlacedId,
   type RequestContext,
   afterParts,
   checkCollectionName,
@@ -29,6 +27,9 @@ import {
 } from "../rows/document-id.ts";
 import { documentRow, splitChecked, splitInTurns } from "../rows/document-input.ts";
 import { type DocumentRows } from "./document-rows.ts";
+import { untilRoom, withId } from "./append-points.ts";
+import { ModifyPoints, copyOfPoint } from "./modify-points.ts";
+import { Total } from "./modify-total.ts";
 import { mutationsFor } from "./mutations-for.ts";
 import { QUERIES } from "./queries.ts";
 import { QueryExecution } from "./query-execution.ts";
@@ -59,8 +60,6 @@ const CHUNK_BYTES: number = 1 << 20;
 const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
 /** How often a write of any one document looks for another, after others have changed the one that it found. */
 const LOOKS_MAX = 2;
-/** Errors of a list that keep their messages: 100,000 of these would not fit an answer. */
-const MESSAGES_MAX = 1000;
 /** About what a transaction holds for a key beside its bytes: its lock, and its entry among the writes. */
 const KEY_BYTES = 200;
 
@@ -72,6 +71,8 @@ const KEY_BYTES = 200;
  *    moment of the commit, which is all that was asked.
  * 3. All else relies on documents that are *not* there: none earlier in the sort, none further that matches, none at
  *    all before an upsert. That takes a transaction, whose reads are validated.
+ *
+ * The points of a time series have no keys, so they always take the third way.
  *
  * A request that needs to be atomic only for each document is bounded as write-parts.ts describes. A list is one part,
  * which its caller cuts if it is refused. A write of many documents is cut here, unless it has a number: a number covers
@@ -159,7 +160,7 @@ export class ModifyDocuments {
     try {
       const [space, compiled] = await Promise.all([finding, compiling]);
       const operation = compiled.under(this.#documents.collationOf(space));
-      const isByKey = space !== undefined && keyOf(space, operation) !== undefined;
+      const isByKey = space !== undefined && this.#keyOf(space, operation) !== undefined;
       answer = space === undefined ? nothingFound(operation) : this.#runOne(space, operation, call);
       release?.();
       if (isByKey) return await answer;
@@ -172,10 +173,15 @@ export class ModifyDocuments {
 
   #runOne(space: number, operation: WriteOperation, call?: WriteCall): Promise<ModifyAnswer> {
     const documents = this.#documents;
-    const key = keyOf(space, operation);
+    const key = this.#keyOf(space, operation);
     if (key !== undefined)
       return this.#write({ documents, space, operation, keys: [key], isLast: true, call });
     return this.#counted(() => this.#runByFilter(space, operation));
+  }
+
+  /** The row key of the only document that can match. */
+  #keyOf(space: number, { id }: WriteOperation): Uint8Array | undefined {
+    return id === undefined || this.#documents.isSeries(space) ? undefined : rowKeyOfId(space, id);
   }
 
   /** Closing the database waits for a write from its call on, also while it only looks for its documents. */
@@ -194,7 +200,7 @@ export class ModifyDocuments {
     const { isMany, upsert } = operation.given;
     if (isMany === true && this.#mayTakeSeveralCommits) return this.#runMany(space, operation);
     const isAny = isMany !== true && operation.given.ifVersion === undefined && !operation.isSorted;
-    for (let looks = isAny ? LOOKS_MAX : 0; looks > 0; looks--) {
+    for (let looks = isAny && !documents.isSeries(space) ? LOOKS_MAX : 0; looks > 0; looks--) {
       const [keys] = await this.#find(documents, space, operation);
       if (keys === undefined && upsert !== true) return nothingFound(operation);
       if (keys === undefined) break;
@@ -239,7 +245,13 @@ export class ModifyDocuments {
   async #runInParts(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
     const documents = this.#documents;
     const total = new Total();
-    const write = async (keys: readonly Uint8Array[]): Promise<void> => {
+    const isSeries = documents.isSeries(space);
+    const writePoints = async (points: readonly Uint8Array[]): Promise<void> => {
+      const body = (within: DocumentRows): Promise<ModifyAnswer> =>
+        this.#points(within, space, operation).write(points);
+      total.add(await this.#atomically({ space, isPart: points.length > 1 }, body), 0);
+    };
+    const writeDocuments = async (keys: readonly Uint8Array[]): Promise<void> => {
       const batch = { documents, space, operation, keys, isLast: false };
       const answer = await (keys.length === 1
         ? this.#write(batch)
@@ -248,6 +260,7 @@ export class ModifyDocuments {
           ));
       total.add(answer, 0);
     };
+    const write = isSeries ? writePoints : writeDocuments;
     const means = { rows: documents.rows, context: this.#context };
     const execution = new QueryExecution(operation.plan, this.#source(documents), false);
     const keys: Uint8Array[] = [];
@@ -255,7 +268,7 @@ export class ModifyDocuments {
     try {
       for await (const some of execution.found()) {
         for (const document of some) {
-          keys.push(rowKeyOfId(space, idOf(document))!);
+          keys.push(isSeries ? copyOfPoint(document) : rowKeyOfId(space, idOf(document))!);
           bytes += document.data.length + (operation.given.content?.length ?? 0);
           if (keys.length < LIST_DOCUMENTS && bytes < LIST_BYTES) continue;
           await writeInParts(keys.splice(0), write, means);
@@ -339,6 +352,7 @@ export class ModifyDocuments {
     body: (documents: DocumentRows) => Promise<ModifyAnswer>,
   ): Promise<ModifyAnswer> {
     try {
+      if (this.#documents.isSeries(scope.space)) await untilRoom(this.#documents, scope.space);
       return await this.#documents.rows.atomically(scope, this.#context, async (rows) => {
         // After a rename, a further try would keep other writers out of the wrong space.
         this.#documents.target(this.#request.collection, scope.space).requireNamed!();
@@ -366,10 +380,12 @@ export class ModifyDocuments {
     operation: WriteOperation,
   ): Promise<ModifyAnswer> {
     const batch = { documents, space, operation, isWithin: true };
-    const key = keyOf(space, operation);
+    const key = this.#keyOf(space, operation);
     if (key !== undefined) return this.#write({ ...batch, keys: [key], isLast: true });
     const total = new Total();
-    for (let isSettled = false; !isSettled;) {
+    const isSeries = documents.isSeries(space);
+    if (isSeries) await this.#points(documents, space, operation).writeAll(total);
+    for (let isSettled = isSeries; !isSettled;) {
       isSettled = true;
       for (const keys of await this.#find(documents, space, operation)) {
         total.add(await this.#write({ ...batch, keys, isLast: false }), 0);
@@ -377,17 +393,37 @@ export class ModifyDocuments {
         isSettled = operation.given.isMany === true || total.matched > 0;
       }
     }
-    if (total.matched > 0) return total.answer;
+    return total.matched > 0 ? total.answer : this.#upsert(batch);
+  }
+
+  /** Nothing has matched, within a transaction. */
+  async #upsert({
+    documents,
+    space,
+    operation,
+  }: Omit<Batch, "keys" | "isLast">): Promise<ModifyAnswer> {
     const update = await operation.update();
     const none = await nothingFound(operation);
     if (operation.given.upsert !== true || update === undefined) return none;
     const bytes = operation.withUpsertId(await update.upsert(this.#updateContext()));
     const id = await this.#insert(documents, bytes);
-    const made =
-      this.#request.returns === "after"
-        ? await documents.source(this.#request.collection).byId(id)
-        : undefined;
+    if (this.#request.returns !== "after") return { upserted: [[0, id]], document: undefined };
+    const made = documents.isSeries(space)
+      ? { id: undefined, data: withId(id, splitChecked(bytes).rest) }
+      : await documents.source(this.#request.collection).byId(id);
     return { upserted: [[0, id]], document: made && (await this.#returned(operation, made)) };
+  }
+
+  #points(documents: DocumentRows, space: number, operation: WriteOperation): ModifyPoints {
+    return new ModifyPoints({
+      target: documents.target(this.#request.collection, space),
+      source: this.#source(documents),
+      operation,
+      updateContext: this.#updateContext(),
+      returns: this.#request.returns,
+      project: (point) => this.#returned(operation, point),
+      hold: (bytes) => this.#hold(bytes),
+    });
   }
 
   async #insert(documents: DocumentRows, bytes: Uint8Array): Promise<DocumentValue> {
@@ -614,7 +650,8 @@ export class ModifyDocuments {
     if (projecting === undefined) return wholeBytes(document);
     const { collection } = this.#request;
     const matched = withMeta({ ...document }, operation.plan.indexSearch?.lastMeta);
-    const source = { ...this.#source(this.#documents), byId: async () => matched };
+    const byId = async (): Promise<StoredDocument> => matched;
+    const source = { ...this.#source(this.#documents), byId, isSeries: () => false };
     const query = { ...projecting, id: idOf(document) } as unknown as FindQuery; // a plan passes for its query
     const found = await QUERIES.find({ type: "find", collection, query }, source, {});
     try {
@@ -680,11 +717,6 @@ function andThen<T, R>(value: Soon<T>, next: (value: T) => Soon<R>): Soon<R> {
   return value instanceof Promise ? value.then(next) : next(value);
 }
 
-/** The row key of the only document that can match. */
-function keyOf(space: number, { id }: WriteOperation): Uint8Array | undefined {
-  return id === undefined ? undefined : rowKeyOfId(space, id);
-}
-
 /** A malformed update is an error whatever the collection holds. */
 async function nothingFound(operation: WriteOperation): Promise<ModifyAnswer> {
   await operation.update();
@@ -709,49 +741,6 @@ function tooLarge(cause?: KvsError): Error {
     "the changes exceed what one commit holds, and nothing was changed; narrow the filter, " +
     "or allow several commits with {atomic: false} outside a transaction";
   return new KvsError("TXN_TOO_LARGE", message, { outcome: "none", cause });
-}
-
-/** Sums the answers of operations. */
-class Total {
-  matched = 0;
-  #modified = 0;
-  #deleted = 0;
-  #document: Uint8Array | undefined;
-  readonly #inserted: PlacedId[] = [];
-  readonly #upserted: PlacedId[] = [];
-  readonly #errors: OperationError[] = [];
-
-  add(answer: ModifyAnswer, index: number): void {
-    this.matched += answer.matched ?? 0;
-    this.#modified += answer.modified ?? 0;
-    this.#deleted += answer.deleted ?? 0;
-    this.#document ??= answer.document;
-    for (const [, id] of answer.inserted ?? []) this.#inserted.push([index, id]);
-    for (const [, id] of answer.upserted ?? []) this.#upserted.push([index, id]);
-  }
-
-  fail({ code, message, details }: KvsError, index: number): void {
-    const isTold = this.#errors.length < MESSAGES_MAX;
-    this.#errors.push(
-      isTold ? { index, code, message, details } : { index, code, message: code, details: {} },
-    );
-  }
-
-  get writtenCount(): number {
-    return this.#modified + this.#deleted;
-  }
-
-  get answer(): ModifyAnswer {
-    return {
-      matched: this.matched,
-      modified: this.#modified,
-      deleted: this.#deleted,
-      inserted: this.#inserted,
-      upserted: this.#upserted,
-      errors: this.#errors.length > 0 ? this.#errors : undefined,
-      document: this.#document,
-    };
-  }
 }
 
 /** Row keys, one behind the other: a million objects would take ten times their memory. */

@@ -8,6 +8,7 @@ import { REPLACEMENT_NOTE } from "../language/update/update-trace.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { decodeDocumentRow } from "../rows/rows.ts";
 import { type PartSize, type DocumentChange } from "../rows/write-parts.ts";
+import { asPoints } from "./append-points.ts";
 import { OrderedWrite } from "./ordered-writes.ts";
 
 /** A collection that is written. */
@@ -58,6 +59,7 @@ function withCatalog(
     newCatalogsOf(target.rows)?.catalogOf(target.space) ?? target.catalogs.current(target.space);
   if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
   target.requireNamed?.();
+  if (catalog.series !== undefined) return asPoints(target, catalog, changes);
   const derive = (): Evaluation | Promise<Evaluation> =>
     catalog.order === undefined
       ? withEntries(target, catalog, changes)

@@ -37,6 +37,7 @@ import { capOf } from "./natural/order-options.ts";
 import { Backlogs } from "./packed/backlog.ts";
 import type { PackedIndex } from "./packed/packed-view.ts";
 import { PendingCache } from "./packed/pending-documents.ts";
+import type { Series } from "./series/series-rows.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
 export interface CatalogEntry {
@@ -46,6 +47,8 @@ export interface CatalogEntry {
   /** Encoded `SchemaRules`. */
   readonly schema?: Uint8Array;
   readonly options?: CreateCollectionOptions & GatewayCollectionOptions;
+  /** Of a time series: the length of its windows, which stays when its options change. */
+  readonly windowMs?: number;
   /** Whether no name leads to the space any more, and its rows are being freed. */
   readonly isDropped?: true;
 }
@@ -85,6 +88,8 @@ export class Catalog extends ManyFields {
   readonly indexes: readonly Index[];
   /** Present if it has insertion order. Of the lists here, only `indexes` has that index. */
   readonly order: OrderIndex | undefined;
+  /** Present if it is a time series. Its indexes have no rows, so of the lists here only `indexes` has them. */
+  readonly series: Series | undefined;
   /** The indexes that writes maintain. */
   readonly maintained: readonly Index[];
   /** Those of them that have entries, and the members of a document that these read; and the others. */
@@ -115,7 +120,10 @@ export class Catalog extends ManyFields {
       compileIndex(each.definition, each.space, each.state),
     );
     const ordering = this.indexes.find(({ definition }) => isOrderDefinition(definition));
-    const others = this.indexes.filter((index) => index !== ordering);
+    const { options: { timeseries } = {}, windowMs = 0 } = this.entry;
+    const { timeField, metaField } = timeseries ?? {};
+    this.series = timeField === undefined ? undefined : { space, timeField, metaField, windowMs };
+    const others = this.series ? [] : this.indexes.filter((index) => index !== ordering);
     this.order =
       ordering?.state === "ready"
         ? { space: ordering.space, cap: capOf(this.entry.options) }

@@ -2,8 +2,9 @@
 import { type CancelSignal, throwIfCanceled } from "@kvs/env";
 import type { CollectionDescription, CollectionSizes } from "@kvs/protocol";
 import type { KeyInterval } from "@kvs/txn";
-import type { Catalogs } from "./catalog.ts";
+import { type Catalogs, describeIndexes } from "./catalog.ts";
 import { ID_INDEX } from "./index-definition.ts";
+import { pointCountOf } from "./series/check-series.ts";
 import type { RowAccess, RowView } from "../rows/row-access.ts";
 import { rowRange } from "../rows/rows.ts";
 
@@ -31,7 +32,8 @@ export async function withSizes(
     const measured: CollectionDescription[] = [];
     for (const collection of collections) {
       const isView = collection.options.viewOn !== undefined;
-      const sizes = isView ? OF_VIEW : await sizesOf(source, view, collection.id);
+      const measuring = collection.options.timeseries === undefined ? sizesOf : seriesSizesOf;
+      const sizes = isView ? OF_VIEW : await measuring(source, view, collection.id);
       measured.push({ ...collection, sizes });
     }
     return measured;
@@ -51,6 +53,26 @@ async function sizesOf(source: SizeSource, view: RowView, space: number): Promis
     indexBytes.set(name, (indexBytes.get(name) ?? 0) + entries.keyBytes + entries.valueBytes);
   }
   return { documentCount: documents.count, documentBytes: documents.valueBytes, indexBytes };
+}
+
+/** Rows hold very different numbers of points, so all are read: a thousandth of what counting documents reads. */
+async function seriesSizesOf(
+  { rows, catalogs, signal }: SizeSource,
+  view: RowView,
+  space: number,
+): Promise<CollectionSizes> {
+  let [documentCount, documentBytes] = [0, 0];
+  for await (const batch of view.scan(rowRange(space, undefined, undefined))) {
+    for (let at = 0; at < batch.count; at++) {
+      const [key, value] = [batch.key(at), batch.value(at)];
+      documentCount += pointCountOf(key, value);
+      documentBytes += key.length + value.length;
+    }
+    await rows.budget.wait();
+    throwIfCanceled(signal);
+  }
+  const names = describeIndexes(await catalogs.entryIn(view, space)).map(({ name }) => name);
+  return { documentCount, documentBytes, indexBytes: new Map(names.map((name) => [name, 0])) };
 }
 
 interface SpaceSizes {

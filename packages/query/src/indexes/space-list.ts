@@ -50,6 +50,8 @@ export interface Listed {
   readonly collation?: object | undefined;
   /** Whether the catalog has `viewOn`. Then the space stays empty, and whoever asks for its documents is refused. */
   readonly isView?: boolean | undefined;
+  /** Whether the catalog has `timeseries`. A read or write by `_id` must know that, too. */
+  readonly isSeries?: boolean | undefined;
 }
 
 /** Stands in `movedAt` for the version of the row itself, which its writer cannot know. */
@@ -94,6 +96,8 @@ export class SpaceList {
   /** Settles when the change of a name that is proposed is decided. */
   readonly #changing = new Map<string, Promise<void>>();
   #changeCount = 0;
+  /** Until it is true, nobody pays for the question whether a collection is a time series. */
+  #hasSeenSeries = false;
   #closedFor: KvsError | undefined;
 
   /** @param isFollowing Whether another engine writes the rows. */
@@ -221,6 +225,30 @@ export class SpaceList {
   /** Of a space that was just found. */
   collationOf(space: number | undefined): object | undefined {
     return space === undefined ? undefined : this.#bySpace.get(space)?.listed.collation;
+  }
+
+  /** Of a space that was just found. */
+  isSeries(space: number | undefined): boolean {
+    return this.#hasSeenSeries && this.#bySpace.get(space ?? -1)?.listed.isSeries === true;
+  }
+
+  /** The space of a collection, if that is known to be a time series without a read. */
+  knownSeries(database: string, name: string): number | undefined {
+    if (!this.#hasSeenSeries) return undefined;
+    const known = this.#known.get(lockKey(database, "collection", name));
+    return known?.listed.isSeries === true ? known.space : undefined;
+  }
+
+  /** Whether the collection that has this name for these rows is a time series. */
+  isSeriesFor(rows: RowAccess, database: string, name: string): boolean | Promise<boolean> {
+    if (rows.isReadOnly === true) {
+      const reading = rows.read(listKey(database, "collection", name));
+      return Promise.resolve(reading).then((row) => readListed(row).isSeries === true);
+    }
+    const space = this.find(database, "collection", name);
+    return space instanceof Promise
+      ? space.then((found) => this.isSeries(found))
+      : this.isSeries(space);
   }
 
   /** The collation of the collection that has this name for these rows. */
@@ -356,6 +384,8 @@ export class SpaceList {
       if (named === undefined) return this.catalogs.describeIndex(space);
       const { database, kind, name } = named;
       if (kind === "kv") return `key ${describeKey(decodeKey(key))} of database ${database}`;
+      if (space !== SPACE_CATALOG && named.listed.isSeries === true)
+        return `points of time series ${name} of database ${database}`;
       const part = space === SPACE_CATALOG ? "the catalog" : `document ${describeIdKey(key)}`;
       return `${part} of collection ${name} of database ${database}`;
     } catch {
@@ -388,6 +418,7 @@ export class SpaceList {
     const label = lockKey(place.database, place.kind, place.name);
     const known = this.#known.get(label);
     const { space, movedAt: version = 0 } = listed;
+    this.#hasSeenSeries ||= listed.isSeries === true;
     if (known !== undefined && known.space === space && known.version === version) {
       Object.assign(known, { listed, readAt });
       return;

@@ -31,6 +31,8 @@ export interface DocumentSource {
   expressionScope(): ExpressionScope;
   /** The collection's own collation, which a query without one takes. */
   collation?(): object | undefined | Promise<object | undefined>;
+  /** Whether the collection is a time series. Its ids repeat, so `byId` refuses it. */
+  isSeries?(): boolean | Promise<boolean>;
   /** As `RowAccess.untilCommit`. */
   readonly untilCommit?: RowAccess["untilCommit"];
   byId(id: DocumentValue): Promise<StoredDocument | undefined>;

@@ -121,6 +121,8 @@ export interface RowAccess {
     | undefined;
   /** The collections that its transaction creates, if there are any. The layers above read them by `newCatalogsOf`. */
   readonly created?: object | undefined;
+  /** Whether it is a transaction that `atomically` has begun for one request. */
+  readonly isImplicit?: boolean;
   /** Whether it is a transaction that only reads. */
   readonly isReadOnly?: boolean;
   /** A transaction uses the space that a name has. @throws {KvsError} as `Transaction.dependOn`. */

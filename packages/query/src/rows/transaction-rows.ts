@@ -124,6 +124,10 @@ export class TransactionRows extends ManyFields implements RowAccess {
     return undefined;
   }
 
+  get isImplicit(): boolean {
+    return this.#transaction.isAutocommit;
+  }
+
   get isReadOnly(): boolean {
     return this.#transaction.options.readOnly;
   }

@@ -37,6 +37,13 @@ export class PartSize {
     this.#bytes += (change.before?.length ?? 0) + (change.type === "put" ? change.value.length : 0);
   }
 
+  /** As `addDocument`, for a point of a time series. */
+  addPoint(bytes: number): void {
+    this.requireRoom(0, 0);
+    this.#documentCount++;
+    this.#bytes += bytes;
+  }
+
   addEntries(count: number): void {
     this.#bytes += count * ENTRY_BYTES;
   }

@@ -49,6 +49,11 @@ export interface RowFilter {
   readonly range: KeyInterval;
   /** About the memory that `matches` keeps. */
   readonly sizeBytes: number;
+  /**
+   * True if each write that matters adds a row to the range, which says what the write did. Only the rows that are new since
+   * the snapshot are then tested, and one that is gone again counts as matching. Default: false.
+   */
+  readonly isOfLog?: boolean;
   /** Gives the same answer at every call, and true if it cannot tell. It keeps no reference to the bytes. */
   matches(key: Uint8Array, value: Uint8Array): boolean;
 }
@@ -217,7 +222,9 @@ export class FilteredReads {
         if (this.#deps.isInDoubt()) return this.#anyChange(query);
         const entry = window.nextEntry(query.testedSequence, this.#snapshot()!.timestamp);
         if (entry === undefined) return window.writtenInRange(query.range, Infinity);
-        const lockKey = yield* this.#findMatchIn(entry, query);
+        const lockKey = yield* query.filter.isOfLog === true
+          ? this.#findNewMatchIn(entry, query)
+          : this.#findMatchIn(entry, query);
         if (lockKey !== undefined) return lockKey;
         query.testedSequence = Math.max(query.testedSequence, entry.sequence);
       }
@@ -248,14 +255,34 @@ export class FilteredReads {
     return undefined;
   }
 
-  /** @param snapshot `undefined` for the newest published value. */
+  /** See `RowFilter.isOfLog`. A row that is not published yet counts as gone. */
+  *#findNewMatchIn(entry: WindowEntry, query: FilteredRead): Steps<string | undefined> {
+    const inBatch = yield* findMatchInBatch(entry, query);
+    if (inBatch !== false) return inBatch === true ? undefined : inBatch;
+    for (const [at, lockKey] of entry.lockKeys.entries()) {
+      if (at % SLICE_KEYS === SLICE_KEYS - 1) yield undefined;
+      if (!isInRange(lockKey, query.range)) continue;
+      const key = keyOfLockKey(lockKey);
+      if ((yield* this.#readAt(this.#snapshot(), key)) !== undefined) continue;
+      const row = yield* this.#readAt(undefined, key);
+      if (row === undefined || query.filter.matches(key, row.value)) return lockKey;
+      yield undefined;
+    }
+    return undefined;
+  }
+
   *#matchesAt(snapshot: Snapshot | undefined, key: Uint8Array, filter: RowFilter): Steps<boolean> {
+    const row = yield* this.#readAt(snapshot, key);
+    return row !== undefined && filter.matches(key, row.value);
+  }
+
+  /** @param snapshot `undefined` for the newest published value. */
+  *#readAt(snapshot: Snapshot | undefined, key: Uint8Array): Steps<Found> {
     const reading = this.#deps.source.read(key, {
       ...(snapshot && { snapshot }),
       holdsLocks: true,
     });
-    const row = reading instanceof Promise ? yield reading : reading;
-    return row !== undefined && filter.matches(key, row.value);
+    return reading instanceof Promise ? yield reading : reading;
   }
 }
 

@@ -405,6 +405,11 @@ export class Transactions extends ManyFields {
     return () => void (this.#pipeline.observer = undefined);
   }
 
+  /** Whether a write of this key of the main tree would have to wait now. */
+  isLocked(key: Uint8Array): boolean {
+    return !this.#locks.isFree(lockKeyOf(MAIN_TREE, key));
+  }
+
   /** A key of the range that a prepared transaction has read or may write at any time, as people call it; else `undefined`. */
   preparedIn(range: KeyRange): string | undefined {
     const lockKeys = lockKeyRangeOf(range);

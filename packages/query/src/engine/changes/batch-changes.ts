@@ -23,6 +23,8 @@ import {
 } from "../../rows/rows.ts";
 import { type SessionTransaction, committedBy } from "../../rows/session-rows.ts";
 import { MOVED_NOW, readListed } from "../../indexes/space-list.ts";
+import { changesOfRow, rowOfPoint } from "../../indexes/series/points.ts";
+import { isNewlyAppended, isSeriesKey } from "../../indexes/series/series-rows.ts";
 import { REPLACEMENT_NOTE } from "../../language/update/update-trace.ts";
 import { type LoggedChange, Tag } from "../../rows/change-log-rows.ts";
 
@@ -163,13 +165,16 @@ export class BatchChanges {
     stepBytesMax: number,
   ): AsyncGenerator<LoggedChange, void, undefined> {
     for await (const [write, name] of this.#named(mutationsIn(batch))) {
-      if (history === undefined || name.collection === "")
-        yield* await this.#net(batch, write, name);
+      if (history !== undefined && name.collection !== "") continue;
+      if (isOfSeries(write, name)) yield* this.#ofPoints(batch, write, name);
+      else yield* await this.#net(batch, write, name);
     }
     if (history !== undefined) {
       const hasSteps = (await this.#stepBytes(history())) <= stepBytesMax;
       for await (const [write, name] of this.#named(history())) {
-        if (name.collection !== "") yield* await this.#ofDocument(batch, write, name, hasSteps);
+        if (isOfSeries(write, name)) yield* this.#ofPoints(batch, write, name);
+        else if (name.collection !== "")
+          yield* await this.#ofDocument(batch, write, name, hasSteps);
       }
     }
     yield* this.#dropsAndRenames(batch.names);
@@ -199,8 +204,8 @@ export class BatchChanges {
   /** About what the log takes for the single writes of the documents that are written several times. */
   async #stepBytes(history: Iterable<PastWrite>): Promise<number> {
     let bytes = 0;
-    for await (const [write, { collection }] of this.#named(history)) {
-      if (collection === "" || !isOneOfSeveral(write)) continue;
+    for await (const [write, name] of this.#named(history)) {
+      if (name.collection === "" || isOfSeries(write, name) || !isOneOfSeveral(write)) continue;
       const { key, value, earlier = write, note = "" } = write;
       bytes += key.length + note.length + (value?.length ?? 0) + (earlier.value?.length ?? 0);
     }
@@ -213,6 +218,20 @@ export class BatchChanges {
     const isReplaced = batch.replaced.size > 0 && batch.replaced.has(write.key.join());
     const transaction = batch.transaction;
     return changeOf(name, write, previous, isReplaced).map((each) => ({ ...each, transaction }));
+  }
+
+  /** Only the first write of an appended row changes a time series: rule 4 of series-rows.ts. */
+  async *#ofPoints(
+    { transaction }: ReadBatch,
+    { key, value, earlier }: PastWrite,
+    { database, collection }: Name,
+  ): AsyncGenerator<LoggedChange, void, undefined> {
+    if (value === undefined || earlier !== undefined || !isNewlyAppended(key, value)) return;
+    for (const { type, before, after } of changesOfRow(value)) {
+      const rows = { value: after && rowOfPoint(after), previous: before && rowOfPoint(before) };
+      yield { type, database, collection, key, ...rows, transaction };
+      await this.#turns.wait();
+    }
   }
 
   async #ofDocument(
@@ -249,6 +268,10 @@ export class BatchChanges {
 
 export function labelOf({ database, collection }: Name): string {
   return `${database}/${collection}`;
+}
+
+function isOfSeries({ key }: PastWrite, { collection }: Name): boolean {
+  return collection !== "" && isSeriesKey(key);
 }
 
 function isOneOfSeveral({ earlier, isOverwritten }: PastWrite): boolean {

@@ -27,6 +27,7 @@ import { checkStageName, compilePipeline } from "../../execution/aggregate/pipel
 import { type GivenStage, givenStages } from "../../execution/aggregate/stage.ts";
 import { type DocumentRows } from "../../execution/document-rows.ts";
 import { decodeValueRow, keyOfRow, storedDocument } from "../../rows/rows.ts";
+import { isSeriesKey } from "../../indexes/series/series-rows.ts";
 import { errorAt } from "../../language/expression/operator.ts";
 import { type Place } from "./log-reader.ts";
 import { type LoggedChange, type Position, tokenOf } from "../../rows/change-log-rows.ts";
@@ -214,11 +215,12 @@ class StreamEventEncoder extends EventEncoder {
 
   /** The `fullDocument` of an update. */
   async #updatedDocument(
-    { database, collection }: LoggedChange,
+    { database, collection, key }: LoggedChange,
     after: Uint8Array,
   ): Promise<Uint8Array | undefined> {
     const { fullDocument } = this.#options;
     if (fullDocument !== "updateLookup") return fullDocument === "default" ? undefined : after;
+    if (isSeriesKey(key!)) return after; // no point can be looked up by its `_id`
     const id = decodeExact(firstValue(after));
     const found = await this.#documentsOf(database).fetch(collection, id);
     return found ? wholeBytes({ id: found.id, data: found.data }) : encodeDocument(null);

@@ -129,6 +129,11 @@ class Merge implements Writer {
   }
 
   async begin({ source }: Target): Promise<void> {
+    if ((await source.isSeries?.()) === true) {
+      const problem =
+        "its target is a time series, which has no unique index; use $out, or insert the results";
+      throw this.#call.malformed(problem, 1_074_330);
+    }
     this.#isSparse = await this.#requireIndex(source);
   }
 

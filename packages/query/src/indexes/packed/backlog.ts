@@ -74,7 +74,8 @@ export class Backlogs {
 /** What is pending in one index. It is an estimate that each step of the packer corrects. */
 export class Backlog {
   readonly #clock: Clock;
-  readonly #indexName: string;
+  /** `undefined` for the appended rows of a time series. */
+  readonly #indexName: string | undefined;
   readonly #slice: Amount;
   readonly #onGrowth: () => void;
   /** What the packer's latest snapshot had and it has not packed, and what was committed since. */
@@ -85,7 +86,7 @@ export class Backlog {
   #step: PromiseWithResolvers<void> | undefined;
   #isReleased = false;
 
-  constructor(clock: Clock, indexName: string, slice: Amount, onGrowth: () => void) {
+  constructor(clock: Clock, indexName: string | undefined, slice: Amount, onGrowth: () => void) {
     this.#clock = clock;
     this.#indexName = indexName;
     this.#slice = slice;
@@ -115,6 +116,18 @@ export class Backlog {
   /** So much of that snapshot is pending still. */
   endCount(amount: Amount): void {
     this.#counted = amount;
+  }
+
+  /** Tells the writers who wait how a step of the packer ends. */
+  async during<T>(step: Promise<T>): Promise<T> {
+    try {
+      const result = await step;
+      this.endStep();
+      return result;
+    } catch (error) {
+      this.endStep(error);
+      throw error;
+    }
   }
 
   /** @param error Why the step has failed, if it has. */
@@ -169,8 +182,10 @@ export class Backlog {
       cause === undefined
         ? `has made no room for ${WAIT_MS_MAX / 1000} s; write more slowly`
         : `cannot pack them: ${withoutCode(cause)}`;
-    const message = `the index ${showValue(this.#indexName)} has ${this.amount.documents} pending documents, and ${why}`;
-    const details = { index: this.#indexName };
+    const index = this.#indexName;
+    const subject = index === undefined ? "the time series" : `the index ${showValue(index)}`;
+    const message = `${subject} has ${this.amount.documents} pending documents, and ${why}`;
+    const details = index === undefined ? {} : { index };
     if (isKvsError(cause, "DISK_FULL", "WAL_DISK_FULL"))
       return new KvsError(cause.code, message, {
         outcome: "none",
@@ -187,8 +202,8 @@ export class Backlog {
   }
 }
 
-const NOTHING: Amount = { documents: 0, bytes: 0 };
+export const NOTHING: Amount = { documents: 0, bytes: 0 };
 
-function sum(left: Amount, right: Amount): Amount {
+export function sum(left: Amount, right: Amount): Amount {
   return { documents: left.documents + right.documents, bytes: left.bytes + right.bytes };
 }

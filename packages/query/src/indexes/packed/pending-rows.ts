@@ -135,18 +135,24 @@ export function isPendingKey(key: Uint8Array): boolean {
   return key[SPACE_BYTES] === PENDING[0] && key[SPACE_BYTES + 1] === PENDING[1];
 }
 
+/** The part of a pending row's key that no other key has. */
+export function stampOf(key: Uint8Array): Uint8Array {
+  return key.subarray(SPACE_BYTES + PENDING.length, DOCUMENTS_AT);
+}
+
 /** What the row with this key had when it was written. */
 export function amountOf(key: Uint8Array): Amount {
   const documents = readNumber(key, DOCUMENTS_AT, BYTES_AT);
   return { documents, bytes: readNumber(key, BYTES_AT, PENDING_KEY_BYTES) };
 }
 
-function writeNumber(bytes: Uint8Array, from: number, to: number, number: number): void {
+/** Big-endian, in the bytes from one place to another. */
+export function writeNumber(bytes: Uint8Array, from: number, to: number, number: number): void {
   for (let at = to - 1, rest = number; at >= from; at--, rest = Math.floor(rest / 0x100))
     bytes[at] = rest % 0x100;
 }
 
-function readNumber(bytes: Uint8Array, from: number, to: number): number {
+export function readNumber(bytes: Uint8Array, from: number, to: number): number {
   let number = 0;
   for (let at = from; at < to; at++) number = number * 0x100 + bytes[at]!;
   return number;

@@ -1,0 +1,318 @@
+/**
+ * Updates and deletes the points of a time series, within a transaction.
+ *
+ * 1. An ordinary query finds the points. They have no keys, so each is then looked up by its bytes among the rows of its
+ *    series and window. Points with the same bytes are interchangeable.
+ * 2. A point that changes is taken out of its row, and its new form is appended. So it may get another time or series.
+ * 3. The write locks and reads those rows again. If the packer or another write has changed one, the transaction is in
+ *    conflict. At `read-committed` it looks the points up again instead.
+ */
+import { MemberWalk, compareBytes } from "@kvs/codec";
+import { throwIfCanceled } from "@kvs/env";
+import type { ModifyAnswer, ModifyRequest } from "@kvs/protocol";
+import { encodeBucket } from "@kvs/series";
+import type { Entry, Evaluation, KeyInterval, Mutation } from "@kvs/txn";
+import { type ReadRows, nameOfKey, pendingRange } from "../indexes/packed/pending-rows.ts";
+import { PointPlacer, pointsOfBucket } from "../indexes/series/points.ts";
+import { seriesError } from "../indexes/series/series-options.ts";
+import {
+  type Group,
+  Kind,
+  type Point,
+  Records,
+  type Series,
+  groupRange,
+  readBucketKey,
+  windowOf,
+  withoutRecords,
+} from "../indexes/series/series-rows.ts";
+import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
+import type { UpdateContext } from "../language/update/compile-update.ts";
+import type { DocumentSource } from "../plans/collection-view.ts";
+import { rowRange } from "../rows/rows.ts";
+import { LIST_BYTES, LIST_DOCUMENTS } from "../rows/write-parts.ts";
+import { AppendedRows, type SeriesRows, seriesCatalog } from "./append-points.ts";
+import type { Total } from "./modify-total.ts";
+import { QueryExecution } from "./query-execution.ts";
+import type { WriteOperation } from "./write-operation.ts";
+
+export interface ModifyPointsDependencies {
+  readonly target: SeriesRows;
+  readonly source: DocumentSource;
+  readonly operation: WriteOperation;
+  readonly updateContext: UpdateContext;
+  readonly returns: ModifyRequest["returns"];
+  /** Gives a returned point its form. */
+  readonly project: (point: StoredDocument) => Promise<Uint8Array>;
+  /** Counts memory that is held until the commit. It throws if that is too much. */
+  readonly hold: (bytes: number) => void;
+}
+
+/** A row that holds some of the points that are looked for. */
+interface Holder extends Entry {
+  /** All points of a bucket; `undefined` for an appended row. */
+  readonly points: readonly Point[] | undefined;
+  /** By their index in a bucket, or by the place of their record. */
+  readonly found: Map<number, Point>;
+}
+
+export class ModifyPoints {
+  readonly #deps: ModifyPointsDependencies;
+
+  constructor(deps: ModifyPointsDependencies) {
+    this.#deps = deps;
+  }
+
+  /** Finds all points of the operation before it writes any, or it could meet one twice. */
+  async writeAll(total: Total): Promise<void> {
+    const { operation } = this.#deps;
+    for (let isSettled = false; !isSettled;) {
+      isSettled = true;
+      for (const chunk of await this.#find()) {
+        const answer = await this.write(chunk);
+        // At `read-committed`, another transaction may have changed the one point meanwhile.
+        isSettled = operation.given.isMany === true || answer.matched !== 0;
+        total.add(answer, 0);
+      }
+    }
+  }
+
+  async #find(): Promise<Uint8Array[][]> {
+    const { operation, source, hold } = this.#deps;
+    if (operation.given.ifVersion !== undefined)
+      throw seriesError("the points of a time series have no versions; leave ifVersion out", 72);
+    const chunks: Uint8Array[][] = [];
+    let bytes = Infinity;
+    for await (const some of new QueryExecution(operation.plan, source, false).found()) {
+      for (const document of some) {
+        const point = copyOfPoint(document);
+        if (operation.given.isMany !== true) return [[point]];
+        hold(2 * point.length);
+        if (bytes >= LIST_BYTES || chunks.at(-1)!.length === LIST_DOCUMENTS) {
+          chunks.push([]);
+          bytes = 0;
+        }
+        chunks.at(-1)!.push(point);
+        bytes += point.length;
+      }
+    }
+    return chunks;
+  }
+
+  /** Writes those of these points that are still there, and still match. */
+  async write(found: readonly Uint8Array[]): Promise<ModifyAnswer> {
+    const { target, source } = this.#deps;
+    const series = (await seriesCatalog(target, source.collection)).series!;
+    const placer = new PointPlacer(series);
+    const points = found.map((bytes) => placer.place(bytes));
+    for (;;) {
+      throwIfCanceled(source.kill);
+      const holders = await this.#lookUp(series, points);
+      const { answer, rewritten, appended } = await this.#evaluate(series, holders);
+      if (appended.length === 0) return answer;
+      const mutations = [...rewritten.values(), ...appended];
+      const evaluate = async (): Promise<Evaluation> => {
+        for (const { key, value } of rewritten.keys()) {
+          const row = await target.rows.readForWrite(key);
+          if (row === undefined || compareBytes(row.value, value) !== 0) return [];
+        }
+        return { catalog: await seriesCatalog(target, source.collection), mutations };
+      };
+      const keys = mutations.map(({ key }) => key);
+      if ((await target.rows.write(keys, evaluate)) !== undefined) return answer;
+    }
+  }
+
+  /** Rule 1. These reads are not validated: the query's and those of rule 3 are. */
+  async #lookUp(series: Series, points: readonly Point[]): Promise<Holder[]> {
+    const { target, source, operation } = this.#deps;
+    const view = await target.rows.view();
+    try {
+      const { gte } = rowRange(series.space, undefined, undefined);
+      const nothing = { range: { gte, lt: gte }, sizeBytes: 0, matches: () => false };
+      const search = new PointSearch(view.readByPredicate?.(nothing) ?? view, series, source);
+      const missing = await search.find(points, (one, other) => compareBytes(one, other) === 0);
+      if (missing.length === 0) return search.holders;
+      // Another write has changed them since they were found. Each still counts if it has its `_id`, and matches.
+      const execution = new QueryExecution(operation.plan, source, false);
+      await search.find(
+        missing,
+        (wanted, data) =>
+          compareBytes(idBytes(wanted), idBytes(data)) === 0 &&
+          execution.matches({ id: undefined, data }),
+      );
+      return search.holders;
+    } finally {
+      view.close();
+    }
+  }
+
+  /** Rule 2. */
+  async #evaluate(
+    series: Series,
+    holders: readonly Holder[],
+  ): Promise<{ answer: ModifyAnswer; rewritten: Map<Holder, Mutation>; appended: Mutation[] }> {
+    const { target, operation, returns, project } = this.#deps;
+    const [placer, appended] = [new PointPlacer(series), new AppendedRows(target)];
+    const rewritten = new Map<Holder, Mutation>();
+    let [matched, changed] = [0, 0];
+    let returned: Uint8Array | undefined;
+    for (const holder of holders) {
+      const taken = new Set<number>();
+      for (const [at, point] of holder.found) {
+        if (matched++ % 32 === 31) await target.rows.budget.wait();
+        const after = await this.#change(point, placer, appended);
+        returned = returns === "after" ? (after ?? point.bytes) : point.bytes;
+        if (after !== point.bytes) taken.add(at);
+      }
+      changed += taken.size;
+      if (taken.size > 0) rewritten.set(holder, without(series, holder, taken));
+      await target.rows.budget.wait();
+    }
+    const document = returns && returned && (await project({ id: undefined, data: returned }));
+    const answer = { matched, [operation.counted]: changed, document };
+    return { answer, rewritten, appended: appended.end() };
+  }
+
+  /** Appends what becomes of a point. @returns Its own bytes if it stays as it is; `undefined` if it is deleted. */
+  async #change(
+    point: Point,
+    placer: PointPlacer,
+    appended: AppendedRows,
+  ): Promise<Uint8Array | undefined> {
+    const { operation, updateContext } = this.#deps;
+    const update = await operation.update();
+    if (update === undefined) return void appended.add(Kind.DELETED, point);
+    const after = await update.apply(point.bytes, updateContext);
+    if (after === undefined) return point.bytes;
+    appended.add(Kind.PREVIOUS, point);
+    appended.add(
+      operation.given.type === "replace" ? Kind.REPLACED : Kind.UPDATED,
+      placer.place(after),
+    );
+    return after;
+  }
+}
+
+/** The bytes of a point that a query has found. A view would keep all of its bucket in memory. */
+export function copyOfPoint(document: StoredDocument): Uint8Array {
+  return Uint8Array.from(wholeBytes(document));
+}
+
+function without({ timeField }: Series, holder: Holder, taken: Set<number>): Mutation {
+  const { key, points } = holder;
+  if (points === undefined) return { type: "put", key, value: withoutRecords(holder, taken) };
+  const left = points.filter((_, at) => !taken.has(at)).map(({ bytes }) => bytes);
+  if (left.length === 0) return { type: "delete", key };
+  return { type: "put", key, value: encodeBucket(left, timeField) };
+}
+
+function idBytes(point: Uint8Array): Uint8Array {
+  const walk = new MemberWalk(point);
+  walk.find();
+  return point.subarray(walk.from, walk.to);
+}
+
+type IsSame = (wanted: Uint8Array, stored: Uint8Array) => boolean | Promise<boolean>;
+
+/** Finds the rows that hold some points, at one moment. No stored point is found twice. */
+class PointSearch {
+  readonly #rows: ReadRows;
+  readonly #series: Series;
+  readonly #source: DocumentSource;
+  readonly #holders = new Map<string, Holder>();
+  /** What is still looked for, by series and time. */
+  readonly #wanted = new Map<number, Map<number, Point[]>>();
+  #wantedCount = 0;
+
+  constructor(rows: ReadRows, series: Series, source: DocumentSource) {
+    this.#rows = rows;
+    this.#series = series;
+    this.#source = source;
+  }
+
+  get holders(): Holder[] {
+    return [...this.#holders.values()];
+  }
+
+  /** @returns The points that were not found. */
+  async find(points: readonly Point[], isSame: IsSame): Promise<Point[]> {
+    const groups = new Map<string, Group & { readonly times: number[] }>();
+    this.#wanted.clear();
+    this.#wantedCount = points.length;
+    for (const point of points) {
+      const { series, timeMs } = point;
+      const window = windowOf(this.#series, timeMs);
+      const byTime = entryOf(this.#wanted, series, () => new Map<number, Point[]>());
+      entryOf(byTime, timeMs, () => []).push(point);
+      entryOf(groups, `${window} ${series}`, () => ({ window, series, times: [] })).times.push(
+        timeMs,
+      );
+    }
+    // Buckets come first: a long write appends many rows itself, and would read them all for each chunk.
+    for (const group of groups.values()) await this.#searchBuckets(group, isSame);
+    await this.#searchAppended(isSame);
+    return [...this.#wanted.values()].flatMap((byTime) => [...byTime.values()].flat());
+  }
+
+  async #searchBuckets(group: Group & { readonly times: number[] }, isSame: IsSame): Promise<void> {
+    for await (const { key, value, version } of this.#scan(groupRange(this.#series, group))) {
+      const { earliestMs, latestMs } = readBucketKey(this.#series, key);
+      if (!group.times.some((timeMs) => timeMs >= earliestMs && timeMs <= latestMs)) continue;
+      const points = pointsOfBucket(value, group.series);
+      const row = { key, value, version, points };
+      for (const [at, point] of points.entries())
+        if (this.#isWanted(point)) await this.#offer(row, at, point, isSame);
+    }
+  }
+
+  async #searchAppended(isSame: IsSame): Promise<void> {
+    for await (const { key, value, version } of this.#scan(pendingRange(this.#series.space))) {
+      const row = { key, value, version, points: undefined };
+      for (const records = new Records(value); records.next();) {
+        if (records.isLive && this.#isWanted(records))
+          await this.#offer(row, records.at, records.point, isSame);
+      }
+    }
+  }
+
+  /** Ends as soon as all points are found. */
+  async *#scan(range: KeyInterval): AsyncGenerator<Entry, void, undefined> {
+    if (this.#wantedCount === 0) return;
+    for await (const batch of this.#rows.scan(range)) {
+      for (let at = 0; at < batch.count; at++) {
+        yield { key: batch.key(at), value: batch.value(at), version: batch.version(at) };
+        if (this.#wantedCount === 0) return;
+        await this.#source.turns.wait();
+      }
+    }
+  }
+
+  #isWanted({ series, timeMs }: Omit<Point, "bytes">): boolean {
+    return this.#wanted.get(series)?.has(timeMs) === true;
+  }
+
+  async #offer(
+    row: Omit<Holder, "found">,
+    at: number,
+    point: Point,
+    isSame: IsSame,
+  ): Promise<void> {
+    const name = nameOfKey(row.key);
+    if (this.#holders.get(name)?.found.has(at) === true) return;
+    const candidates = this.#wanted.get(point.series)!.get(point.timeMs)!;
+    for (const [index, wanted] of candidates.entries()) {
+      const testing = isSame(wanted.bytes, point.bytes);
+      if (!(testing instanceof Promise ? await testing : testing)) continue;
+      candidates.splice(index, 1);
+      this.#wantedCount--;
+      entryOf(this.#holders, name, () => ({ ...row, found: new Map() })).found.set(at, point);
+      return;
+    }
+  }
+}
+
+function entryOf<K, V>(map: Map<K, V>, key: K, make: () => NoInfer<V>): V {
+  if (!map.has(key)) map.set(key, make());
+  return map.get(key)!;
+}
