@@ -46,7 +46,7 @@ for (const [at, line] of LINES.entries()) {
   test(name, () => run(line, client.db(`case${at}`)));
 }
 
-test("only the situations with geographic indexes are left out", () => {
+test("no situation is left out", () => {
   const leftOut = JSON.parse(read("left-out.json")) as Record<string, string[]>;
   const names = new Set(OF_GATEWAY.map((line) => (JSON.parse(line) as Situation).name));
 
@@ -54,7 +54,7 @@ test("only the situations with geographic indexes are left out", () => {
     leftOut[key]!.some((name) => !names.has(name)),
   );
 
-  expect(reasons).toEqual(["it needs geography"]);
+  expect(reasons).toEqual([]);
 });
 
 test("a situation fails if it expects another type", async () => {
