@@ -220,7 +220,11 @@ async function writeResults(
       await executor.execute({ ...request, atomicity: "document" }, context);
     } catch (error) {
       if (!isKvsError(error, "NOT_LEADER") || error.outcome !== "none") throw error;
-      await command.caller.forward(command.database, request, error, command.kill);
+      const { insertionOrder } = context;
+      await command.caller.forward(command.database, request, error, {
+        kill: command.kill,
+        insertionOrder,
+      });
     }
   } catch (error) {
     throw inNamespace(error, `${command.database}.${request.into}`);

@@ -17,10 +17,11 @@ interface ClusterOptions {
   readonly names?: readonly string[];
   /** The virtual time that the body may take. */
   readonly untilMs?: number;
+  readonly insertionOrder?: boolean;
 }
 
 export async function withCluster(
-  { seed = 1, names = NODES, untilMs = 600_000 }: ClusterOptions,
+  { seed = 1, names = NODES, untilMs = 600_000, insertionOrder }: ClusterOptions,
   body: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
   const simulation = new Simulation({ seed });
@@ -37,7 +38,12 @@ export async function withCluster(
           port: 5000,
           insecure: true,
         });
-        await Gateway.start(environment, { host: server.gatewayHost, port: PORT, setName: "kvs" });
+        await Gateway.start(environment, {
+          host: server.gatewayHost,
+          port: PORT,
+          setName: "kvs",
+          insertionOrder,
+        });
       },
     });
   }

@@ -35,6 +35,16 @@ test("a follower has the leader run $out, and passes its errors on", () =>
     expect(await documentsIn(cluster, "copies")).toEqual([{ _id: 1, sum: 5 }]);
   }));
 
+test("the leader gives a target insertion order if the follower would", () =>
+  withCluster({ insertionOrder: true }, async (cluster) => {
+    const { leader, follower } = await withLockedTotal(cluster);
+
+    await cluster.ask(follower, pipelineOf({ $out: "copies" }));
+    await cluster.ask(leader, { insert: "copies", documents: [{ _id: 0 }] });
+
+    expect(await documentsIn(cluster, "copies")).toEqual([{ _id: 1, sum: 5 }, { _id: 0 }]);
+  }));
+
 test("a $merge may take longer than an exchange of HTTP", () =>
   withCluster({}, async (cluster) => {
     const { follower, commit } = await withLockedTotal(cluster);

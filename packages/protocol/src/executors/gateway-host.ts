@@ -11,7 +11,7 @@ import type { DocumentObject } from "@kvs/codec";
 import type { CancelSignal, KvsError } from "@kvs/env";
 import type { AggregateIntoRequest } from "../requests/aggregate.ts";
 import type { MemberRole, NodeLocation } from "../wire/cluster-status.ts";
-import type { DatabaseExecutor } from "./executor.ts";
+import type { DatabaseExecutor, RequestContext } from "./executor.ts";
 import type { LocalReplica } from "./hosted-database.ts";
 import type { Principal } from "../security/principal.ts";
 
@@ -154,14 +154,14 @@ export interface GatewayClient {
   /**
    * Has the leader execute, for this client, a pipeline that this node has refused with `NOT_LEADER`.
    *
-   * @param kill Has the leader cancel the pipeline.
+   * @param context Its `kill` has the leader cancel the pipeline.
    * @throws {KvsError} that refusal if no leader takes it; what the leader's execution throws.
    */
   forward(
     database: string,
     request: AggregateIntoRequest,
     refusal: KvsError,
-    kill?: CancelSignal,
+    context?: Pick<RequestContext, "kill" | "insertionOrder">,
   ): Promise<boolean>;
   /** Sends an answer. While the client does not keep up, it gives a promise, which never fails. */
   send(bytes: Uint8Array): Promise<void> | undefined;

@@ -57,6 +57,8 @@ interface Order {
   readonly client: string;
   readonly database: string;
   readonly request: AggregateIntoRequest;
+  /** As in `RequestContext`. A leader of an earlier release ignores it. */
+  readonly insertionOrder?: boolean | undefined;
 }
 
 const QUESTION = z.object({
@@ -71,6 +73,7 @@ const QUESTION = z.object({
       into: z.string(),
       reads: z.array(z.string()),
       bypassValidation: z.boolean(),
+      insertionOrder: z.optional(z.boolean()),
       pipeline: z.instanceof(Uint8Array),
     }),
   ),
@@ -228,7 +231,7 @@ export class ForwardedWrites {
   }
 
   async #run(order: Order, cancel: CancelSource, kill: CancelSignal): Promise<Result> {
-    const { database, request } = order;
+    const { database, request, insertionOrder } = order;
     let login: GatewayLogin | undefined;
     try {
       checkDatabaseName(database);
@@ -237,7 +240,8 @@ export class ForwardedWrites {
       await login.admit(database);
       const use = login.open(database, await this.#host.databases.acquire(database));
       try {
-        return { hasWritten: await use.executor.execute(request, { signal: cancel.signal, kill }) };
+        const context = { signal: cancel.signal, kill, insertionOrder };
+        return { hasWritten: await use.executor.execute(request, context) };
       } finally {
         use.release();
       }
@@ -260,12 +264,14 @@ export function nodesWithData({
 }
 
 /** Rule 1. */
-function orderOf({ principal, client, database, ...sent }: SentOrder, sender: Principal): Order {
+function orderOf(order: SentOrder, sender: Principal): Order {
+  const { principal, client, database, insertionOrder, ...sent } = order;
   const pipeline = new Encoded(sent.pipeline);
   return {
     principal: sender.type === "node" ? (principal as unknown as Principal) : sender,
     client,
     database,
+    insertionOrder,
     request: { type: "aggregateInto", ...sent, pipeline, atomicity: "document" },
   };
 }

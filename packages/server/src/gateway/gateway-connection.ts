@@ -23,6 +23,7 @@ import {
   type Principal,
   REQUEST_TIMEOUT_MS,
   checkDatabaseName,
+  type RequestContext,
   protocolError,
   toKvsError,
 } from "@kvs/protocol";
@@ -198,11 +199,12 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     database: string,
     request: AggregateIntoRequest,
     refusal: KvsError,
-    kill?: CancelSignal,
+    { kill, insertionOrder }: Pick<RequestContext, "kill" | "insertionOrder"> = {},
   ): Promise<boolean> {
     const { principal } = this;
     if (principal === undefined) throw refusal;
-    const order = { principal, client: this.#origin().details["client"]!, database, request };
+    const client = this.#origin().details["client"]!;
+    const order = { principal, client, database, request, insertionOrder };
     return forwardToLeader(this.#host, order, { refusal, signal: this.signal, kill });
   }
 
