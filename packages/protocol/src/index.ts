@@ -231,6 +231,7 @@ export {
   type LocalReplica,
   type HostedReplica,
   type HostedTransaction,
+  type LiveFigures,
   type RawAccess,
   type RawBatch,
   type RawCondition,

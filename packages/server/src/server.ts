@@ -20,6 +20,7 @@ import {
   ServerMetrics,
   addClusterMetrics,
   addIndexMetrics,
+  addLiveMetrics,
   addTransactionMetrics,
 } from "./observe/server-metrics.ts";
 import { addBackupMetrics, reportBackup } from "./observe/backup-health.ts";
@@ -290,6 +291,9 @@ export class Server extends ManyFields implements AsyncDisposable {
     }
     if (databases.transactionFigures !== undefined) {
       addTransactionMetrics(this.#metrics.registry, () => databases.transactionFigures!());
+    }
+    if (databases.liveFigures !== undefined) {
+      addLiveMetrics(this.#metrics.registry, () => databases.liveFigures!());
     }
     if (databases.pendingDocuments !== undefined) {
       addIndexMetrics(this.#metrics.registry, () => databases.pendingDocuments!());

@@ -55,6 +55,8 @@ export class BatchQueue {
   readonly #budget: TurnBudget;
   #isBusy = false;
   #waitingBytes = 0;
+  /** The batch that is being applied. */
+  #batch: Uint8Array | undefined;
 
   constructor(deps: BatchQueueDependencies) {
     this.#deps = deps;
@@ -157,6 +159,7 @@ export class BatchQueue {
   ): Published {
     const { application, pager } = this.#deps;
     const timestamp = this.#timestamp(given);
+    this.#batch = batch;
     application.begin(batch, timestamp);
     try {
       if (pager.attemptNow(this.#run) === "done") {
@@ -205,6 +208,7 @@ export class BatchQueue {
       throw error;
     }
     const timestamp = this.#timestamp(given);
+    this.#batch = batch;
     application.begin(batch, timestamp);
     return this.#finish(timestamp, demand, listener);
   }
@@ -271,7 +275,8 @@ export class BatchQueue {
 
   #publish(timestamp: Timestamp, listener: ApplyListener | undefined): Published {
     const { publisher, wal } = this.#deps;
-    const isPublished = publisher.add(timestamp, wal.endLsn);
+    const isPublished = publisher.add(timestamp, wal.endLsn, this.#batch);
+    this.#batch = undefined;
     this.#deps.logSync.request();
     listener?.onApplied();
     return isPublished;
@@ -281,6 +286,7 @@ export class BatchQueue {
   async #fail(error: unknown): Promise<never> {
     const { application, guard, liveUndo } = this.#deps;
     const outcome = application.hasCommitted ? "unknown" : "none";
+    this.#batch = undefined;
     try {
       const left = application.abandon(error);
       if (left !== undefined) await liveUndo.run(left);

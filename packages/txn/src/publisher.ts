@@ -1,9 +1,17 @@
-import { type KvsError } from "@kvs/env";
+import { FreshMap, type KvsError } from "@kvs/env";
 import { type Timestamp } from "./timestamp.ts";
 import { inDoubtUntil } from "./txn-error.ts";
 
 /** The timestamp of a batch that is published, or the promise of it. */
 export type Published = Timestamp | Promise<Timestamp>;
+
+/**
+ * Hears of a batch when it is published. It must neither use the store nor throw, and has to copy what it keeps of the bytes.
+ *
+ * @param batch `undefined` if its bytes are not known: of a load, a new tree, a batch that was in doubt, or one that was
+ *   applied before anybody listened. Such a batch may have changed any row.
+ */
+export type BatchListener = (batch: Uint8Array | undefined, timestamp: Timestamp) => void;
 
 /** Who waits for a batch. */
 interface Settler {
@@ -39,6 +47,10 @@ export class Publisher {
   #head = 0;
   /** Each is called when `publishedTs` has grown. */
   readonly listeners: Set<() => void> = new Set();
+  /** Each is called for every batch that is published, in order. */
+  readonly batchListeners: Set<BatchListener> = new Set();
+  /** The bytes of the batches that are not published yet. They are kept only while somebody listens. */
+  #batches = new FreshMap<Timestamp, Uint8Array>();
   /** Of a replicated store: up to here batches share an entry. */
   #stepEnd = 0;
 
@@ -72,12 +84,14 @@ export class Publisher {
    *
    * @returns Its timestamp, once it is published: at once in a replicated store.
    */
-  add(timestamp: Timestamp, lsn: number): Published {
+  add(timestamp: Timestamp, lsn: number, batch?: Uint8Array): Published {
     if (this.#options.isReplicated === true) {
       this.#noteStep(timestamp, lsn);
+      if (timestamp > this.#publishedTs) this.show(timestamp, batch);
       this.#publish(timestamp);
       return timestamp;
     }
+    if (this.batchListeners.size > 0 && batch !== undefined) this.#batches.set(timestamp, batch);
     return new Promise((resolve, reject) => {
       this.#timestamps.push(timestamp);
       this.#lsns.push(lsn);
@@ -86,8 +100,10 @@ export class Publisher {
   }
 
   /** Makes a batch of a run visible. `add` follows in the same synchronous call, for the last of the run. */
-  show(timestamp: Timestamp): void {
+  show(timestamp: Timestamp, batch: Uint8Array | undefined): void {
     this.#publishedTs = timestamp;
+    if (this.batchListeners.size > 0)
+      for (const listener of this.batchListeners) listener(batch, timestamp);
   }
 
   /** Publishes every batch whose records end at or before `lsn`. */
@@ -96,6 +112,8 @@ export class Publisher {
     while (head < this.#lsns.length && this.#lsns[head]! <= lsn) head++;
     if (head === this.#head) return;
     this.#durableTs = this.#timestamps[head - 1]!;
+    const isHeard = this.batchListeners.size + this.#batches.size > 0;
+    if (isHeard && this.#options.isReplicated !== true) this.#tellBatches(head);
     // All become visible before any is answered.
     if (this.#durableTs > this.#publishedTs) this.#publish(this.#durableTs);
     for (let at = this.#head; at < head; at++) this.#settlers[at]!.resolve(this.#timestamps[at]!);
@@ -105,6 +123,7 @@ export class Publisher {
 
   /** Tells those who wait that nobody knows yet. Their batches are published when they are durable. */
   reportInDoubt(error: KvsError): void {
+    this.#batches = new FreshMap(); // their callers may use the memory again
     for (let at = this.#head; at < this.#settlers.length; at++) {
       this.#settlers[at]!.reject(inDoubtUntil(error, this.#timestamps[at]!));
       this.#settlers[at] = NOBODY;
@@ -113,6 +132,7 @@ export class Publisher {
 
   /** Rejects every batch that is not published: nobody can tell whether it will be. */
   fail(error: unknown): void {
+    this.#batches = new FreshMap();
     for (let at = this.#head; at < this.#settlers.length; at++) this.#settlers[at]!.reject(error);
     this.#head = this.#settlers.length;
     this.#forgetPublished();
@@ -121,6 +141,15 @@ export class Publisher {
   #publish(timestamp: Timestamp): void {
     this.#publishedTs = timestamp;
     if (this.listeners.size > 0) for (const listener of this.listeners) listener();
+  }
+
+  #tellBatches(end: number): void {
+    for (let at = this.#head; at < end; at++) {
+      const timestamp = this.#timestamps[at]!;
+      const batch = this.#batches.get(timestamp);
+      this.#batches.delete(timestamp);
+      for (const listener of this.batchListeners) listener(batch, timestamp);
+    }
   }
 
   /** Nobody waits: it is enough to know after every so many bytes what is durable. */

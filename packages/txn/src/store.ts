@@ -16,6 +16,7 @@ import { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";
 import { type RotatedKeys } from "./key-ring-rotation.ts";
 import { type KeyInfo } from "./key-ring.ts";
 import { openEngine, requireStore } from "./open-store.ts";
+import { type BatchListener } from "./publisher.ts";
 import { type RecoveryReport } from "./recovery.ts";
 import { type ReplicatedWrites } from "./replicated-writes.ts";
 import { type ReadOptions, type ScanOptions, type VersionedValue } from "./store-reads.ts";
@@ -147,6 +148,13 @@ export class Store implements CommitPipe, AsyncDisposable {
     const { listeners } = this.#deps.publisher;
     listeners.add(listener);
     return () => void listeners.delete(listener);
+  }
+
+  /** Calls `listener` with each batch that is published, in order, until the returned function is called. */
+  onBatch(listener: BatchListener): () => void {
+    const { batchListeners } = this.#deps.publisher;
+    batchListeners.add(listener);
+    return () => void batchListeners.delete(listener);
   }
 
   /**

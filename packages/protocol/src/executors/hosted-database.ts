@@ -176,6 +176,8 @@ export interface DatabaseProvider {
   transactionFigures?(): TransactionFigures;
   /** The documents that its search and vector indexes have yet to pack. Only a node that writes counts them. */
   pendingDocuments?(): number;
+  /** Statistics of the live queries of all its databases, if available. */
+  liveFigures?(): LiveFigures;
   /** The waits for locks in all its databases. Without it, the list of operations shows none. */
   lockWaits?(): readonly HostedLockWait[];
   /** Without it, the times of a gateway are those of the wall clock. */
@@ -222,4 +224,15 @@ export interface LocalReplica {
   expectWatch(): Promise<void>;
   /** On the leader, counts as a reader of the change log, and turns it on. @throws {KvsError} as `expectWatch`; `CHANGES_OFF`. */
   noteWatch(): Promise<void>;
+}
+
+/** Statistics of the live queries on one node. */
+export interface LiveFigures {
+  /** Distinct queries. Readers of equal ones share them. */
+  readonly queries: number;
+  /** Polls that wait for a difference. */
+  readonly waitingReaders: number;
+  readonly memoryBytes: number;
+  /** Runs of queries after their first, since the node began to lead or to follow. */
+  readonly reruns: number;
 }

@@ -4,6 +4,7 @@ import {
   type CompactionResult,
   type DatabaseProvider,
   type HostedDatabase,
+  type LiveFigures,
   type LocalReplica,
   type HostedLockWait,
   type TransactionFigures,
@@ -20,6 +21,7 @@ import { SlowQueryTable } from "../rows/slow-query-table.ts";
 import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
 import { IndexService } from "./index-service.ts";
 import { Expiry } from "../rows/expiry.ts";
+import { LiveQueries } from "./live/live-queries.ts";
 import { LocalDatabase } from "./local-database.ts";
 import { type RowSource, RowStore } from "../rows/row-store.ts";
 import { SpaceList } from "../indexes/space-list.ts";
@@ -74,6 +76,7 @@ export class DatabaseEngine implements DatabaseProvider {
   readonly #changes: ChangeLog;
   readonly #keeper: LogRetention;
   readonly #watchers: Watchers;
+  readonly #live: LiveQueries;
 
   private constructor(
     environment: Environment,
@@ -114,6 +117,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#changes = changes;
     this.#keeper = new LogRetention(this.#rows, changes);
     this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
+    this.#live = new LiveQueries(environment, this.#rows, this.#spaces, rows);
     this.replica = {
       get version() {
         return rows.publishedTs;
@@ -195,6 +199,7 @@ export class DatabaseEngine implements DatabaseProvider {
       indexes: this.#indexes,
       keeper: this.#keeper,
       watchers: this.#watchers,
+      live: this.#live,
       closed,
     });
   }
@@ -212,6 +217,10 @@ export class DatabaseEngine implements DatabaseProvider {
   /** As `DatabaseProvider.pendingDocuments`. */
   pendingDocuments(): number {
     return this.#spaces.catalogs.backlogs.documentCount;
+  }
+
+  liveFigures(): LiveFigures {
+    return this.#live.figures();
   }
 
   /** As `DatabaseProvider.lockWaits`. */
@@ -247,6 +256,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#transactions.close(reason);
     this.#spaces.close(reason);
     this.#watchers.close();
+    this.#live.close(reason);
     this.#indexes.stopPacking();
     await this.#transactions.inFlight.idle();
     await this.#changes.idle(); // a transaction is in flight only until it is in that queue

@@ -36,7 +36,7 @@ export class HandleExecutor implements DatabaseExecutor {
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (this.#isClosed) throw closedError();
-    if (request.type === "watch") return this.#watch(request, context);
+    if (request.type === "watch" || request.type === "live") return this.#watch(request, context);
     return this.#counted(this.#inner.execute(request, context));
   }
 

@@ -1,7 +1,7 @@
 import { type DocumentValue, type Key, compareBytes, decodeDocument, decodeKey } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE, type Store } from "@kvs/txn";
-import { SPACE_BYTES, SPACE_LIST, decodeValueRow, keyOfRow, rowRange } from "../rows/rows.ts";
+import { SPACE_LIST, decodeValueRow, keyOfRow, rowRange, spaceAt } from "../rows/rows.ts";
 import { listKey, readSpace } from "../indexes/space-list.ts";
 
 /** A key and its value; `undefined` if it is deleted. */
@@ -53,13 +53,6 @@ export class KeyFollower {
     reader.release();
     return changes;
   }
-}
-
-/** As `spaceOfRow`, without a view and a reader for each batch. */
-function spaceAt(bytes: Uint8Array, from: number): number {
-  let space = 0;
-  for (let at = from; at < from + SPACE_BYTES; at++) space = space * 256 + bytes[at]!;
-  return space;
 }
 
 function followed(row: Uint8Array, value: Uint8Array | undefined): FollowedKey {

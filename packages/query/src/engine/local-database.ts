@@ -33,6 +33,7 @@ import { type EngineDependencies } from "./database-engine.ts";
 import { DocumentRows } from "../execution/document-rows.ts";
 import { type Expiry } from "../rows/expiry.ts";
 import { KeyRows } from "../execution/key-rows.ts";
+import { type LiveQueries } from "./live/live-queries.ts";
 import { LocalTransaction } from "./local-transaction.ts";
 import { RowExecutor } from "./row-executor.ts";
 import { type RowStore } from "../rows/row-store.ts";
@@ -51,6 +52,7 @@ export interface LocalDatabaseDependencies {
   readonly indexes: IndexService;
   readonly keeper: LogRetention;
   readonly watchers: Watchers;
+  readonly live: LiveQueries;
   /** What `close` does besides. */
   readonly closed: () => Promise<void>;
 }
@@ -206,6 +208,10 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   override watch(request: WatchRequest, context: RequestContext): Promise<Answers["watch"]> {
     this.#deps.keeper.noteUse();
     return this.#deps.watchers.watch(this.#name, request, context);
+  }
+
+  override live(request: RequestOf<"live">, context: RequestContext): Promise<Answers["live"]> {
+    return this.#deps.live.poll(this.#name, request, context);
   }
 
   async startChanges(): Promise<undefined> {

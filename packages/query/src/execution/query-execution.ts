@@ -103,6 +103,11 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#search?.isScan === true;
   }
 
+  /** As `DocumentSearch.plans`, once the query has begun. */
+  get plans(): DocumentSearch["plans"] {
+    return this.#search?.plans;
+  }
+
   /** Before the query begins: `found` may leave out the matches that this has taken. The query must have a plan. */
   offerTo(sink: Sink): void {
     const { indexSearch, sort, skip, limit } = this.plan;

@@ -85,6 +85,11 @@ export class DocumentSearch implements ObservedQuery {
     return this.#path?.isScan === true;
   }
 
+  /** The indexes that it reads. `undefined` for a read by `_id`, and where there is no collection. */
+  get plans(): AccessPath["plans"] | undefined {
+    return this.#path?.plans;
+  }
+
   get examined(): ObservedQuery["examined"] {
     return this.#deps.meter;
   }

@@ -35,7 +35,9 @@ import { type SlowQueryTable } from "./slow-query-table.ts";
 
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
-  Partial<Pick<Store, "readFirst" | "estimateRows" | "drawKey" | "onPublished" | "format">>;
+  Partial<
+    Pick<Store, "readFirst" | "estimateRows" | "drawKey" | "onPublished" | "onBatch" | "format">
+  >;
 
 export interface RowStoreDependencies {
   readonly clock: Clock;

@@ -53,6 +53,13 @@ export function spaceOfRow(row: Uint8Array): number {
   return new ByteReader(row).u32be();
 }
 
+/** As `spaceOfRow`, without a view and a reader for each row. */
+export function spaceAt(bytes: Uint8Array, from: number): number {
+  let space = 0;
+  for (let at = from; at < from + SPACE_BYTES; at++) space = space * 256 + bytes[at]!;
+  return space;
+}
+
 /** The row key of a key in a space. */
 export function rowKey(space: number, key: Uint8Array): Uint8Array {
   const row = new Uint8Array(SPACE_BYTES + key.length);

@@ -9,6 +9,7 @@ export class Admission {
   readonly #bytesMax: number;
   #requests = 0;
   #bytes = 0;
+  #polls: Admission | undefined;
 
   constructor(requestsMax: number, bytesMax: number) {
     this.#requestsMax = requestsMax;
@@ -21,6 +22,14 @@ export class Admission {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /**
+   * The polls of live queries, which have the same bounds for themselves. They wait for seconds, so among the other requests
+   * they would take the room of writes, and a closing server would wait for them.
+   */
+  get polls(): Admission {
+    return (this.#polls ??= new Admission(this.#requestsMax, this.#bytesMax));
   }
 
   /** Whether one more may begin. */

@@ -509,7 +509,7 @@ export class ClientConnection extends ManyFields {
       traces: takesTraces ? new CallerTraces(hello.isTraced === true) : undefined,
       isClosing: this.#host.isClosing,
       renew: (bytes) => this.#renew(bytes),
-      settled: () => this.#settled(),
+      settled: (isOneOfMany) => this.#settled(isOneOfMany),
       crash: this.#host.crash,
     });
     this.#state = "open";
@@ -573,11 +573,11 @@ export class ClientConnection extends ManyFields {
     });
   }
 
-  #settled(): void {
+  #settled(isOneOfMany = false): void {
     if (this.#state === "closed") this.#release();
     else if (this.#held !== undefined) this.#continue();
     // No other answer is under way, and the end of the turn would come after a poll and Raft's next step.
-    else if (this.#host.admission.requests === 0) this.#outbox.flush();
+    else if (this.#host.admission.requests === 0 && !isOneOfMany) this.#outbox.flush();
   }
 
   #drained(): void {

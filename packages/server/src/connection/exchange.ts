@@ -16,6 +16,7 @@ import {
   type DatabaseExecutor,
   type Executor,
   type HostedReplica,
+  type LiveAnswer,
   NO_REQUEST,
   type NumberedWrite,
   type Principal,
@@ -37,7 +38,7 @@ import { type CallerTraces } from "./caller-traces.ts";
 import { CursorTable } from "./cursor-table.ts";
 import { type FrameReservation } from "./frame-reservation.ts";
 import { type Outbox } from "./outbox.ts";
-import { type AnswerWriter, type HandledRequest, handlerOf } from "./handlers.ts";
+import { type AnswerWriter, type HandledRequest, type Poll, handlerOf } from "./handlers.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 import { TransactionTable } from "./transaction-table.ts";
 import { WriteFence } from "./write-fence.ts";
@@ -137,8 +138,8 @@ export interface ExchangeDependencies {
   readonly isClosing: () => boolean;
   /** Answers a further HELLO, if it renews a login. */
   readonly renew: (hello: Uint8Array) => Promise<DocumentObject> | undefined;
-  /** A request that waited is done: there may be capacity for others. */
-  readonly settled: () => void;
+  /** A request that waited is done: there may be capacity for others. `isOneOfMany`: more answers follow in this turn. */
+  readonly settled: (isOneOfMany?: boolean) => void;
   /** A bug: ends the process. */
   readonly crash: (error: unknown) => void;
 }
@@ -178,6 +179,8 @@ export class Exchange extends ManyFields implements HandledRequest {
   readonly #putOff: Repeatable<unknown>[] = [];
   #isRepeating = false;
   #isAbandoned = false;
+  /** The polls among the requests in flight. They count towards no limit of the connection, whose writes they would hold up. */
+  #pollCount = 0;
   /** The frame being read, and the request in it being handled. */
   #reader: FrameReader | undefined;
   #reservation: FrameReservation | undefined;
@@ -274,8 +277,8 @@ export class Exchange extends ManyFields implements HandledRequest {
   /** Whether another request may begin; if not, the connection waits for `settled` or for drainage. */
   get canBegin(): boolean {
     const { limits, outbox } = this.#deps;
-    if (this.#isHeld || outbox.isBlocked || this.#inFlight.size >= limits.connectionRequestsMax)
-      return false;
+    if (this.#isHeld || outbox.isBlocked) return false;
+    if (this.#inFlight.size - this.#pollCount >= limits.connectionRequestsMax) return false;
     if (this.#isRepeating || this.#putOff.length > 0) return false;
     return this.#inFlightBytes < limits.connectionBytesMax;
   }
@@ -375,6 +378,22 @@ export class Exchange extends ManyFields implements HandledRequest {
     );
   }
 
+  laterPoll(poll: Poll, writer: AnswerWriter<LiveAnswer>): void {
+    const request = this.#enter(poll.cancel);
+    const throttle = this.#throttle;
+    poll.answer.then(
+      (answer) => {
+        if (!answer.isWhole) throttle?.refundRequest();
+        // Many readers of one connection may need the same long result at once.
+        const mayWait = answer.steps.length > 0 && this.#deps.outbox.isOverfull;
+        if (mayWait && !this.#isAbandoned && this.#isLong(answer, writer)) {
+          this.#putOff.push({ request, writer, again: poll.again });
+        } else this.#succeed(request, answer, writer);
+      },
+      (error: unknown) => this.#fail(request, error),
+    );
+  }
+
   /** Whether an answer is long. It is written to learn that, and taken back. */
   #isLong<T>(value: T, writer: AnswerWriter<T>): boolean {
     const frame = this.#deps.outbox.writer();
@@ -431,8 +450,9 @@ export class Exchange extends ManyFields implements HandledRequest {
       next: undefined,
     };
     this.#inFlight.add(request);
-    this.#inFlightBytes += request.bytes;
-    if (isAdmitted(request)) this.#deps.admission.enter(shortBytes(request));
+    if (isPoll(request.kind)) this.#pollCount++;
+    else this.#inFlightBytes += request.bytes;
+    this.#admissionOf(request.kind)?.enter(shortBytes(request));
     return request;
   }
 
@@ -551,12 +571,22 @@ export class Exchange extends ManyFields implements HandledRequest {
    * @throws {KvsError} `SHUTTING_DOWN`, `OVERLOADED`, `DEADLINE_EXCEEDED`; nothing was written.
    */
   #checkAdmission(kind: RequestKind, reader: FrameReader): void {
-    const { admission, isClosing } = this.#deps;
+    const { isClosing } = this.#deps;
+    const admission = this.#admissionOf(kind) ?? this.#deps.admission;
     if (isClosing() && !ENDS_SOON.has(kind.code)) throw shuttingDown();
     const isLate = this.#nowMs > this.#deadlineMs;
     if (!isLate && (admission.hasCapacity || FREES_CAPACITY.has(kind.code))) return;
     if (ENDS_TRANSACTION.has(kind.code)) this.transactions.discard(reader.uint());
     throw isLate ? deadlineExceeded("none") : overloaded(admission);
+  }
+
+  /**
+   * Where a request counts while it waits. A follower always has steps open, which wait for the next commit. With them a
+   * server would never seem idle, and would send no answer before the end of its turn.
+   */
+  #admissionOf(kind: RequestKind): Admission | undefined {
+    if (kind.code === RequestCode.FOLLOW_NEXT) return undefined;
+    return isPoll(kind) ? this.#deps.admission.polls : this.#deps.admission;
   }
 
   #succeed<T>(request: InFlight, value: T, writer: AnswerWriter<T>): void {
@@ -570,7 +600,7 @@ export class Exchange extends ManyFields implements HandledRequest {
         else this.#refuse(request.id, unwritable(request.kind, error));
       }
     }
-    this.#deps.settled();
+    this.#deps.settled(isPoll(request.kind));
   }
 
   #fail(request: InFlight, error: unknown): void {
@@ -585,10 +615,11 @@ export class Exchange extends ManyFields implements HandledRequest {
   }
 
   #leave(request: InFlight): void {
-    const { admission, metrics, clock } = this.#deps;
+    const { metrics, clock } = this.#deps;
     this.#inFlight.delete(request);
-    this.#inFlightBytes -= request.bytes;
-    if (isAdmitted(request)) admission.leave(shortBytes(request));
+    if (isPoll(request.kind)) this.#pollCount--;
+    else this.#inFlightBytes -= request.bytes;
+    this.#admissionOf(request.kind)?.leave(shortBytes(request));
     request.reservation?.release();
     metrics.took(request.kind, clock.monotonicMs() - request.arrivedMs, 1);
   }
@@ -664,12 +695,9 @@ function shortBytes({ reservation, bytes }: InFlight): number {
   return reservation === undefined ? bytes : 0;
 }
 
-/**
- * Whether a request counts as one that waits for a database. A follower always has steps open, which wait for the next commit.
- * With them a server would never seem idle, and would send no answer before the end of its turn.
- */
-function isAdmitted({ kind }: InFlight): boolean {
-  return kind.code !== RequestCode.FOLLOW_NEXT;
+/** One commit may answer thousands of these, which are sent together at the end of the turn. */
+function isPoll({ code }: RequestKind): boolean {
+  return code === RequestCode.LIVE;
 }
 
 const NO_COUNTS: readonly number[] = Array.from({ length: 128 }, () => 0);

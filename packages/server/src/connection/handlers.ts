@@ -5,6 +5,7 @@ import {
   type DataRequest,
   type DatabaseExecutor,
   type Executor,
+  type LiveAnswer,
   type FeedMessage,
   type FrameReader,
   type FrameWriter,
@@ -80,6 +81,15 @@ export interface HandledRequest {
   later<T>(promise: Promise<T>, writer: AnswerWriter<T>, cancel?: () => void): void;
   /** As `later`, for a read of one value that `again` can repeat. */
   laterOrAgain<T>(promise: Promise<T>, writer: AnswerWriter<T>, again: () => T | Promise<T>): void;
+  /** As `later`, for the poll of a live query. */
+  laterPoll(poll: Poll, writer: AnswerWriter<LiveAnswer>): void;
+}
+
+/** The request `live`, under way. */
+export interface Poll {
+  readonly answer: Promise<LiveAnswer>;
+  readonly again: () => Promise<LiveAnswer>;
+  readonly cancel: () => void;
 }
 
 /**
@@ -112,8 +122,13 @@ function execute(handled: HandledRequest, request: DataRequest, format: RequestF
   const writer = format.answer as AnswerWriter<unknown>;
   if (format.isLong === true) {
     const canceled = new CancelSource();
-    const answer = target.execute(request, { ...context, signal: canceled.signal });
-    handled.later(Promise.resolve(answer), writer, () => canceled.cancel());
+    const cancel = (): void => canceled.cancel();
+    const ask = (): Promise<unknown> =>
+      Promise.resolve(target.execute(request, { ...context, signal: canceled.signal }));
+    if (request.type === "live") {
+      const again = ask as Poll["again"];
+      handled.laterPoll({ answer: again(), again, cancel }, writer);
+    } else handled.later(ask(), writer, cancel);
     return;
   }
   const answer = target.execute(request, context);

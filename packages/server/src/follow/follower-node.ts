@@ -4,6 +4,7 @@ import {
   type DatabaseProvider,
   type HostedDatabase,
   type LocalReplica,
+  type LiveFigures,
   type TransactionFigures,
   checkDatabaseName,
   protocolError,
@@ -120,6 +121,10 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
       replica,
       executorOf: (local) => replica.executorOf(local),
     });
+  }
+
+  liveFigures(): LiveFigures {
+    return this.follower.engine.liveFigures();
   }
 
   transactionFigures(): TransactionFigures {

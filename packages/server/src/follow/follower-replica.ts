@@ -150,6 +150,8 @@ export class FollowerReplica implements Replica, LocalReplica {
         watch.noteWatch(false);
         return inner.execute(request, this.#reaching(request.from, context));
       }
+      if (type === "live" && context.consistency === undefined && this.#default !== undefined)
+        return inner.execute(request, { ...context, consistency: { consistency: "local" } });
       if (type !== "startChanges") {
         const isStrict = context.consistency?.consistency === "linearizable";
         return (isStrict ? strict : inner).execute(request, context);

@@ -170,6 +170,14 @@ export class Throttle {
     pay(this.#deps.shares, 0, bytes, this.#deps.clock.monotonicMs());
   }
 
+  /**
+   * Takes back the payment for a poll that has only brought differences, or none. Otherwise other callers' writes would use
+   * up the rate of everybody who follows them. Its bytes stay paid for.
+   */
+  refundRequest(): void {
+    pay(this.#deps.shares, -1, 0, this.#deps.clock.monotonicMs());
+  }
+
   /** The connection is over: what waits fails. */
   abandon(): void {
     this.#ended.cancel();

@@ -19,10 +19,11 @@ export class Bucket {
     return Math.max(0, ((this.#used + 1 - perSecond) * 1000) / perSecond);
   }
 
+  /** @param tokens Negative to give some back. */
   take(tokens: number, perSecond: number, nowMs: number): void {
     if (perSecond === 0) return;
     this.#refill(perSecond, nowMs);
-    this.#used += tokens;
+    this.#used = Math.max(0, this.#used + tokens);
   }
 
   isFull(nowMs: number): boolean {

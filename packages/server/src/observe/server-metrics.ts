@@ -2,6 +2,7 @@ import {
   type ClusterStatus,
   REQUEST_KINDS,
   type RequestKind,
+  type LiveFigures,
   type TransactionFigures,
 } from "@kvs/protocol";
 import { type ClusterControl } from "../cluster-control.ts";
@@ -190,6 +191,25 @@ export function addIndexMetrics(registry: Metrics, pendingDocuments: () => numbe
   const help =
     "Written documents that search and vector indexes have yet to pack; 0 on a node that does not lead.";
   registry.gauge("kvs_index_pending_documents", help, pendingDocuments);
+}
+
+export function addLiveMetrics(registry: Metrics, figures: () => LiveFigures): void {
+  registry.gauge("kvs_live_queries", "Distinct live queries.", () => figures().queries);
+  registry.gauge(
+    "kvs_live_readers_waiting",
+    "Readers of live queries that wait for a difference.",
+    () => figures().waitingReaders,
+  );
+  registry.gauge(
+    "kvs_live_memory_bytes",
+    "Memory of the results of live queries.",
+    () => figures().memoryBytes,
+  );
+  registry.total(
+    "kvs_live_reruns_total",
+    "Times that a live query had to run again.",
+    () => figures().reruns,
+  );
 }
 
 /** Adds metrics of transactions, both those of clients and those of this process. */

@@ -147,8 +147,9 @@ export class TrackedExecutor implements DatabaseExecutor {
 
   #leave(request: DataRequest, beganMs: number, ended: Operation | undefined): void {
     ended?.end();
-    // A watch spends its time waiting for writes.
-    if (request.type !== "watch") this.#count(collectionOf(request), usageKindOf(request), beganMs);
+    // A watch and a poll spend their time waiting for writes.
+    if (request.type !== "watch" && request.type !== "live")
+      this.#count(collectionOf(request), usageKindOf(request), beganMs);
   }
 
   #count(collection: string | undefined, kind: UsageKind, beganMs: number): void {

@@ -7,6 +7,7 @@ import {
   type LeaderHint,
   type LocalReplica,
   type NodeLocation,
+  type LiveFigures,
   type TransactionFigures,
   checkNodeName,
   protocolError,
@@ -159,6 +160,10 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
 
   open(name: string): Promise<HostedDatabase> {
     return this.#node.open(name);
+  }
+
+  liveFigures(): LiveFigures {
+    return this.#node.liveFigures();
   }
 
   transactionFigures(): TransactionFigures {

@@ -112,7 +112,9 @@ export class ReplicatedExecutor implements DatabaseExecutor {
       return new ReplicatedBatches(this.#replica, freshnessOf(context.consistency), open);
     }
     if (scope !== "data" || kind.isWrite) return this.#write(request, context);
-    const read = this.#replica.readShortly(freshnessOf(context.consistency), async () => local());
+    const freshness = freshnessOf(context.consistency);
+    const wanted = request.type === "live" ? notOlderThan(request, freshness) : freshness;
+    const read = this.#replica.readShortly(wanted, async () => local());
     if (request.type !== "databases") return read;
     return read.then((names) => (names as string[]).filter((name) => name !== CLUSTER_DATABASE));
   }
@@ -143,6 +145,18 @@ export class ReplicatedExecutor implements DatabaseExecutor {
       this.#local().execute(request, { ...context, executedAt });
     return this.#replica.write(evaluate, answersOf(request, again), context.write);
   }
+}
+
+/**
+ * The reader of a live query may come from a node that was ahead of this one. This node then catches up, or confirms that it
+ * has all that the cluster has: after a restore, that is less than the reader has seen.
+ */
+function notOlderThan(
+  { since }: RequestOf<"live">,
+  freshness: Freshness | undefined,
+): Freshness | undefined {
+  if (freshness === undefined || since === undefined) return freshness;
+  return { ...freshness, minVersion: Math.max(freshness.minVersion, since.version) };
 }
 
 const copies = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);

@@ -18,6 +18,7 @@ import {
   type NodeRecord,
   type NodeLocation,
   type HostedLockWait,
+  type LiveFigures,
   type TransactionFigures,
   checkDatabaseName,
   notLeader,
@@ -312,6 +313,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   get replica(): LocalReplica {
     return this.#deps.replica;
+  }
+
+  liveFigures(): LiveFigures {
+    return this.#deps.replica.engine.liveFigures();
   }
 
   transactionFigures(): TransactionFigures {

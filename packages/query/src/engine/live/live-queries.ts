@@ -1,0 +1,197 @@
+/**
+ * Answers the request `live`. The engine keeps one `LiveQuery` for each distinct query, and nothing for a reader.
+ *
+ *   published batches ─▶ CommitFeed ─▶ LiveCollection ─▶ LiveQuery ─▶ ResultHistory ◀─ polls
+ *
+ * 1. A reader whose position lies within the history of the query gets the steps behind it, or waits for the next one.
+ * 2. Any other reader gets the whole result, at a version that is at least the one that was published when it asked.
+ * 3. A query that nobody has polled for a while is closed. Without queries, a commit costs nothing here.
+ *
+ * Why: docs/decisions/0115-nothing-kept-for-a-subscriber.md.
+ */
+import { encodeDocument } from "@kvs/codec";
+import {
+  type CancelSignal,
+  type Environment,
+  KvsError,
+  MemoryBudget,
+  type Random,
+  type Timer,
+  eitherSignal,
+  scheduleUpkeep,
+  throwIfCanceled,
+} from "@kvs/env";
+import {
+  Encoded,
+  LIVE_WAIT_MS,
+  type LiveAnswer,
+  type LiveFigures,
+  type LiveRequest,
+  QUERY_LIMITS,
+  type RequestContext,
+  checkCollectionName,
+  protocolError,
+  queryDocument,
+} from "@kvs/protocol";
+import { type Timestamp } from "@kvs/txn";
+import { type SpaceList } from "../../indexes/space-list.ts";
+import { queryError } from "../../language/query-error.ts";
+import { type RowSource, type RowStore } from "../../rows/row-store.ts";
+import { CommitFeed } from "./commit-feed.ts";
+import { LiveCollection, type LiveCollectionDependencies } from "./live-collection.ts";
+import { LiveMemory } from "./live-memory.ts";
+import { LiveQuery, type LiveQueryDependencies } from "./live-query.ts";
+import { textOfBytes } from "./query-dispatch.ts";
+
+/** A query without a poll, and a step of a history, are kept for this long, and at most twice as long. */
+const KEPT_MS = 10_000;
+/** Where memory is short, a query without a poll goes after this time. */
+const KEPT_SHORTLY_MS = 1000;
+/** Each run holds a snapshot, and perhaps the memory of a sort. After a failover, all queries ask for one at once. */
+const RUNS_AT_ONCE = 8;
+/** Each poll brings the query again, and is looked up by all of its bytes. */
+const QUERY_BYTES_MAX: number = 256 << 10;
+
+export class LiveQueries {
+  readonly #deps: LiveQueryDependencies & LiveCollectionDependencies;
+  readonly #random: Random;
+  readonly #canFollow: boolean;
+  readonly #queries = new Map<string, LiveQuery>();
+  readonly #collections = new Map<string, LiveCollection>();
+  #sweep: Timer | undefined;
+  #rerunCount = 0;
+  #closedFor: KvsError | undefined;
+
+  constructor(environment: Environment, rows: RowStore, spaces: SpaceList, source: RowSource) {
+    this.#random = environment.random;
+    this.#canFollow = source.onBatch !== undefined;
+    this.#deps = {
+      rows,
+      spaces,
+      feed: new CommitFeed(rows, source),
+      memory: new LiveMemory(environment.memory, () => this.#forget(KEPT_SHORTLY_MS, Infinity)),
+      runs: new MemoryBudget(RUNS_AT_ONCE),
+      onRerun: () => void this.#rerunCount++,
+      onClosed: (query) => this.#remove(query),
+    };
+  }
+
+  figures(): LiveFigures {
+    let waitingReaders = 0;
+    for (const { waiting } of this.#queries.values()) waitingReaders += waiting.size;
+    const memoryBytes = this.#deps.memory.usedBytes;
+    return { queries: this.#queries.size, waitingReaders, memoryBytes, reruns: this.#rerunCount };
+  }
+
+  /** Readers that wait for a difference get an empty answer, and others the reason. */
+  close(reason: KvsError | undefined): void {
+    this.#closedFor =
+      reason ?? new KvsError("TXN_CLOSED", "the store is closed", { outcome: "none" });
+    for (const query of this.#queries.values()) query.close(this.#closedFor);
+  }
+
+  /** @throws {KvsError} as a query; `BAD_OPTION`, `QUERY_TOO_LARGE`, `MEMORY_LIMIT`, `COLLECTION_IS_VIEW`. */
+  async poll(database: string, request: LiveRequest, context: RequestContext): Promise<LiveAnswer> {
+    const { rows } = this.#deps;
+    const { clock } = rows;
+    const { since } = request;
+    const { signal, kill, deadlineMs = Infinity } = context;
+    const [startMs, askedTs] = [clock.monotonicMs(), rows.publishedTs];
+    const endMs = startMs + Math.min(request.waitMs, LIVE_WAIT_MS, (deadlineMs - startMs) / 2);
+    const query = this.#queryOf(database, request, context.memoryBytes);
+    const ended = signal === undefined ? kill : eitherSignal(signal, kill);
+    query.polledAtMs = startMs;
+    for (;;) {
+      throwIfCanceled(query.closed);
+      throwIfCanceled(ended);
+      const answer = query.answerTo(since, askedTs);
+      const leftMs = endMs - clock.monotonicMs();
+      if (answer === undefined) await this.#untilCurrent(query, askedTs, ended);
+      else if (answer.steps.length > 0 || leftMs <= 0) return answer;
+      else {
+        await query.untilNews(ended, (wake) => clock.schedule(Math.ceil(leftMs), wake));
+        // The next request goes to the engine that follows this one, or fails.
+        if (this.#closedFor !== undefined) return answer;
+      }
+    }
+  }
+
+  /** A query lags while commits wait to be delivered, and while it runs. */
+  #untilCurrent(
+    query: LiveQuery,
+    version: Timestamp,
+    ended: CancelSignal | undefined,
+  ): Promise<void> {
+    return query.untilNews(ended, (wake) => {
+      this.#deps.feed.whenDelivered(version, wake);
+      return undefined;
+    });
+  }
+
+  /** Callers with different limits of memory share no query, so that each is held to its own. */
+  #queryOf(database: string, request: LiveRequest, memoryBytes: number | undefined): LiveQuery {
+    if (this.#closedFor !== undefined) throw this.#closedFor;
+    checkCollectionName(request.collection);
+    const encoded = encodedQuery(request.query);
+    const name = JSON.stringify([database, request.collection]);
+    const key = `${name}${memoryBytes ?? ""}:${textOfBytes(encoded)}`;
+    const known = this.#queries.get(key);
+    if (known !== undefined) return known;
+    const collection =
+      this.#collections.get(name) ?? this.#addCollection(name, database, request.collection);
+    const token = [0, 1, 2].map(() => this.#random.nextUint32().toString(36)).join("-");
+    const options = { key, token, collection, encoded: encoded.slice(), memoryBytes };
+    const query = new LiveQuery(this.#deps, options);
+    this.#queries.set(key, query);
+    collection.queries.add(query);
+    if (this.#sweep === undefined) this.#scheduleSweep();
+    query.start();
+    return query;
+  }
+
+  #addCollection(key: string, database: string, name: string): LiveCollection {
+    if (!this.#canFollow)
+      throw protocolError("BAD_OPTION", "the store of this database does not serve live queries");
+    const collection = new LiveCollection(this.#deps, { key, database, name });
+    this.#collections.set(key, collection);
+    this.#deps.feed.subscribe(collection);
+    return collection;
+  }
+
+  #remove(query: LiveQuery): void {
+    const { collection } = query;
+    this.#queries.delete(query.key);
+    collection.queries.delete(query);
+    if (collection.queries.size > 0) return;
+    this.#collections.delete(collection.key);
+    this.#deps.feed.unsubscribe(collection);
+    if (this.#queries.size > 0) return;
+    this.#sweep?.cancel();
+    this.#sweep = undefined;
+  }
+
+  #scheduleSweep(): void {
+    const { clock, publishedTs } = this.#deps.rows;
+    this.#sweep = scheduleUpkeep(clock, KEPT_MS, () => {
+      this.#forget(KEPT_MS, publishedTs);
+      if (this.#queries.size > 0) this.#scheduleSweep();
+    });
+  }
+
+  /** Closes the queries that have had no poll for so long. The others forget their steps up to a version. */
+  #forget(idleMs: number, untilTs: Timestamp): void {
+    const nowMs = this.#deps.rows.clock.monotonicMs();
+    for (const query of this.#queries.values()) {
+      if (query.waiting.size === 0 && nowMs - query.polledAtMs >= idleMs) query.close();
+      else query.forgetSteps(untilTs);
+    }
+  }
+}
+
+function encodedQuery(query: LiveRequest["query"]): Uint8Array {
+  const bytes =
+    query instanceof Encoded ? query.bytes : encodeDocument(queryDocument(query), QUERY_LIMITS);
+  if (bytes.length <= QUERY_BYTES_MAX) return bytes;
+  const message = `a live query takes ${bytes.length} bytes, and ${QUERY_BYTES_MAX} are allowed; shorten its lists`;
+  throw queryError("QUERY_TOO_LARGE", message, { bytesMax: QUERY_BYTES_MAX });
+}

@@ -1,0 +1,455 @@
+/**
+ * One distinct query, which all its readers share.
+ *
+ *   waiting ─▶ running ─▶ catching up ─▶ following
+ *      ▲                       │             │
+ *      └───────────────────────┴─────────────┘  a gap, no spare document left, or a change that it cannot place
+ *
+ * 1. The history always holds the result of a fresh query at some version, which never goes back.
+ * 2. A run reads one snapshot. The commits that are delivered meanwhile wait, and are applied afterwards.
+ * 3. Each commit that changes the result is one step of the history. A later run is one step for all that it has passed.
+ * 4. A document for which the query throws only leads to a run, which fails as a fresh query does. Then the query is closed.
+ */
+import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
+import {
+  type CancelSignal,
+  CancelSource,
+  type KvsError,
+  ManyFields,
+  type MemoryBudget,
+  type Timer,
+  isKvsError,
+  sleep,
+  throwIfCanceled,
+} from "@kvs/env";
+import {
+  type FindQuery,
+  type LiveAnswer,
+  type LivePosition,
+  decodeQueryInTurns,
+  protocolError,
+} from "@kvs/protocol";
+import { type Timestamp } from "@kvs/txn";
+import { QueryExecution } from "../../execution/query-execution.ts";
+import { type FilterNode } from "../../language/filter/filter-node.ts";
+import { queryError } from "../../language/query-error.ts";
+import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
+import { type DocumentSource } from "../../plans/collection-view.ts";
+import { type QueryPlan, planOf } from "../../plans/query-plan.ts";
+import { idKeyOf, idOf } from "../../rows/document-id.ts";
+import { type RowStore } from "../../rows/row-store.ts";
+import { rowKey, sequenceOf } from "../../rows/rows.ts";
+import { type CollectionCommit, type CommitFeed, WAITING_BYTES_MAX } from "./commit-feed.ts";
+import {
+  type DocumentChange,
+  type LiveCollection,
+  type Moment,
+  changeOf,
+} from "./live-collection.ts";
+import { type LiveMemory } from "./live-memory.ts";
+import { type HeldDocument, LiveResult, type RowDocument } from "./live-result.ts";
+import { textOfBytes } from "./query-dispatch.ts";
+import { ResultHistory } from "./result-history.ts";
+import { comparePlaces } from "./result-order.ts";
+
+/** A query pauses so many times as long as its latest run has taken, so that it runs for a fifth of the time at most. */
+const PAUSE_FACTOR = 4;
+/** The least pause of a query that runs again for each change. */
+const RERUN_PAUSE_MS = 50;
+/** About what a query takes without documents, and for each byte of its encoded form. */
+const QUERY_BYTES = 4096;
+const QUERY_BYTE_FACTOR = 16;
+
+export interface LiveQueryDependencies {
+  readonly rows: RowStore;
+  readonly feed: CommitFeed;
+  readonly memory: LiveMemory;
+  /** Each run takes 1 of it. */
+  readonly runs: MemoryBudget;
+  readonly onRerun: () => void;
+  readonly onClosed: (query: LiveQuery) => void;
+}
+
+export interface LiveQueryOptions {
+  /** Equal queries have the same key. */
+  readonly key: string;
+  readonly token: string;
+  readonly collection: LiveCollection;
+  readonly encoded: Uint8Array;
+  /** As `RequestContext.memoryBytes`. */
+  readonly memoryBytes: number | undefined;
+}
+
+export class LiveQuery extends ManyFields {
+  readonly key: string;
+  /** No other query has it, on any node. Readers that present it have a result of this very history. */
+  readonly #token: string;
+  readonly collection: LiveCollection;
+  /** Each is called when readers have something to look at. */
+  readonly waiting: Set<() => void> = new Set();
+  /** `undefined` until the first run has ended. */
+  #history: ResultHistory | undefined;
+  /** When a poll last began or ended. */
+  polledAtMs = 0;
+  readonly #deps: LiveQueryDependencies;
+  readonly #encoded: Uint8Array;
+  readonly #closing = new CancelSource();
+  readonly #source: DocumentSource;
+  readonly #resultBytesMax: number;
+  #state: "waiting" | "running" | "following" | "closed" = "waiting";
+  #result: LiveResult | undefined;
+  /** Of the latest run or commit that the result has taken. */
+  #version: Timestamp = 0;
+  /** Whether the commit under way has changed the result. */
+  #isChanged = false;
+  #postponed: CollectionCommit[] = [];
+  #postponedBytes = 0;
+  #nextRunMs = 0;
+  #chargedBytes = 0;
+  /** Of the result that readers see while the query runs again. */
+  #formerBytes = 0;
+
+  constructor(deps: LiveQueryDependencies, options: LiveQueryOptions) {
+    super();
+    this.#deps = deps;
+    this.key = options.key;
+    this.#token = options.token;
+    this.collection = options.collection;
+    this.#encoded = options.encoded;
+    this.#source = { ...options.collection.source(options.memoryBytes), kill: this.closed };
+    this.#resultBytesMax = Math.min(deps.memory.resultBytesMax, options.memoryBytes ?? Infinity);
+  }
+
+  /** Its reason is what readers are told. */
+  get closed(): CancelSignal {
+    return this.#closing.signal;
+  }
+
+  /** The newest version of which the history is known to hold the result. */
+  get #currentTs(): Timestamp {
+    if (this.#state !== "following") return this.#version;
+    return Math.max(this.#version, this.#deps.feed.deliveredTs);
+  }
+
+  /** Runs the query, as soon as its pause is over and there is room for another run. */
+  start(): void {
+    void this.#run().catch((error: unknown) => this.#fail(error));
+  }
+
+  close(reason?: KvsError): void {
+    if (this.#state === "closed") return;
+    this.#leave("closed");
+    this.#closing.cancel(reason);
+    this.#history = undefined;
+    this.#deps.memory.give(this.#chargedBytes);
+    this.#deps.onClosed(this);
+    this.#wake();
+  }
+
+  /**
+   * The steps behind a position, perhaps none, or else the whole result.
+   *
+   * @returns `undefined` while that would be older than `version`.
+   */
+  answerTo(since: LivePosition | undefined, version: Timestamp): LiveAnswer | undefined {
+    const position = { token: this.#token, version: this.#currentTs };
+    const isKnown = since?.token === position.token && since.version <= position.version;
+    const steps = isKnown ? this.#history?.stepsAfter(since.version) : undefined;
+    if (steps !== undefined) return { ...position, isWhole: false, steps };
+    if (this.#history === undefined || position.version < version) return undefined;
+    const whole = { version: position.version, edits: this.#history.whole };
+    return { ...position, isWhole: true, steps: [whole] };
+  }
+
+  /**
+   * Waits for a step, the end of a run, or the signal.
+   *
+   * @param alsoWake Arranges one more reason to wake.
+   */
+  untilNews(
+    signal: CancelSignal | undefined,
+    alsoWake: (wake: () => void) => Timer | undefined,
+  ): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        if (!this.waiting.delete(wake)) return;
+        timer?.cancel();
+        signal?.removeEventListener("abort", wake);
+        this.polledAtMs = this.#deps.rows.clock.monotonicMs();
+        resolve();
+      };
+      const timer = alsoWake(wake);
+      signal?.addEventListener("abort", wake);
+      this.waiting.add(wake);
+    });
+  }
+
+  /** Forgets the steps up to a version. */
+  forgetSteps(version: Timestamp): void {
+    const before = this.#history?.bytes ?? 0;
+    this.#history?.forgetUntil(version);
+    const freed = Math.min(before - (this.#history?.bytes ?? 0), this.#chargedBytes);
+    this.#chargedBytes -= freed;
+    this.#deps.memory.give(freed);
+  }
+
+  /** Keeps a commit that is delivered while the query runs. */
+  postpone(commit: CollectionCommit): void {
+    this.#postponedBytes += commit.bytes;
+    if (this.#postponedBytes <= WAITING_BYTES_MAX) this.#postponed.push(commit);
+    else {
+      const beforeTs = (this.#postponed[0] ?? commit).beforeTs;
+      this.#postponed = [{ beforeTs, timestamp: commit.timestamp, rows: undefined, bytes: 0 }];
+    }
+  }
+
+  /** As `LiveResult.mayChange`. */
+  mayChange(key: string, stored: StoredDocument | undefined): boolean {
+    return this.#state === "following" && this.#result!.mayChange(key, stored);
+  }
+
+  /** Takes one row of a commit. Readers see it after `endCommit`. */
+  applyChange(commit: CollectionCommit, change: DocumentChange): Promise<void> | undefined {
+    return this.#follows(commit) ? this.#apply(commit, change) : undefined;
+  }
+
+  endCommit(commit: CollectionCommit): void {
+    if (this.#follows(commit)) this.#end(commit);
+  }
+
+  passGap(gap: CollectionCommit): void {
+    if (this.#follows(gap)) this.#runAgain(gap);
+  }
+
+  /** A run may have read a snapshot that is newer than the commits that are still being delivered. */
+  #follows({ timestamp }: CollectionCommit): boolean {
+    return this.#state === "following" && timestamp > this.#version;
+  }
+
+  async #apply(commit: CollectionCommit, { key, document }: DocumentChange): Promise<void> {
+    const result = this.#result!;
+    const outcome = await result.apply(key, document).catch((error: unknown) => {
+      if (!isKvsError(error)) throw error;
+      return "needs-run" as const;
+    });
+    if (result !== this.#result) return;
+    // A later row of the commit may make room again. A run tells whether the result is too large in the end.
+    if (outcome === "needs-run" || result.bytes > this.#resultBytesMax) this.#runAgain(commit);
+    else if (outcome === "changed") this.#isChanged = true;
+  }
+
+  #end(commit: CollectionCommit): void {
+    const result = this.#result!;
+    if (!result.isSufficient) return this.#runAgain(commit);
+    this.#version = commit.timestamp;
+    if (!this.#isChanged) return;
+    this.#isChanged = false;
+    const precedes = (old: HeldDocument, next: HeldDocument): boolean =>
+      comparePlaces(old, next, result.order!) <= 0;
+    const hasStep = this.#history!.advance(result.visible(), commit.timestamp, precedes);
+    try {
+      this.#charge();
+    } catch (error) {
+      this.#fail(error);
+    }
+    if (hasStep) this.#wake();
+  }
+
+  #runAgain({ beforeTs }: CollectionCommit): void {
+    this.#version = Math.max(this.#version, beforeTs);
+    this.#formerBytes = this.#result!.bytes;
+    this.#leave("waiting");
+    this.#deps.onRerun();
+    this.start();
+  }
+
+  #leave(state: "waiting" | "closed"): void {
+    this.#state = state;
+    this.collection.running.delete(this);
+    this.collection.dispatch.delete(this);
+    this.#result?.close();
+    this.#result = undefined;
+    this.#isChanged = false;
+    this.#postponed = [];
+    this.#postponedBytes = 0;
+  }
+
+  async #run(): Promise<void> {
+    const { rows, runs } = this.#deps;
+    const { clock } = rows;
+    const pauseMs = this.#nextRunMs - clock.monotonicMs();
+    if (pauseMs > 0) await sleep(clock, pauseMs, this.closed);
+    await runs.take(1, this.closed);
+    const isFirst = this.#history === undefined;
+    const startMs = clock.monotonicMs();
+    const result = await this.#read().finally(() => runs.give(1));
+    throwIfCanceled(this.closed);
+    const endMs = clock.monotonicMs();
+    // The first run is often followed at once by the creation of the collection.
+    const restMs = isFirst ? 0 : PAUSE_FACTOR * (endMs - startMs);
+    this.#nextRunMs = endMs + Math.max(restMs, result.order === undefined ? RERUN_PAUSE_MS : 0);
+    await this.#catchUp(result);
+  }
+
+  /** Reads the result at one snapshot, and shows it to readers. */
+  async #read(): Promise<LiveResult> {
+    const { budget } = this.#deps.rows;
+    await budget.begin();
+    this.#charge();
+    const query = await decodeQueryInTurns(this.#encoded, budget);
+    const given = planOf(query);
+    requireRepeatable(given, query);
+    throwIfCanceled(this.closed);
+    this.#state = "running";
+    this.collection.running.add(this);
+    const moment = await this.collection.open(this.#source);
+    try {
+      const result = await this.#readAt(moment, given);
+      this.#version = moment.view.timestamp!;
+      if (this.#history === undefined)
+        this.#history = new ResultHistory(result.visible(), this.#version);
+      else this.#history.advance(result.visible(), this.#version);
+      this.#formerBytes = 0;
+      this.#charge();
+      this.#wake();
+      return result;
+    } finally {
+      moment.view.close();
+    }
+  }
+
+  async #readAt(moment: Moment, given: QueryPlan): Promise<LiveResult> {
+    const plan = (moment.collation && given.under?.(moment.collation)) ?? given;
+    const wider = { ...plan, skip: 0, limit: LiveResult.capacityOf(plan), under: undefined };
+    const run = new QueryExecution(wider, moment.source, false);
+    for await (const documents of run.found()) {
+      const result = this.#resultOf(plan, run);
+      for (const stored of documents) {
+        await result.append(await rowDocumentOf(stored, moment, result));
+        if (result.bytes > this.#resultBytesMax) throw resultTooLarge(this.#resultBytesMax);
+        this.#charge();
+        if (result.isCut) return result;
+      }
+    }
+    return this.#resultOf(plan, run);
+  }
+
+  /** The result is made once the run has chosen its plan. */
+  #resultOf(plan: QueryPlan, run: QueryExecution): LiveResult {
+    throwIfCanceled(this.closed);
+    const { dispatch } = this.collection;
+    return (this.#result ??= new LiveResult(plan, run, {
+      source: this.#source,
+      bytesMax: this.#resultBytesMax,
+      keys: {
+        add: (key) => dispatch.addHolder(this, key),
+        delete: (key) => dispatch.deleteHolder(this, key),
+      },
+    }));
+  }
+
+  async #catchUp(result: LiveResult): Promise<void> {
+    while (this.#postponed.length > 0) {
+      const commit = this.#postponed.shift()!;
+      this.#postponedBytes -= commit.bytes;
+      if (commit.timestamp <= this.#version) continue;
+      if (commit.rows === undefined) return this.#runAgain(commit);
+      for (const row of commit.rows) {
+        await this.#apply(commit, changeOf(row));
+        await this.#deps.rows.budget.wait();
+        if (result !== this.#result) return;
+      }
+      this.#end(commit);
+      if (result !== this.#result) return;
+      this.#wake();
+    }
+    this.#postponedBytes = 0;
+    this.#state = "following";
+    this.collection.running.delete(this);
+    this.collection.dispatch.add(this, result.plan);
+    this.#wake();
+  }
+
+  /** @throws {KvsError} `MEMORY_LIMIT`; why it is closed. */
+  #charge(): void {
+    throwIfCanceled(this.closed);
+    const { memory } = this.#deps;
+    const missing = (): number =>
+      QUERY_BYTES +
+      QUERY_BYTE_FACTOR * this.#encoded.length +
+      (this.#result?.bytes ?? 0) +
+      this.#formerBytes +
+      (this.#history?.bytes ?? 0) -
+      this.#chargedBytes;
+    if (!memory.hasRoom(missing())) memory.reclaim();
+    throwIfCanceled(this.closed);
+    const bytes = missing();
+    if (bytes > 0) memory.take(bytes);
+    else memory.give(-bytes);
+    this.#chargedBytes += bytes;
+  }
+
+  #fail(error: unknown): void {
+    if (!isKvsError(error)) throw error;
+    this.close(error);
+  }
+
+  #wake(): void {
+    for (const wake of this.waiting) wake();
+  }
+}
+
+async function rowDocumentOf(
+  stored: StoredDocument,
+  { view, space }: Moment,
+  { order }: LiveResult,
+): Promise<RowDocument> {
+  const idKey = idKeyOf(idOf(stored))!;
+  const row = order?.isByInsertion === true ? await view.read(rowKey(space!, idKey)) : undefined;
+  return {
+    key: textOfBytes(idKey),
+    sequence: row === undefined ? 0 : sequenceOf(row.value),
+    stored,
+  };
+}
+
+/** What gives another value each time that it is evaluated. `$sampleRate` is parsed into `$rand`. */
+const CHANGING_OPERATORS = new Set(["$rand", "$currentDate", "$createUUID", "$createObjectId"]);
+const CHANGING_VARIABLE = /^\$\$(?:NOW|CLUSTER_TIME)(?![^.])/;
+
+/** @throws {KvsError} `BAD_OPTION` if the result can change without a commit. */
+function requireRepeatable({ filter }: QueryPlan, query: FindQuery): void {
+  const name = changingIn([expressionsIn(filter), query.projection, query.let] as DocumentValue);
+  if (name === undefined) return;
+  const message = `a live query cannot use ${name}, since its result would change without a write; put a fixed value into the query`;
+  throw protocolError("BAD_OPTION", message);
+}
+
+function expressionsIn(filter: FilterNode): DocumentValue[] {
+  if (filter.type === "expr") return [filter.expression];
+  if (filter.type === "not") return expressionsIn(filter.filter);
+  return "filters" in filter ? filter.filters.flatMap(expressionsIn) : [];
+}
+
+function changingIn(value: DocumentValue | undefined): string | undefined {
+  if (typeof value === "string") return CHANGING_VARIABLE.exec(value)?.[0];
+  let parts: readonly DocumentValue[] = Array.isArray(value) ? value : [];
+  if (value !== undefined && isDocument(value)) {
+    const members = entriesOf(value);
+    const operator = members.find(([name]) => CHANGING_OPERATORS.has(name));
+    if (operator !== undefined) return operator[0];
+    parts = members.filter(([name]) => name !== "$literal").map(([, member]) => member);
+  }
+  for (const part of parts) {
+    const name = changingIn(part);
+    if (name !== undefined) return name;
+  }
+  return undefined;
+}
+
+function resultTooLarge(limitBytes: number): KvsError {
+  const message =
+    `the result of a live query takes more than the ${limitBytes} bytes of memory that are allowed, ` +
+    "skipped documents included; set a limit, filter more, or project fewer fields";
+  return queryError("QUERY_TOO_LARGE", message, { limitBytes });
+}

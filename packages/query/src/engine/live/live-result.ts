@@ -1,0 +1,265 @@
+/**
+ * The first matches of a query, in its order:
+ *
+ *   │ skipped │ what readers see │ spare │ matches that are not held …
+ *                                       ▲ boundary
+ *
+ * 1. Every match up to the boundary is held. Without a boundary, every match is.
+ * 2. A spare document moves up when another one leaves. When none is left, the query has to run again.
+ */
+import {
+  ByteWriter,
+  type DocumentValue,
+  MemberNames,
+  SHORT_DOCUMENT_BYTES,
+  decodeExactMembers,
+  decodeExactMembersInTurns,
+  prependMember,
+} from "@kvs/codec";
+import { type LiveDocument } from "@kvs/protocol";
+import { QueryExecution } from "../../execution/query-execution.ts";
+import { projectStored } from "../../language/projection/project-in-turns.ts";
+import { type SortKey, sortKeyInTurns, sortKeyOf } from "../../language/sort/sort-key.ts";
+import { type StoredDocument, headOf } from "../../language/sort/sorted-runs.ts";
+import { type ByteTest, NO, compileByteFilter } from "../../plans/byte-filter.ts";
+import { type DocumentSource } from "../../plans/collection-view.ts";
+import { type QueryPlan } from "../../plans/query-plan.ts";
+import {
+  type Place,
+  type ResultOrder,
+  comparePlaces,
+  hasArrayInTies,
+  orderOf,
+} from "./result-order.ts";
+
+/** A query with a limit holds as many documents again, within these bounds. */
+const SPARE_MIN = 16;
+const SPARE_MAX = 256;
+/** About what a held document takes beside its bytes: its objects, and its entries in two maps. */
+const HELD_BYTES = 400;
+/** A longer document is tested in a way that can pause. */
+const BYTE_TEST_BYTES_MAX = 1024;
+const NO_KEY: SortKey = [];
+
+export interface HeldDocument extends LiveDocument, Place {
+  readonly bytes: number;
+}
+
+/** A document as a commit or a run of the query has it. */
+export interface RowDocument {
+  /** As `Place.key`. */
+  readonly key: string;
+  readonly sequence: number;
+  readonly stored: StoredDocument;
+}
+
+/** Learns which documents a result holds. */
+export interface HeldKeys {
+  add(key: string): void;
+  delete(key: string): void;
+}
+
+export class LiveResult {
+  readonly plan: QueryPlan;
+  readonly #execution: QueryExecution;
+  readonly #byteTest: ByteTest | undefined;
+  readonly #keys: HeldKeys;
+  readonly #bytesMax: number;
+  readonly #held: HeldDocument[] = [];
+  readonly #byKey = new Map<string, HeldDocument>();
+  #order: ResultOrder | undefined;
+  /** The members that the order reads. */
+  readonly #names: MemberNames;
+  #boundary: Place | undefined;
+  #bytes = 0;
+
+  /** How many matches a run has to find. */
+  static capacityOf({ skip, limit }: QueryPlan): number {
+    return skip + limit + Math.min(Math.max(limit, SPARE_MIN), SPARE_MAX);
+  }
+
+  /** @param run A run of the query that has chosen its plan. Give its documents to `append`. */
+  constructor(
+    { skip, limit }: QueryPlan,
+    run: QueryExecution,
+    deps: { readonly source: DocumentSource; readonly keys: HeldKeys; readonly bytesMax: number },
+  ) {
+    this.plan = { ...run.plan, skip, limit, maxTimeMS: 0 };
+    this.#execution = new QueryExecution(this.plan, deps.source, false);
+    this.#byteTest = compileByteFilter(this.plan.filter, this.plan.collation !== undefined);
+    this.#keys = deps.keys;
+    this.#bytesMax = deps.bytesMax;
+    this.#order = orderOf(this.plan, run.plans);
+    const paths = [...this.plan.sort, ...(this.#order?.ties ?? [])].map(({ path }) => path.names);
+    this.#names = new MemberNames(
+      new Set(paths.map((names) => names[0]!)),
+      new Set(paths.flatMap((names) => names.slice(1))),
+    );
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** `undefined` if it cannot place a document, so that each change of it takes a run of the query. */
+  get order(): ResultOrder | undefined {
+    return this.#order;
+  }
+
+  /** Whether matches may lie behind those that it holds. */
+  get isCut(): boolean {
+    return this.#boundary !== undefined;
+  }
+
+  /** Whether it holds all that readers see. */
+  get isSufficient(): boolean {
+    return !this.isCut || this.#held.length >= this.plan.skip + this.plan.limit;
+  }
+
+  /** What readers see, as a list that never changes. */
+  visible(): readonly HeldDocument[] {
+    return this.#held.slice(this.plan.skip, this.plan.skip + this.plan.limit);
+  }
+
+  /** Takes the next document of a run, unless it `isCut`. @throws {KvsError} the errors of projections. */
+  async append(document: RowDocument): Promise<void> {
+    const place = this.#order && (await this.#placeOf(document, this.#order));
+    const last = this.#held.at(-1);
+    // The plan reads in an order that `orderOf` does not foresee, as among keys that the index has cut.
+    if (
+      place === undefined ||
+      (last !== undefined && comparePlaces(last, place, this.#order!) >= 0)
+    )
+      this.#order = undefined;
+    const unplaced = { sortKey: NO_KEY, tieKey: NO_KEY, sequence: 0, key: document.key };
+    this.#insert(this.#held.length, await this.#heldOf(document, place ?? unplaced));
+  }
+
+  /** False if the document is not held, and its bytes show that it does not match. It takes no decoding. */
+  mayChange(key: string, stored: StoredDocument | undefined): boolean {
+    if (this.#byKey.has(key)) return true;
+    if (stored === undefined) return false;
+    return stored.data.length > BYTE_TEST_BYTES_MAX || this.#byteTest?.(stored.data, 0) !== NO;
+  }
+
+  /**
+   * Takes one row of a commit.
+   *
+   * @param document `undefined` if it is deleted.
+   * @throws {KvsError} what a query throws for this document.
+   */
+  async apply(
+    key: string,
+    document: RowDocument | undefined,
+  ): Promise<"unchanged" | "changed" | "needs-run"> {
+    const isMatch =
+      document !== undefined && (await this.#execution.matching([document.stored])).length > 0;
+    const old = this.#byKey.get(key);
+    if (!isMatch && old === undefined) return "unchanged";
+    const order = this.#order;
+    if (order === undefined) return "needs-run";
+    if (old !== undefined) this.#remove(this.#indexOf(old, order));
+    if (!isMatch) return "changed";
+    const place = await this.#placeOf(document, order);
+    if (place === undefined) return "needs-run";
+    if (this.#boundary !== undefined && comparePlaces(place, this.#boundary, order) > 0)
+      return old === undefined ? "unchanged" : "changed";
+    this.#insert(this.#indexOf(place, order), await this.#heldOf(document, place));
+    return "changed";
+  }
+
+  /** Work that is under way fails with `CANCELED`. */
+  close(): void {
+    this.#execution.cancel();
+    for (const { key } of this.#held.splice(0)) this.#keys.delete(key);
+    this.#byKey.clear();
+    this.#bytes = 0;
+  }
+
+  #insert(index: number, document: HeldDocument): void {
+    const held = this.#held;
+    held.splice(index, 0, document);
+    this.#byKey.set(document.key, document);
+    this.#keys.add(document.key);
+    this.#bytes += document.bytes;
+    if (held.length === LiveResult.capacityOf(this.plan)) this.#boundary = held.at(-1);
+    const wanted = Math.max(1, this.plan.skip + this.plan.limit);
+    while (
+      held.length > LiveResult.capacityOf(this.plan) ||
+      (held.length > wanted && this.#bytes > this.#bytesMax)
+    ) {
+      this.#remove(held.length - 1);
+      this.#boundary = held.at(-1);
+    }
+  }
+
+  #remove(index: number): void {
+    const [{ key, bytes }] = this.#held.splice(index, 1) as [HeldDocument];
+    this.#byKey.delete(key);
+    this.#keys.delete(key);
+    this.#bytes -= bytes;
+  }
+
+  /** The index of the first held document that does not come before this place. */
+  #indexOf(place: Place, order: ResultOrder): number {
+    let low = 0;
+    for (let high = this.#held.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (comparePlaces(this.#held[middle]!, place, order) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  async #placeOf(document: RowDocument, order: ResultOrder): Promise<Place | undefined> {
+    const { key, stored } = document;
+    const sequence = order.isByInsertion ? document.sequence : 0;
+    const execution = this.#execution;
+    const { data } = stored;
+    if (this.#names.count === 0) return { sortKey: NO_KEY, tieKey: NO_KEY, sequence, key };
+    const isShort = data.length <= SHORT_DOCUMENT_BYTES;
+    const members = isShort
+      ? decodeExactMembers(data, this.#names, headOf(stored))
+      : await execution.withDecoded([data], () =>
+          decodeExactMembersInTurns(data, this.#names, execution, headOf(stored)),
+        );
+    if (hasArrayInTies(members, order)) return undefined;
+    const sortKey = isShort
+      ? sortKeyOf(members, order.sort)
+      : await sortKeyInTurns(members, order.sort, execution);
+    const tieKey = order.ties.length === 0 ? NO_KEY : sortKeyOf(members, order.ties);
+    return { sortKey, tieKey, sequence, key };
+  }
+
+  async #heldOf({ stored }: RowDocument, place: Place): Promise<HeldDocument> {
+    const { projection } = this.plan;
+    const data =
+      projection === undefined
+        ? withId(stored)
+        : await projectStored(projection, stored, this.#execution);
+    await this.#execution.wait(); // a closed result takes no document
+    const { sortKey, tieKey, sequence, key } = place;
+    const keyBytes = sizeOfKey(sortKey, stored) + sizeOfKey(tieKey, stored) + key.length;
+    return { key, data, sortKey, tieKey, sequence, bytes: HELD_BYTES + data.length + keyBytes };
+  }
+}
+
+/** A copy, since a stored document shares its memory with many others. */
+function withId({ id, data }: StoredDocument): Uint8Array {
+  if (id === undefined) return data.slice();
+  const writer = new ByteWriter({ initialBytes: data.length + 3 * id.length + 16 });
+  prependMember(writer, "_id", id, data);
+  return writer.toBytes();
+}
+
+function sizeOfKey(key: SortKey, { data }: StoredDocument): number {
+  let bytes = 0;
+  for (const value of key) bytes += sizeOfValue(value, data.length);
+  return bytes;
+}
+
+/** Bytes, objects and arrays may be as long as their document. */
+function sizeOfValue(value: DocumentValue | undefined, documentBytes: number): number {
+  if (typeof value === "string") return 2 * value.length;
+  return typeof value === "object" && value !== null ? documentBytes : 0;
+}

@@ -1,0 +1,180 @@
+/**
+ * Finds the live queries of one collection that a written document can affect, without a look at the others:
+ *
+ * - those that hold the document, which may leave them;
+ * - those with an equality or an `$in` that the document satisfies;
+ * - those without such a condition.
+ */
+import {
+  type DocumentValue,
+  MemberNames,
+  MemberWalk,
+  SHORT_DOCUMENT_BYTES,
+  type Turns,
+  bsonTypeOf,
+  decodeExactMembers,
+  encodeValueKey,
+} from "@kvs/codec";
+import { FreshMap } from "@kvs/env";
+import { elementsAt } from "../../execution/queries.ts";
+import { indexOfName, parsePath } from "../../language/document-path.ts";
+import { type FilterNode } from "../../language/filter/filter-node.ts";
+import { type StoredDocument, headOf } from "../../language/sort/sorted-runs.ts";
+import { conditionsOf } from "../../plans/field-bounds.ts";
+import { type QueryPlan } from "../../plans/query-plan.ts";
+
+/** A longer `$in` is tested for each document. */
+const VALUES_MAX = 1024;
+/** Bytes that become characters in one call, whose arguments lie on the stack. */
+const TEXT_SLICE_BYTES = 4096;
+
+/** The queries that ask for values at one path. */
+interface PathQueries<Q> {
+  readonly names: readonly string[];
+  readonly members: MemberNames;
+  readonly byValue: Map<string, Set<Q>>;
+}
+
+/** A condition that only documents with one of these values at the path satisfy. */
+interface Equality {
+  readonly path: string;
+  readonly values: readonly string[];
+}
+
+export class QueryDispatch<Q> {
+  readonly #holders = new FreshMap<string, Q[]>();
+  readonly #paths = new Map<string, PathQueries<Q>>();
+  readonly #equalities = new Map<Q, Equality>();
+  readonly #others = new Set<Q>();
+
+  /** Of several equalities it takes the one that the fewest queries share: `user: 7` rather than `isOpen: true`. */
+  add(query: Q, { filter, collation }: QueryPlan): void {
+    const sharers = ({ path, values }: Equality): number =>
+      values.reduce(
+        (sum, value) => sum + (this.#paths.get(path)?.byValue.get(value)?.size ?? 0),
+        0,
+      );
+    const [equality] = conditionsOf(filter)
+      .flatMap((condition) => equalityOf(condition, collation !== undefined) ?? [])
+      .toSorted((left, right) => sharers(left) - sharers(right));
+    if (equality === undefined) {
+      this.#others.add(query);
+      return;
+    }
+    this.#equalities.set(query, equality);
+    const { byValue } = this.#paths.get(equality.path) ?? this.#addPath(equality.path);
+    for (const value of equality.values)
+      byValue.set(value, (byValue.get(value) ?? new Set<Q>()).add(query));
+  }
+
+  delete(query: Q): void {
+    this.#others.delete(query);
+    const equality = this.#equalities.get(query);
+    if (equality === undefined) return;
+    this.#equalities.delete(query);
+    const { byValue } = this.#paths.get(equality.path)!;
+    for (const value of equality.values) {
+      const queries = byValue.get(value)!;
+      queries.delete(query);
+      if (queries.size === 0) byValue.delete(value);
+    }
+    if (byValue.size === 0) this.#paths.delete(equality.path);
+  }
+
+  addHolder(query: Q, key: string): void {
+    const holders = this.#holders.get(key);
+    if (holders === undefined) this.#holders.set(key, [query]);
+    else holders.push(query);
+  }
+
+  deleteHolder(query: Q, key: string): void {
+    const holders = this.#holders.get(key)!;
+    if (holders.length === 1) this.#holders.delete(key);
+    else holders.splice(holders.indexOf(query), 1);
+  }
+
+  /**
+   * Calls `found` for each query that the document may affect, perhaps more than once.
+   *
+   * @param document `undefined` if it is deleted.
+   * @returns A promise only for a long document.
+   */
+  find(
+    key: string,
+    document: StoredDocument | undefined,
+    turns: Turns,
+    found: (query: Q) => void,
+  ): Promise<void> | undefined {
+    this.#holders.get(key)?.forEach(found);
+    if (document === undefined) return undefined;
+    if (this.#others.size > 0) this.#others.forEach(found);
+    if (document.data.length > SHORT_DOCUMENT_BYTES) return this.#findLong(document, turns, found);
+    for (const path of this.#paths.values())
+      findAt(path, decodeExactMembers(document.data, path.members, headOf(document)), found);
+    return undefined;
+  }
+
+  async #findLong(
+    document: StoredDocument,
+    turns: Turns,
+    found: (query: Q) => void,
+  ): Promise<void> {
+    for (const path of this.#paths.values()) {
+      const walk = new MemberWalk(document.data, path.members);
+      if (!(await walk.findInTurns(turns))) findAt(path, headOf(document), found);
+      else if (walk.to - walk.from <= SHORT_DOCUMENT_BYTES)
+        findAt(path, { [walk.name()]: walk.exactValue() }, found);
+      else for (const queries of path.byValue.values()) queries.forEach(found);
+      await turns.wait();
+    }
+  }
+
+  #addPath(path: string): PathQueries<Q> {
+    const { names } = parsePath(path);
+    const members = new MemberNames(new Set(names.slice(0, 1)), new Set(names.slice(1)));
+    const queries = { names, members, byValue: new Map<string, Set<Q>>() };
+    this.#paths.set(path, queries);
+    return queries;
+  }
+}
+
+function findAt<Q>(path: PathQueries<Q>, members: DocumentValue, found: (query: Q) => void): void {
+  for (const value of elementsAt(members, path.names, 0))
+    if (isScalar(value)) path.byValue.get(nameOf(value))?.forEach(found);
+}
+
+/** Null also equals a missing field, and a number within a path is both a name and an index: such conditions are left out. */
+function equalityOf(condition: FilterNode, isCollated: boolean): Equality | undefined {
+  if (condition.type !== "field") return undefined;
+  const { path, test } = condition;
+  let values: readonly DocumentValue[] = [];
+  if (test.type === "compare" && test.operator === "$eq") values = [test.value];
+  else if (test.type === "in" && test.expressions.length === 0) values = test.values;
+  const isPlain =
+    values.length > 0 &&
+    values.length <= VALUES_MAX &&
+    values.every((value) => isScalar(value) && !(isCollated && typeof value === "string")) &&
+    parsePath(path).names.every((name) => indexOfName(name) < 0);
+  return isPlain ? { path, values: [...new Set(values.map(nameOf))] } : undefined;
+}
+
+function isScalar(value: DocumentValue): boolean {
+  if (typeof value !== "object") return true;
+  const type = bsonTypeOf(value);
+  return type !== "null" && type !== "object" && type !== "array" && type !== "regex";
+}
+
+/** Equal values have the same name, numbers whatever their width. Two values that share a name only cost a test. */
+function nameOf(value: DocumentValue): string {
+  return typeof value === "string" ? value : textOfBytes(encodeValueKey(value));
+}
+
+/** A text with one character for each byte. Such texts have the order of their bytes. */
+export function textOfBytes(bytes: Uint8Array): string {
+  if (bytes.length <= TEXT_SLICE_BYTES)
+    return String.fromCharCode.apply(undefined, bytes as unknown as number[]);
+  let text = "";
+  for (let at = 0; at < bytes.length; at += TEXT_SLICE_BYTES)
+    text += textOfBytes(bytes.subarray(at, at + TEXT_SLICE_BYTES));
+  return text;
+}

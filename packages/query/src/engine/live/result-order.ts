@@ -1,0 +1,101 @@
+/**
+ * The order of a live result. A query sorts stably, so documents with equal sort keys come in the order in which its plan
+ * reads them: by the remaining fields of the index, and then by `_id` or by insertion, forwards or backwards. A live query
+ * takes that order from the plan of its latest run, so that it places a new document where a fresh query would.
+ */
+import { type AnyDocument, type DocumentValue } from "@kvs/codec";
+import { ORDER_FIELDS } from "../../indexes/natural/order-index.ts";
+import { readMember } from "../../language/document-path.ts";
+import { isArray, isObject } from "../../language/filter/value-kind.ts";
+import { type SortKey, compareSortKeys } from "../../language/sort/sort-key.ts";
+import { type SortField, type SortSpec } from "../../language/sort/sort-spec.ts";
+import { type IndexPlan, type Plans, isIdIndex } from "../../plans/index-plan.ts";
+import { type QueryPlan } from "../../plans/query-plan.ts";
+
+export interface ResultOrder {
+  readonly sort: SortSpec;
+  /** The fields of the index that decide between equal sort keys. */
+  readonly ties: SortSpec;
+  /** Whether the order of insertion decides next. Otherwise the `_id` does. */
+  readonly isByInsertion: boolean;
+  readonly isReverse: boolean;
+}
+
+/** What decides where a document stands. */
+export interface Place {
+  readonly sortKey: SortKey;
+  readonly tieKey: SortKey;
+  /** Its number in the order of insertion; 0 where that does not count. */
+  readonly sequence: number;
+  /** The key of its `_id`, one character for each byte. */
+  readonly key: string;
+}
+
+/**
+ * @param plans Those that the query has run with.
+ * @returns `undefined` if the place of a document does not follow from the document alone.
+ */
+export function orderOf(
+  { sort, indexSearch }: QueryPlan,
+  plans: Plans | undefined,
+): ResultOrder | undefined {
+  if (indexSearch !== undefined) return undefined;
+  const byId = { sort, ties: [], isByInsertion: false, isReverse: false };
+  if (plans === undefined) return byId;
+  const hasNoTies = sort.some(({ path, collation }) => path.text === "_id" && !collation);
+  if (hasNoTies) return byId;
+  if (plans.length > 1) return undefined;
+  const plan = plans[0]!;
+  const isByInsertion = plan.index.fields === ORDER_FIELDS;
+  const ties = isByInsertion || isIdIndex(plan.index) ? [] : tieFieldsOf(plan, sort);
+  return ties && { sort, ties, isByInsertion, isReverse: plan.isReverse };
+}
+
+function tieFieldsOf(plan: IndexPlan, sort: SortSpec): SortSpec | undefined {
+  const ties: SortField[] = [];
+  for (const [at, field] of plan.index.fields.entries()) {
+    const { path, order } = field;
+    if (isEqualAmongTies(plan, at, sort)) continue;
+    if (order === "hashed" || field.findBounds !== undefined || path.text.includes("$"))
+      return undefined;
+    const collation = field.ignoresCollation === true ? undefined : plan.index.collation;
+    const direction = (order === 1) === plan.isReverse ? -1 : 1;
+    ties.push({ path, direction, ...(collation && { collation }) });
+  }
+  return ties;
+}
+
+/** Whether a field of the index does not tell documents with equal sort keys apart. */
+function isEqualAmongTies(plan: IndexPlan, field: number, sort: SortSpec): boolean {
+  const bounds = plan.bounds[field]!;
+  if (field < plan.mergedFields || (bounds.length === 1 && bounds[0]!.isPoint)) return true;
+  const { text } = plan.index.fields[field]!.path;
+  return plan.isSorted && sort.some(({ path }) => path.text === text);
+}
+
+/** An array has an index entry for each element, and which of them a plan meets first depends on its bounds. */
+export function hasArrayInTies(document: AnyDocument, { ties }: ResultOrder): boolean {
+  return ties.some(({ path }) => {
+    let value: DocumentValue | undefined = document;
+    for (const name of path.names) {
+      value = isObject(value) ? readMember(value, name) : undefined;
+      if (isArray(value)) return true;
+    }
+    return false;
+  });
+}
+
+/** Negative if `left` comes first. Only two places of one document can be equal. */
+export function comparePlaces(left: Place, right: Place, order: ResultOrder): number {
+  const byFields =
+    compareSortKeys(left.sortKey, right.sortKey, order.sort) ||
+    compareSortKeys(left.tieKey, right.tieKey, order.ties);
+  if (byFields !== 0) return byFields;
+  const byRow = left.sequence - right.sequence || compareKeys(left.key, right.key);
+  return order.isReverse ? -byRow : byRow;
+}
+
+function compareKeys(left: string, right: string): number {
+  if (left === right) return 0;
+  return left < right ? -1 : 1;
+}

@@ -1,0 +1,239 @@
+import { type Environment, MemoryBudget, sleep } from "@kvs/env";
+import { type FindQuery, type HostedDatabase } from "@kvs/protocol";
+import { InstantWorld } from "@kvs/sim";
+import { expect, test } from "vitest";
+import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
+import { openEngine } from "../../../src/engine/open-database.ts";
+import { newStorage } from "../../fixture.ts";
+import { Reader } from "./reader.ts";
+
+interface World {
+  readonly database: HostedDatabase;
+  readonly c: ReturnType<HostedDatabase["documents"]>;
+  readonly engine: DatabaseEngine;
+  readonly environment: Environment;
+  /** A reader that has its first result. */
+  readonly follow: (query: FindQuery, collection?: string) => Promise<Reader>;
+}
+
+/** The collection `c` exists, and is empty. */
+function withWorld(body: (world: World) => Promise<void>, memory?: MemoryBudget): Promise<void> {
+  return new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
+    const environment = memory === undefined ? given : Object.assign(given, { memory });
+    const { engine } = await openEngine(environment, { path: "data" });
+    const database = engine.database("app");
+    await database.createCollection("c");
+    const follow = async (query: FindQuery, collection?: string): Promise<Reader> => {
+      const reader = new Reader(database, query, collection);
+      await reader.poll();
+      return reader;
+    };
+    await body({ database, c: database.documents("c"), engine, environment, follow });
+  });
+}
+
+function numbered(count: number, more: object = {}): { _id: number; n: number }[] {
+  return Array.from({ length: count }, (_, n) => ({ _id: n, n, ...more }));
+}
+
+test("each commit that changes the result is one step, also within one sync", () =>
+  withWorld(async ({ c, engine, environment, follow }) => {
+    const reader = await follow({ filter: { n: { $gt: 0 } }, sort: { n: -1 }, limit: 2 });
+
+    await Promise.all(numbered(4).map((document) => c.insertOne(document)));
+    await c.insertOne({ _id: "behind the limit", n: 1 });
+    await c.deleteMany({ n: { $gte: 2 } });
+    await sleep(environment.clock, 1);
+    const { steps, isWhole } = await reader.poll();
+
+    expect([isWhole, steps.length, engine.liveFigures().reruns]).toEqual([false, 4, 0]);
+    expect(reader.ids).toEqual([1, "behind the limit"]);
+  }));
+
+test("a poll waits until a commit changes what the reader sees", () =>
+  withWorld(async ({ c, follow }) => {
+    await c.insertOne({ _id: 1, team: "a", n: 1 });
+    const reader = await follow({ filter: { team: "a" }, projection: { n: 1 } });
+
+    const polled = reader.poll(5000);
+    await c.insertOne({ _id: 2, team: "b" });
+    await c.updateOne({ _id: 1 }, { $set: { hidden: true } });
+    await c.updateOne({ _id: 1 }, { $inc: { n: 1 } });
+
+    expect((await polled).steps).toHaveLength(1);
+    expect(reader.documents).toEqual([{ _id: 1, n: 2 }]);
+  }));
+
+test("readers of equal queries share one result, which goes when nobody polls", () =>
+  withWorld(async ({ c, engine, environment, follow }) => {
+    await c.insertMany(numbered(3));
+    const reader = await follow({ sort: { n: 1 } });
+    await follow({ sort: { n: 1 } });
+    const shared = engine.liveFigures();
+
+    await sleep(environment.clock, 25_000);
+
+    expect(shared.queries).toBe(1);
+    expect(engine.liveFigures()).toMatchObject({ queries: 0, memoryBytes: 0 });
+    expect((await reader.poll()).isWhole).toBe(true);
+  }));
+
+test("a reader that is far behind, or has the token of another query, gets the whole result", () =>
+  withWorld(async ({ c, follow }) => {
+    const [slow, stranger] = [await follow({}), await follow({})];
+    stranger.since = { ...stranger.since!, token: (await follow({ limit: 1 })).since!.token };
+    const ofStranger = await stranger.poll();
+
+    for (let n = 0; n < 20; n++)
+      await c.replaceOne({ _id: 1 }, { n, pad: "x".repeat(20_000) }, { upsert: true });
+
+    expect(ofStranger.isWhole).toBe(true);
+    expect(await slow.poll()).toMatchObject({ isWhole: true, steps: { length: 1 } });
+    expect(slow.documents).toMatchObject([{ n: 19 }]);
+  }));
+
+test("a query whose spare documents have left runs again", () =>
+  withWorld(async ({ c, engine, follow }) => {
+    await c.insertMany(numbered(50));
+    const reader = await follow({ sort: { n: 1 }, limit: 2 });
+
+    await c.deleteMany({ n: { $lt: 10 } });
+    await reader.catchUp();
+    const afterFew = [reader.ids, engine.liveFigures().reruns];
+    await c.deleteMany({ n: { $lt: 40 } });
+    await reader.catchUp();
+
+    expect(afterFew).toEqual([[10, 11], 0]);
+    expect([reader.ids, engine.liveFigures().reruns]).toEqual([[40, 41], 1]);
+  }));
+
+test("a query follows its name through creation, rename, $out and drop", () =>
+  withWorld(async ({ database, c, follow }) => {
+    const readers = [await follow({}), await follow({}, "d")];
+    const idsAfter = async (done: Promise<unknown>): Promise<unknown[]> => {
+      await done;
+      for (const reader of readers) await reader.catchUp();
+      return readers.map(({ ids }) => ids);
+    };
+    const d = database.documents("d");
+
+    expect(await idsAfter(c.insertOne({ _id: 1 }))).toEqual([[1], []]);
+    expect(await idsAfter(database.renameCollection("c", "d"))).toEqual([[], [1]]);
+    expect(await idsAfter(d.insertOne({ _id: 2 }))).toEqual([[], [1, 2]]);
+    expect(await idsAfter(c.insertOne({ _id: 3 }))).toEqual([[3], [1, 2]]);
+    expect(await idsAfter(c.aggregate([{ $out: "d" }]).toArray())).toEqual([[3], [3]]);
+    expect(await idsAfter(c.drop())).toEqual([[], [3]]);
+    expect(await idsAfter(c.insertOne({ _id: 4 }))).toEqual([[4], [3]]);
+    expect(await idsAfter(database.dropDatabase())).toEqual([[], []]);
+  }));
+
+test("a prepared transaction shows when it commits", () =>
+  withWorld(async ({ database, follow }) => {
+    const reader = await follow({});
+    const transaction = await database.begin();
+    await transaction.documents("c").insertOne({ _id: 1 });
+    await transaction.prepare("t");
+    await reader.catchUp();
+    const whilePrepared = reader.ids;
+
+    await database.commitPrepared("t");
+    await reader.catchUp();
+
+    expect([whilePrepared, reader.ids]).toEqual([[], [1]]);
+  }));
+
+test("a capped collection keeps its order, and loses what it evicts", () =>
+  withWorld(async ({ database, follow }) => {
+    await database.createCollection("log", { capped: true, size: 1 << 20, max: 2 });
+    const reader = await follow({}, "log");
+
+    for (const _id of ["c", "b", "a"]) await database.documents("log").insertOne({ _id });
+    await reader.catchUp();
+
+    expect(reader.ids).toEqual(["b", "a"]);
+  }));
+
+test("a text search runs again at a bounded rate, and only for writes that pass its filter", () =>
+  withWorld(async ({ c, engine, follow }) => {
+    await c.createIndex({ title: "text" });
+    const query = { filter: { $text: { $search: "owl" }, isOpen: true } };
+    const reader = await follow(query);
+
+    await c.insertOne({ title: "an owl", isOpen: false });
+    await reader.catchUp();
+    const forOthers = engine.liveFigures().reruns;
+    for (const document of numbered(20, { title: "owls", isOpen: true }))
+      await c.insertOne(document);
+    await reader.catchUp();
+
+    expect(forOthers).toBe(0);
+    expect(engine.liveFigures().reruns).toBeLessThan(10);
+    expect(reader.documents).toEqual(await c.find(query).toArray());
+    expect(reader.ids).toHaveLength(20);
+  }));
+
+test("a commit that is too large to be queued is made up for by a run", () =>
+  withWorld(async ({ c, engine, follow }) => {
+    const reader = await follow({ sort: { n: -1 }, limit: 1, projection: { n: 1 } });
+
+    await c.insertMany(numbered(3, { pad: "x".repeat(3 << 20) }));
+    await reader.catchUp();
+
+    expect([reader.ids, engine.liveFigures().reruns]).toEqual([[2], 1]);
+  }));
+
+test("a document for which the query fails gives the error of a fresh query", () =>
+  withWorld(async ({ c, engine, follow }) => {
+    const reader = await follow({ filter: { $expr: { $gt: [{ $divide: [1, "$n"] }, 0] } } });
+
+    const polled = reader.poll(5000).catch((error: unknown) => error);
+    await c.insertOne({ n: 0 });
+
+    expect(await polled).toMatchObject({ code: "QUERY_EXPRESSION_FAILED" });
+    expect(engine.liveFigures()).toMatchObject({ queries: 0, memoryBytes: 0 });
+  }));
+
+test.for<[FindQuery, string]>([
+  [{ filter: { $or: [{ a: 1 }, { $expr: { $lt: ["$at", "$$NOW"] } }] } }, "cannot use $$NOW"],
+  [{ filter: { $sampleRate: 0.5 } }, "cannot use $rand"],
+  [{ projection: { r: { $rand: {} } } }, "cannot use $rand"],
+  [{ filter: { $expr: "$$t" }, let: { t: "$$NOW" } }, "cannot use $$NOW"],
+  [{ filter: { a: "x".repeat(300_000) } }, "shorten its lists"],
+  [{ filter: { a: { $nope: 1 } } }, "$nope"],
+])("query %# is refused", ([query, message]) =>
+  withWorld(async ({ engine, follow }) => {
+    await expect(follow(query)).rejects.toThrow(message);
+    expect(engine.liveFigures()).toMatchObject({ queries: 0, memoryBytes: 0 });
+  }),
+);
+
+test("results count towards the memory budget, within limits for one and for all", () => {
+  const memory = new MemoryBudget(12 << 20);
+  return withWorld(async ({ c, engine, environment, follow }) => {
+    await c.insertMany(numbered(12, { pad: "x".repeat(100_000) }));
+    await expect(follow({})).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
+    for (const n of [9, 8, 7]) await follow({ filter: { n: { $lte: n } } });
+    const heldBytes = memory.usedBytes;
+    await expect(follow({ limit: 9 })).rejects.toMatchObject({ code: "MEMORY_LIMIT" });
+
+    await sleep(environment.clock, 2000);
+    const reader = await follow({ limit: 9 });
+    const { queries } = engine.liveFigures();
+    await engine.close();
+    await sleep(environment.clock, 100); // the store counts the long values that it has read for some turns
+
+    expect(heldBytes).toBeGreaterThan(2_700_000);
+    expect([reader.ids.length, queries, memory.usedBytes]).toEqual([9, 1, 0]);
+  }, memory);
+});
+
+test("a reader that waits when the engine closes gets an empty answer, and then the reason", () =>
+  withWorld(async ({ engine, follow }) => {
+    const reader = await follow({});
+
+    const polled = reader.poll(5000);
+    await engine.close();
+
+    expect((await polled).steps).toEqual([]);
+    await expect(reader.poll()).rejects.toMatchObject({ code: "TXN_CLOSED" });
+  }));
