@@ -3,10 +3,11 @@ import { damaged } from "./damage.ts";
 import { readDoubles } from "./doubles.ts";
 import { readChoices, readIntegers, readSigned } from "./integers.ts";
 import { Kind, ObjectIdAt, type Output, isWhole } from "./tokens.ts";
+import { UUID_PARTS, UuidWriter } from "./uuid-text.ts";
 import { LEVELS_MAX, NAMES_MAX } from "./write-column.ts";
 
 /** The values of one field. Opening a column reads only its head; the values are decoded when the first one is asked for. */
-export type Column = Dictionary | Numbers | ObjectIds | Containers | Mixed;
+export type Column = Dictionary | Numbers | ObjectIds | Uuids | Containers | Mixed;
 
 /**
  * Opens what `writeColumn` wrote.
@@ -27,6 +28,8 @@ export function openColumn(bytes: Uint8Array, count: number, depth: number): Col
       return new Numbers(reader, count, kind);
     case Kind.OBJECT_ID:
       return new ObjectIds(reader, count);
+    case Kind.UUID_TEXT:
+      return new Uuids(reader, count);
     case Kind.OBJECT:
     case Kind.ARRAY:
       return new Containers(reader, count, kind === Kind.ARRAY, depth);
@@ -200,6 +203,24 @@ class ObjectIds {
   }
 }
 
+class Uuids {
+  readonly count: number;
+  readonly #reader: ByteReader;
+  readonly #writer = new UuidWriter();
+  #parts: readonly Float64Array[] | undefined;
+
+  constructor(reader: ByteReader, count: number) {
+    this.count = count;
+    this.#reader = reader;
+  }
+
+  write(output: Output, index: number): void {
+    this.#parts ??= UUID_PARTS.map(() => readIntegers(this.#reader, this.count));
+    const bytes = this.#writer.encode(this.#parts, index);
+    output.copy(bytes, 0, bytes.length);
+  }
+}
+
 /** Which columns each object or array has, and which of their values. */
 interface Layouts {
   readonly layouts: readonly (readonly number[])[];
@@ -288,6 +309,8 @@ export class Containers {
   }
 }
 
+const KIND_COUNT = Object.keys(Kind).length;
+
 /** Values of several kinds, with a column for each kind. */
 export class Mixed {
   readonly count: number;
@@ -297,7 +320,7 @@ export class Mixed {
 
   constructor(reader: ByteReader, count: number, depth: number) {
     this.count = count;
-    this.columns = new InnerColumns(reader, readCount(reader, Kind.MIXED), { count, depth });
+    this.columns = new InnerColumns(reader, readCount(reader, KIND_COUNT), { count, depth });
     this.#reader = reader;
   }
 

@@ -10,6 +10,7 @@ import {
   readUnsigned,
 } from "@kvs/codec";
 import { INTEGER_MAX } from "./integers.ts";
+import { isUuidAt } from "./uuid-text.ts";
 
 /** How a column is stored, which is its first byte. All but `MIXED` also sort single values. */
 export const Kind = {
@@ -23,6 +24,7 @@ export const Kind = {
   OBJECT: 5,
   ARRAY: 6,
   MIXED: 7,
+  UUID_TEXT: 8,
 } as const;
 
 /** An ObjectId is `c7 0c 01`, and then its seconds, its process and its counter. */
@@ -49,7 +51,7 @@ export class Input {
     if (shape === Shape.MAP) return Kind.OBJECT;
     if (shape === Shape.ARRAY) return Kind.ARRAY;
     if (shape === Shape.TIMESTAMP) return Kind.DATE;
-    if (token !== Token.EXTENSION_8) return Kind.DICTIONARY;
+    if (token !== Token.EXTENSION_8) return isUuidAt(bytes, at) ? Kind.UUID_TEXT : Kind.DICTIONARY;
     if (bytes[at + 2] === ExtensionType.OBJECT_ID) return Kind.OBJECT_ID;
     return Math.abs(dateAt(bytes, at)) <= INTEGER_MAX ? Kind.DATE : Kind.DICTIONARY;
   }

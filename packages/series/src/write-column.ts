@@ -13,6 +13,7 @@ import { DistinctBytes } from "./distinct-bytes.ts";
 import { writeDoubles } from "./doubles.ts";
 import { writeIntegers, writeSigned } from "./integers.ts";
 import { type Input, Kind, ObjectIdAt, dateAt, isWhole } from "./tokens.ts";
+import { UUID_PARTS, readUuidPart } from "./uuid-text.ts";
 
 /** Objects with more distinct names than this stay whole, since each name costs a column. */
 export const NAMES_MAX = 1000;
@@ -40,6 +41,18 @@ export function writeColumn(
   for (let at = 1; at < starts.length; at++) {
     if (input.kindAt(starts[at]!) !== kind) return writeMixed(writer, input, starts, level);
   }
+  // A repeated value is mostly the name of the series. Stored whole, it is compared without being put together.
+  if (level > 0 && kind !== Kind.DATE && isConstant(input.bytes, starts))
+    return writeDictionary(writer, input.bytes, starts.slice(0, 1));
+  writeOfKind(writer, input, starts, { kind, level });
+}
+
+function writeOfKind(
+  writer: ByteWriter,
+  input: Input,
+  starts: readonly number[],
+  { kind, level }: { readonly kind: number; readonly level: number },
+): void {
   const parts = partsOf(input.bytes, starts, kind, level);
   if (parts !== undefined) {
     writer.u8(kind);
@@ -51,6 +64,8 @@ export function writeColumn(
     writeWholeNumbers(writer, input, starts, kind);
   } else if (kind === Kind.OBJECT_ID) {
     writeObjectIds(writer, input.bytes, starts);
+  } else if (kind === Kind.UUID_TEXT && !repeatsFirst(input.bytes, starts)) {
+    writeUuids(writer, input.bytes, starts);
   } else {
     writeDictionary(writer, input.bytes, starts);
   }
@@ -97,8 +112,6 @@ function partsOf(
   level: number,
 ): Parts | undefined {
   if ((kind !== Kind.OBJECT && kind !== Kind.ARRAY) || level >= LEVELS_MAX) return undefined;
-  // A repeated object is mostly the name of the series. Stored whole, it is read without being put together.
-  if (level > 0 && isConstant(bytes, starts)) return undefined;
   const parts = new Parts(bytes, starts.length, kind === Kind.ARRAY);
   return starts.every((start, at) => parts.add(start, at)) && parts.hasShortestNames
     ? parts
@@ -258,6 +271,24 @@ function writeObjectIds(writer: ByteWriter, bytes: Uint8Array, starts: readonly 
   writeIntegers(writer, seconds);
   writeIntegers(writer, choices);
   writeIntegers(writer, steps.subarray(0, stepCount));
+}
+
+/** UUIDs that name things repeat, and a dictionary suits them better. The first few tell which case it is. */
+function repeatsFirst(bytes: Uint8Array, starts: readonly number[]): boolean {
+  const first = starts.slice(0, 32);
+  const distinct = new DistinctBytes(bytes);
+  for (const start of first) distinct.numberOf(start, tokenEnd(bytes, start), 0);
+  return 2 * distinct.count <= first.length;
+}
+
+function writeUuids(writer: ByteWriter, bytes: Uint8Array, starts: readonly number[]): void {
+  const values = new Float64Array(starts.length);
+  writer.u8(Kind.UUID_TEXT);
+  for (const [from, to] of UUID_PARTS) {
+    for (let at = 0; at < starts.length; at++)
+      values[at] = readUuidPart(bytes, starts[at]! + from, starts[at]! + to);
+    writeIntegers(writer, values);
+  }
 }
 
 function writeDictionary(writer: ByteWriter, bytes: Uint8Array, starts: readonly number[]): void {

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import {
   Decimal128,
@@ -37,6 +38,7 @@ const SCALARS: fc.Arbitrary<unknown>[] = [
   fc.bigInt(-(2n ** 63n), 2n ** 64n - 1n),
   fc.bigInt(-(2n ** 49n), 2n ** 49n),
   fc.string({ maxLength: 90 }),
+  fc.uuid().map((id) => (id.endsWith("0") ? id.toUpperCase() : id)),
   fc.uint8Array(),
   fc.constantFrom<unknown>(null, true, false, -0, Number.NaN, 2 ** 49, new Decimal128("1.50")),
 ];
@@ -132,7 +134,8 @@ test("a bucket knows the bounds of numbers and dates, and which fields are const
       meta: { id: 7 },
       inner: { v: n - 0.5 },
       gaps: n === 1 ? null : n,
-      rare: n === 2 ? 5n : undefined,
+      rare: n > 1 ? BigInt(n) : undefined,
+      id: idOf(1, 2, 3),
       mixed: n === 1 ? "one" : n,
       nan: n === 1 ? Number.NaN : n,
       list: [{ v: n }],
@@ -144,7 +147,8 @@ test("a bucket knows the bounds of numbers and dates, and which fields are const
   expect(summary("meta")).toEqual({ type: "constant", value: encodeDocument({ id: 7 }) });
   expect(summary("inner.v")).toEqual({ type: "number", min: -0.5, max: 2.5, isComplete: true });
   expect(summary("gaps")).toEqual({ type: "number", min: 0, max: 3, isComplete: false });
-  expect(summary("rare")).toEqual({ type: "number", min: 5, max: 5, isComplete: false });
+  expect(summary("rare")).toEqual({ type: "number", min: 2, max: 3, isComplete: false });
+  expect(summary("id")).toEqual({ type: "constant", value: encodeDocument(idOf(1, 2, 3)) });
   expect(summary("inner.w")).toEqual({ type: "absent" });
   for (const path of ["mixed", "nan", "list", "list.v", "meta.id"])
     expect(summary(path)).toEqual({ type: "unknown" });
@@ -161,6 +165,8 @@ test.each<[string, number, (n: number) => unknown]>([
     0.1,
     (n) => idOf(1.7e9 + Math.floor(n / 400), 1, (16_770_000 + 50 * n) % 2 ** 24),
   ],
+  ["a UUID of version 7", 10, (n) => uuidOf(START_MS + 3 * n)],
+  ["one of three UUIDs", 0.45, (n) => uuidOf((n * n + (n >> 2)) % 3)],
   ["one of four strings", 0.35, (n) => ["idle", "busy", "down", "up"][(n * n + (n >> 2)) % 4]],
   ["a slow wave with two digits", 0.6, (n) => Math.round(2000 + 300 * Math.sin(n / 50)) / 100],
   [
@@ -224,6 +230,12 @@ function idOf(seconds: number, process: number, counter: number): ObjectId {
   return new ObjectId(hex(seconds, 8) + hex(process, 10) + hex(counter, 6));
 }
 
+function uuidOf(ms: number): string {
+  const time = ms.toString(16).padStart(12, "0");
+  const random = createHash("sha256").update(time).digest("hex");
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${random.slice(0, 3)}-9${random.slice(3, 6)}-${random.slice(6, 18)}`;
+}
+
 function series(count: number, make: (n: number) => object): object[] {
   return Array.from({ length: count }, (_, n) => ({
     t: new Date(START_MS + n * 1000),
@@ -235,6 +247,7 @@ function series(count: number, make: (n: number) => object): object[] {
 function varied(): object[] {
   return series(6, (n) => ({
     _id: idOf(n, n % 2, n * n),
+    u: n < 2 ? uuidOf(n) : undefined,
     v: [1.5, null, Math.PI, 2, 3, 4.25][n],
     inner: n % 3 === 0 ? undefined : { list: [BigInt(n), `s${n % 2}`] },
   }));
