@@ -9,6 +9,8 @@ export interface Explanation extends IndexAdvice {
   readonly keysExamined: number;
   readonly documentsExamined: number;
   readonly documentsReturned: number;
+  /** Of a time series: the buckets that were read, and those in the range of keys that their bounds ruled out. */
+  readonly buckets?: { readonly read: number; readonly skipped: number } | undefined;
   /** In the database, without the network. */
   readonly timeMs: number;
 }

@@ -151,6 +151,7 @@ const EXPLANATION_SCHEMA = new MessageSchema<Explanation>(
     keysExamined: z.number(),
     documentsExamined: z.number(),
     documentsReturned: z.number(),
+    buckets: z.optional(z.object({ read: z.number(), skipped: z.number() })),
     timeMs: z.number(),
     suggestedIndex: z.optional(INDEX_KEY),
     furtherIndexes: z.optional(z.array(INDEX_KEY)),

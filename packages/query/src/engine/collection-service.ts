@@ -133,7 +133,6 @@ export class CollectionService {
         Object.assign(wanted, { insertionOrder: own?.insertionOrder });
       return compareValues(comparable(own), comparable(wanted)) === 0 ? "same" : "different";
     };
-    if (window !== undefined) throw badView("time series cannot be read yet");
     if (validatesPlaces(options)) await this.#rows.enable(GEO_INDEXES);
     if (hasOptions) {
       const there = await this.#describe(collection);

@@ -574,7 +574,7 @@ class InsertedRow {
   }
 }
 
-function notById(collection: string): Error {
+export function notById(collection: string): Error {
   const message = `${quote(collection)} is a time series, whose points are not stored by _id; use a filter, as in findOne, updateOne and deleteOne`;
   return seriesError(message, 72);
 }

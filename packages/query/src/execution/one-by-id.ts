@@ -4,7 +4,7 @@
  */
 import { ObjectId, decodeExact, encodeDocument, tokenEnd } from "@kvs/codec";
 import { type Batch, type Batches, type FoundDocument } from "@kvs/protocol";
-import { type DocumentSource } from "../plans/collection-view.ts";
+import { type DocumentSource, isRefusalOfSeries } from "../plans/collection-view.ts";
 
 const SAMPLE = encodeDocument({ filter: { _id: null }, limit: 1 });
 const ID_FROM = SAMPLE.indexOf(encodeDocument(null)[0]!);
@@ -25,7 +25,7 @@ export function isOneById(query: Uint8Array): boolean {
 
 /**
  * The result of such a query. A document with exactly this id matches under every collation. If there is none, the general
- * way decides: the collection may have a collation under which another id matches, or be a view.
+ * way decides: the collection may have a collation under which another id matches, or be a view or a time series.
  */
 export class OneById implements Batches<FoundDocument> {
   readonly #source: DocumentSource;
@@ -47,7 +47,12 @@ export class OneById implements Batches<FoundDocument> {
     if (query !== undefined) {
       const id = decodeExact(query.subarray(ID_FROM, -AFTER_ID_BYTES));
       const isPlain = typeof id === "string" || id instanceof ObjectId;
-      const found = isPlain ? await this.#source.byId(id) : undefined;
+      let found: FoundDocument | undefined;
+      try {
+        if (isPlain) found = await this.#source.byId(id);
+      } catch (error) {
+        if (!(await isRefusalOfSeries(error, this.#source))) throw error;
+      }
       if (found !== undefined) return { items: [found], isEnd: true };
       if (!this.#isClosed) this.#general = this.#beginGeneral();
     }

@@ -117,6 +117,12 @@ export class QueryExecution extends ManyFields implements Turns {
       if (isTaken) this.#meter.documentsReturned++;
       return isTaken;
     };
+    this.#sink.takesNoBytes = sink.takesNoBytes;
+    this.#sink.takeColumns = (bucket, indexes) => {
+      const count = sink.takeColumns?.(bucket, indexes) ?? 0;
+      this.#meter.documentsReturned += count;
+      return count;
+    };
   }
 
   /** Nobody waits for it any more. */
@@ -216,6 +222,7 @@ export class QueryExecution extends ManyFields implements Turns {
       plan = NO_COLLECTION,
       rejectedPlans = [],
       isCached = false,
+      buckets,
     } = this.#search?.explained ?? {};
     return {
       plan,
@@ -225,6 +232,7 @@ export class QueryExecution extends ManyFields implements Turns {
       documentsExamined,
       documentsReturned,
       timeMs,
+      ...(buckets && { buckets }),
       ...this.#search?.advice,
     };
   }

@@ -20,7 +20,7 @@ export interface AccessPath {
   explain(): Promise<ExplainedPath>;
 }
 
-export type ExplainedPath = Pick<Explanation, "plan" | "rejectedPlans" | "isCached">;
+export type ExplainedPath = Pick<Explanation, "plan" | "rejectedPlans" | "isCached" | "buckets">;
 
 /** Gives the documents that may match, each once, in short steps. `PlanReader` describes the members. */
 export type DocumentReader = Pick<

@@ -1,5 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { type CancelSignal, type Clock } from "@kvs/env";
+import { type CancelSignal, type Clock, isKvsError } from "@kvs/env";
 import { type QueryObserver } from "@kvs/protocol";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
@@ -106,4 +106,9 @@ export class CollectionView {
   close(): void {
     this.rows.close();
   }
+}
+
+/** Whether `byId` has thrown this because the collection is a time series. Asking first would slow down every read by `_id`. */
+export async function isRefusalOfSeries(error: unknown, source: DocumentSource): Promise<boolean> {
+  return isKvsError(error, "BAD_OPTION") && (await source.isSeries?.()) === true;
 }

@@ -6,7 +6,7 @@ import {
   type ExplainedPath,
   PlannedPath,
 } from "./access-path.ts";
-import { type CollectionView, type DocumentSource } from "./collection-view.ts";
+import { type CollectionView, type DocumentSource, isRefusalOfSeries } from "./collection-view.ts";
 import { type QueryPlan } from "./query-plan.ts";
 import { type Projection, pathsIn } from "../language/projection/parse-projection.ts";
 import { showValue } from "../language/show-value.ts";
@@ -20,6 +20,7 @@ import { Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
 import { shapeOf } from "./query-shape.ts";
 import { type Index } from "../indexes/index-kind.ts";
+import { SeriesPath } from "../indexes/series/series-path.ts";
 import { adviceAmong, wantedIndexes } from "./index-advice.ts";
 import { exampleOf } from "./query-example.ts";
 
@@ -61,6 +62,8 @@ export class DocumentSearch implements ObservedQuery {
   /** Of a query that names one `_id`, until it is given out. */
   #only: StoredDocument | undefined;
   #onlyBytes = 0;
+  /** Set if the query names one `_id` of a time series, which has no way to find it by that. */
+  #isSeries = false;
   #steps = 0;
   /** The step that ended a run, until it is given out. */
   #held: Step | undefined;
@@ -100,7 +103,7 @@ export class DocumentSearch implements ObservedQuery {
   }
 
   get #isById(): boolean {
-    return this.#query.id !== undefined && this.#query.hint === undefined;
+    return this.#query.id !== undefined && this.#query.hint === undefined && !this.#isSeries;
   }
 
   /** Takes the moment that the query sees. */
@@ -110,7 +113,13 @@ export class DocumentSearch implements ObservedQuery {
       this.#view = await source.open();
       return;
     }
-    this.#only = await source.byId(this.#query.id!);
+    try {
+      this.#only = await source.byId(this.#query.id!);
+    } catch (error) {
+      this.#isSeries = await isRefusalOfSeries(error, source);
+      if (!this.#isSeries) throw error;
+      return this.open();
+    }
     this.#onlyBytes = this.#only?.data.length ?? 0;
     meter.documentsExamined += Number(this.#only !== undefined);
     // The sort finds what is wrong with the document, such as parallel arrays.
@@ -119,23 +128,20 @@ export class DocumentSearch implements ObservedQuery {
 
   /** @throws {KvsError} `QUERY_BAD_HINT`. */
   async choose(explains: boolean): Promise<void> {
-    // An explanation counts the documents that do not match, too.
-    const view = explains ? this.#view : this.#view?.filteredBy(this.#query);
+    let view = this.#view;
+    if (view === undefined) return this.#beginWithoutView(explains);
     const { indexSearch, hint } = this.#query;
-    if (view === undefined) {
-      this.#deps.source.observer?.begin(this);
-      const missing = this.#isById ? undefined : indexSearch?.missingIndex();
-      if (missing !== undefined) throw missing;
-      if (explains)
-        this.explained = { plan: this.describePlan(), rejectedPlans: [], isCached: false };
-      return;
-    }
+    const seeing = view.catalog();
+    const catalog = seeing instanceof Promise ? await seeing : seeing;
+    // An explanation counts the documents that do not match, too.
+    if (!explains && catalog.series === undefined) view = view.filteredBy(this.#query);
     const { source, meter, turns, sink } = this.#deps;
     const query = plannedQuery(this.#query, this.#need);
     let path: AccessPath;
-    if (indexSearch === undefined) {
+    if (catalog.series !== undefined) path = new SeriesPath(catalog, this.#query, query, turns);
+    else if (indexSearch === undefined) {
       const planner = new Planner(view, query, turns);
-      path = new PlannedPath(await planner.choose(hint), planner, hint !== undefined);
+      path = new PlannedPath(await planner.choose(hint, catalog), planner, hint !== undefined);
     } else path = await indexSearch.accessPath(view, query, turns, hint);
     this.#path = path;
     source.observer?.begin(this);
@@ -144,8 +150,17 @@ export class DocumentSearch implements ObservedQuery {
     if (!explains) return view.noteReads(path.plans);
     meter.stop();
     this.explained = await path.explain();
-    this.#indexes = (await view.catalog()).maintained;
+    this.#indexes = catalog.maintained;
     meter.start();
+  }
+
+  /** The query names one `_id`, or its collection does not exist. */
+  #beginWithoutView(explains: boolean): void {
+    this.#deps.source.observer?.begin(this);
+    const missing = this.#isById ? undefined : this.#query.indexSearch?.missingIndex();
+    if (missing !== undefined) throw missing;
+    if (explains)
+      this.explained = { plan: this.describePlan(), rejectedPlans: [], isCached: false };
   }
 
   /** Lets others have their turns between two steps. @returns `undefined` at the end. */
@@ -205,6 +220,7 @@ export class DocumentSearch implements ObservedQuery {
   #wantedIndexes(): ReturnType<typeof wantedIndexes> {
     const { hint, indexSearch, skip } = this.#query;
     if (this.#path === undefined || (hint ?? indexSearch) !== undefined) return [];
+    if (this.#path instanceof SeriesPath) return [];
     const { meter } = this.#deps;
     // Rows that a count has taken from the pages were needed, although none is returned.
     const neededCount = Math.max(skip + meter.documentsReturned, this.counted);

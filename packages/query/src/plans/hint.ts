@@ -45,10 +45,10 @@ function isPair(pair: unknown): pair is [string, string | NumberValue] {
 }
 
 /** @throws {KvsError} `QUERY_BAD_HINT` unless exactly one index fits. */
-export function hintedIndex(
+export function hintedIndex<Named extends Pick<IndexPlanner, "name" | "key">>(
   hint: Exclude<Hint, { type: "natural" }>,
-  indexes: readonly IndexPlanner[],
-): IndexPlanner {
+  indexes: readonly Named[],
+): Named {
   const fitting = indexes.filter(({ name, key: fields }) => {
     if (hint.type === "name") return name === hint.name;
     const { key } = hint;

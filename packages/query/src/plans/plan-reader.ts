@@ -1,4 +1,5 @@
 import { ManyFields } from "@kvs/env";
+import type { Bucket } from "@kvs/series";
 import { type Entry, type ScanRange } from "@kvs/txn";
 import type { CollectionView } from "./collection-view.ts";
 import { documentStart, keyOfRow, storedDocument } from "../rows/rows.ts";
@@ -54,7 +55,13 @@ export interface Examined {
  * Is offered a match where it lies in its page, once all earlier matches have reached it, and keeps no reference to the
  * bytes. What it does not take comes in a step.
  */
-export type Sink = (bytes: Uint8Array, at: number) => boolean;
+export interface Sink {
+  (bytes: Uint8Array, at: number): boolean;
+  /** True if it takes only columns. */
+  takesNoBytes?: boolean | undefined;
+  /** Is offered some points of a time series by their places in a bucket. @returns How many of the first it has taken. */
+  takeColumns?: ((bucket: Bucket, indexes: Uint16Array) => number) | undefined;
+}
 
 export interface PlanReaderDependencies {
   readonly view: CollectionView;
@@ -282,7 +289,8 @@ export class PlanReader extends ManyFields {
   #takeInPage(): InPage | undefined {
     const { view, examined, sink } = this.#deps;
     const test = this.#plan.isExact ? () => YES : this.#test;
-    if (!sink || !test || view.rows.hasWrites || this.#seen) return undefined;
+    if (!sink || sink.takesNoBytes === true || !test || view.rows.hasWrites || this.#seen)
+      return undefined;
     let rows = 0;
     const keeps: ScanRange["keeps"] = (bytes, from, to) => {
       const start =

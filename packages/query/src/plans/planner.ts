@@ -1,3 +1,4 @@
+import type { Catalog } from "../indexes/catalog.ts";
 import { type Turns } from "@kvs/codec";
 import { type Entry } from "@kvs/txn";
 import type { CollectionView } from "./collection-view.ts";
@@ -114,8 +115,10 @@ export class Planner {
   }
 
   /** @throws {KvsError} `QUERY_BAD_HINT`. */
-  async choose(hint: Hint | undefined): Promise<Choice> {
-    const seeing = this.#view.catalog();
+  async choose(
+    hint: Hint | undefined,
+    seeing: Catalog | Promise<Catalog> = this.#view.catalog(),
+  ): Promise<Choice> {
     const catalog = seeing instanceof Promise ? await seeing : seeing;
     this.#cache = catalog.choices;
     if (catalog.order !== undefined && showsOrder(this.#query))

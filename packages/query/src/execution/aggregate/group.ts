@@ -16,12 +16,14 @@ import {
 import { Call, describe } from "../../language/expression/operator.ts";
 import { type ExternalSorter } from "../../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
+import { type Sink } from "../../plans/plan-reader.ts";
 import {
   type Accumulator,
   type WeighedAccumulation,
   compileAccumulation,
   resume,
 } from "./accumulators.ts";
+import { ColumnGrouping, type GroupsInMemory } from "./column-groups.ts";
 import { compilePageValues } from "./page-values.ts";
 import { type Reservation } from "./pipeline-memory.ts";
 import { type Soon } from "./pipeline-run.ts";
@@ -188,15 +190,21 @@ export function grouping(fields: Grouping, id: Evaluator): Stage {
   const inPage = call.within.collation
     ? undefined
     : compilePageValues([...fields.inputs, id], call.compiler);
+  /** Made at the first bucket, so that other collections do not pay for it. */
+  let byColumns: { readonly grouping: ColumnGrouping | undefined } | undefined;
   return async function* (input) {
     const table = new GroupTable(fields);
-    if (inPage !== undefined) {
-      input.offerTo?.((bytes, at) => {
-        const values = table.isFull ? undefined : inPage(bytes, at);
-        if (values !== undefined) table.addInMemory(values.at(-1) ?? null, values);
-        return values !== undefined;
-      });
-    }
+    const sink: Sink = (bytes, at) => {
+      const values = table.isFull ? undefined : inPage?.(bytes, at);
+      if (values !== undefined) table.addInMemory(values.at(-1) ?? null, values);
+      return values !== undefined;
+    };
+    sink.takesNoBytes = inPage === undefined;
+    sink.takeColumns = (bucket, indexes) => {
+      byColumns ??= { grouping: ColumnGrouping.of(call, id, fields.inputs) };
+      return byColumns.grouping?.take(table, bucket, indexes) ?? 0;
+    };
+    if (call.within.collation === undefined) input.offerTo?.(sink);
     const add = (evaluation: Evaluation): Promise<void> | undefined =>
       table.add(evaluation.weigh(id(evaluation)) ?? null, fields.inputsOf(evaluation));
     try {
@@ -215,7 +223,7 @@ type Spilled = {
   readonly lists: readonly (readonly DocumentValue[])[];
 };
 
-class GroupTable {
+class GroupTable implements GroupsInMemory {
   /** Whether its groups have outgrown their memory. */
   isFull = false;
   readonly #fields: Grouping;
@@ -223,6 +231,8 @@ class GroupTable {
   readonly #memory: Reservation;
   readonly #groups = new Map<string | number, Group>();
   #sorter: ExternalSorter | undefined;
+  /** Of a group that was just made, until its first input is counted with it. */
+  #newBytes = 0;
 
   constructor(fields: Grouping) {
     this.#fields = fields;
@@ -242,14 +252,27 @@ class GroupTable {
 
   /** The table must not be full. @param inputs It may have more than the accumulators take. */
   addInMemory(id: DocumentValue, inputs: readonly Value[]): void {
+    this.#grow(this.#fields.add(this.#groupOf(id), inputs));
+  }
+
+  addWith(id: DocumentValue, add: (accumulators: readonly Accumulator[]) => number): void {
+    this.#grow(add(this.#groupOf(id).accumulators));
+  }
+
+  #groupOf(id: DocumentValue): Group {
     const key = keyOf(id, this.#call.within.collation);
     let found = this.#groups.get(key);
-    let bytes = 0;
     if (found === undefined) {
       this.#groups.set(key, (found = this.#fields.start(id)));
-      bytes = keyBytes(key) + heapBytes(id) + (found.accumulators.length + 1) * ACCUMULATOR_BYTES;
+      this.#newBytes =
+        keyBytes(key) + heapBytes(id) + (found.accumulators.length + 1) * ACCUMULATOR_BYTES;
     }
-    bytes += this.#fields.add(found, inputs);
+    return found;
+  }
+
+  #grow(addedBytes: number): void {
+    const bytes = addedBytes + this.#newBytes;
+    this.#newBytes = 0;
     if (bytes === 0 || this.#memory.tryAdd(bytes)) return;
     if (this.#groups.size > 1) this.isFull = true;
     else this.#memory.add(bytes); // the disk does not help one group, which has to be in memory at the end

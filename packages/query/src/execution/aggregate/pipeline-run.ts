@@ -18,7 +18,7 @@ import { KvsError, ManyFields, isKvsError } from "@kvs/env";
 import { type RequestContext, protocolError } from "@kvs/protocol";
 import { CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
-import { type DocumentRows } from "../document-rows.ts";
+import { type DocumentRows, notById } from "../document-rows.ts";
 import { type RowView } from "../../rows/row-access.ts";
 import { QueryMeter } from "../../plans/query-meter.ts";
 import { queryError } from "../../language/query-error.ts";
@@ -134,8 +134,11 @@ export class PipelineRun extends ManyFields implements Turns {
   }
 
   #sourceOf(name: string, collection: CollectionView | undefined): DocumentSource {
+    const isSeries = async (): Promise<boolean> =>
+      (await collection?.catalog())?.series !== undefined;
     return {
       ...this.#documents.source(name, this.#context),
+      isSeries,
       turns: this,
       collation: () => undefined, // the pipeline has one for all its collections
       expressionScope: () => this.scope,
@@ -143,7 +146,9 @@ export class PipelineRun extends ManyFields implements Turns {
       byId: async (id) => {
         const view = this.#whileOpen(collection);
         const key = view && rowKeyOfId(view.space, id);
-        return key && view?.documentAt(key);
+        const found = key && (await view?.documentAt(key));
+        if (found === undefined && (await isSeries())) throw notById(name);
+        return found;
       },
     };
   }

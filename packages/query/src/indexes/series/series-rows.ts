@@ -72,9 +72,14 @@ export function isBucketKey(key: Uint8Array): boolean {
   return key[SPACE_BYTES + 1] === BUCKET;
 }
 
+/** Arrays have the series below this one. A query for a value reads them all, because it also matches their elements. */
+export const ARRAY_SERIES_END: number = 2 ** 24;
+
 /** Rule 3. Values that compare as equal without a collation have the same series, and a missing one has that of null. */
 export function seriesOf(meta: DocumentValue | undefined): number {
-  return crc32(encodeValueKey(meta ?? null));
+  const checksum = crc32(encodeValueKey(meta ?? null));
+  if (Array.isArray(meta)) return checksum % ARRAY_SERIES_END;
+  return checksum < ARRAY_SERIES_END ? checksum + ARRAY_SERIES_END : checksum;
 }
 
 /** @param timeMs May be infinite. */
@@ -91,6 +96,11 @@ export function bucketRange(series: Series, first: number, last: number): KeyInt
 export function groupRange(of: Series, { window, series }: Group, onlyOpen = false): KeyInterval {
   const gte = keyAt(of, BUCKET, window, series);
   return { gte, lt: Uint8Array.of(...gte, onlyOpen ? 1 : 2) };
+}
+
+/** The buckets of one window whose `metaField` is an array. */
+export function arrayRange(of: Series, window: number): KeyInterval {
+  return { gte: keyAt(of, BUCKET, window, 0), lt: keyAt(of, BUCKET, window, ARRAY_SERIES_END) };
 }
 
 export function looseKey(of: Series, { window, series }: Group): Uint8Array {
