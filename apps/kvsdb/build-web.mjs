@@ -34,7 +34,7 @@ const REPLACED = new Set(
 const CLIENT_MEMBERS = new Set(["code", "name", "isWrite", "scope", "fields", "write", "answer"]);
 /** The tables whose rows `Database` sends. Of all others, a client needs only the row `clusterStatus`. */
 const DATA_TABLES =
-  /^(?:KEY|DOCUMENT|QUERY|MODIFY|AGGREGATE|SEARCH|INDEX|SCHEMA|CATALOG|CHANGE|TRANSACTION|STORE)_ROWS$/;
+  /^(?:KEY|DOCUMENT|QUERY|MODIFY|AGGREGATE|SEARCH|INDEX|SCHEMA|CATALOG|CHANGE|LIVE|TRANSACTION|STORE)_ROWS$/;
 
 /** Classes that no program sees, or only through an interface that has none of their methods. */
 const INNER_CLASSES =

@@ -48,7 +48,7 @@ import { Repeater, isWriteUnderWay } from "./repeater.ts";
 import { type RequestFrame, RequestFrames } from "./request-frames.ts";
 import { type ChannelPath, type RequestPath } from "./request.ts";
 import { lossOf, lostBefore, unreadable } from "./request-error.ts";
-import { afterError, afterLimit, afterLoss, backoffMs } from "./retry-policy.ts";
+import { ATTEMPTS_MAX, afterError, afterLimit, afterLoss, backoffMs } from "./retry-policy.ts";
 import { WriteSession } from "./write-session.ts";
 
 /** Bound to its connection, because the client wants the view of this particular node. */
@@ -196,6 +196,17 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.#seenVersion;
   }
 
+  /** The longest that a node may hold the poll of a live query. */
+  get pollMs(): number {
+    return this.#pending.pollMs;
+  }
+
+  /** Waits as long as before the last attempt of a request. */
+  backOff(): Promise<void> {
+    const { clock, random } = this.#environment;
+    return new Promise((resolve) => void clock.schedule(backoffMs(ATTEMPTS_MAX, random), resolve));
+  }
+
   /** Updates the topology from the status of a channel's node, and switches to the leader. */
   learn(status: ClusterStatus, channel: Channel): ClusterStatus {
     this.#nodes.learn(status, channel);
@@ -329,7 +340,9 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   async #close(): Promise<void> {
     this.#flush();
     for (const request of this.#pending.all()) {
-      if (request.kind === STATUS) this.#pending.reject(request, clientClosed()); // no caller awaits it
+      // No caller awaits a status, and a live query ends with its database.
+      if (request.kind === STATUS || request.kind.code === RequestCode.LIVE)
+        this.#pending.reject(request, clientClosed());
     }
     // A commit that waits for the session is not pending yet. It resumes before this function does.
     if (this.session.opening !== undefined) await this.session.opening;

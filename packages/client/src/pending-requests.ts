@@ -1,4 +1,5 @@
 import { FreshMap, assert } from "@kvs/env";
+import { LIVE_WAIT_MS, RequestCode } from "@kvs/protocol";
 import { HELLO_ID, type Channel } from "./channel.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type PendingRequest } from "./pending-request.ts";
@@ -14,6 +15,8 @@ export interface PendingOptions {
 
 /** The requests that wait for their answers. Each settles exactly once. */
 export class PendingRequests {
+  /** The longest that a node may hold the poll of a live query. The rest of the timeout is for the answer. */
+  readonly pollMs: number;
   readonly #options: PendingOptions;
   readonly #settings: ClientSettings;
   readonly #requests = new FreshMap<number, PendingRequest>();
@@ -25,6 +28,7 @@ export class PendingRequests {
   constructor(options: PendingOptions) {
     this.#options = options;
     this.#settings = options.settings;
+    this.pollMs = Math.min(LIVE_WAIT_MS, options.settings.timeoutMs >> 1);
   }
 
   /** @throws {KvsError} `OVERLOADED`. */
@@ -65,12 +69,16 @@ export class PendingRequests {
     return this.#requests.values();
   }
 
-  /** When the oldest pending request of this channel was sent; `undefined` if there is none. */
+  /**
+   * When the oldest pending request of this channel was sent; `undefined` if there is none. A poll counts from the end of
+   * its wait, or every idle reader of a live query would keep asking the other nodes why its answer is late.
+   */
   dueSinceMs(channel: Channel): number | undefined {
     let sinceMs: number | undefined;
     for (const request of this.#requests.values()) {
       if (request.channel !== channel) continue;
-      if (sinceMs === undefined || request.sentMs < sinceMs) sinceMs = request.sentMs;
+      const dueMs = request.sentMs + (request.kind.code === RequestCode.LIVE ? this.pollMs : 0);
+      if (sinceMs === undefined || dueMs < sinceMs) sinceMs = dueMs;
     }
     return sinceMs;
   }

@@ -1,23 +1,29 @@
+import { isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
   type DataRequest,
   type DatabaseExecutor,
   type FrameReader,
+  type LiveAnswer,
+  type LiveRequest,
   REQUEST_FORMATS,
   RequestCode,
   type RequestContext,
   type TransactionExecutor,
   type TransactionOptions,
   requestKind,
+  protocolError,
   transactionOptionsDocument,
 } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type BegunTransaction, RemoteTransaction } from "./remote-transaction.ts";
-import { ask, pathWithin } from "./request.ts";
+import { type RequestPath, ask, pathWithin } from "./request.ts";
 import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
+/** How older releases refuse LIVE: as an unknown code, or within RELAXED as a bad request. */
+const UNKNOWN_LIVE = /^PROTOCOL_.* request with code 96\b/;
 
 /** Answers requests by asking a server, or a cluster. */
 export class RemoteExecutor implements DatabaseExecutor {
@@ -34,7 +40,28 @@ export class RemoteExecutor implements DatabaseExecutor {
     const { scope, kind } = REQUEST_FORMATS[request.type];
     const isRead = scope === "data" && !kind.isWrite;
     const path = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
+    if (request.type === "live") return this.#poll(path, request) as Promise<AnswerTo<R>>;
     return send(pathWithin(path, span), request);
+  }
+
+  /** A reader that has a result keeps it while no node answers: after a pause, it hears of no difference and asks again. */
+  async #poll(path: RequestPath, request: LiveRequest): Promise<LiveAnswer> {
+    const { since } = request;
+    const waitMs = Math.min(request.waitMs, this.#dispatcher.pollMs);
+    try {
+      return await send(path, { ...request, waitMs });
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      if (UNKNOWN_LIVE.test(error.message)) {
+        const message = "the server knows no live queries; use a newer server";
+        throw protocolError("PROTOCOL_UNKNOWN_CODE", message);
+      }
+      // `TXN_CLOSED` is about the node's store, not about this handle.
+      const isAway = error.retryable || ["DEADLINE_EXCEEDED", "TXN_CLOSED"].includes(error.code);
+      if (since === undefined || !isAway) throw error;
+      await this.#dispatcher.backOff();
+      return { ...since, isWhole: false, steps: [] };
+    }
   }
 
   /** Begins a transaction on any available connection. */

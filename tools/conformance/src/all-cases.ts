@@ -9,6 +9,7 @@ import { GEO_CASES } from "./cases/geo-cases.ts";
 import { INDEX_CASES } from "./cases/index-cases.ts";
 import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
+import { LIVE_CASES } from "./cases/live-cases.ts";
 import { PLAN_CASES } from "./cases/plan-cases.ts";
 import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
@@ -48,4 +49,5 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...PREPARED_CASES,
   ...HERMITAGE_CASES,
   ...CHANGE_CASES,
+  ...LIVE_CASES,
 ];

@@ -16,6 +16,7 @@ import { CATALOG_CASES } from "../src/cases/catalog-cases.ts";
 import { CHANGE_CASES } from "../src/cases/change-cases.ts";
 import { INPUT_CASES } from "../src/cases/input-cases.ts";
 import { KEY_CASES } from "../src/cases/key-cases.ts";
+import { LIVE_CASES } from "../src/cases/live-cases.ts";
 import { PLAN_CASES } from "../src/cases/plan-cases.ts";
 import { SCHEMA_CASES } from "../src/cases/schema-cases.ts";
 import { SEARCH_CASES } from "../src/cases/search-cases.ts";
@@ -73,6 +74,7 @@ describe("conformance", () => {
     cases: [
       ...[KEY_CASES, SCHEMA_CASES, CATALOG_CASES, PLAN_CASES, AGGREGATE_CASES].flat(),
       ...[INPUT_CASES, TRANSACTION_CASES, CHANGE_CASES, SEARCH_CASES, VECTOR_CASES].flat(),
+      ...LIVE_CASES,
       ...ALL_CASES.filter(({ name }) => singles.test(name)),
     ],
     offers: ["reopen", "connect"],

@@ -718,7 +718,7 @@ function reading(options: DocumentReadOptions | undefined): RequestContext {
   const consistency = options.exact === undefined ? options : { ...options, exact: undefined };
   checkFlag("exact", options.exact);
   checkReadOptions(consistency);
-  return { decodes: true, consistency };
+  return { decodes: options.exact !== true, consistency };
 }
 
 /** Separates the options that belong to the query from those of the read. */

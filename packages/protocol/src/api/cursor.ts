@@ -12,6 +12,7 @@ import {
 import type { Explanation } from "./explanation.ts";
 import { FIND_QUERY } from "./known-options.ts";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
+import { type LiveOptions, type LiveResult, liveResults } from "./live-query.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { protocolError } from "../protocol-error.ts";
 import { TAIL_WAIT_MS } from "../requests/query-requests.ts";
@@ -77,6 +78,19 @@ export interface Cursor<T> extends AsyncIterable<T> {
   tail(options?: {
     readonly signal?: { readonly aborted: boolean };
   }): AsyncGenerator<T, void, undefined>;
+  /**
+   * Gives the result of the query, and then a new one for each commit that changes it. Once the first result is there,
+   * it outlasts any loss of the connection or the leader; it then gives the missed commits as one. The loop ends when you
+   * leave it, when the signal is aborted, or when the database is closed.
+   *
+   * @example
+   * ```ts
+   * for await (const { documents } of scores.find({ sort: { points: -1 }, limit: 10 }).live()) draw(documents);
+   * ```
+   * @throws {KvsError} as `toArray`; `FORBIDDEN` once the right to read is revoked; `BAD_OPTION` within a transaction;
+   *   `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   */
+  live(options?: LiveOptions): AsyncGenerator<LiveResult<T>, void, undefined>;
   /**
    * Sets `FindQuery.filter`. Like the methods that follow, it replaces what the query had, and comes before the cursor is used.
    *
@@ -193,6 +207,12 @@ export class ExecutorCursor<T> implements Cursor<T> {
       Object.assign(request, position);
       yield* documents as T[];
     }
+  }
+
+  live(options?: LiveOptions): AsyncGenerator<LiveResult<T>, void, undefined> {
+    this.#use();
+    const fields = { collection: this.#collection, query: this.#query };
+    return liveResults(this.#executor, fields, this.#context, options) as never;
   }
 
   filter(filter: object): this {

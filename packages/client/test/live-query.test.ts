@@ -1,0 +1,124 @@
+import { type Connection } from "@kvs/env";
+import { type Database, type LiveResult, protocolError, writeError } from "@kvs/protocol";
+import { expect, test } from "vitest";
+import { connectWith } from "../src/connect-with.ts";
+import { codeOf, withAccess } from "./access/access-world.ts";
+import { NODES, withReplicas } from "./replicated-world.ts";
+import { idOf, message, welcome } from "./script.ts";
+import { SERVER_URL, withScript } from "./world.ts";
+
+type Results = AsyncGenerator<LiveResult<{ _id: string }>, void>;
+
+/** The ids in the collection `c`, which has "a" at first. The first result has been read. */
+async function followIds(writer: Database, reader: Database = writer): Promise<Results> {
+  await writer.collection("c").insert({ _id: "a" });
+  const results = reader
+    .collection("c")
+    .find({ sort: { _id: 1 } })
+    .live();
+  while ((await results.next()).value!.documents.length === 0);
+  return results;
+}
+
+async function nextChanges(results: Results): Promise<string[]> {
+  const { changes } = (await results.next()).value!;
+  return changes.map(({ type, document }) => `${type} ${document._id}`);
+}
+
+test("a live query goes on after a failover, and after all nodes were down for many timeouts", () =>
+  withReplicas({}, async (world) => {
+    const leader = await world.leader();
+    const [writer, reader] = [await world.connect(), await world.connect({ timeoutMs: 2000 })];
+    const results = await followIds(writer, reader);
+
+    const afterFailover = nextChanges(results);
+    world.kill(leader);
+    await writer.collection("c").insert({ _id: "b" });
+    expect(await afterFailover).toEqual(["entered b"]);
+
+    const afterOutage = nextChanges(results);
+    for (const name of NODES) if (name !== leader) world.kill(name);
+    await world.sleep(8000);
+    await Promise.all(NODES.map((name) => world.restart(name)));
+    await writer.collection("c").delete("a");
+    expect(await afterOutage).toEqual(["left a"]);
+  }));
+
+test("a reader that is cut off gets what it has missed as one difference", () =>
+  withReplicas({}, async (world) => {
+    const leader = await world.leader();
+    const writer = await world.node(leader).open("app");
+    const results = await followIds(writer, await world.connect());
+    const missed = nextChanges(results);
+
+    world.simulation.network.partition([["client"], [...NODES]]);
+    await world.sleep(25_000);
+    for (const _id of ["b", "c"]) await writer.collection("c").insert({ _id });
+    for (const id of ["a", "b"]) await writer.collection("c").delete(id);
+    world.simulation.heal();
+
+    expect(await missed).toEqual(["left a", "entered c"]);
+  }));
+
+test("a follower alone answers a live query that allows old data", () =>
+  withReplicas({}, async (world) => {
+    const leader = await world.leader();
+    const db = await world.connect({ consistency: "local", timeoutMs: 3000 });
+    await db.collection("c").insert({ _id: "a" });
+    await world.sleep(1500); // all nodes have it
+    const last = NODES.find((name) => name !== leader)!;
+    for (const name of NODES) if (name !== last) world.kill(name);
+
+    const local = db.collection("c").find().live();
+    const strict = db.collection("c").find({}, { consistency: "linearizable" }).live();
+
+    expect(await nextChanges(local)).toEqual(["entered a"]);
+    expect(await codeOf(strict.next())).toBe("DEADLINE_EXCEEDED");
+  }));
+
+test("close does not wait for a poll, and ends the query", () =>
+  withReplicas({}, async (world) => {
+    await world.leader();
+    const db = await world.connect();
+    const waiting = (await followIds(db)).next();
+    await world.sleep(100);
+    const { clock } = world.environment;
+    const startMs = clock.monotonicMs();
+
+    await db.close();
+
+    expect((await waiting).done).toBe(true);
+    expect(clock.monotonicMs() - startMs).toBeLessThan(100);
+  }));
+
+test("a live query needs the right to find, and ends once that is revoked", () =>
+  withAccess({}, async (world) => {
+    await world.users.setRole("viewer", [{ access: "read", database: "app", collection: "c" }]);
+    const ann = await world.user("ann", "viewer", "read@other");
+    const reading = codeOf((await followIds(world.root, ann)).next());
+    expect(await codeOf(ann.collection("d").find().live().next())).toBe("FORBIDDEN");
+
+    await world.users.revoke("ann", "viewer");
+    await world.root.collection("c").insert({});
+
+    expect(await reading).toBe("FORBIDDEN");
+  }));
+
+test.each([
+  ["PROTOCOL_UNKNOWN_CODE", "the server knows no request with code 96; use a newer server"],
+  ["PROTOCOL_BAD_REQUEST", "message 1: a request with code 96 does not only read"],
+] as const)("a server that refuses the request with %s is named as too old", async (code, text) => {
+  const refuse = (connection: Connection, frame: Uint8Array, count: number): void => {
+    const error = protocolError(code, text);
+    const refusal = (): Uint8Array => message((writer) => writeError(writer, idOf(frame), error));
+    connection.send(count === 0 ? welcome(frame) : refusal());
+  };
+
+  await withScript(refuse, async (environment) => {
+    const db = await connectWith(environment, SERVER_URL, {});
+
+    await expect(db.collection("c").find().live().next()).rejects.toThrow(
+      "PROTOCOL_UNKNOWN_CODE: the server knows no live queries; use a newer server",
+    );
+  });
+});
