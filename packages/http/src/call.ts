@@ -17,7 +17,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import type { Cursors } from "./cursors.ts";
-import type { ChangeStreams } from "./change-streams.ts";
+import type { EventStreams } from "./event-streams.ts";
 import { Data } from "./reply.ts";
 import { type Condition, type Members, parseJson } from "./request-input.ts";
 import type { Transactions } from "./transactions.ts";
@@ -28,7 +28,7 @@ export interface Services {
   readonly environment: Environment;
   readonly cursors: Cursors;
   readonly transactions: Transactions;
-  readonly streams: ChangeStreams;
+  readonly streams: EventStreams;
   readonly turns: Turns;
 }
 
@@ -48,9 +48,9 @@ export interface Asked {
 export class Call implements DatabaseExecutor {
   readonly asked: Asked;
   readonly isInTransaction: boolean;
+  readonly consistency: ReadOptions | undefined;
   readonly #database: DatabaseExecutor;
   readonly #executor: Executor;
-  readonly #consistency: ReadOptions | undefined;
 
   /** @throws {KvsError} `BAD_OPTION`. */
   constructor(asked: Asked, database: DatabaseExecutor, transaction?: Executor) {
@@ -60,8 +60,8 @@ export class Call implements DatabaseExecutor {
     this.#executor = transaction ?? database;
     const { consistency, maxStalenessMs } = asked.query as ReadOptions;
     const isGiven = (consistency ?? maxStalenessMs) !== undefined;
-    this.#consistency = isGiven ? { consistency, maxStalenessMs } : undefined;
-    checkReadOptions(this.#consistency);
+    this.consistency = isGiven ? { consistency, maxStalenessMs } : undefined;
+    checkReadOptions(this.consistency);
   }
 
   /** Executes a request with the consistency and the deadline of this call. A cursor outlives the deadline. */
@@ -70,7 +70,7 @@ export class Call implements DatabaseExecutor {
     this.requireTime();
     const { isLong, answer } = REQUEST_FORMATS[request.type];
     const own: RequestContext = {
-      consistency: this.#consistency,
+      consistency: this.consistency,
       deadlineMs: answer.type === "batches" ? undefined : exchange.deadlineMs,
       signal: isLong === true && answer.type !== "batches" ? exchange.signal : undefined,
       ...traceOf(exchange),

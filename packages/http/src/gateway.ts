@@ -21,7 +21,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Asked, Call, type Services } from "./call.ts";
-import { ChangeStreams } from "./change-streams.ts";
+import { EventStreams } from "./event-streams.ts";
 import { Cursors, cursorGone } from "./cursors.ts";
 import { badRequest, httpError } from "./errors.ts";
 import { nodeOf } from "./holdings.ts";
@@ -74,7 +74,7 @@ class Gateway implements HttpGateway {
       environment,
       cursors: new Cursors(environment),
       transactions: new Transactions(environment.random),
-      streams: new ChangeStreams(),
+      streams: new EventStreams(),
       turns: new Turns(),
     };
   }

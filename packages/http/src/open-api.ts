@@ -104,7 +104,9 @@ function parametersOf(route: CompleteRoute, components: Components): object[] {
       "Idempotency-Key":
         "For 30 minutes, a repeated request has no effect and gets the first answer.",
     }),
-    ...(route.isStream && { "Last-Event-ID": "The stream goes on after this event." }),
+    ...(route.isStream && {
+      "Last-Event-ID": "The stream goes on after this event.",
+    }),
   };
   const inHeaders = Object.entries(headers).map(([name, description]) => ({
     name,

@@ -54,7 +54,7 @@ const FORMAT = described(
 );
 const TRANSACTION = described(TEXT, "The id of the transaction of which this request is a step.");
 const NODE = described(TEXT, "The name of a member. Default: the node that is asked.");
-const CONSISTENCY: Fields = {
+export const CONSISTENCY: Fields = {
   consistency: described(
     choice("linearizable", "bounded", "local"),
     "How fresh the data must be. Default: linearizable.",

@@ -313,6 +313,37 @@ describe("changes", () => {
   });
 });
 
+test("a live query gives its result, and then the differences of each commit", async () => {
+  const at = "/databases/game/collections/scores";
+  await ask(`POST ${at}/documents`, '[{"_id":1,"n":{"$numberLong":"5"}},{"_id":2,"n":3}]');
+  const query = 'sort={"n":-1}&limit=2&projection={"_id":0}&format=canonical&consistency=local';
+  const events = await openEvents(`${world.url}${at}/live?${query}`);
+
+  const first = (await events.next()).value!;
+  await ask(`POST ${at}/documents`, { _id: 3, n: 1 });
+  await ask(`POST ${at}/documents`, { _id: 4, n: 4 });
+  const second = (await events.next()).value!;
+  const anew = await openEvents(`${world.url}${at}/live?${query}`, {
+    "last-event-id": "1:unknown",
+  });
+  const resumed = await openEvents(`${world.url}${at}/live?${query}`, {
+    "last-event-id": second.id!,
+  });
+  await ask(`DELETE ${at}/documents/1?type=json`);
+
+  const [five, three, four] = [{ $numberLong: "5" }, { $numberInt: "3" }, { $numberInt: "4" }].map(
+    (n) => ({ n }),
+  );
+  expect(first.data.documents).toEqual([five, three]);
+  expect(second.data.changes).toHaveLength(2);
+  expect(second.data.changes).toContainEqual({ type: "entered", index: 1, document: four });
+  expect((await anew.next()).value!.data.documents).toEqual([five, four]);
+  expect((await resumed.next()).value!.data).toEqual((await events.next()).value!.data);
+  for (const { data } of [first, second]) expectToFit("/components/schemas/LiveEvent", data);
+  await Promise.all([events, anew, resumed].map((stream) => stream.return(undefined)));
+  expect(await outcome(`GET ${at}/live?filter={"$nope":1}`)).toBe("400 QUERY_UNKNOWN_OPERATOR");
+});
+
 test("collections, indexes and schemas are made, listed and removed", async () => {
   const [db, at] = ["/databases/catalog", "/databases/catalog/collections/a"];
   const schema = { type: "object", required: ["email"] };
@@ -525,7 +556,7 @@ test("a node describes its health, its history and its lack of a backup", async 
 });
 
 test("the tests above have used every route that needs no accounts and no other node", () => {
-  const elsewhere = /changes$|^\/(?:me|login|logout|audit|users|roles|apiKeys|cluster\/)/;
+  const elsewhere = /(?:changes|live)$|^\/(?:me|login|logout|audit|users|roles|apiKeys|cluster\/)/;
 
   expect(
     ROUTES.filter(({ name, path }) => !world.served.has(name) && !elsewhere.test(path)).map(
@@ -539,8 +570,11 @@ test("a server that closes ends its streams, and has released all that they held
   const events = await openEvents(`${own.url}/databases/a/changes`);
   await own.ask("POST /databases/a/transactions");
   await vi.waitFor(() => expect(own.server.metrics()).toContain("kvs_http_connections 1"), 20_000);
+  const results = await openEvents(`${own.url}/databases/a/collections/c/live`);
+  await results.next();
 
   await own.close();
 
   expect((await events.next()).done).toBe(true);
+  expect((await results.next()).done).toBe(true);
 });

@@ -1,5 +1,6 @@
 import { type WatchRequest, encodeWatch, readChanges } from "@kvs/protocol";
 import type { Call } from "../call.ts";
+import { ChangeEvents } from "../change-events.ts";
 import { NO_CONTENT, json } from "../reply.ts";
 import { COLLECTION, DATABASE, type Route } from "../route.ts";
 import {
@@ -82,7 +83,8 @@ function routesOf(what: string, path: typeof DATABASE | typeof COLLECTION, query
       answers: { 200: COMMIT },
       isAlone: true,
       isStream: true,
-      run: (call) => call.asked.services.streams.open(call, watchRequest(call)),
+      run: (call) =>
+        call.asked.services.streams.open(call, new ChangeEvents(call, watchRequest(call))),
     },
     {
       name: `start${what}Changes`,

@@ -23,9 +23,10 @@ import {
 import type { Call } from "../call.ts";
 import { PAGE_SIZE, cursorGone, pageOf } from "../cursors.ts";
 import { badRequest } from "../errors.ts";
+import { LiveEvents } from "../live-events.ts";
 import { Data, NO_CONTENT, type Reply, json } from "../reply.ts";
 import type { Members } from "../request-input.ts";
-import { COLLECTION, type Route } from "../route.ts";
+import { COLLECTION, CONSISTENCY, type Route } from "../route.ts";
 import {
   COUNT,
   FLAG,
@@ -35,6 +36,7 @@ import {
   type Schema,
   TEXT,
   VALUE,
+  choice,
   described,
   input,
   listOf,
@@ -87,6 +89,20 @@ const EXPLANATION: Schema = {
     INDEX_ADVICE,
   ),
 };
+const LIVE_CHANGE: Schema = {
+  title: "LiveChange",
+  ...output({ type: choice("entered", "left"), index: COUNT }, { document: DOCUMENT }),
+};
+const LIVE_EVENT: Schema = {
+  title: "LiveEvent",
+  ...output(
+    { version: COUNT },
+    {
+      documents: described(listOf(DOCUMENT), "The whole result. It replaces the reader's."),
+      changes: described(listOf(LIVE_CHANGE), "They apply in order to the reader's result."),
+    },
+  ),
+};
 
 export const QUERY_ROUTES: readonly Route[] = [
   {
@@ -106,6 +122,18 @@ export const QUERY_ROUTES: readonly Route[] = [
     body: input({}, { ...QUERY, ...PAGE_SIZE }),
     answers: { 200: DOCUMENTS },
     run: (call) => find(call, call.body()),
+  },
+  {
+    name: "liveQuery",
+    at: `GET ${COLLECTION}/live`,
+    summary: "Streams the result of a query, and then its differences, as server-sent events.",
+    requests: ["live"],
+    query: { ...RANGE, collation: OBJECT, ...CONSISTENCY },
+    answers: { 200: LIVE_EVENT },
+    isAlone: true,
+    isStream: true,
+    run: (call) =>
+      call.asked.services.streams.open(call, new LiveEvents(call, queryOf(call, call.asked.query))),
   },
   {
     name: "count",
