@@ -216,6 +216,7 @@ function addDocumentCommands(program: Command): void {
   reading(program.command("find <collection> [query]"))
     .description('find documents: {"filter":{…},"sort":{…}, …}')
     .option("--limit <n>", "print at most this many results", count)
+    .option("--live", "go on printing how the result changes")
     .addOption(extendedJson("print"))
     .action(
       async (collection: string, query: string | undefined, flags: FindFlags, command: Command) =>

@@ -208,6 +208,22 @@ describe("watch", () => {
   });
 });
 
+test("find --live prints the result, and then how it changes", async () => {
+  await db.collection("scores").insert({ _id: "ada", n: 1 });
+  const finder = start("find", "scores", '{"sort":{"n":-1}}', "--live");
+  await finder.until("stdout", "ada");
+
+  await db.collection("scores").insert({ _id: "bob", n: 2 });
+  await finder.until("stdout", "bob");
+  finder.child.kill("SIGINT");
+
+  const printed = (await finder.ended).stdout.trim().split("\n");
+  expect(printed.map((line): unknown => JSON.parse(line))).toMatchObject([
+    { documents: [{ _id: "ada", n: 1 }] },
+    { changes: [{ type: "entered", index: 0, document: { _id: "bob", n: 2 } }] },
+  ]);
+});
+
 describe("administration", () => {
   test("collections are created, changed, renamed and listed, and their database is dropped", async () => {
     const crm = ["--url", url().replace("/default", "/crm")];

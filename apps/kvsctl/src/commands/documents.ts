@@ -7,11 +7,12 @@ import {
   toPlain,
 } from "@kvs/codec";
 import { closestName } from "@kvs/env";
-import type { FindQuery } from "@kvs/protocol";
+import type { FindQuery, LiveResult } from "@kvs/protocol";
 import { documentsOf, idAsText } from "../document-ids.ts";
 import {
   CommandFailure,
   type Invocation,
+  folderOf,
   noteIfMissing,
   requireName,
   withDatabase,
@@ -25,6 +26,7 @@ const TERMINAL_DOCUMENTS = 50;
 
 export interface FindFlags extends JsonFlags {
   readonly limit?: number;
+  readonly live?: boolean;
 }
 
 /** Prints the documents that a query finds. */
@@ -41,14 +43,41 @@ export function find(
   const isShort = isTable(output, flags) && wanted === undefined;
   const limit = isShort ? TERMINAL_DOCUMENTS + 1 : wanted;
   const asked: FindQuery = { ...given, ...(limit === undefined ? {} : { limit }) };
+  if (flags.live === true && folderOf(invocation) !== undefined)
+    throw new CommandFailure("--live follows a server; leave --data-dir out, and give --url");
   return withSource(invocation, async (database) => {
     const exact = flags.extendedJson !== undefined;
     const found = database.collection(collection).find(asked, { exact });
     const more = isShort ? "--limit N shows more" : undefined;
-    if (!(await printDocuments(output, found, { ...flags, more })))
+    if (flags.live === true) {
+      await noteIfMissing(database, collection);
+      await printLive(output, found.live(), { ...flags, more });
+    } else if (!(await printDocuments(output, found, { ...flags, more })))
       await noteIfMissing(database, collection);
   });
 }
+
+/** A terminal gets a table for each result. A program gets the first result, and then the changes. */
+async function printLive(
+  output: Output,
+  results: AsyncIterable<LiveResult<object>>,
+  flags: PrintFlags,
+): Promise<void> {
+  let isFirst = true;
+  for await (const { version, documents, changes } of results) {
+    if (isTable(output, flags)) {
+      await output.line(`${isFirst ? "" : "\n"}version ${version}`);
+      await printDocuments(output, documents, flags);
+    } else {
+      const line = isFirst ? { version, documents } : { version, changes };
+      await output.value(line, flags.extendedJson);
+    }
+    await output.flush();
+    isFirst = false;
+  }
+}
+
+type PrintFlags = JsonFlags & { readonly more: string | undefined };
 
 /**
  * Prints a table on a terminal, and otherwise one JSON value a line.
@@ -58,8 +87,8 @@ export function find(
  */
 export async function printDocuments(
   output: Output,
-  documents: AsyncIterable<object>,
-  flags: JsonFlags & { readonly more: string | undefined },
+  documents: AsyncIterable<object> | Iterable<object>,
+  flags: PrintFlags,
 ): Promise<boolean> {
   const rows: object[] = [];
   let count = 0;
