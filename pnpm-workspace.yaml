@@ -135,6 +135,9 @@ catalog:
   "@hono/node-server": 2.2.0
   "@hono/zod-validator": 0.9.1
   hono: 5.0.6
+  "@types/react": 19.3.4
+  "@types/react-dom": 19.3.0
+  linkedom: 0.18.15
   # For tools/site. Version 1 needs Vite 5; this one shares the Vite above.
   vitepress: 2.0.0-alpha.21
 

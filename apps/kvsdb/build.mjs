@@ -3,6 +3,7 @@
  *
  *     dist/index.js, level.js, keyv.js    what a program imports; `.cjs` beside them for `require`
  *     dist/web.js                         the client for browsers
+ *     dist/react.js, react.cjs            the hook for React, which imports nothing else
  *     dist/library.cjs                    the three once more, for loaders that cannot require ES modules, such as Jest's
  *     dist/kvs-server.js, kvsctl.js       the programs
  *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
@@ -53,11 +54,12 @@ await bundleLibrary();
 const web = await bundleWeb();
 bundled.push(...web.moduleIds);
 writeFileSync(join(dist, "web.js"), web.code);
+await bundleReact();
 for (const name of ENTRIES) writeFileSync(join(dist, `${name}.cjs`), commonJsEntry(name));
 writeDeclarations({
   root,
   sources,
-  entries: [...ENTRIES, "web"].map((name) => join(here, "src", `${name}.ts`)),
+  entries: [...ENTRIES, "web", "react"].map((name) => join(here, "src", `${name}.ts`)),
   into: join(dist, "types"),
 });
 writeFileSync(join(dist, "types", "error-code.d.ts"), errorCodeDeclaration());
@@ -113,6 +115,12 @@ async function bundleLibrary() {
   plugins.push({ name: "static", transform: withStaticImports });
   const { code } = await bundleOne({ input, plugins });
   writeFileSync(join(dist, "library.cjs"), code);
+}
+
+async function bundleReact() {
+  const input = { input: join(here, "src", "react.ts"), platform: "neutral", external: ["react"] };
+  writeFileSync(join(dist, "react.js"), (await bundleOne(input, { format: "esm" })).code);
+  writeFileSync(join(dist, "react.cjs"), (await bundleOne(input)).code);
 }
 
 /** The bundler's options for an entry that is no file. */

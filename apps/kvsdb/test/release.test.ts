@@ -240,6 +240,12 @@ test("the example of a search passes its tests", async () => {
   expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 3\n# fail 0\n");
 });
 
+test("the example of a leaderboard in React passes its test", async () => {
+  const cwd = await installExample("react-leaderboard", [KVSDB]);
+
+  expect(await testExample(cwd, "--hookTimeout=300000")).toContain("1 passed (1)");
+});
+
 test("the example of a replicated counter passes its test, without the database", async () => {
   const layers = ["env", "codec", "node", "wal", "raft"];
   const cwd = await installExample("replicated-counter", [

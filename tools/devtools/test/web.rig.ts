@@ -14,20 +14,11 @@ import { type Browser, type Page, chromium } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { findProgram } from "../../../rigs.config.ts";
 import { UserProject } from "../src/user-project.ts";
+import { CHROMIUM_FLAGS } from "./chromium-flags.ts";
 
 const run = promisify(execFile);
 const PROGRAMS = { deno: findProgram("deno"), bun: findProgram("bun") };
 const executablePath = findProgram("chromium");
-/** Chromium asks no other host. `kvs.test` is a name for this machine under which a page is no secure context. */
-const CHROMIUM_FLAGS = [
-  "--disable-gpu",
-  "--disable-quic",
-  "--disable-background-networking",
-  "--disable-component-update",
-  "--disable-sync",
-  "--no-proxy-server",
-  "--host-resolver-rules=MAP kvs.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-];
 const ADMIN = { user: "ada", password: "a long password" };
 const SECRET = Buffer.alloc(32, 7);
 /** Neither runtime looks for updates or sends reports. */
