@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 
 /** A file, or targets by entry or by condition. */
 type Targets = string | { readonly [name: string]: Targets };
@@ -15,6 +15,7 @@ interface PackedManifest {
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly peerDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependenciesMeta?: Readonly<Record<string, object>>;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
@@ -112,6 +113,9 @@ function isFound(specifier: string, from: string, manifest: PackedManifest): boo
   }
   const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
   if (manifest.dependencies?.[name] !== undefined) return true;
+  // Only programs that have React import the hook. No other entry may need an optional peer in order to load.
+  if (basename(from) === "react.js" && manifest.peerDependenciesMeta?.[name] !== undefined)
+    return true;
   // Layers are installed together, and name each other in no manifest.
   return manifest.name.startsWith("@kvs/") && name.startsWith("@kvs/");
 }
