@@ -46,14 +46,14 @@ import { QueryExecution } from "./query-execution.ts";
 import { TailStep } from "./tail.ts";
 
 type Queries = {
-  readonly [T in Extract<DataRequest, QueryFields>["type"]]: (
+  readonly [T in Exclude<Extract<DataRequest, QueryFields>["type"], "live">]: (
     request: RequestOf<T>,
     source: DocumentSource,
     context: RequestContext,
   ) => Answers[T] | Promise<Answers[T]>;
 };
 
-/** Answers each request that has a query, from the documents of its collection. */
+/** Answers each request that has a query, from the documents of its collection. The engine answers `live`. */
 export const QUERIES: Queries = {
   find({ query }, source, { decodes = false }) {
     const general = (): FoundDocuments => {
