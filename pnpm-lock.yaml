@@ -458,6 +458,9 @@ importers:
       '@kvs/server-app':
         specifier: workspace:*
         version: link:../server
+      '@kvs/sharing':
+        specifier: workspace:*
+        version: link:../../packages/sharing
       '@kvs/sim':
         specifier: workspace:*
         version: link:../../packages/sim
@@ -531,6 +534,9 @@ importers:
       '@kvs/server-app':
         specifier: workspace:*
         version: link:../server
+      '@kvs/sharing':
+        specifier: workspace:*
+        version: link:../../packages/sharing
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -1286,6 +1292,40 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
 
+  packages/sharing:
+    dependencies:
+      '@kvs/client':
+        specifier: workspace:*
+        version: link:../client
+      '@kvs/codec':
+        specifier: workspace:*
+        version: link:../codec
+      '@kvs/env':
+        specifier: workspace:*
+        version: link:../env
+      '@kvs/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+      '@kvs/query':
+        specifier: workspace:*
+        version: link:../query
+      '@kvs/server':
+        specifier: workspace:*
+        version: link:../server
+      '@kvs/txn':
+        specifier: workspace:*
+        version: link:../txn
+    devDependencies:
+      '@kvs/sim':
+        specifier: workspace:*
+        version: link:../sim
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
   packages/sim:
     dependencies:
       '@kvs/codec':
@@ -1795,6 +1835,9 @@ importers:
       '@kvs/server':
         specifier: workspace:*
         version: link:../../packages/server
+      '@kvs/sharing':
+        specifier: workspace:*
+        version: link:../../packages/sharing
       '@kvs/sim':
         specifier: workspace:*
         version: link:../../packages/sim

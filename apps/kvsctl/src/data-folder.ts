@@ -3,6 +3,8 @@
  *
  * A store recovers when it is opened, and a server's newest writes may be in the cluster's log alone. Both are replayed
  * on a disk that keeps its changes in memory, so the files stay as they are. The folder's lock is the real one.
+ *
+ * If an application has the folder open as shared, its process answers instead.
  */
 import { type Environment, KvsError, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
@@ -19,6 +21,7 @@ import { encryptionOf, keysOf } from "./commands/encryption.ts";
 import { MEMORY_BYTES, openAlone, requireData } from "./commands/stopped-data.ts";
 import { type Guard, guardedDatabase } from "./guarded-database.ts";
 import { CommandFailure, type FolderFlags, callersPath } from "./invocation.ts";
+import { joinShared } from "./shared-data.ts";
 
 export interface DataFolder {
   /** Nobody needs to close the database. */
@@ -41,17 +44,19 @@ export interface FolderAccess {
 /** @throws {CommandFailure} if the folder is missing, in use, encrypted and without its keys, or may lack the newest writes. */
 export async function openFolder(flags: FolderFlags, access: FolderAccess): Promise<DataFolder> {
   const real = { ...createNodeEnvironment(), slowQueryMs: access.slowQueryMs };
-  const folder = await openOn(
-    access.isWritable === true ? real : { ...real, disk: new CopyOnWriteDisk(real.disk) },
-    flags,
-    access,
-  ).catch((error: unknown) => {
-    if (!isKvsError(error, "DISK_LOCKED")) throw error;
-    const { owner } = error.details;
-    const who = owner === undefined ? "a server or a program" : `process ${owner}`;
-    const advice = `stop it first, or if it is a server, ${access.wayToServer ?? "leave out --data-dir to ask it"}`;
-    throw new CommandFailure(`${who} has ${flags.dataDir} open; ${advice}`, { cause: error });
-  });
+  const folder =
+    (await joinShared(real, flags)) ??
+    (await openOn(
+      access.isWritable === true ? real : { ...real, disk: new CopyOnWriteDisk(real.disk) },
+      flags,
+      access,
+    ).catch((error: unknown) => {
+      if (!isKvsError(error, "DISK_LOCKED")) throw error;
+      const { owner } = error.details;
+      const who = owner === undefined ? "a server or a program" : `process ${owner}`;
+      const advice = `stop it first, or if it is a server, ${access.wayToServer ?? "leave out --data-dir to ask it"}. An application that opens it with {shared: true} can go on running`;
+      throw new CommandFailure(`${who} has ${flags.dataDir} open; ${advice}`, { cause: error });
+    }));
   if (access.isWritable === true) return folder;
   const open = async (name: string): Promise<Database> =>
     guardedDatabase(real, await folder.open(name), refuseWrites);

@@ -17,7 +17,7 @@ export function guardedDatabase(
   { clock, random }: Pick<Environment, "clock" | "random">,
   database: Database,
   guard: Guard,
-): Database {
+): ExecutorDatabase {
   const { executor: inner } = database as ExecutorDatabase; // every database of KVS is one
   const through =
     (target: Executor): Executor["execute"] =>

@@ -11,7 +11,7 @@ class SourceOption extends Option {}
 
 /** Options of commands that read by `withSource`: from a server, maybe older data, or from a folder. */
 export function reading(command: Command): Command {
-  const help = "read a folder that no program has open; default: ask the running server";
+  const help = "read a folder that is closed, or open as shared; default: ask the running server";
   return keyOptions(
     command
       .addOption(

@@ -1,6 +1,7 @@
 import { connect } from "@kvs/client";
-import { open } from "@kvs/query";
+import { open, openWith } from "@kvs/query";
 import { type Ending, ServerProcess } from "@kvs/server-app/testing";
+import { SharedFolder } from "@kvs/sharing";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -105,4 +106,34 @@ test("a server's folder is refused while the server runs, and stays the server's
     timeoutMs: 120_000,
   });
   expect(await db.kv.get("a")).toBeUndefined();
+});
+
+test("the console and other commands read and write a folder that an application has open as shared", async () => {
+  await using db = await openWith(
+    (...given) => SharedFolder.open(...given),
+    join(folder, "shared"),
+    { shared: true },
+  );
+  await db.collection("people").insert({ name: "Ada" });
+  const running = await startConsole("shared");
+  const headers = {
+    authorization: `Bearer ${await running.logIn()}`,
+    "idempotency-key": "one click",
+  };
+  const request = { method: "POST", headers, body: '{"name":"Grace"}' };
+  const insert = async (): Promise<unknown> =>
+    (
+      await fetch(`${running.origin}/v1/databases/default/collections/people/documents`, request)
+    ).json();
+
+  const answers = [await insert(), await insert()];
+  const script = "await db.people.insert({name: 'Alan'}); await db.people.count()";
+  const shell = await runKvsctl(["shell", "--data-dir", "shared", "--write", "--eval", script], {
+    cwd: folder,
+  });
+
+  expect(answers[1]).toEqual(answers[0]);
+  expect(shell).toMatchObject({ exitCode: 0, stdout: "3\n", stderr: "" });
+  expect(await db.collection("people").count()).toBe(3);
+  expect(await running.stop("SIGINT")).toMatchObject({ exitCode: 0, stderr: "" });
 });

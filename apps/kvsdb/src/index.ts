@@ -40,7 +40,7 @@ recogniseAcrossCopies({
  *
  * @param path A directory of its own, made if absent: a path, which may begin with `~`, or a file URL. Or `:memory:`, to keep
  *   everything in memory and lose it at the end.
- * @throws {KvsError} `DISK_LOCKED` if another process or thread has it open; `PAGER_UNKNOWN_VERSION` or
+ * @throws {KvsError} `DISK_LOCKED` if another process or thread has it open, unless both set `shared`; `PAGER_UNKNOWN_VERSION` or
  *   `WAL_UNSUPPORTED` if a newer version wrote it; errors that tell of damage; errors of the disk.
  *
  * @example
@@ -55,8 +55,13 @@ export async function open(
   options?: OpenOptions,
 ): Promise<EmbeddedDatabase> {
   const query = await import("@kvs/query");
-  return query.open(path, options);
+  return query.openWith(openShared, path, options);
 }
+
+const openShared: Parameters<typeof Query.openWith>[0] = async (environment, request) => {
+  const { SharedFolder } = await import("@kvs/sharing");
+  return SharedFolder.open(environment, request);
+};
 
 /**
  * Connects to a server or a cluster: `kvs://host:port,host:port/database`.

@@ -48,7 +48,7 @@ export function clientClosed(): KvsError<ClientErrorCode> {
   return new KvsError("CLIENT_CLOSED", message, { outcome: "none" });
 }
 
-/** Says why a connection failed and what to do, if it knows more than the error's own message. */
+/** Says why a connection failed and what to do, if it knows more than the error's own message. What it throws is the error. */
 export type FailureExplainer = (address: string, cause: KvsError) => string | undefined;
 
 /** `CONNECTION_FAILED`, with advice for the user. */

@@ -69,3 +69,16 @@ export interface StreamConnectOptions {
   /** Until the stream is open. Default 5,000. */
   readonly timeoutMs?: number;
 }
+
+/** A socket of this machine. Neither it nor its streams keep the process alive. */
+export interface LocalListener {
+  /** For `Network.connectLocal`. No later listener gets the same address. */
+  readonly address: string;
+  /** Stops accepting, closes its streams at once, and waits until they are closed. */
+  close(): Promise<void>;
+}
+
+export interface LocalListenOptions extends Pick<StreamListenOptions, "stream"> {
+  /** The address of an earlier listener. If its process has died, what it has left behind is removed. */
+  readonly replaces?: string | undefined;
+}

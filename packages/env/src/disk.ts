@@ -173,7 +173,7 @@ export interface File {
  * - `DISK_SYNC_FAILED`: written data may not be durable; close the file and reopen it.
  * - `DISK_READ_ONLY`: the file is open for reading only.
  * - `DISK_TOO_MANY_FILES` (retryable): too many files are open; raise `ulimit -n`.
- * - `DISK_LOCKED`: another process or thread holds the lock; stop it, or share the data through a server.
+ * - `DISK_LOCKED`: another process or thread holds the lock; stop it, open the folder as `shared` everywhere, or use a server.
  * - `DISK_LOCK_LOST`: the lock file was removed, replaced or taken by another process, so all access to the directory
  *   has stopped. Close the store, look for the other process, and reopen it.
  * - `DISK_NOT_EMPTY`: the directory to remove still contains files.

@@ -2,6 +2,8 @@ export { AssertionFailure, assert, unreachable } from "./assert.ts";
 export { BoundedQueue } from "./bounded-queue.ts";
 export {
   type ByteStream,
+  type LocalListenOptions,
+  type LocalListener,
   type StreamConnectOptions,
   type StreamHandlers,
   type StreamListenOptions,

@@ -10,7 +10,13 @@
  * 3. A dead peer is not noticed by itself: protocols need their own heartbeats and deadlines.
  * 4. Nothing is called inside the call that caused it: handlers run in later turns.
  */
-import type { ByteStream, StreamConnectOptions, StreamListenOptions } from "./byte-stream.ts";
+import type {
+  ByteStream,
+  LocalListenOptions,
+  LocalListener,
+  StreamConnectOptions,
+  StreamListenOptions,
+} from "./byte-stream.ts";
 
 export interface Network {
   /**
@@ -46,6 +52,19 @@ export interface Network {
    * @throws {KvsError} `NET_REFUSED`, `NET_UNREACHABLE`, `NET_TIMEOUT` (retryable), `NET_TLS`.
    */
   connectStream?(options: StreamConnectOptions): Promise<ByteStream>;
+  /**
+   * Listens for the processes of this machine, at a new address. Only processes of the same user can connect, except on
+   * Windows, so the protocol must check its peers as well. Missing where the network has no such sockets.
+   *
+   * @throws {KvsError} `NET_DENIED`, `NET_UNREACHABLE`.
+   */
+  listenLocal?(options: LocalListenOptions): Promise<LocalListener>;
+  /**
+   * Opens a stream to a local listener. The stream does not keep the process alive.
+   *
+   * @throws {KvsError} `NET_REFUSED`, `NET_TIMEOUT` (retryable); `NET_DENIED` if the socket is another user's.
+   */
+  connectLocal?(address: string): Promise<ByteStream>;
 }
 
 export interface Listener {

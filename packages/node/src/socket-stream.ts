@@ -21,6 +21,7 @@ import { connect as connectTls } from "node:tls";
 import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
 import { CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, SOCKET_OPTIONS } from "./open-port.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
+import { clearTimeout, setImmediate, setTimeout } from "./real-timers.ts";
 import { clientTlsOptions } from "./tls-options.ts";
 import { certificateProblemOf } from "./tls-problem.ts";
 

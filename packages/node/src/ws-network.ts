@@ -6,6 +6,8 @@ import {
   type HttpResponse,
   type ListenOptions,
   type Listener,
+  type LocalListenOptions,
+  type LocalListener,
   type Network,
   type StreamConnectOptions,
   type StreamListenOptions,
@@ -15,6 +17,7 @@ import {
 import { type Socket } from "node:net";
 import { WebSocket } from "ws";
 import { httpRequest } from "./http-client.ts";
+import { connectLocal, listenLocal } from "./local-socket.ts";
 import { fromSocketError, networkError, unusableTls } from "./network-error.ts";
 import { CONNECT_TIMEOUT_MS, type ListenerContext } from "./open-port.ts";
 import { gateOf } from "./port-gate.ts";
@@ -66,6 +69,14 @@ export class WsNetwork implements Network {
 
   connectStream(options: StreamConnectOptions): Promise<ByteStream> {
     return connectStream(options, this.nextId());
+  }
+
+  listenLocal(options: LocalListenOptions): Promise<LocalListener> {
+    return listenLocal(options, () => this.nextId());
+  }
+
+  connectLocal(address: string): Promise<ByteStream> {
+    return connectLocal(address, this.nextId());
   }
 
   protected nextId(): number {

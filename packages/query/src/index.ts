@@ -72,3 +72,5 @@ export { type EngineParts, type EnginePipe } from "./engine/engine-pipe.ts";
 export { type RowSource } from "./rows/row-store.ts";
 export { noteStandalone, removeStandaloneNote, takeProgramFork } from "./engine/server-folder.ts";
 export { versionOfToken } from "./rows/change-log-rows.ts";
+export { type ContinuousBackup } from "./engine/backup-options.ts";
+export { type FolderOpener, type FolderRequest, type FolderStore } from "./engine/folder-store.ts";

@@ -16,9 +16,11 @@ test("the package exports these names", () => {
       "Timestamp",
       "UUID",
       "fileKeyProvider",
+      "identifyFile",
       "keyProvider",
       "open",
       "openEngine",
+      "openWith",
     ]
   `);
 });

@@ -17,6 +17,7 @@ export {
   type ContinuousBackup,
   type EmbeddedDatabase,
 } from "../src/engine/backup-options.ts";
-export { open } from "./open.ts";
+export { identifyFile } from "./folder-path.ts";
+export { open, openWith } from "./open.ts";
 export { type OpenOptions, type OpenedStore, openEngine } from "../src/engine/open-database.ts";
 export { type QueryErrorCode } from "../src/language/query-error.ts";

@@ -2,8 +2,14 @@ import { totalmem } from "node:os";
 import { type Environment, MemoryBudget, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { groupMemoryBytes } from "@kvs/node/control-group";
-import { checkDatabaseName, hostedExecutor, rejectWithCallerStack } from "@kvs/protocol";
+import {
+  badArgument,
+  checkDatabaseName,
+  hostedExecutor,
+  rejectWithCallerStack,
+} from "@kvs/protocol";
 import { type EmbeddedDatabase } from "../src/engine/backup-options.ts";
+import { type FolderOpener, openAlone } from "../src/engine/folder-store.ts";
 import {
   type OpenOptions,
   chooseCacheBytes,
@@ -12,7 +18,7 @@ import {
 } from "../src/engine/open-database.ts";
 import { type FileUrl, folderOf } from "./folder-path.ts";
 import { openHandle } from "./open-handle.ts";
-import { openShared } from "./shared-store.ts";
+import { openInThread } from "./shared-store.ts";
 
 /** The path that means: keep everything in memory. */
 const IN_MEMORY = ":memory:";
@@ -33,7 +39,13 @@ const IN_MEMORY = ":memory:";
  * await db.close();
  * ```
  */
-export async function open(
+export function open(path: string | FileUrl, options?: OpenOptions): Promise<EmbeddedDatabase> {
+  return openWith(refuseSharing, path, options);
+}
+
+/** As `open`. @param openShared Opens the folder if the option `shared` is set. That takes a server and a client. */
+export async function openWith(
+  openShared: FolderOpener,
   path: string | FileUrl,
   options?: OpenOptions,
 ): Promise<EmbeddedDatabase> {
@@ -47,11 +59,18 @@ export async function open(
     const folder = folderOf(path);
     if (given.database !== undefined) checkDatabaseName(given.database);
     const defaults = { memoryBytes: chooseCacheBytes(LIMIT_BYTES) };
-    return openShared(environment, folder, given, defaults).catch(rejectWithCallerStack);
+    const opener = given.shared === true ? openShared : openAlone;
+    return openInThread(environment, folder, given, { defaults, opener }).catch(
+      rejectWithCallerStack,
+    );
   }
   const inMemory: Environment = { ...environment, disk: new MemoryDisk() };
   const database = await openDatabase(inMemory, "memory", { ...SMALL_LOG, ...given });
   return openHandle(inMemory, database.name, hostedExecutor(database), () => database.close());
+}
+
+function refuseSharing(): never {
+  throw badArgument("shared", 'shared needs the open of the package "kvsdb"');
 }
 
 /** In memory the log only costs space. */

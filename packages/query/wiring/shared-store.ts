@@ -7,14 +7,18 @@
  * 3. The copy of the package that has opened the store makes all its handles. Copies see only the types `OpenFolder` and
  *    `JoinableStore` of each other, which must therefore stay as they are.
  */
-import { statSync } from "node:fs";
 import { type Environment, KvsError, isKvsError, quote } from "@kvs/env";
 import { DEFAULT_DATABASE, badArgument } from "@kvs/protocol";
 import { dataKeysOf, storePaths } from "@kvs/txn";
 import { type EmbeddedDatabase } from "../src/engine/backup-options.ts";
+import {
+  type FolderOpener,
+  type FolderRequest,
+  type FolderStore,
+} from "../src/engine/folder-store.ts";
 import { HandleExecutor } from "../src/engine/handle-executor.ts";
-import { type OpenOptions, type OpenedStore, openEngine } from "../src/engine/open-database.ts";
-import { canonicalPath } from "./folder-path.ts";
+import { type BackupPlan, type OpenOptions } from "../src/engine/open-database.ts";
+import { canonicalPath, identifyFile } from "./folder-path.ts";
 import { openHandle } from "./open-handle.ts";
 
 /** The build of `kvsdb` writes its name and version here. */
@@ -41,19 +45,19 @@ interface JoinableStore {
  * Opens a database of the store in a folder, and the store unless this thread has it open.
  *
  * @param options Checked by `readOpenOptions`.
- * @param defaults Apply only if this call opens the store.
+ * @param first Applies only if this call opens the store.
  */
-export function openShared(
+export function openInThread(
   environment: Environment,
   path: string,
   options: OpenOptions,
-  defaults: OpenOptions,
+  first: { readonly defaults: OpenOptions; readonly opener: FolderOpener },
 ): Promise<EmbeddedDatabase> {
   const key = canonicalPath(path);
   return inTurn(key, async (folder) => {
     if (folder.store?.isInFolder() !== true) {
-      const store = new SharedStore(environment, { key, path }, { ...defaults, ...options });
-      const database = await store.open();
+      const store = new SharedStore(environment, { key, path }, { ...first.defaults, ...options });
+      const database = await store.open(first.opener);
       folder.store = store;
       return database;
     }
@@ -97,7 +101,7 @@ class SharedStore implements JoinableStore {
   readonly #options: OpenOptions;
   /** Each open handle with its listener for a failure. */
   readonly #handles = new Map<HandleExecutor, OpenOptions["onFailure"]>();
-  #opened: OpenedStore | undefined;
+  #opened: FolderStore | undefined;
   #lockFile: string | undefined;
   #failure: { readonly error: unknown } | undefined;
 
@@ -108,30 +112,45 @@ class SharedStore implements JoinableStore {
   }
 
   /** Opens the store, and gives its first handle. */
-  async open(): Promise<EmbeddedDatabase> {
-    const { database: _database, backupTo, backup: _backup, ...options } = this.#options;
+  async open(opener: FolderOpener): Promise<EmbeddedDatabase> {
+    const {
+      database: _database,
+      shared,
+      backupTo: url,
+      backup: _backup,
+      ...options
+    } = this.#options;
     const { key, path } = this.#place;
-    const plan =
-      backupTo === undefined
-        ? undefined
-        : (await import("./start-backup.ts")).planBackup(
-            this.#environment,
-            key,
-            backupTo,
-            this.#options,
-          );
+    const backup = url === undefined ? undefined : await this.#planBackup(url);
     const onFailure = (error: unknown): void => {
       this.#failure = { error };
       const listeners = this.#opened === undefined ? [options.onFailure] : this.#handles.values();
       for (const listener of new Set(listeners)) listener?.(error);
     };
     try {
-      this.#opened = await openEngine(this.#environment, { ...options, path, onFailure }, plan);
+      const store = { ...options, path, onFailure };
+      this.#opened = await opener(this.#environment, {
+        store,
+        backup,
+        identify: () => identifyFile(key),
+      });
     } catch (error) {
-      throw isKvsError(error, "DISK_LOCKED") ? lockedError(path, error) : error;
+      throw shared !== true && isKvsError(error, "DISK_LOCKED") ? lockedError(path, error) : error;
     }
     this.#lockFile = this.#identifyLockFile();
-    return this.#handle(this.#options);
+    return this.#handle(this.#options).catch(async (error: unknown) => {
+      await this.#opened!.close();
+      throw error;
+    });
+  }
+
+  /** A wrong setting fails now, also in a process that starts the backup only when it takes a shared folder over. */
+  async #planBackup(url: string): Promise<FolderRequest["backup"]> {
+    const { planBackup } = await import("./start-backup.ts");
+    const plan = (): BackupPlan =>
+      planBackup(this.#environment, this.#place.key, url, this.#options);
+    plan();
+    return { url, plan };
   }
 
   isInFolder(): boolean {
@@ -148,8 +167,7 @@ class SharedStore implements JoinableStore {
   /** The store holds this file open, so no other file gets its number. */
   #identifyLockFile(): string | undefined {
     try {
-      const { dev, ino } = statSync(storePaths(this.#place.key).lock, { bigint: true });
-      return `${dev}:${ino}`;
+      return identifyFile(storePaths(this.#place.key).lock);
     } catch {
       return undefined;
     }
@@ -157,7 +175,12 @@ class SharedStore implements JoinableStore {
 
   /** A setting that is left out takes the store as it is. One that is given must not be ignored. */
   #checkSettings(options: OpenOptions): void {
-    const inForce = settingsOf({ mayBlock: true, compression: {}, ...this.#options });
+    const inForce = settingsOf({
+      mayBlock: true,
+      shared: false,
+      compression: {},
+      ...this.#options,
+    });
     for (const [name, value] of Object.entries(settingsOf(options))) {
       if (value !== undefined && value !== inForce[name]) throw this.#otherSetting(name);
     }
@@ -183,8 +206,11 @@ class SharedStore implements JoinableStore {
     return badArgument(name, message);
   }
 
-  #handle({ database = DEFAULT_DATABASE, onFailure }: OpenOptions): EmbeddedDatabase {
-    const executor = new HandleExecutor(this.#opened!.engine.database(database).executor);
+  async #handle({
+    database = DEFAULT_DATABASE,
+    onFailure,
+  }: OpenOptions): Promise<EmbeddedDatabase> {
+    const executor = new HandleExecutor(await this.#opened!.executor(database));
     this.#handles.set(executor, onFailure);
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> => (closing ??= this.#close(executor));
@@ -198,7 +224,7 @@ class SharedStore implements JoinableStore {
   async #close(handle: HandleExecutor): Promise<void> {
     handle.refuse();
     // Its requests may wait for the locks of another handle, whose close must not have to wait for this one.
-    if (this.#handles.size > 1) await handle.drain();
+    if (this.#handles.size > 1 || this.#options.shared === true) await handle.drain();
     await inTurn(this.#place.key, async (folder) => {
       try {
         // Another handle may have joined meanwhile.
@@ -217,6 +243,7 @@ function settingsOf(options: OpenOptions): Readonly<Record<string, unknown>> {
   const { memoryBytes, segmentBytes, checkpointLogBytes, checkpointIntervalMs } = options;
   const { mayBlock, archive, isReplicated, compression, backupTo, backup = {} } = options;
   return {
+    shared: options.shared,
     memoryBytes,
     segmentBytes,
     checkpointLogBytes,
@@ -244,8 +271,8 @@ function lockedError(path: string, { details }: KvsError): KvsError {
         : `process ${owner}`;
   const advice =
     process.env["NEXT_PHASE"] === "phase-production-build"
-      ? "Next.js builds in several processes unless next.config.js has experimental: {cpus: 1}"
-      : 'To share the data, start kvs-server on them and use connect. Tests that run in parallel can each open ":memory:"';
+      ? "Next.js builds in several processes: open the folder with {shared: true}, or give next.config.js experimental: {cpus: 1}"
+      : 'To share the data, open the folder with {shared: true} in every process, or start kvs-server on them and use connect. Tests that run in parallel can each open ":memory:"';
   const message = `${quote(path)} is locked by ${who}; close it there. ${advice}`;
   return new KvsError("DISK_LOCKED", message, { outcome: "none", details });
 }

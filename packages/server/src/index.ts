@@ -80,3 +80,4 @@ export { ReadReplica, type ReadReplicaOptions } from "./replicas/read-replica.ts
 export { type OtherSite, type SiteSource } from "./standby/other-site.ts";
 export { type SiteControl } from "./standby/site-control.ts";
 export { type RoleNode, SiteNode, type SiteNodeOptions } from "./standby/site-node.ts";
+export { EmbeddedSessions } from "./embedded/embedded-sessions.ts";

@@ -6,6 +6,7 @@ test("the package exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
       "DEFAULT_LIMITS",
+      "EmbeddedSessions",
       "FollowerNode",
       "JWT_ALGORITHMS",
       "NetworkTls",

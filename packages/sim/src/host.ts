@@ -5,7 +5,7 @@
  *     running ──crash()─► dark ──restart()──► running        power cut: the disk keeps an image
  *     running ──pause(ms)─► running                          nothing runs, the world goes on
  */
-import { assert, type Environment } from "@kvs/env";
+import { ManyFields, assert, type Environment } from "@kvs/env";
 import { type CrashMode } from "./disk/crash-image.ts";
 import { type DiskFaultPlan } from "./disk/disk-faults.ts";
 import { type SimStorage } from "./disk/sim-storage.ts";
@@ -44,12 +44,14 @@ export interface HostWorld {
   drawResumeOrder(host: SimHost): "timers" | "input";
 }
 
-export class SimHost implements IncarnationHost {
+export class SimHost extends ManyFields implements IncarnationHost {
   readonly name: string;
   readonly lane: number;
   readonly clock: HostClock;
   /** Timer lateness in force; a fault may replace it. */
   lateness: TimerLateness = { probability: 0, maxMs: 0 };
+  /** The other processes of its machine, which use the same disk and lose power with it. */
+  readonly #siblings: SimHost[] = [];
   readonly #world: HostWorld;
   #storage: SimStorage;
   /** One object for the host's life, changed in place: disks that are attached look at it anew. */
@@ -70,6 +72,7 @@ export class SimHost implements IncarnationHost {
     diskPlan: DiskFaultPlan;
     world: HostWorld;
   }) {
+    super();
     this.name = options.name;
     this.lane = options.lane;
     this.clock = options.clock;
@@ -112,6 +115,12 @@ export class SimHost implements IncarnationHost {
     this.#storage = storage;
   }
 
+  /** See `HostOptions.beside`. */
+  addSibling(host: SimHost): void {
+    host.#siblings.push(this, ...this.#siblings);
+    for (const sibling of host.#siblings) sibling.#siblings.push(host);
+  }
+
   /** Latency and faults of this host's disk. */
   get diskPlan(): DiskFaultPlan {
     return this.#diskPlan;
@@ -140,7 +149,7 @@ export class SimHost implements IncarnationHost {
   kill(): void {
     if (!this.isAlive) return;
     this.#end(false);
-    this.storage.processDied();
+    this.storage.processDied(this.#siblings.length > 0 ? this.#environment.disk : undefined);
   }
 
   /**
@@ -150,7 +159,7 @@ export class SimHost implements IncarnationHost {
    * @param mode What the disk keeps; drawn if not given.
    */
   crash(mode?: CrashMode): void {
-    this.#end(true);
+    for (const host of [this, ...this.#siblings]) host.#end(true);
     this.storage.crash(mode);
   }
 

@@ -77,6 +77,8 @@ export interface HostOptions {
   readonly onDiskCall?: (call: DiskCall) => DiskVerdict | undefined;
   /** An existing disk, as of an earlier simulation. */
   readonly storage?: SimStorage;
+  /** Makes it another process on the machine of this host: it has the same disk, and loses power at the same time. */
+  readonly beside?: SimHost;
 }
 
 /** What a run came to. */
@@ -157,11 +159,12 @@ export class Simulation {
         driftPpm: options.clock?.driftPpm ?? 0,
         uptimeMicros: random.split("uptime").below(3_600_000_000),
       }),
-      storage: options.storage ?? this.#makeStorage(random),
+      storage: this.#storageFor(options, random),
       diskPlan: this.#knobs.disk ?? QUIET_DISK,
       world: this.#makeWorld(random, options),
     });
     this.#hosts.set(name, host);
+    options.beside?.addSibling(host);
     if (options.main !== undefined) host.start(options.main);
     return host;
   }
@@ -244,12 +247,16 @@ export class Simulation {
     });
   }
 
-  #makeStorage(random: Random): SimStorage {
-    return new SimStorage({
-      ...this.#knobs.storage,
-      random: random.split("storage"),
-      countFault: (kind) => this.countFault(kind),
-    });
+  #storageFor({ beside, storage }: HostOptions, random: Random): SimStorage {
+    return (
+      beside?.storage ??
+      storage ??
+      new SimStorage({
+        ...this.#knobs.storage,
+        random: random.split("storage"),
+        countFault: (kind) => this.countFault(kind),
+      })
+    );
   }
 
   #makeWorld(random: Random, options: HostOptions): HostWorld {

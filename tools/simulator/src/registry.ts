@@ -10,6 +10,7 @@ import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
 import { cappedScenario } from "./scenarios/capped.ts";
 import { searchScenario } from "./scenarios/search.ts";
+import { sharedScenario } from "./scenarios/shared-folder.ts";
 import { standbyScenario } from "./scenarios/standby.ts";
 import { storageScenario } from "./scenarios/storage.ts";
 import { trafficScenario } from "./scenarios/traffic.ts";
@@ -26,6 +27,7 @@ export const scenarios: readonly Scenario[] = [
   searchScenario,
   cappedScenario,
   geoScenario,
+  sharedScenario,
   backupScenario,
   regionsScenario,
   standbyScenario,

@@ -81,6 +81,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       wiring("env", "codec", "protocol"),
     ],
   }),
+  sharing: pure(["env", "codec", "txn", "protocol", "query", "server", "client"]),
   mongodb: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
   http: pure(["env", "codec", "protocol"], { testImports: [...ABOVE_SIM, "server"] }),
   // It needs `TextDecoder`, which Node.js and browsers both have, and takes no part in simulations.

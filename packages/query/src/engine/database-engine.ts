@@ -233,6 +233,11 @@ export class DatabaseEngine implements DatabaseProvider {
     return this.#transactions;
   }
 
+  /** What the store keeps of numbered writes. */
+  get answers(): Pick<StoredAnswers, "receipt" | "receipts"> {
+    return this.#answers;
+  }
+
   /** Names of the databases that something was written into, sorted. */
   databases(): Promise<string[]> {
     return this.#spaces.databases();

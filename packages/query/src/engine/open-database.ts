@@ -5,12 +5,14 @@ import {
   KnownOptions,
   badArgument,
   checkDatabaseName,
+  checkFlag,
   checkInteger,
   checkListener,
   describeGiven,
 } from "@kvs/protocol";
 import {
   type CompressionOptions,
+  type LocalCommitLog,
   Store,
   type StoreOptions,
   storePaths,
@@ -33,10 +35,13 @@ export interface OpenOptions
   extends Omit<StoreOptions, "path" | "commitStream">, OpenBackupOptions {
   /** Which database of the store. Default: `default`. */
   readonly database?: string;
+  /** Whether other processes and threads may have the folder open at the same time. All of them must say so. Default: false. */
+  readonly shared?: boolean | undefined;
 }
 
 const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions("open", {
   database: true,
+  shared: true,
   memoryBytes: true,
   segmentBytes: true,
   checkpointLogBytes: true,
@@ -74,6 +79,7 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
   const members = Object.entries(OPEN_OPTIONS.read(options));
   const read: OpenOptions = Object.fromEntries(members.filter(([, value]) => value !== undefined));
   const { segmentBytes = SEGMENT_UNIT_BYTES, encryption } = read;
+  checkFlag("shared", read.shared ?? false);
   checkInteger("memoryBytes", read.memoryBytes, MEMORY_BYTES_MIN);
   checkInteger("segmentBytes", segmentBytes, SEGMENT_UNIT_BYTES, SEGMENT_BYTES_MAX);
   if (segmentBytes % SEGMENT_UNIT_BYTES !== 0) {
@@ -145,6 +151,8 @@ export interface OpenedStore {
   close(): Promise<void>;
 }
 
+type LogWrapper = (log: LocalCommitLog) => LocalCommitLog;
+
 /** A continuous backup whose settings are checked. */
 export interface BackupPlan {
   readonly holdBytes: number;
@@ -157,12 +165,14 @@ export interface BackupPlan {
  * It takes over the folder of a server that was always alone and has stopped cleanly: see server-folder.ts. The data of any
  * other server are open for reading alone.
  *
+ * @param wrapLog Makes the engine's commit log of the store's.
  * @throws {KvsError} as `Store.open`; `BAD_OPTION` for the folder of a server whose store is elsewhere.
  */
 export async function openEngine(
   environment: Environment,
   options: StoreOptions,
   plan?: BackupPlan,
+  wrapLog?: LogWrapper,
 ): Promise<OpenedStore> {
   const { path } = options;
   const { disk } = environment;
@@ -175,7 +185,7 @@ export async function openEngine(
   const store = await Store.open(environment, { ...options, ...streaming });
   let backup: RunningBackup | undefined;
   const startBackup = plan && (async (): Promise<void> => void (backup = await plan.start(store)));
-  const opening = openOn(environment, store, options, startBackup);
+  const opening = openOn(environment, store, options, { startBackup, wrapLog });
   const engine = await opening.catch(async (error: unknown) => {
     await backup?.close();
     await store.close().catch(() => undefined); // why it cannot be opened says more
@@ -204,7 +214,8 @@ export async function openDatabase(
   options?: OpenOptions,
 ): Promise<HostedDatabase> {
   checkFolder(path);
-  const { database = DEFAULT_DATABASE, ...storeOptions } = readOpenOptions(options);
+  const { database = DEFAULT_DATABASE, shared, ...storeOptions } = readOpenOptions(options);
+  if (shared === true) throw badArgument("shared", 'shared needs a folder, and not ":memory:"');
   checkDatabaseName(database);
   if (storeOptions.backupTo !== undefined) {
     throw badArgument(
@@ -220,14 +231,23 @@ async function openOn(
   environment: Environment,
   store: Store,
   { path, isReplicated }: StoreOptions,
-  startBackup: (() => Promise<void>) | undefined,
+  {
+    startBackup,
+    wrapLog,
+  }: {
+    readonly startBackup: (() => Promise<void>) | undefined;
+    readonly wrapLog: LogWrapper | undefined;
+  },
 ): Promise<DatabaseEngine> {
   // A node's store may lie below its folder. Only the cluster's log writes there, not even the expiry of keys.
   if (isReplicated !== true && (await takeOverFolder(environment, path))) {
     await noteProgramFork(environment, store, path);
     const deps = await engineDependenciesOf(environment, store, path);
     await startBackup?.(); // after the new tree, which would be a gap, and before the engine's first write
-    return DatabaseEngine.open(environment, deps);
+    return DatabaseEngine.open(
+      environment,
+      wrapLog ? { ...deps, log: wrapLog(store.commitLog) } : deps,
+    );
   }
   if (startBackup !== undefined) {
     throw badArgument(

@@ -13,6 +13,8 @@ const SWEEP_MS = 5000;
 const IDLE_SWEEP_MS = 600_000;
 /** Rows that one batch of a sweep removes. */
 const SWEPT_ROWS = 1000;
+/** The part of a receipt. No answer has so many parts. */
+const RECEIPT = 255;
 const WHOLE_SPACE = rowRange(SPACE_ANSWERS, undefined, undefined);
 
 /**
@@ -24,6 +26,8 @@ const WHOLE_SPACE = rowRange(SPACE_ANSWERS, undefined, undefined);
  *
  * 1. An answer is written in the batch of its write.
  * 2. It stays for an hour, or until a later answer's floor shows that the client will not ask for it.
+ * 3. A store without a cluster's log has no table of sessions. There each numbered write also stores a receipt: part 255,
+ *    with no bytes of an answer. The version of that row is the version of the write.
  */
 export class StoredAnswers {
   /** The answers of writes that a gateway numbers. They start and stop with these. */
@@ -52,12 +56,34 @@ export class StoredAnswers {
   /** The rows that store an answer. Nobody else writes their keys. */
   mutations(write: NumberedWrite, answer: Uint8Array): Mutation[] {
     this.#sweeps.wake(SWEEP_MS);
-    return answerParts(answer).map((bytes, part) => {
-      const writer = new ByteWriter({ initialBytes: bytes.length + 8 });
-      writer.varint(write.floor);
-      writer.bytes(bytes);
-      return { type: "put", key: answerKey(write, part), value: writer.view() };
-    });
+    return answerParts(answer).map((bytes, part) => answerRow(write, part, bytes));
+  }
+
+  /** The row that shows that a write took effect. */
+  receipt(write: NumberedWrite): Mutation {
+    this.#sweeps.wake(SWEEP_MS);
+    return answerRow(write, RECEIPT, NO_BYTES);
+  }
+
+  /** The writes that took effect, and that their clients may still repeat. It skips the rows below each session's floor. */
+  async receipts(): Promise<Receipt[]> {
+    const found: Receipt[] = [];
+    let range = WHOLE_SPACE;
+    for (;;) {
+      let [session, floor] = [0, 0];
+      walk: for await (const rows of this.#rows.walk({ ...range, reverse: true })) {
+        for (const row of rows) {
+          const read = readRow(row);
+          session ||= read.session;
+          if (read.session !== session || read.sequence < floor) break walk;
+          floor = Math.max(floor, read.floor);
+          if (row.key.at(-1) === RECEIPT)
+            found.push({ session, sequence: read.sequence, floor, version: row.version });
+        }
+      }
+      if (session === 0) return found;
+      range = { ...WHOLE_SPACE, lt: answerKey({ session, sequence: 0 }, 0) };
+    }
   }
 
   /**
@@ -67,7 +93,7 @@ export class StoredAnswers {
    */
   async find(write: NumberedWrite, version: Timestamp): Promise<Uint8Array | undefined> {
     const parts: Uint8Array[] = [];
-    const range = { gte: answerKey(write, 0), lte: answerKey(write, 255) };
+    const range = { gte: answerKey(write, 0), lt: answerKey(write, RECEIPT) };
     for await (const rows of this.#rows.walk(range))
       parts.push(...rows.map((row) => readRow(row).part));
     if (!this.#isOld(version)) return parts.length === 0 ? undefined : concatBytes(parts);
@@ -104,7 +130,23 @@ export class StoredAnswers {
   }
 }
 
-function answerKey({ session, sequence }: NumberedWrite, part: number): Uint8Array {
+export interface Receipt extends Pick<NumberedWrite, "session" | "sequence" | "floor"> {
+  readonly version: Timestamp;
+}
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+function answerRow(write: NumberedWrite, part: number, bytes: Uint8Array): Mutation {
+  const writer = new ByteWriter({ initialBytes: bytes.length + 8 });
+  writer.varint(write.floor);
+  writer.bytes(bytes);
+  return { type: "put", key: answerKey(write, part), value: writer.view() };
+}
+
+function answerKey(
+  { session, sequence }: Pick<NumberedWrite, "session" | "sequence">,
+  part: number,
+): Uint8Array {
   const writer = new ByteWriter({ initialBytes: SPACE_BYTES + 17 });
   writer.u32be(SPACE_ANSWERS);
   writer.u64be(session);

@@ -1,8 +1,8 @@
 import { isKvsError } from "@kvs/env";
 import { type NumberedWrite, protocolError } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
-import { type RaftCommitLog } from "./raft-commit-log.ts";
 import { NO_EFFECT } from "./session-table.ts";
+import { type WriteClaims } from "./write-claims.ts";
 
 /** How to interpret and reconstruct the answers of one kind of write. */
 export interface WriteAnswers<T> {
@@ -10,6 +10,13 @@ export interface WriteAnswers<T> {
   readonly isProof: (answer: T) => boolean;
   /** Reconstructs the answer of a write that was executed at this version. Absent if such writes are not numbered. */
   readonly recall: Recall<T> | undefined;
+}
+
+/** A commit log that knows the numbers of its writes. `RaftCommitLog` and `WriteClaims` explain the members. */
+export interface NumberingLog {
+  readonly claims: Pick<WriteClaims, "find" | "isClaimed" | "release">;
+  close(write: NumberedWrite): Promise<void>;
+  settle(write: NumberedWrite): Promise<void>;
 }
 
 export type Recall<T> = (version: Timestamp) => T | Promise<T>;
@@ -24,7 +31,7 @@ export type Recall<T> = (version: Timestamp) => T | Promise<T>;
  * @throws {KvsError} `SESSION_EXPIRED`; as `RaftCommitLog`, and `evaluate`.
  */
 export async function repeatWrite<T>(
-  log: RaftCommitLog,
+  log: NumberingLog,
   write: NumberedWrite,
   evaluate: () => Promise<T>,
   answers: Required<WriteAnswers<T>> & { readonly recall: Recall<T> },
@@ -52,7 +59,7 @@ export async function repeatWrite<T>(
 }
 
 /** What became of a write; one that was not executed by now never will be. */
-export async function outcomeOf(log: RaftCommitLog, write: NumberedWrite): Promise<Timestamp> {
+export async function outcomeOf(log: NumberingLog, write: NumberedWrite): Promise<Timestamp> {
   const known = log.claims.find(write);
   if (known !== undefined) return known;
   await log.close(write);
@@ -68,13 +75,13 @@ function isFinalRefusal(error: unknown): boolean {
   return isKvsError(error) && error.outcome === "none" && !error.retryable;
 }
 
-function isUnderWay({ claims }: RaftCommitLog, write: NumberedWrite): boolean {
+function isUnderWay({ claims }: NumberingLog, write: NumberedWrite): boolean {
   return claims.find(write) === undefined && claims.isClaimed(write);
 }
 
 /** Waits for the copy that is under way. Returns its version; `undefined` if it was not executed. */
-async function fateOf(log: RaftCommitLog, write: NumberedWrite): Promise<Timestamp | undefined> {
-  await log.settle();
+async function fateOf(log: NumberingLog, write: NumberedWrite): Promise<Timestamp | undefined> {
+  await log.settle(write);
   const version = log.claims.find(write);
   if (version === undefined) log.claims.release(write);
   return version;

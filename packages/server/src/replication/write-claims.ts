@@ -129,12 +129,12 @@ function sessionExpired({ session, isRepeated }: NumberedWrite): Error {
   return protocolError("SESSION_EXPIRED", message, { outcome, details: { session } });
 }
 
-function answeredBefore({ session, sequence }: NumberedWrite): Error {
+export function answeredBefore({ session, sequence }: NumberedWrite): Error {
   const message = `write ${sequence} of the session was answered before; it is not executed again`;
   return protocolError("SESSION_EXPIRED", message, { outcome: "unknown", details: { session } });
 }
 
-function writeKnown({ session, sequence }: NumberedWrite): Error {
+export function writeKnown({ session, sequence }: NumberedWrite): Error {
   const message = `another copy of write ${sequence} of the session came first; its answer counts`;
   return serverError("SERVER_WRITE_KNOWN", message, { details: { session, sequence } });
 }

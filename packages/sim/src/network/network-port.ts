@@ -11,6 +11,8 @@ import {
   type KvsError,
   type Listener,
   type ListenOptions,
+  type LocalListenOptions,
+  type LocalListener,
   type Network,
   type NetworkErrorCode,
   type Outcome,
@@ -25,7 +27,7 @@ import { Attempt, type AttemptNetwork, TIMEOUT_MS } from "./attempt.ts";
 import { HTTP_HEADER_BYTES, serveHttp } from "./http-exchange.ts";
 import { networkError } from "./network-error.ts";
 import { type NetworkUrl, parseUrl } from "./network-url.ts";
-import { connectStream, listenStreams } from "./sim-byte-stream.ts";
+import { connectLocal, connectStream, listenLocal, listenStreams } from "./sim-byte-stream.ts";
 import { SimConnection } from "./sim-connection.ts";
 import { SimListener } from "./sim-listener.ts";
 import { type Handshake, isUsableTls, shakeHands } from "./simulated-certificate.ts";
@@ -128,6 +130,14 @@ export class NetworkPort implements Network {
 
   connectStream(options: StreamConnectOptions): Promise<ByteStream> {
     return connectStream(this, (host) => this.#randomTo(host), options);
+  }
+
+  listenLocal(options: LocalListenOptions): Promise<LocalListener> {
+    return listenLocal(this, this.#incarnation.host.name, options);
+  }
+
+  connectLocal(address: string): Promise<ByteStream> {
+    return connectLocal(this, address);
   }
 
   #randomTo(host: string): Random {

@@ -12,6 +12,8 @@ import {
   type Random,
   type StreamConnectOptions,
   type StreamHandlers,
+  type LocalListenOptions,
+  type LocalListener,
   type StreamListenOptions,
   assert,
   isKvsError,
@@ -67,6 +69,25 @@ export async function connectStream(
     if (!isKvsError(error, "NET_REJECTED")) throw error;
     throw networkError("NET_REFUSED", "the server hung up at once", { host, port });
   }
+}
+
+/** A simulated host has one process. So the processes of one machine are several hosts, and a local socket is a port. */
+export async function listenLocal(
+  network: Required<Pick<Network, "listenStreams">>,
+  host: string,
+  { stream }: LocalListenOptions,
+): Promise<LocalListener> {
+  const listener = await network.listenStreams({ host, port: 0, stream });
+  return { address: `${host}:${listener.port}`, close: () => listener.close() };
+}
+
+export async function connectLocal(
+  network: Required<Pick<Network, "connectStream">>,
+  address: string,
+): Promise<ByteStream> {
+  const [, host, port] = /^(.+):(\d+)$/.exec(address) ?? [];
+  if (host === undefined) throw networkError("NET_REFUSED", "nobody listens there", { address });
+  return network.connectStream({ host, port: Number(port) });
 }
 
 class SimByteStream implements ByteStream {

@@ -1,0 +1,1 @@
+export { SharedFolder } from "./shared-folder.ts";

@@ -1,0 +1,191 @@
+import { type Environment, type KeyProvider, KvsError, sleep } from "@kvs/env";
+import { type Database, ExecutorDatabase } from "@kvs/protocol";
+import { type FolderRequest, openEngine } from "@kvs/query/engine";
+import { type DiskCall, type DiskVerdict, type SimHost, Simulation } from "@kvs/sim";
+import { expect, test } from "vitest";
+import { greetOwner } from "../src/local-connection.ts";
+import { readNote } from "../src/owner-note.ts";
+import { SharedFolder } from "../src/shared-folder.ts";
+
+const STORE = { path: "data", memoryBytes: 1 << 20, segmentBytes: 64 << 10 };
+const REQUEST: FolderRequest = { store: STORE, identify: () => "folder" };
+
+/** Three processes of one machine. */
+class Machine {
+  readonly simulation = new Simulation({ seed: 1, knobs: { buggify: false } });
+  onDiskCall: ((call: DiskCall) => DiskVerdict | undefined) | undefined;
+  readonly a: SimHost = this.simulation.addHost("a", {
+    onDiskCall: (call) => this.onDiskCall?.(call),
+  });
+  readonly b: SimHost = this.simulation.addHost("b", { beside: this.a });
+  readonly c: SimHost = this.simulation.addHost("c", { beside: this.a });
+
+  get nowMs(): number {
+    return this.simulation.nowMicros / 1000;
+  }
+
+  /** Runs the world until the work has settled. */
+  async until<T>(work: Promise<T>): Promise<T> {
+    const state = { isSettled: false };
+    void Promise.allSettled([work]).then(() => (state.isSettled = true));
+    for (let atMs = this.nowMs, endMs = atMs + 600_000; !state.isSettled; atMs += 10) {
+      if (atMs > endMs) throw new Error("the work does not end");
+      await this.simulation.run({ untilMs: atMs });
+    }
+    return work;
+  }
+
+  open({ environment }: SimHost, request: Partial<FolderRequest> = {}): Promise<Database> {
+    return this.until(
+      SharedFolder.open(environment, { ...REQUEST, ...request }).then((folder) =>
+        databaseOf(environment, folder),
+      ),
+    );
+  }
+}
+
+async function databaseOf({ clock, random }: Environment, folder: SharedFolder): Promise<Database> {
+  const executor = await folder.executor("default");
+  return new ExecutorDatabase("default", { clock, random, executor, close: () => folder.close() });
+}
+
+function providerOf(key: number): KeyProvider {
+  return {
+    name: "test",
+    wrap: async (bytes) => ({
+      masterKeyName: `key-${key}`,
+      bytes: bytes.map((byte) => byte ^ key),
+    }),
+    async unwrap({ masterKeyName, bytes }) {
+      if (masterKeyName === `key-${key}`) return bytes.map((byte) => byte ^ key);
+      throw new KvsError("KEY_UNKNOWN_MASTER", "no such key", { outcome: "none" });
+    },
+  };
+}
+
+test("writes whose answers die with the owner are answered by the next one, and happen once", async () => {
+  const machine = new Machine();
+  const [owner, joined] = [await machine.open(machine.a), await machine.open(machine.b)];
+  const counters = joined.collection<{ _id: string; total: number }>("counters");
+  await machine.until(counters.insert({ _id: "c", total: 0 }));
+  const tx = await machine.until(joined.begin());
+  await machine.until(tx.put("committed", 1));
+
+  let isAnswered = false;
+  const answers = Promise.all([
+    counters.updateOne({ _id: "c" }, { $inc: { total: 1 } }),
+    joined.kv.put("new", 1, { ifVersion: 0 }),
+    tx.commit(),
+  ]).finally(() => (isAnswered = true));
+  machine.simulation.network.cut("a", "b");
+  await machine.until(sleep(machine.a.environment.clock, 500));
+  expect([await machine.until(owner.kv.get("committed")), isAnswered]).toEqual([1, false]);
+  machine.a.kill();
+  machine.simulation.network.resetConnections("a", "b");
+  machine.simulation.network.heal();
+
+  expect(await machine.until(answers)).toMatchObject([{ modifiedCount: 1 }, {}, {}]);
+  expect(await machine.until(counters.get("c"))).toMatchObject({ total: 1 });
+});
+
+test("a process with another backup or key is refused, and one with the key joins", async () => {
+  const machine = new Machine();
+  const store = (key: number): FolderRequest["store"] => ({
+    ...STORE,
+    encryption: { provider: providerOf(key) },
+  });
+  const owner = await machine.open(machine.a, { store: store(1) });
+  await machine.until(owner.kv.put("key", "secret"));
+  const backup = { url: "backups", plan: () => expect.unreachable() };
+
+  await expect(machine.open(machine.b)).rejects.toMatchObject({ code: "TXN_KEYS_REQUIRED" });
+  await expect(machine.open(machine.b, { store: store(2) })).rejects.toMatchObject({
+    code: "KEY_UNKNOWN_MASTER",
+  });
+  await expect(machine.open(machine.b, { store: store(1), backup })).rejects.toThrow(
+    "another setting of backupTo",
+  );
+  const { environment } = machine.b;
+  const note = (await machine.until(readNote(environment.disk, "data")))!;
+  const withoutKey = environment.network.connectLocal!(note.address).then((stream) =>
+    greetOwner(environment, stream, async () => note.secret),
+  );
+  await expect(machine.until(withoutKey)).rejects.toMatchObject({ code: "NET_REFUSED" });
+
+  const joined = await machine.open(machine.b, { store: store(1) });
+  expect(await machine.until(joined.kv.get("key"))).toBe("secret");
+});
+
+test("a folder that is open without sharing is refused with that reason", async () => {
+  const machine = new Machine();
+  await machine.until(openEngine(machine.a.environment, STORE));
+
+  await expect(machine.open(machine.b)).rejects.toThrow(/DISK_LOCKED.*did not open it as shared/);
+});
+
+test("the note of another folder leads nowhere", async () => {
+  const machine = new Machine();
+  await machine.open(machine.a);
+
+  await expect(machine.open(machine.b, { identify: () => "copy" })).rejects.toMatchObject({
+    code: "DISK_LOCKED",
+  });
+});
+
+test("calls fail while the owner is stopped, and work when it continues", async () => {
+  const machine = new Machine();
+  await machine.open(machine.a);
+  const joined = await machine.open(machine.b);
+
+  machine.a.pause(100_000);
+  await expect(machine.until(joined.kv.get("key"))).rejects.toThrow(/DISK_LOCKED.*stopped/);
+  machine.a.wake();
+
+  await machine.until(joined.kv.put("key", 1));
+});
+
+test("an owner whose disk fails leaves the folder to another process", async () => {
+  const machine = new Machine();
+  const failures: unknown[] = [];
+  const owner = await machine.open(machine.a, {
+    store: { ...STORE, onFailure: (error) => failures.push(error) },
+  });
+  const joined = await machine.open(machine.b);
+  const counters = joined.collection<{ _id: string; total: number }>("counters");
+  await machine.until(counters.insert({ _id: "c", total: 0 }));
+
+  machine.onDiskCall = ({ operation }) =>
+    operation === "writeDurableAt" ? { type: "error", code: "DISK_SYNC_FAILED" } : undefined;
+  await machine.until(counters.updateOne({ _id: "c" }, { $inc: { total: 1 } }));
+
+  expect(await machine.until(counters.get("c"))).toMatchObject({ total: 1 });
+  expect(failures).toHaveLength(1);
+  await expect(owner.kv.get("key")).rejects.toMatchObject({ code: "TXN_POISONED" });
+});
+
+test("a feed and a long result go on when the owner closes, and a visitor never takes over", async () => {
+  const machine = new Machine();
+  const visit = (): Promise<SharedFolder | undefined> =>
+    machine.until(SharedFolder.visit(machine.c.environment, REQUEST));
+  expect(await visit()).toBeUndefined();
+  const [owner, joined] = [await machine.open(machine.a), await machine.open(machine.b)];
+  const visitor = await machine.until(databaseOf(machine.c.environment, (await visit())!));
+  await machine.until(
+    owner.collection("many").insertMany(Array.from({ length: 2500 }, () => ({}))),
+  );
+  const feed = joined.watch({ from: await machine.until(joined.watch().token()) });
+  const commit = feed[Symbol.asyncIterator]().next();
+  const cursor = joined.collection("many").find()[Symbol.asyncIterator]();
+  await machine.until(cursor.next());
+
+  const beforeMs = machine.nowMs;
+  await machine.until(owner.close().then(() => visitor.kv.put("key", 1)));
+
+  expect(machine.nowMs - beforeMs).toBeLessThan(1000);
+  expect((await machine.until(commit)).value).toMatchObject({ changes: [{ key: "key" }] });
+  let count = 1;
+  while ((await machine.until(cursor.next())).done !== true) count++;
+  expect(count).toBe(2500);
+  await machine.until(joined.close());
+  await expect(machine.until(visitor.kv.get("key"))).rejects.toMatchObject({ code: "DISK_LOCKED" });
+});
