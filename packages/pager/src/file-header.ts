@@ -24,7 +24,11 @@ import { unknownVersion } from "./pager-error.ts";
  *      124     4  regionCount     bitmap pages that exist
  *      128     4  nextTreeId      the number that the next new tree gets
  *      132     4  flags           bit 0: the store was closed in good order
- *      136     -  reserved        zero
+ *      136     4  logEpoch        of the process that wrote the next three fields; 0: they are absent
+ *      140     8  historyBase     see `HeaderHistory`
+ *      148     8  historyMs
+ *      156     8  swept
+ *      164     -  reserved        zero
  *
  * File id and epoch are in the page's own header, whose pageLsn is `checkpointLsn`.
  *
@@ -47,6 +51,17 @@ export interface PageFileHeader {
   readonly publishedTimestamp: number;
   readonly nextTreeId: number;
   readonly isClean: boolean;
+  /** Programs that do not know it leave it out of the headers that they write. */
+  readonly history?: HeaderHistory | undefined;
+}
+
+/** Which old versions the trees have. history.ts of `@kvs/txn` explains the fields. */
+export interface HeaderHistory {
+  /** At least 1. */
+  readonly logEpoch: number;
+  readonly base: number;
+  readonly windowMs: number;
+  readonly sweptTs: number;
 }
 
 /** Pages 0 and 1. */
@@ -64,6 +79,10 @@ const CATALOG_ROOT_OFFSET = 120;
 const REGION_COUNT_OFFSET = 124;
 const NEXT_TREE_ID_OFFSET = 128;
 const FLAGS_OFFSET = 132;
+const LOG_EPOCH_OFFSET = 136;
+const HISTORY_BASE_OFFSET = 140;
+const HISTORY_MS_OFFSET = 148;
+const SWEPT_OFFSET = 156;
 
 const FLAG_CLEAN = 1;
 const FILE_ID_OFFSET = 20;
@@ -72,7 +91,15 @@ const MAGIC = [0x4b, 0x56, 0x53, 0x50, 0x41, 0x47, 0x45, 0x53];
 const TWO_21 = 0x20_0000;
 const TWO_32 = 0x1_0000_0000;
 /** Fields of 64 bits, each below 2^53. */
-const LONG_OFFSETS = [SEQUENCE_OFFSET, CHECKPOINT_LSN_OFFSET, REDO_LSN_OFFSET, PUBLISHED_OFFSET];
+const LONG_OFFSETS = [
+  SEQUENCE_OFFSET,
+  CHECKPOINT_LSN_OFFSET,
+  REDO_LSN_OFFSET,
+  PUBLISHED_OFFSET,
+  HISTORY_BASE_OFFSET,
+  HISTORY_MS_OFFSET,
+  SWEPT_OFFSET,
+];
 /** Regions that page ids can count. */
 const REGIONS_MAX: number = Math.ceil(TWO_32 / BITMAP_BITS);
 
@@ -101,6 +128,12 @@ export function encodeFileHeader(header: PageFileHeader): Uint8Array {
   view.setUint32(REGION_COUNT_OFFSET, header.regionCount, true);
   view.setUint32(NEXT_TREE_ID_OFFSET, header.nextTreeId, true);
   view.setUint32(FLAGS_OFFSET, header.isClean ? FLAG_CLEAN : 0, true);
+  if (header.history !== undefined) {
+    view.setUint32(LOG_EPOCH_OFFSET, header.history.logEpoch, true);
+    setUint64(view, HISTORY_BASE_OFFSET, header.history.base);
+    setUint64(view, HISTORY_MS_OFFSET, header.history.windowMs);
+    setUint64(view, SWEPT_OFFSET, header.history.sweptTs);
+  }
   sealPage(page, header);
   return page;
 }
@@ -149,6 +182,16 @@ export function decodeFileHeader(
     publishedTimestamp: getUint64(view, PUBLISHED_OFFSET),
     nextTreeId: view.getUint32(NEXT_TREE_ID_OFFSET, true),
     isClean: (view.getUint32(FLAGS_OFFSET, true) & FLAG_CLEAN) !== 0,
+    ...(view.getUint32(LOG_EPOCH_OFFSET, true) !== 0 && { history: historyOf(view) }),
+  };
+}
+
+function historyOf(view: DataView): HeaderHistory {
+  return {
+    logEpoch: view.getUint32(LOG_EPOCH_OFFSET, true),
+    base: getUint64(view, HISTORY_BASE_OFFSET),
+    windowMs: getUint64(view, HISTORY_MS_OFFSET),
+    sweptTs: getUint64(view, SWEPT_OFFSET),
   };
 }
 

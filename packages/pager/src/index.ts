@@ -29,7 +29,7 @@ export {
 } from "./bitmap.ts";
 export { type Frame, PageMiss } from "./page-miss.ts";
 export { type LogGate, noLog } from "./log-gate.ts";
-export { type PageFileHeader, decodeFileHeader } from "./file-header.ts";
+export { type HeaderHistory, type PageFileHeader, decodeFileHeader } from "./file-header.ts";
 export { createPageFile } from "./page-file.ts";
 export { type PageExpectation, findPageFault, sealedKeyOf } from "./page-seal.ts";
 export { type FileExtension } from "./file-extension.ts";

@@ -9,6 +9,7 @@ import {
   writeBeginCheckpoint,
 } from "./engine-record.ts";
 import { type Forest } from "./forest.ts";
+import { type History } from "./history.ts";
 import { type MiniTransaction } from "./mini-transaction.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
 import { type Publisher } from "./publisher.ts";
@@ -34,6 +35,7 @@ export interface CheckpointerDependencies {
   readonly forest: Forest;
   /** Who still reads the log. */
   readonly holds: LogHolds;
+  readonly history?: History;
   readonly options: Pick<ResolvedStoreOptions, "path" | "checkpointLogBytes" | "segmentBytes">;
   /** What the page file's header says now; replaced by each checkpoint. */
   header: PageFileHeader;
@@ -155,6 +157,7 @@ export class Checkpointer {
     await ensureLastLog(wal, LOG_BYTES);
     const { beginLsn, beginStart, keepFrom, regionCount } = this.#begin();
     const { publishedTs } = publisher; // the log that would tell of it goes, and `durableTs` may lag behind it
+    const history = this.#deps.history?.toHeader(); // of the same moment, so its base is a commit that survives
     await wal.sync(beginLsn);
     await pager.flushBefore(toPageLsn(beginLsn), { syncPages: SYNC_PAGES });
     await wal.sync(mini.freedLsn);
@@ -170,10 +173,12 @@ export class Checkpointer {
       publishedTimestamp: Math.max(publishedTs, publisher.durableTs),
       nextTreeId: forest.nextTreeId,
       isClean,
+      history,
     };
     await pager.writeHeader(header);
     await pager.writeHeader(header); // both copies, for the log that the one before needs goes now
     this.#deps.header = header;
+    if (history !== undefined) this.#deps.history!.noteDurable(history);
     this.#beginLsn = beginLsn;
     this.#neededFrom = keepFrom;
     this.#writer.reset();

@@ -94,11 +94,14 @@ export class Compactor {
     return this.#running;
   }
 
-  /** Removes what no reader can need from all leaves. */
-  vacuumSlowly(): Promise<void> {
-    return this.#runSlowly(async () => {
+  /** Removes what no reader can need from all leaves. Returns false if it ended early. */
+  async vacuumSlowly(): Promise<boolean> {
+    let isWhole = false;
+    await this.#runSlowly(async () => {
       for (const tree of this.#deps.forest.all()) await this.#prune(tree);
+      isWhole = !this.#mustEnd;
     });
+    return isWhole;
   }
 
   /** Gives the free pages back to the file system. */

@@ -55,6 +55,7 @@ export { type ReplicatedWrites } from "./replicated-writes.ts";
 export { type RestoredCopy, restoreCopy } from "./restore-copy.ts";
 export { type Entry, type EntryBatch, type ScanRange } from "./scan.ts";
 export { type KeyInterval } from "./short-scan.ts";
+export { HISTORY_MS_MAX, type KeptHistory } from "./history.ts";
 export { type Snapshot } from "./snapshots.ts";
 export { Store, type StoreStats } from "./store.ts";
 export { findLogEnd, makeDirectory, removeTree, replaceFile, storePaths } from "./store-files.ts";

@@ -80,6 +80,8 @@ const STEP_TESTED_BYTES: number = 128 << 10;
 /** A scan is wasteful from so many rows on, a few leaves, if it needs more than so many for each entry. */
 const WASTEFUL_ROWS_MIN = 256;
 const ROWS_PER_ENTRY_MAX = 4;
+/** After so many versions of one key, a scan descends to the next row that it needs. History may keep millions. */
+const VERSIONS_PASSED_MAX = 64;
 
 /**
  * Walks over the keys of a range as of one timestamp, in steps. Of each key's versions it takes the
@@ -119,6 +121,12 @@ export class Scan extends ManyFields {
   #candidateBytes = 0;
   #candidateVersion: Timestamp = 0;
   #candidateIsLong = false;
+  /** Rows of `#key` that were passed one by one; forward, those of leaves that have no other key. */
+  #versionCount = 0;
+  /** Reverse: whether the cursor is on its way to the version of `#key` that the scan sees. */
+  #isSeeking = false;
+  /** Reverse: the tree's `changeVersion` when the candidate was held; `undefined` if it is final. */
+  #candidateSeen: number | undefined = undefined;
   readonly #edge: Uint8Array = new Uint8Array(TREE_KEY_BYTES_MAX);
 
   constructor(source: ScanSource, range: ScanRange, timestamp: Timestamp) {
@@ -238,17 +246,31 @@ export class Scan extends ManyFields {
     }
     this.#cursor.skipTo(slot);
     if (isDecided) this.#remember();
+    this.#skipVersions(first, isDecided);
     return slot - first + 1;
+  }
+
+  /** Forward: leaves a key that fills leaf after leaf. The rows from `first` to the cursor's have just been passed. */
+  #skipVersions(first: number, isDecided: boolean): void {
+    const cursor = this.#cursor;
+    const { view, slot, key, keyBytes } = cursor;
+    this.#versionCount = hasSameKey(view, first, slot) ? this.#versionCount + slot - first : 0;
+    if (this.#versionCount < VERSIONS_PASSED_MAX) return;
+    this.#versionCount = 0;
+    cursor.place(new Probe().set(key, keyBytes, isDecided ? 0 : this.#timestamp));
   }
 
   /** Offers the leaf's rows from the cursor's on, and passes them if they were counted. */
   #isCounted(end: number): boolean {
     const cursor = this.#cursor;
-    const count = countValues(cursor.view, cursor.slot, end, this.#timestamp);
+    const first = cursor.slot;
+    const count = countValues(cursor.view, first, end, this.#timestamp);
     if (!this.#range.counts!(count)) return false;
     this.#entryCount += count;
     cursor.skipTo(end - 1);
-    if (cursor.version <= this.#timestamp) this.#remember();
+    const isDecided = cursor.version <= this.#timestamp;
+    if (isDecided) this.#remember();
+    this.#skipVersions(first, isDecided);
     return true;
   }
 
@@ -282,7 +304,9 @@ export class Scan extends ManyFields {
 
   #gatherReverse(): void {
     const cursor = this.#cursor;
+    if (this.#isCandidateStale()) this.#beginSeek();
     for (let rows = 0; rows < STEP_ROWS && !this.#isEnough(); rows++) {
+      if (this.#isSeeking) this.#endSeek();
       if (!cursor.previous() || this.#isBeyond(cursor.key, cursor.keyBytes)) {
         this.#isDone = true;
         this.#takeCandidate();
@@ -292,11 +316,43 @@ export class Scan extends ManyFields {
       if (!this.#isKey(cursor.key, cursor.keyBytes)) {
         this.#takeCandidate();
         this.#remember();
+        this.#versionCount = 0;
       }
-      if (cursor.version > this.#timestamp) continue;
-      this.#hasCandidate = !cursor.isTombstone;
-      if (this.#hasCandidate) this.#holdCandidate();
+      this.#passVersion();
     }
+  }
+
+  /** Reverse: the versions of a key come from the oldest on, so each visible one replaces the candidate. */
+  #passVersion(): void {
+    const cursor = this.#cursor;
+    if (++this.#versionCount > VERSIONS_PASSED_MAX) return this.#beginSeek();
+    if (cursor.version > this.#timestamp) return;
+    this.#hasCandidate = !cursor.isTombstone;
+    if (this.#hasCandidate) this.#holdCandidate();
+  }
+
+  /** Between two steps the vacuum may remove the candidate, together with the tombstone that would have replaced it. */
+  #isCandidateStale(): boolean {
+    const seen = this.#candidateSeen;
+    return this.#hasCandidate && seen !== undefined && seen !== this.#tree.changeVersion;
+  }
+
+  /** Reverse: goes for the version of `#key` that the scan sees, without passing the older ones. */
+  #beginSeek(): void {
+    if (this.#isSeeking) return;
+    this.#isSeeking = true;
+    this.#cursor.place(new Probe().set(this.#key, this.#keyBytes, this.#timestamp));
+  }
+
+  /** Reverse: makes that version the final candidate, and goes before all rows of its key. */
+  #endSeek(): void {
+    const cursor = this.#cursor;
+    const isFound = cursor.next() && this.#isKey(cursor.key, cursor.keyBytes);
+    this.#hasCandidate = isFound && !cursor.isTombstone;
+    if (this.#hasCandidate) this.#holdCandidate();
+    this.#candidateSeen = undefined;
+    this.#isSeeking = false;
+    cursor.place(new Probe().set(this.#key, this.#keyBytes, NEWEST_VERSION));
   }
 
   /** Reverse: keeps the current row until all versions of its key were seen. */
@@ -309,6 +365,7 @@ export class Scan extends ManyFields {
     this.#candidateBytes = length;
     this.#candidateVersion = version;
     this.#candidateIsLong = isLong;
+    this.#candidateSeen = this.#tree.changeVersion;
   }
 
   /** Reverse: all versions of the candidate's key were seen. */

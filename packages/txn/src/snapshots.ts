@@ -46,7 +46,7 @@ export class Snapshot {
 
 /** Knows which snapshots are open, so that nothing they see is pruned. */
 export class SnapshotRegistry {
-  /** Timestamps in ascending order, for they are opened at a time that only grows. */
+  /** Timestamps in ascending order. */
   readonly #timestamps: Timestamp[] = [];
   readonly #counts: number[] = [];
   #openCount = 0;
@@ -62,13 +62,19 @@ export class SnapshotRegistry {
 
   /** Whether one is open at a timestamp in [from, below). */
   hasBetween(from: Timestamp, below: Timestamp): boolean {
+    const at = this.#firstFrom(from);
+    return at < this.#timestamps.length && this.#timestamps[at]! < below;
+  }
+
+  /** Where the first timestamp at or above `from` is, or would be. */
+  #firstFrom(from: Timestamp): number {
     let low = 0;
     for (let high = this.#timestamps.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#timestamps[middle]! < from) low = middle + 1;
       else high = middle;
     }
-    return low < this.#timestamps.length && this.#timestamps[low]! < below;
+    return low;
   }
 
   /** Opens a view at this timestamp, which is not below any that was opened before. */
@@ -84,7 +90,17 @@ export class SnapshotRegistry {
     return new Snapshot(this, timestamp);
   }
 
-  /** For {@link Snapshot.share} alone. */
+  /** Opens a view at any timestamp whose versions the caller knows to be there. */
+  openPast(timestamp: Timestamp): Snapshot {
+    const at = this.#firstFrom(timestamp);
+    if (this.#timestamps[at] !== timestamp) {
+      this.#timestamps.splice(at, 0, timestamp);
+      this.#counts.splice(at, 0, 0);
+    }
+    return this.share(timestamp);
+  }
+
+  /** For {@link Snapshot.share} and `openPast` alone. */
   share(timestamp: Timestamp): Snapshot {
     const at = this.#timestamps.indexOf(timestamp);
     assert(at >= 0, "an open snapshot is registered");

@@ -6,12 +6,16 @@
  *   shorten the page file      a third of it is free, and no more is being freed
  *   shorten the log            its files take more than half as much as the data, and little is written
  *
+ * It also sweeps all leaves for what has left the window of history: see history.ts.
+ *
  * Each must have been worthwhile for a while (`ShrinkDelay`). A steady workload meets none of these conditions, so it pays
  * only for the looks, each of which compares a few counters.
  */
 import { type Clock, type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
+import { type Checkpointer, type LogHolds } from "./checkpoint.ts";
+import { type History } from "./history.ts";
 import { type Compactor } from "./compactor.ts";
 import { type Vacuum } from "./vacuum.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
@@ -45,6 +49,9 @@ export interface SpaceReclaimerDependencies {
   readonly guard: MutationGuard;
   readonly vacuum: Vacuum;
   readonly compactor: Compactor;
+  readonly history: History;
+  readonly checkpointer: Checkpointer;
+  readonly holds: LogHolds;
   readonly horizon: () => Timestamp;
 }
 
@@ -87,6 +94,8 @@ export class SpaceReclaimer {
     const { environment, guard } = this.#deps;
     if (guard.isPoisoned) return;
     try {
+      const { history } = this.#deps;
+      if (history.isOn || history.hasSweeps) await this.#sweepHistory();
       await this.#reclaim();
     } catch (error) {
       if (!isKvsError(error)) throw error;
@@ -94,6 +103,17 @@ export class SpaceReclaimer {
       environment.trace.event("warn", "txn.compactor", "space could not be given back", fields);
     }
     this.start();
+  }
+
+  async #sweepHistory(): Promise<void> {
+    const { history, vacuum, compactor, checkpointer, holds, horizon } = this.#deps;
+    // A delete is a short mutation, whatever it frees.
+    const writtenBytes = vacuum.notedBytes + vacuum.forgottenDeletes * PAGE_BYTES;
+    history.planSweep(writtenBytes, compactor.usedPages * PAGE_BYTES);
+    if ((history.hasSweeps || vacuum.hasNotes) && history.isFloorLate) await checkpointer.run();
+    if (!holds.isHeld) history.useDurableBase();
+    const sweptTs = horizon();
+    if (history.isSweepDue(sweptTs) && (await compactor.vacuumSlowly())) history.noteSwept(sweptTs);
   }
 
   async #reclaim(): Promise<void> {

@@ -9,6 +9,7 @@ import { SpaceReservation } from "./space-reservation.ts";
 import { CheckpointSchedule, Checkpointer } from "./checkpoint.ts";
 import { CommitStream } from "./commit-stream.ts";
 import { Compactor } from "./compactor.ts";
+import { History } from "./history.ts";
 import { Vacuum } from "./vacuum.ts";
 import { KeyRotation, PageRewriter } from "./key-ring-rotation.ts";
 import { LogSync } from "./log-sync.ts";
@@ -30,6 +31,7 @@ export interface StoreDependencies {
   readonly engine: OpenedEngine;
   readonly publisher: Publisher;
   readonly time: TimestampSource;
+  readonly history: History;
   readonly reads: StoreReads;
   readonly checkpointer: Checkpointer;
   readonly schedule: CheckpointSchedule;
@@ -66,7 +68,10 @@ export function assembleStore(foundation: Foundation): StoreDependencies {
   return { environment, path: options.path, engine, ...reading, ...writing, ...upkeep };
 }
 
-interface ReadingDependencies extends Pick<StoreDependencies, "publisher" | "time" | "reads"> {
+interface ReadingDependencies extends Pick<
+  StoreDependencies,
+  "publisher" | "time" | "history" | "reads"
+> {
   /** No reader, now or later, reads below it. */
   readonly horizon: () => Timestamp;
   /** What compresses long values; `undefined` if they are kept as they are. */
@@ -76,16 +81,19 @@ interface ReadingDependencies extends Pick<StoreDependencies, "publisher" | "tim
 /** What is visible, the time of what comes next, and reads. */
 function assembleReading(foundation: Foundation): ReadingDependencies {
   const { environment, engine, options, requireOpen } = foundation;
-  const { pager, forest, analysis } = engine;
+  const { pager, forest, analysis, header, wal } = engine;
   const { clock, memory, compressors } = environment;
   const { isReplicated, startTimestamp } = options;
   const committedTs = Math.max(analysis.committedTs, startTimestamp);
   const publisher = new Publisher(committedTs, { isReplicated });
   // A replicated batch that recovery took back comes again, under the timestamp that it had.
   const newestTs = Math.max(analysis.newestTs, startTimestamp);
+  const windowMs = options.historyMs ?? header.history?.windowMs ?? 0;
   const time = isReplicated
     ? new CountingClock(clock, committedTs)
-    : new HybridClock(clock, newestTs);
+    : new HybridClock(clock, newestTs, windowMs > 0);
+  const logEpoch = wal.stats().epoch;
+  const history = new History({ clock, time, publisher, header, logEpoch, windowMs });
   // Long values are compressed densely, for they are read more often than written.
   const unpacking = { compressor: compressors.zstd };
   const packing = options.compression?.values === true ? unpacking : undefined;
@@ -94,6 +102,7 @@ function assembleReading(foundation: Foundation): ReadingDependencies {
     pager,
     forest,
     publisher,
+    history,
     packing: unpacking,
     memory: valueMemory,
     budget: TurnBudget.of(clock),
@@ -103,6 +112,7 @@ function assembleReading(foundation: Foundation): ReadingDependencies {
   return {
     publisher,
     time,
+    history,
     reads,
     packing,
     horizon: () => reads.horizon,
@@ -130,11 +140,11 @@ function assembleWriting(
 ): WritingDependencies {
   const { environment, engine, options, requireOpen } = foundation;
   const { wal, pager, guard, mini, forest, header, holds } = engine;
-  const { publisher, time, reads, horizon, packing } = reading;
+  const { publisher, time, history, reads, horizon, packing } = reading;
   const { path, isReplicated, mayBlock, segmentBytes } = options;
   const { clock } = environment;
   const checkpointing = { environment, pager, wal, guard, mini, publisher, forest, holds, header };
-  const checkpointer = new Checkpointer({ ...checkpointing, options });
+  const checkpointer = new Checkpointer({ ...checkpointing, history, options });
   const { checkpointLogBytes: logBytes, checkpointIntervalMs: intervalMs } = options;
   const schedule = new CheckpointSchedule({ environment, checkpointer, logBytes, intervalMs });
   const streaming = { environment, path, wal, publisher, checkpointer, requireOpen };
@@ -157,7 +167,7 @@ function assembleWriting(
   const space = new SpaceReservation({ ...reserving, pager, wal, onLogFull, onPagesFull });
 
   // Taking back a batch may leave empty leaves to the vacuum, which works in turns of the queue.
-  const vacuum = new Vacuum({ environment, forest, pager, wal, mini, guard, publisher, horizon });
+  const vacuum = new Vacuum({ ...checkpointing, history, horizon });
   const onRowUndone = (tree: number, key: Uint8Array): void => vacuum.noteUndone(tree, key);
   const liveUndo = new LiveUndo({ environment, wal, pager, mini, guard, forest, onRowUndone });
   const logSync = new LogSync({ environment, wal, guard, publisher, isReplicated, mayBlock });
@@ -188,7 +198,7 @@ function assembleWriting(
 /** What works among the batches. */
 function assembleUpkeep(
   { environment, engine, options, requireOpen }: Foundation,
-  { publisher, time, horizon, packing }: ReadingDependencies,
+  { publisher, time, history, horizon, packing }: ReadingDependencies,
   { queue, space, logSync, liveUndo, checkpointer, vacuum }: WritingDependencies,
 ): Pick<
   StoreDependencies,
@@ -204,7 +214,14 @@ function assembleUpkeep(
   const rotating = { environment, pager, wal, queue, checkpointer, rewriter, holds, requireOpen };
   return {
     compactor,
-    reclaimer: new SpaceReclaimer({ ...compacting, vacuum, compactor }),
+    reclaimer: new SpaceReclaimer({
+      ...compacting,
+      vacuum,
+      compactor,
+      history,
+      checkpointer,
+      holds,
+    }),
     treeMaker: new TreeMaker({ ...making, logSync, liveUndo }),
     treeLoader: new TreeLoader({ ...making, ...loading, logSync, liveUndo }),
     rewriter,
@@ -219,7 +236,8 @@ function assembleUpkeep(
  */
 export async function beginStore(deps: StoreDependencies): Promise<void> {
   const { engine, treeMaker, checkpointer, vacuum, schedule, rotation } = deps;
-  const isRecovered = !engine.isNew && !engine.header.isClean;
+  // Rule 3 of history.ts does not let the checkpoint after a recovery wait.
+  const defersCheckpoint = !engine.isNew && !engine.header.isClean && !deps.history.isOn;
   try {
     if (engine.isNew) {
       await treeMaker.makeFirst(checkpointer);
@@ -227,7 +245,7 @@ export async function beginStore(deps: StoreDependencies): Promise<void> {
       await engine.keys?.markRewritten([]); // nor is one of them plain: from now on no plain page belongs here
     }
     // A header that says "clean" must not stand while pages change; of a crashed store it does not.
-    if (!isRecovered) await checkpointer.run();
+    if (!defersCheckpoint) await checkpointer.run();
   } catch (error) {
     await closeFiles(deps);
     throw error;
@@ -235,7 +253,7 @@ export async function beginStore(deps: StoreDependencies): Promise<void> {
   for (const { tree, key } of engine.undoneRows) vacuum.noteUndone(tree, key);
   schedule.start();
   deps.reclaimer.start();
-  if (isRecovered) schedule.noteRecovered();
+  if (defersCheckpoint) schedule.noteRecovered();
   rotation?.start();
 }
 

@@ -1,6 +1,7 @@
 import { type KeyProvider, assert } from "@kvs/env";
 import { type WalArchive } from "@kvs/wal";
 import type { CommitStreamOptions } from "./commit-stream.ts";
+import { HISTORY_MS_MAX } from "./history.ts";
 import { type RecoveryProgress } from "./recovery.ts";
 
 /** Page cache unless told: half of what a node of 512 MB has for pages. */
@@ -21,6 +22,11 @@ export interface StoreOptions {
   readonly checkpointLogBytes?: number;
   /** Milliseconds after which a checkpoint begins, if anything was written. Default 60,000. */
   readonly checkpointIntervalMs?: number;
+  /**
+   * For how many milliseconds `snapshotAt` can read the past; 0 switches that off. Default: as when the store was open
+   * last, so that a tool does not discard the history of a program. It is 0 for a new store.
+   */
+  readonly historyMs?: number;
   /**
    * Seals whatever is written to the disk with AES-256-GCM. A store that was plain is sealed from now
    * on, and all of it by `rotateKeys`. A sealed store cannot be opened without. Default: plain.
@@ -72,7 +78,7 @@ export interface CompressionOptions {
   readonly log?: boolean;
 }
 
-type Switches = "encryption" | "compression" | "archive" | "commitStream";
+type Switches = "encryption" | "compression" | "archive" | "commitStream" | "historyMs";
 
 export type ResolvedStoreOptions = Required<Omit<StoreOptions, Switches>> &
   Pick<StoreOptions, Switches>;
@@ -94,6 +100,9 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
     ...options,
   };
   assert(resolved.memoryBytes >= 4 * 4096, "a page cache holds at least four pages");
+  const { historyMs = 0 } = options;
+  const isWindow = Number.isInteger(historyMs) && historyMs >= 0 && historyMs <= HISTORY_MS_MAX;
+  assert(isWindow, "history lasts whole milliseconds, and at most a year");
   const hasOwnLog = !resolved.isReplicated || options.commitStream === undefined;
   assert(hasOwnLog, "the commit stream of a replicated store is the log that it follows");
   return resolved;

@@ -22,6 +22,7 @@ import { type Clock, type MemoryBudget, type Random, TurnBudget, isKvsError } fr
 import { PageMiss, type Pager } from "@kvs/pager";
 import { MAIN_TREE, checkKeySize } from "./batch-format.ts";
 import { type Forest } from "./forest.ts";
+import { type History } from "./history.ts";
 import { type Publisher } from "./publisher.ts";
 import {
   type Entry,
@@ -68,6 +69,7 @@ export interface StoreReadsDependencies {
   readonly pager: Pager;
   readonly forest: Forest;
   readonly publisher: Publisher;
+  readonly history: History;
   /** What restores compressed values. */
   readonly packing: ValuePacking;
   /** Where long values wait for memory; `undefined`: they do not. */
@@ -82,6 +84,7 @@ export class StoreReads {
   readonly #pager: Pager;
   readonly #forest: Forest;
   readonly #publisher: Publisher;
+  readonly #history: History;
   readonly #packing: ValuePacking;
   readonly #requireOpen: () => void;
   readonly #reader: RowReader;
@@ -96,6 +99,7 @@ export class StoreReads {
     this.#pager = deps.pager;
     this.#forest = deps.forest;
     this.#publisher = deps.publisher;
+    this.#history = deps.history;
     this.#requireOpen = deps.requireOpen;
     this.#packing = deps.packing;
     this.#memory = deps.memory;
@@ -111,12 +115,12 @@ export class StoreReads {
 
   /** No reader, now or later, reads below it. */
   get horizon(): Timestamp {
-    return Math.min(this.snapshots.oldest ?? Infinity, this.#publisher.publishedTs);
+    return Math.min(this.snapshots.oldest ?? Infinity, this.#history.floor);
   }
 
   /** Whether a reader, now or later, may read at a timestamp in [from, below). */
   isSeen(from: Timestamp, below: Timestamp): boolean {
-    return below > this.#publisher.publishedTs || this.snapshots.hasBetween(from, below);
+    return below > this.#history.floor || this.snapshots.hasBetween(from, below);
   }
 
   /** See `Store.read`. */

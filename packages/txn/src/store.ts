@@ -12,6 +12,7 @@ import { type CompactionReport } from "./compactor.ts";
 import type { BatchWriter, CommitPipe } from "./deprecated.ts";
 import { type Entry, type EntryBatch } from "./scan.ts";
 import { CATALOG_TREE } from "./forest.ts";
+import { type KeptHistory } from "./history.ts";
 import { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";
 import { type RotatedKeys } from "./key-ring-rotation.ts";
 import { type KeyInfo } from "./key-ring.ts";
@@ -326,6 +327,24 @@ export class Store implements CommitPipe, AsyncDisposable {
   snapshot(): Snapshot {
     this.#requireOpen();
     return this.#reads.snapshots.open(this.#deps.publisher.publishedTs);
+  }
+
+  /** The past that `snapshotAt` can read; `undefined` without `historyMs`. */
+  get history(): KeptHistory | undefined {
+    return this.#deps.history.kept;
+  }
+
+  /**
+   * Opens a view of the batches up to a timestamp, as `snapshot` does for all. The newest batch can be read however old it is.
+   *
+   * @returns `undefined` if the timestamp is older than `history` says, or there is none.
+   */
+  snapshotAt(timestamp: Timestamp): Snapshot | undefined {
+    this.#requireOpen();
+    const { publishedTs, history } = this;
+    if (history === undefined) return undefined;
+    if (timestamp < history.oldestTs && timestamp !== publishedTs) return undefined;
+    return this.#reads.snapshots.openPast(Math.min(timestamp, publishedTs));
   }
 
   /** The number of the tree with this name, 1 to 256 bytes; makes it if there is none. */

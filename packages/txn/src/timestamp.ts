@@ -12,7 +12,7 @@ export type Timestamp = number;
 /** 2025-01-01T00:00:00Z in milliseconds since 1970. */
 const EPOCH_MS = 1_735_689_600_000;
 /** Timestamps within one millisecond. */
-const TICKS_PER_MS = 4096;
+export const TICKS_PER_MS = 4096;
 /** The last timestamp there is: one less than the newest version, which no row may have. */
 export const TIMESTAMP_MAX: Timestamp = Number.MAX_SAFE_INTEGER - 1;
 /**
@@ -21,6 +21,11 @@ export const TIMESTAMP_MAX: Timestamp = Number.MAX_SAFE_INTEGER - 1;
  * would use up the timestamps until then.
  */
 const WALL_LEAP_MS_MAX: number = 2 * 3600 * 1000;
+/**
+ * The same forward, where history is kept. A machine that has slept looks like such a leap, and its commits would not be
+ * found by their dates if their timestamps stayed behind.
+ */
+const SLEEP_MS_MAX: number = 31 * 86_400_000;
 /**
  * How fast time goes on where the wall clock is behind: a little slower than the monotonic clock, so that
  * two oscillators that differ, or a lead that a wrong clock has left, do not last for ever.
@@ -131,8 +136,11 @@ export class HybridClock implements TimestampSource {
   /** The latest time that was told, and what has passed since. */
   readonly #pace: Pace;
 
+  readonly #forwardMsMax: number;
+
   /** @param last The newest timestamp ever given out before, 0 if none. */
-  constructor(clock: Clock, last: Timestamp) {
+  constructor(clock: Clock, last: Timestamp, keepsHistory = false) {
+    this.#forwardMsMax = keepsHistory ? SLEEP_MS_MAX : WALL_LEAP_MS_MAX;
     this.#clock = clock;
     this.#last = last;
     this.#wallMs = clock.wallMs();
@@ -174,7 +182,8 @@ export class HybridClock implements TimestampSource {
   #believedMs(monotonicMs: number): number {
     const wallMs = this.#clock.wallMs();
     const expectedMs = this.#wallMs + (monotonicMs - this.#monotonicMs);
-    if (Math.abs(wallMs - expectedMs) > WALL_LEAP_MS_MAX) return expectedMs;
+    const leapMs = wallMs - expectedMs;
+    if (leapMs > this.#forwardMsMax || leapMs < -WALL_LEAP_MS_MAX) return expectedMs;
     this.#wallMs = wallMs;
     this.#monotonicMs = monotonicMs;
     return wallMs;

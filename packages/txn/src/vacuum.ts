@@ -9,6 +9,7 @@ import { type BatchQueue } from "./batch-queue.ts";
 import { ensureUrgentLog } from "./space-reservation.ts";
 import { type Forest } from "./forest.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
+import { type History } from "./history.ts";
 import { type Publisher } from "./publisher.ts";
 import { type KeySpan } from "./scan.ts";
 import { type Timestamp } from "./timestamp.ts";
@@ -29,6 +30,8 @@ const LOG_BYTES_PER_LEAF: number = 32 << 10;
 const DELAY_MS = 20;
 /** Pause between the turns of a sweep: readers pay for its rows until they are gone. */
 const SWEEP_DELAY_MS = 2;
+/** Pause while all that is noted lies within the window of history, which may last for days. */
+const HISTORY_DELAY_MS = 1000;
 /** Pause after a full disk. */
 const RETRY_MS = 1000;
 
@@ -57,6 +60,7 @@ export interface VacuumDependencies {
   readonly guard: MutationGuard;
   readonly horizon: () => Timestamp;
   readonly publisher: Publisher;
+  readonly history: History;
 }
 
 /**
@@ -72,6 +76,8 @@ export class Vacuum {
   /** How many deletes were forgotten because there were too many, and the newest of them. `SpaceReclaimer` takes over. */
   forgottenDeletes = 0;
   forgottenTs: Timestamp = 0;
+  /** The length of all batches that were noted. */
+  notedBytes = 0;
   readonly #deps: VacuumDependencies;
   readonly #probe = new Probe();
   readonly #reader = new BatchReader();
@@ -92,6 +98,11 @@ export class Vacuum {
     this.#deps = deps;
   }
 
+  /** Whether it remembers a place or a sweep. */
+  get hasNotes(): boolean {
+    return this.#places.length > this.#head || this.#sweeps.length > 0;
+  }
+
   /** From now on it works, in turns among the batches of this queue. */
   start(queue: BatchQueue): void {
     this.#queue = queue;
@@ -100,6 +111,7 @@ export class Vacuum {
 
   /** Notes what a published batch may have left behind. */
   note(batch: Uint8Array, timestamp: Timestamp): void {
+    this.notedBytes += batch.length;
     const reader = this.#reader.reset(batch);
     while (reader.next()) {
       const isLong = reader.valueTo - reader.valueFrom >= LONG_VALUE_BYTES;
@@ -143,7 +155,7 @@ export class Vacuum {
   #schedule(delayMs: number = DELAY_MS): void {
     const queue = this.#queue;
     if (queue === undefined || this.#timer !== undefined || this.#isStopped) return;
-    if (this.#places.length === this.#head && this.#sweeps.length === 0) return;
+    if (!this.hasNotes) return;
     const { clock, trace } = this.#deps.environment;
     this.#timer = scheduleUpkeep(clock, delayMs, () => {
       this.#timer = undefined;
@@ -153,7 +165,7 @@ export class Vacuum {
           await this.#visitPlaces();
           await this.#sweep();
         })
-        .then(() => this.#schedule(this.#dueSweep() === undefined ? DELAY_MS : SWEEP_DELAY_MS))
+        .then(() => this.#schedule(this.#nextDelayMs()))
         .catch((error: unknown) => {
           const fields = { error: String(error) };
           trace.event("warn", "txn.vacuum", "space could not be given back", fields);
@@ -161,6 +173,12 @@ export class Vacuum {
           this.#schedule(isKvsError(error) && error.retryable ? RETRY_MS : DELAY_MS);
         });
     });
+  }
+
+  #nextDelayMs(): number {
+    if (this.#dueSweep() !== undefined) return SWEEP_DELAY_MS;
+    const { history, horizon } = this.#deps;
+    return history.isOn && !this.#hasWork(horizon()) ? HISTORY_DELAY_MS : DELAY_MS;
   }
 
   async #visitPlaces(): Promise<void> {
@@ -213,7 +231,7 @@ export class Vacuum {
     const first = this.#places[this.#head];
     if (first !== undefined && first.timestamp <= limit) return true;
     const next = this.#places[Math.max(this.#head, this.#looked)];
-    return next !== undefined && next.timestamp <= this.#deps.publisher.publishedTs;
+    return next !== undefined && next.timestamp <= this.#deps.history.floor;
   }
 
   /**

@@ -6,6 +6,7 @@ test("exported names change only on purpose", () => {
     [
       "BATCH_BYTES_MAX",
       "BatchReader",
+      "HISTORY_MS_MAX",
       "HotCopy",
       "HybridClock",
       "IdleLog",
