@@ -7,7 +7,7 @@ import type { UpdateFlags } from "./commands/update.ts";
 import type { WatchFlags } from "./commands/watch.ts";
 import type { Invocation } from "./invocation.ts";
 import type { ShellFlags } from "./shell/shell.ts";
-import { count, extendedJson, reading } from "./options.ts";
+import { count, extendedJson, reading, readingAt } from "./options.ts";
 
 const load = {
   catalog: () => import("./commands/catalog.ts"),
@@ -40,24 +40,24 @@ export function addShellCommand(program: Command, invocationOf: InvocationOf): v
 }
 
 export function addQueryCommands(program: Command, invocationOf: InvocationOf): void {
-  queryOptions(reading(program.command("count <collection> [filter]")))
+  queryOptions(readingAt(program.command("count <collection> [filter]")))
     .description('count documents: all, or those that match {"age":{"$gt":30}}')
     .action(async (...[collection, filter, flags, command]: TwoWords<QueryFlags>) =>
       (await load.queries()).count(invocationOf(command), collection, filter, flags),
     );
-  reading(program.command("distinct <collection> <field> [filter]"))
+  readingAt(program.command("distinct <collection> <field> [filter]"))
     .description("list the different values of a field")
     .addOption(extendedJson("print"))
     .action(async (...[collection, field, filter, flags, command]: ThreeWords<QueryFlags>) =>
       (await load.queries()).distinct(invocationOf(command), collection, { field, filter }, flags),
     );
-  queryOptions(reading(program.command("aggregate <collection> [pipeline]")))
+  queryOptions(readingAt(program.command("aggregate <collection> [pipeline]")))
     .description("run a pipeline, given as JSON, a file, or on standard input")
     .addOption(extendedJson("print"))
     .action(async (...[collection, pipeline, flags, command]: TwoWords<QueryFlags>) =>
       (await load.queries()).aggregate(invocationOf(command), collection, pipeline, flags),
     );
-  queryOptions(reading(program.command("explain <collection> [query]")))
+  queryOptions(readingAt(program.command("explain <collection> [query]")))
     .description("run a filter, a query of find or a pipeline, and show its plan and its work")
     .action(async (...[collection, query, flags, command]: TwoWords<QueryFlags>) =>
       (await load.queries()).explain(invocationOf(command), collection, query ?? "{}", flags),
@@ -78,7 +78,7 @@ export function addQueryCommands(program: Command, invocationOf: InvocationOf): 
 export function addSearchCommand(program: Command, invocationOf: InvocationOf): void {
   const choice = (flags: string, help: string, ...choices: string[]): Option =>
     new Option(flags, help).choices(choices);
-  reading(program.command("search <collection> [words...]"))
+  readingAt(program.command("search <collection> [words...]"))
     .description(`find the best documents for words, 'soup -onion "green tea"', or for a vector`)
     .option("--vector <vector>", "[0.1,0.7], a file with that, or - for standard input")
     .option("--filter <filter>", 'only documents that match: {"year":{"$gt":2000}}')
@@ -126,7 +126,7 @@ function problemOfUpdate(hasId: boolean, flags: UpdateFlags): string | undefined
 }
 
 export function addCatalogCommands(program: Command, invocationOf: InvocationOf): void {
-  reading(program.command("databases"))
+  readingAt(program.command("databases"))
     .description("list the databases")
     .action(async (_flags, command: Command) =>
       (await load.catalog()).listDatabases(invocationOf(command)),
@@ -138,7 +138,7 @@ export function addCatalogCommands(program: Command, invocationOf: InvocationOf)
     .action(async (name: string, flags: { yes?: boolean }, command: Command) =>
       (await load.catalog()).dropDatabase(invocationOf(command), name, flags),
     );
-  reading(program.command("collections"))
+  readingAt(program.command("collections"))
     .description("list the collections and their options")
     .action(async (_flags, command: Command) =>
       (await load.catalog()).listCollections(invocationOf(command)),

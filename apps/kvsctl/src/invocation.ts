@@ -6,7 +6,8 @@ import type { Consistency, Database } from "@kvs/protocol";
 import type { OfflineFlags } from "./commands/encryption.ts";
 import { Output } from "./output.ts";
 
-/** Options that every command has. */
+/** Options that every command has. */ import type { Moment } from "./time-argument.ts";
+
 export interface GlobalOptions {
   readonly url: string;
   /** The client's option `tls` for a URL. */
@@ -18,6 +19,8 @@ export interface GlobalOptions {
   readonly timeout: number;
   /** Of reads. Without it they are linearizable, except on a standby, which then answers from its own data. */
   readonly consistency: Consistency | undefined;
+  /** Of a command that reads the past. */
+  readonly at?: Moment | undefined;
   /** Of a command that reads. With a `dataDir`, it reads that folder in place of the server. */
   readonly folder?: Partial<FolderFlags> | undefined;
 }
@@ -49,10 +52,16 @@ export function newInvocation(options: GlobalOptions): Invocation {
  */
 export async function withSource<T>(
   invocation: Invocation,
-  body: (database: Database) => Promise<T>,
+  read: (database: Database) => Promise<T>,
   { isOfStore = false }: { readonly isOfStore?: boolean } = {},
 ): Promise<T> {
   const flags = folderOf(invocation);
+  const at = invocation.options.at?.at;
+  // The past has all methods of a database, and refuses those that make no sense.
+  const body = (database: Database): Promise<T> =>
+    read(
+      at ? (database.at("version" in at ? at.version : new Date(at.timeMs)) as Database) : database,
+    );
   if (flags === undefined) return withDatabase(invocation, body);
   const { openFolder } = await import("./data-folder.ts"); // it loads the whole server
   const mayBeStale = invocation.options.consistency === "local";

@@ -2,6 +2,7 @@
 import type { Consistency } from "@kvs/protocol";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { FolderFlags } from "./invocation.ts";
+import { moment } from "./time-argument.ts";
 
 /** As docs/consistency.md explains them. */
 const CONSISTENCIES: readonly Consistency[] = ["linearizable", "bounded", "local"];
@@ -22,6 +23,12 @@ export function reading(command: Command): Command {
       .addOption(new SourceOption("--data-dir <folder>", help))
       .option("--database <name>", "which database of that folder (default: default)"),
   );
+}
+
+/** As `reading`, for commands that read one state of the data, which may be a past one. */
+export function readingAt(command: Command): Command {
+  const help = 'read the past: a time, "10m ago", or a version; it needs --history';
+  return reading(command).option("--at <moment>", help, moment);
 }
 
 /** What the options of `reading` say about a folder; `undefined` for a command without them. */

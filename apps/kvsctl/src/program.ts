@@ -27,7 +27,7 @@ import { COLUMN_TYPES, type ColumnType, SOURCE_FORMATS } from "@kvs/transfer";
 import { type GlobalOptions, type Invocation, newInvocation } from "./invocation.ts";
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
 import { addOperationCommands } from "./operation-commands.ts";
-import { count, extendedJson, folderFlagsOf, keyOptions, reading } from "./options.ts";
+import { count, extendedJson, folderFlagsOf, keyOptions, reading, readingAt } from "./options.ts";
 import { addStandbyCommands } from "./standby-commands.ts";
 import { addCertificateCommands, addTlsOptions, tlsOf } from "./tls-commands.ts";
 import type { JsonFlags } from "./output.ts";
@@ -157,7 +157,7 @@ function subcommandTerm(command: Command): string {
 }
 
 function addKeyCommands(program: Command): void {
-  reading(program.command("get <key>"))
+  readingAt(program.command("get <key>"))
     .description("print a value; exit code 1 if there is none")
     .addOption(extendedJson("print"))
     .action(async (key: string, flags: JsonFlags, command: Command) =>
@@ -178,7 +178,7 @@ function addKeyCommands(program: Command): void {
     .action(async (key: string, flags: WriteFlags, command: Command) =>
       (await load.keyValue()).remove(invocationOf(command), key, flags),
     );
-  reading(program.command("scan"))
+  readingAt(program.command("scan"))
     .description("list keys in order")
     .option(
       "--prefix <prefix>",
@@ -213,7 +213,7 @@ function addStoreCommands(program: Command): void {
 }
 
 function addDocumentCommands(program: Command): void {
-  reading(program.command("find <collection> [query]"))
+  readingAt(program.command("find <collection> [query]"))
     .description('find documents: {"filter":{…},"sort":{…}, …}')
     .option("--limit <n>", "print at most this many results", count)
     .option("--live", "go on printing how the result changes")
@@ -312,7 +312,7 @@ function addFileCommands(program: Command): void {
     .action(async (collection: string, file: string, flags: ImportFlags, command: Command) =>
       (await load.import()).importFile(invocationOf(command), collection, file, flags),
     );
-  reading(program.command("export <collection> [file]"))
+  readingAt(program.command("export <collection> [file]"))
     .description("write all documents, as .jsonl, .json or .csv")
     .addOption(
       new Option("--format <format>", "default: from the file's extension").choices(SOURCE_FORMATS),
@@ -363,7 +363,7 @@ function addIndexCommands(program: Command): void {
     .action(async (collection: string, fields: string, flags: IndexFlags, command: Command) =>
       (await load.indexes()).createIndex(invocationOf(command), collection, fields, flags),
     );
-  reading(index.command("list <collection>"))
+  readingAt(index.command("list <collection>"))
     .description("list the indexes")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.indexes()).listIndexes(invocationOf(command), collection),
@@ -401,7 +401,7 @@ function addSchemaCommands(program: Command): void {
     .action(async (collection: string, given: string, flags: SchemaFlags, command: Command) =>
       (await load.schema()).setSchema(invocationOf(command), collection, given, flags),
     );
-  reading(schema.command("get <collection>"))
+  readingAt(schema.command("get <collection>"))
     .description("print the schema; exit code 1 if there is none")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.schema()).getSchema(invocationOf(command), collection),
@@ -619,6 +619,7 @@ function invocationOf(command: Command): Invocation {
     timeout: globalOption(command, "timeout") ?? 10_000,
     consistency: globalOption(command, "consistency"),
     folder: folderFlagsOf(command),
+    at: command.opts<GlobalOptions>().at,
   });
 }
 

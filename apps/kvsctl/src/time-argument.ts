@@ -13,7 +13,7 @@ export function time(text: string): number {
   );
 }
 
-/** The moment to which a restore goes. */
+/** The moment to which a restore goes, or that is read. */
 export interface Moment {
   readonly typed: string;
   readonly at: { readonly timeMs: number } | { readonly version: number };

@@ -6,15 +6,15 @@ import { afterAll, beforeAll, expect } from "vitest";
 import { type RunOptions, runKvsctl } from "./real-kvsctl.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
-/** A server and a folder for the tests of one file, and commands against them. A backup goes to `live` in the folder. */
-export function servedKvsctl({ isBackedUp = false } = {}) {
+/** A server and a folder for the tests of one file, and commands against them. A backup goes to `live` in the folder; `more` are variables. */
+export function servedKvsctl({ isBackedUp = false, more = {} } = {}) {
   const folder = mkdtempSync(join(tmpdir(), "kvsctl-"));
   let server: ServerProcess;
   let kvsctl: WarmKvsctl;
 
   beforeAll(async () => {
     kvsctl = new WarmKvsctl();
-    const variables = isBackedUp ? { KVS_BACKUP_TO: join(folder, "live") } : {};
+    const variables = { ...(isBackedUp && { KVS_BACKUP_TO: join(folder, "live") }), ...more };
     server = await ServerProcess.start({ dataDir: join(folder, "data"), variables });
   });
 

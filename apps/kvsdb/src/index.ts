@@ -247,6 +247,8 @@ export {
   type LiveOptions,
   type LiveResult,
   type PrepareOptions,
+  type HistoryStatus,
+  type PastDatabase,
   type PreparedTransaction,
   type PutOptions,
   type ReadOptions,

@@ -86,6 +86,8 @@ export type {
   LiveOptions,
   LiveResult,
   PrepareOptions,
+  HistoryStatus,
+  PastDatabase,
   PreparedTransaction,
   PutOptions,
   ReadOptions,

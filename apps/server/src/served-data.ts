@@ -48,6 +48,7 @@ export async function nodeOptionsOf(
       memoryBytes: config.memory,
       segmentBytes: config.walSegmentSize,
       checkpointIntervalMs: config.checkpointInterval,
+      historyMs: config.history,
       compression: { values: config.compressValues, log: config.compressLog },
       ...encryptionOf(config),
       mayBlock: false, // others are to be answered, and heard, while the disk hangs

@@ -73,6 +73,8 @@ export interface ServerConfig
   readonly walSegmentSize: number;
   /** In milliseconds. */
   readonly checkpointInterval: number;
+  /** In milliseconds. */
+  readonly history: number;
   /** File with the master keys; "" for none. */
   readonly keyFile: string;
   /** Environment variable with the master keys; "" for none. */
@@ -251,6 +253,14 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     description: "time between checkpoints, such as 60s",
     schema: duration(1000, 24 * 3_600_000),
     fallback: 60_000,
+  },
+  history: {
+    path: "storage.history",
+    variable: "KVS_HISTORY",
+    flag: "--history <time>",
+    description: "how long the past can be read, such as 1h; 0: not at all",
+    schema: duration(0, 366 * 24 * 3_600_000),
+    fallback: 0,
   },
   keyFile: {
     path: "storage.encryption.key_file",

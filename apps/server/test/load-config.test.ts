@@ -38,6 +38,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   pageSize: ["4kb", 4096, "8kb"],
   walSegmentSize: ["1 MB", 1 << 20, "100000"],
   checkpointInterval: ["5m", 300_000, "5 fortnights"],
+  history: ["1h", 3_600_000, "400d"],
   keyFile: ["/etc/kvs/master.keys", "/etc/kvs/master.keys", "[]"],
   keyVariable: ["MASTER", "MASTER", "{}"],
   keySource: ["command pass show kvs", "command pass show kvs", "vault"],

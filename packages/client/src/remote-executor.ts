@@ -35,13 +35,14 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   execute<R extends DataRequest>(
     request: R,
-    { consistency, span }: RequestContext,
+    { consistency, span, at }: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { scope, kind } = REQUEST_FORMATS[request.type];
     const isRead = scope === "data" && !kind.isWrite;
     const path = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
-    if (request.type === "live") return this.#poll(path, request) as Promise<AnswerTo<R>>;
-    return send(pathWithin(path, span), request);
+    if (request.type === "live" && at === undefined)
+      return this.#poll(path, request) as Promise<AnswerTo<R>>;
+    return send(pathWithin(path, span, at), request);
   }
 
   /** A reader that has a result keeps it while no node answers: after a pause, it hears of no difference and asks again. */

@@ -1,5 +1,11 @@
 import { type Span } from "@kvs/env";
-import { type FrameWriter, type RequestKind, type UuidSource } from "@kvs/protocol";
+import {
+  type FrameWriter,
+  RequestCode,
+  type RequestKind,
+  type UuidSource,
+  requestKind,
+} from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 import { type AnswerReader } from "./pending-request.ts";
 
@@ -49,17 +55,31 @@ export interface ChannelPath {
   ): Promise<T>;
 }
 
-/** The same path, for the requests of a call that may be traced. */
-export function pathWithin(path: RequestPath, span: Span | undefined): RequestPath {
-  return span === undefined ? path : tracedPath(path, span);
+/**
+ * The same path, for the requests of a call that may be traced.
+ *
+ * @param at As `RequestContext.at`. A server that does not know AT refuses it, where it might ignore a further field.
+ */
+export function pathWithin(path: RequestPath, span: Span | undefined, at?: number): RequestPath {
+  return span === undefined && at === undefined ? path : wrappedPath(path, span, at);
 }
 
-function tracedPath(path: RequestPath, span: Span): RequestPath {
+function wrappedPath(
+  path: RequestPath,
+  span: Span | undefined,
+  at: number | undefined,
+): RequestPath {
   return {
     pinned: path.pinned,
     ids: path.ids,
     isRepeatable: path.isRepeatable,
-    begin: (kind, fields) => path.begin(kind, fields),
+    begin(kind, fields) {
+      if (at === undefined) return path.begin(kind, fields);
+      const frame = path.begin(requestKind(RequestCode.AT)!, fields + 2);
+      frame.uint(at);
+      frame.uint(kind.code);
+      return frame;
+    },
     abort: (error) => path.abort(error),
     submit: (kind, read) => path.submit(kind, read, span),
   };

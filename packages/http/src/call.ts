@@ -1,4 +1,4 @@
-import { type DocumentValue, type ExtendedJson } from "@kvs/codec";
+import { type DocumentValue, type ExtendedJson, UnfitValue, parseIsoDate } from "@kvs/codec";
 import { type Environment, NOT_SAMPLED } from "@kvs/env";
 import {
   type Collection,
@@ -12,9 +12,11 @@ import {
   REQUEST_FORMATS,
   type ReadOptions,
   type RequestContext,
+  badArgument,
   checkCollectionName,
   checkReadOptions,
   protocolError,
+  versionOfMoment,
 } from "@kvs/protocol";
 import type { Cursors } from "./cursors.ts";
 import type { EventStreams } from "./event-streams.ts";
@@ -51,6 +53,7 @@ export class Call implements DatabaseExecutor {
   readonly consistency: ReadOptions | undefined;
   readonly #database: DatabaseExecutor;
   readonly #executor: Executor;
+  readonly #at: number | undefined;
 
   /** @throws {KvsError} `BAD_OPTION`. */
   constructor(asked: Asked, database: DatabaseExecutor, transaction?: Executor) {
@@ -62,6 +65,10 @@ export class Call implements DatabaseExecutor {
     const isGiven = (consistency ?? maxStalenessMs) !== undefined;
     this.consistency = isGiven ? { consistency, maxStalenessMs } : undefined;
     checkReadOptions(this.consistency);
+    const { at } = asked.query as { readonly at?: string };
+    if (at !== undefined && this.isInTransaction)
+      throw badArgument("at", "a transaction reads the present; leave out at, or transaction");
+    this.#at = at === undefined ? undefined : versionIn(at);
   }
 
   /** Executes a request with the consistency and the deadline of this call. A cursor outlives the deadline. */
@@ -71,6 +78,7 @@ export class Call implements DatabaseExecutor {
     const { isLong, answer } = REQUEST_FORMATS[request.type];
     const own: RequestContext = {
       consistency: this.consistency,
+      at: this.#at,
       deadlineMs: answer.type === "batches" ? undefined : exchange.deadlineMs,
       signal: isLong === true && answer.type !== "batches" ? exchange.signal : undefined,
       ...traceOf(exchange),
@@ -153,3 +161,17 @@ async function stayOpen(): Promise<void> {
 
 /** Documents that the database has decoded on the way are plain, and answers need them exact. */
 const NOT_DECODED: RequestContext = { decodes: false };
+
+/** The version that the parameter `at` names. @throws {KvsError} `BAD_OPTION`. */
+function versionIn(text: string): number {
+  if (/^\d+$/.test(text)) return versionOfMoment(Number(text));
+  try {
+    // In a query, a plus sign that was not escaped arrives as a space.
+    return versionOfMoment(
+      parseIsoDate(text.replace(/ (?=\d\d:\d\d$)(?<=T.*)/, "+"), { losses: [] }),
+    );
+  } catch (error) {
+    if (!(error instanceof UnfitValue)) throw error;
+    throw badArgument("at", `at is a version or a time: ${error.message}`);
+  }
+}

@@ -61,6 +61,9 @@ export const CONSISTENCY: Fields = {
   ),
   maxStalenessMs: { type: "integer", minimum: 1, description: "For bounded. Default: 5000." },
 };
+const AT = described(TEXT, "Reads the past: a version, or a time such as 2026-03-01T12:00:00Z.");
+/** Requests that wait for commits, and so have no past. */
+const FOLLOWING = /^(?:watch|watchAll|tail|live)$/;
 
 export function completeRoute(route: Route): CompleteRoute {
   const [method, path] = route.at.split(" ") as [Method, string];
@@ -72,6 +75,7 @@ export function completeRoute(route: Route): CompleteRoute {
     ...route.query,
     ...(isOfData && { transaction: TRANSACTION }),
     ...(isOfData && !isWrite && CONSISTENCY),
+    ...(isOfData && !isWrite && !FOLLOWING.test(request!) && { at: AT }),
     ...(route.takesNode && { node: NODE }),
     format: FORMAT,
   };

@@ -355,6 +355,12 @@ export {
   type WatchOptions,
   encodeWatch,
 } from "./api/change-feed.ts";
+export {
+  type HistoryStatus,
+  type PastDatabase,
+  executorAt,
+  versionOfMoment,
+} from "./api/past-database.ts";
 export { VERSIONS_PER_MS, clusterTimeOf } from "./api/cluster-time.ts";
 export {
   CHANGES_WAIT_MS,

@@ -71,6 +71,10 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `HISTORY_LOST`: a capped collection has evicted documents before a tailable cursor reached them; or the change log
  *   does not reach back to this token, or the token is from other data. Read the data again and watch from there;
  *   `details.oldestToken` is the oldest token that works.
+ * - `HISTORY_OFF`: `at` needs the past to be kept; set the option `history`, or `--history` on each node.
+ * - `MOMENT_TOO_OLD`: the moment is not within the window of `history`; `details.oldestVersion` and `details.oldestMs` name the
+ *   oldest one that is kept.
+ * - `MOMENT_IN_FUTURE`: the moment is more than a second ahead of the database's clock.
  * - `CHANGES_OFF`: the change log is turned off; an administrator turns it on with `setChangeRetention`.
  * - `BAD_OPTION`: an argument or option is invalid; the message says what to write.
  */
@@ -117,6 +121,9 @@ export type ProtocolErrorCode =
   | "QUERY_BAD_ID"
   | "BULK_WRITE_FAILED"
   | "HISTORY_LOST"
+  | "HISTORY_OFF"
+  | "MOMENT_TOO_OLD"
+  | "MOMENT_IN_FUTURE"
   | "CHANGES_OFF"
   | "BAD_OPTION";
 

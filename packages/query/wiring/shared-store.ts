@@ -17,7 +17,7 @@ import {
   type FolderStore,
 } from "../src/engine/folder-store.ts";
 import { HandleExecutor } from "../src/engine/handle-executor.ts";
-import { type BackupPlan, type OpenOptions } from "../src/engine/open-database.ts";
+import { type BackupPlan, type OpenOptions, historyMsOf } from "../src/engine/open-database.ts";
 import { canonicalPath, identifyFile } from "./folder-path.ts";
 import { openHandle } from "./open-handle.ts";
 
@@ -128,7 +128,7 @@ class SharedStore implements JoinableStore {
       for (const listener of new Set(listeners)) listener?.(error);
     };
     try {
-      const store = { ...options, path, onFailure };
+      const store = { ...options, historyMs: historyMsOf(options), path, onFailure };
       this.#opened = await opener(this.#environment, {
         store,
         backup,
@@ -248,6 +248,7 @@ function settingsOf(options: OpenOptions): Readonly<Record<string, unknown>> {
     segmentBytes,
     checkpointLogBytes,
     checkpointIntervalMs,
+    history: options.history === undefined ? undefined : historyMsOf(options),
     mayBlock,
     archive,
     isReplicated,

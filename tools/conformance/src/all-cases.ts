@@ -6,6 +6,7 @@ import { DATABASE_CASES } from "./cases/database-cases.ts";
 import { FIND_CASES } from "./cases/find-cases.ts";
 import { FIRST_CALL_CASES } from "./cases/first-call-cases.ts";
 import { GEO_CASES } from "./cases/geo-cases.ts";
+import { HISTORY_CASES } from "./cases/history-cases.ts";
 import { INDEX_CASES } from "./cases/index-cases.ts";
 import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
@@ -50,4 +51,5 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...HERMITAGE_CASES,
   ...CHANGE_CASES,
   ...LIVE_CASES,
+  ...HISTORY_CASES,
 ];

@@ -9,6 +9,8 @@ export interface CaseContext {
   readonly reopen: ((database: string) => Promise<Database>) | undefined;
   /** Another connection to the case's database; `undefined` where there are none. */
   readonly connect: (() => Promise<Database>) | undefined;
+  /** Whether the store keeps an hour of history. */
+  readonly history: boolean;
 }
 
 /** One thing that holds for every kind of database. */

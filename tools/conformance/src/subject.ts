@@ -86,6 +86,7 @@ async function runCase(
     await each.run(current, {
       reopen: offers.includes("reopen") ? reopen : undefined,
       connect: offers.includes("connect") ? () => store.open(store.database) : undefined,
+      history: offers.includes("history"),
     });
   } finally {
     await current.close();

@@ -104,6 +104,13 @@ test("the examples of docs/live-queries.md print what they say", async () => {
   expect(printed.length).toBeGreaterThan(3);
 });
 
+test("the examples of docs/history.md print what they say", async () => {
+  const program = (await readExamples("docs/history.md")).join("\n");
+  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
+  expect(await readOutput("history", program)).toEqual(printed);
+  expect(printed.length).toBeGreaterThan(3);
+});
+
 test("the examples of docs/schemas.md print what they say", async () => {
   const program = (await readExamples("docs/schemas.md")).join("\n");
   const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);

@@ -14,6 +14,7 @@ import { readExamples } from "../src/api-page.ts";
 import { AGGREGATE_CASES } from "../src/cases/aggregate-cases.ts";
 import { CATALOG_CASES } from "../src/cases/catalog-cases.ts";
 import { CHANGE_CASES } from "../src/cases/change-cases.ts";
+import { HISTORY_CASES } from "../src/cases/history-cases.ts";
 import { INPUT_CASES } from "../src/cases/input-cases.ts";
 import { KEY_CASES } from "../src/cases/key-cases.ts";
 import { LIVE_CASES } from "../src/cases/live-cases.ts";
@@ -40,7 +41,13 @@ beforeAll(async () => {
   ({ code } = await bundleWeb());
   await writeFile(join(folder, "web.mjs"), code);
   web = await import(pathToFileURL(join(folder, "web.mjs")).href);
-  server = await ServerProcess.start(join(folder, "data"), "--login", "optional");
+  server = await ServerProcess.start(
+    join(folder, "data"),
+    "--login",
+    "optional",
+    "--history",
+    "1h",
+  );
 });
 
 afterAll(async () => {
@@ -75,9 +82,10 @@ describe("conformance", () => {
       ...[KEY_CASES, SCHEMA_CASES, CATALOG_CASES, PLAN_CASES, AGGREGATE_CASES].flat(),
       ...[INPUT_CASES, TRANSACTION_CASES, CHANGE_CASES, SEARCH_CASES, VECTOR_CASES].flat(),
       ...LIVE_CASES,
+      ...HISTORY_CASES,
       ...ALL_CASES.filter(({ name }) => singles.test(name)),
     ],
-    offers: ["reopen", "connect"],
+    offers: ["reopen", "connect", "history"],
     newStore: async (caseNumber) => ({
       database: `case-${caseNumber}`,
       open: (database) => web.connect(server.url(database), PATIENCE),

@@ -1,4 +1,5 @@
 import { type Invocation, withSource } from "../invocation.ts";
+import { momentOf } from "../version-time.ts";
 
 /** Prints what the database holds. */
 export function stats(invocation: Invocation): Promise<void> {
@@ -16,6 +17,9 @@ export function stats(invocation: Invocation): Promise<void> {
         ["database", figures.name],
         ["collections", figures.collections.join(", ") || "none"],
         ["newest version", figures.version],
+        ...(figures.history
+          ? [["oldest kept moment", momentOf(figures.history.oldestVersion)]]
+          : []),
         ["on disk", megabytes(figures.diskBytes)],
         ["page cache in use", megabytes(figures.memoryBytes)],
         ["log since checkpoint", megabytes(figures.logBytes)],

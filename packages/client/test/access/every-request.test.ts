@@ -179,6 +179,7 @@ const OF_CONNECTION: readonly Asked[] = [
   [RequestCode.ONCE, 0, 1, 1, 0, ...onWire("put")],
   [RequestCode.OUTCOME, 1, 1],
   [RequestCode.RELAXED, null, 0, ...onWire("get")],
+  [RequestCode.AT, 1, ...onWire("get")],
 ];
 
 function onWire(type: RequestType, transaction = 1): Asked {

@@ -51,6 +51,10 @@ export class ClusterTimes {
     this.#template = writer.output.toBytes();
   }
 
+  get replica(): LocalReplica | undefined {
+    return this.#deps.replica();
+  }
+
   /** The times of an answer. They never go back. */
   now(): { readonly operationTime: Timestamp } & Reply {
     const { clock, replica } = this.#deps;
@@ -130,11 +134,11 @@ export function versionOf({ t, i }: Timestamp): number {
   return Math.max(0, (t - FIRST_VERSION_SECONDS) * VERSIONS_PER_SECOND + ticks);
 }
 
-function timeOf(version: number): Timestamp {
+export function timeOf(version: number): Timestamp {
   const seconds = Math.floor(version / VERSIONS_PER_SECOND);
   return new Timestamp(FIRST_VERSION_SECONDS + seconds, 1 + (version % VERSIONS_PER_SECOND));
 }
 
-function versionAt(wallMs: number): number {
+export function versionAt(wallMs: number): number {
   return Math.max(0, Math.floor(wallMs) - 1000 * FIRST_VERSION_SECONDS) * VERSIONS_PER_MS;
 }

@@ -4,7 +4,7 @@
  * A session needs no beginning. What it has written last is a row of the store, which the engine keeps with the write
  * (see `RequestContext.retryable`). Only transactions, snapshots and cursors take memory here.
  */
-import { UUID } from "@kvs/codec";
+import { type Timestamp, UUID } from "@kvs/codec";
 import { CancelSource, type Environment, TurnBudget, isKvsError } from "@kvs/env";
 import {
   type DataRequest,
@@ -12,6 +12,7 @@ import {
   type GatewayCluster,
   REQUEST_FORMATS,
   type RequestContext,
+  executorAt,
   protocolError,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
@@ -22,7 +23,9 @@ import { membersOf } from "../commands/members.ts";
 import { asKilled } from "../commands/operations.ts";
 import { type ReadConcern, consistencyOf, readConcernOf, writeConcernError } from "./concerns.ts";
 import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts";
-import { Snapshots } from "./snapshots.ts";
+import { timeOf, versionOf } from "./cluster-times.ts";
+import { isOfHistory, presentVersion } from "./past-reads.ts";
+import { Snapshots, withClusterTime } from "./snapshots.ts";
 import { type Isolation, Transactions } from "./transactions.ts";
 
 /** As in MongoDB, and the longest delay of a timer. */
@@ -167,8 +170,27 @@ export class Sessions {
       );
     const cluster = this.#cluster();
     consistencyOf(command, concern, cluster);
+    if (isOfHistory(this.#handlers.times.replica, concern.at))
+      return this.#runInPast(command, entry, concern.at);
     if (!cluster.isLeading) throw unsupported("snapshots on a secondary", "read from the primary");
     return this.#snapshots.read(command, concern.at, entry.handler);
+  }
+
+  async #runInPast(
+    command: Command,
+    entry: HandlerEntry,
+    at: Timestamp | undefined,
+  ): Promise<Reply> {
+    const { replica } = this.#handlers.times;
+    const version = at ? versionOf(at) : await presentVersion(this.#environment.clock, replica!);
+    const handler: HandlerEntry["handler"] = (_command, { executor, ...scope }) =>
+      entry.handler(command, {
+        ...scope,
+        executor: executorAt(executor, Math.min(version, Number.MAX_SAFE_INTEGER)),
+        isInTransaction: true, // it refuses what a snapshot cannot answer, such as a change stream
+      });
+    const reply = await this.#runAlone(command, { ...entry, handler }, undefined, undefined);
+    return withClusterTime(reply, at ?? timeOf(version));
   }
 
   /** As in MongoDB, the refusals here leave the transaction open. */

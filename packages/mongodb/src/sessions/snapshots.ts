@@ -15,7 +15,9 @@ import { mongoError } from "../commands/errors.ts";
 import { TransactionDependencies } from "./transaction-parts.ts";
 
 /** MongoDB's `minSnapshotHistoryWindowInSeconds`. */
-const LIFETIME_MS = 300_000;
+export const LIFETIME_MS = 300_000;
+/** Within their millisecond, its times lie from here on. Commits count from 0, and two million a second would get here. */
+export const FIRST_OWN_TICK: number = VERSIONS_PER_MS / 2;
 /** Each is one of the store's 10,000 transactions, and pins old versions. One owner cannot take all. */
 const OPEN_MAX = 2000;
 const OWNER_OPEN_MAX = 500;
@@ -57,11 +59,7 @@ export class Snapshots {
       });
       const context = { signal: command.signal, kill: command.kill };
       const reply = await handler(command, { executor, context, isInTransaction: true, keep });
-      const [{ cursor }, atClusterTime] = [reply, snapshot.time];
-      return {
-        ...reply,
-        ...(cursor === undefined ? { atClusterTime } : { cursor: { ...cursor, atClusterTime } }),
-      };
+      return withClusterTime(reply, snapshot.time);
     } catch (error) {
       if (at === undefined) await this.#end(snapshot); // nobody learns its time
       throw error;
@@ -88,7 +86,7 @@ export class Snapshots {
     const { t, i } = clusterTimeOf(clock.wallMs());
     let time: Timestamp;
     // At random within its millisecond, so that another leader is unlikely to give out the same one.
-    do time = new Timestamp(t, i + random.below(VERSIONS_PER_MS));
+    do time = new Timestamp(t, i + FIRST_OWN_TICK + random.below(VERSIONS_PER_MS - FIRST_OWN_TICK));
     while (this.#open.has(nameOf(owner, time)));
     const snapshot: Snapshot = {
       name: nameOf(owner, time),
@@ -124,6 +122,15 @@ export class Snapshots {
     snapshot.lifetime.cancel();
     return snapshot.changes.run(() => snapshot.deps.release());
   }
+}
+
+/** The answer of a snapshot read, which names its moment. */
+export function withClusterTime(reply: Reply, atClusterTime: Timestamp): Reply {
+  const { cursor } = reply;
+  return {
+    ...reply,
+    ...(cursor === undefined ? { atClusterTime } : { cursor: { ...cursor, atClusterTime } }),
+  };
 }
 
 function nameOf(owner: string, { t, i }: Timestamp): string {

@@ -18,10 +18,11 @@ interface ClusterOptions {
   /** The virtual time that the body may take. */
   readonly untilMs?: number;
   readonly insertionOrder?: boolean;
+  readonly historyMs?: number;
 }
 
 export async function withCluster(
-  { seed = 1, names = NODES, untilMs = 600_000, insertionOrder }: ClusterOptions,
+  { seed = 1, names = NODES, untilMs = 600_000, insertionOrder, historyMs = 0 }: ClusterOptions,
   body: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
   const simulation = new Simulation({ seed });
@@ -30,7 +31,10 @@ export async function withCluster(
     simulation.addHost(host, {
       main: async (environment) => {
         const cluster = { nodeName: host, nodes };
-        const node = await ReplicatedNode.open(environment, { cluster, store: SMALL_STORE });
+        const node = await ReplicatedNode.open(environment, {
+          cluster,
+          store: { ...SMALL_STORE, historyMs },
+        });
         const roles = { databases: node, clusterControl: node, peers: node, nodeId: host };
         const server = await Server.start(environment, {
           ...roles,

@@ -36,6 +36,12 @@ import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
 import { CURSOR_BATCH_BYTES } from "../wire/limits.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { checkCollectionName } from "./names.ts";
+import {
+  type HistoryStatus,
+  type PastDatabase,
+  executorAt,
+  versionOfMoment,
+} from "./past-database.ts";
 import { type PreparedTransaction, checkGlobalId } from "./prepared-transaction.ts";
 import { protocolError } from "../protocol-error.ts";
 import { RawView } from "./deprecated.ts";
@@ -96,6 +102,16 @@ export interface Database extends AsyncDisposable, HasCollections {
   dropDatabase(): Promise<boolean>;
   /** Names of the databases of the store that have a collection or a key and that the caller may see, sorted. */
   databases(): Promise<string[]>;
+  /**
+   * The database as it was at a date, or after the commit with a version. It needs the option `history`: docs/history.md.
+   *
+   * ```ts
+   * await db.at(new Date(Date.now() - 60_000)).collection("orders").get(id);
+   * ```
+   *
+   * @throws {KvsError} `BAD_OPTION`. Whether the moment is kept shows at each read.
+   */
+  at(moment: Date | number): PastDatabase;
   /** The commits that change its keys and collections: docs/changes.md. @throws {KvsError} `BAD_OPTION`. */
   watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<DatabaseChange>;
   /** Of the store, and so of all its databases. */
@@ -175,6 +191,8 @@ export interface DatabaseStats {
   readonly openCursors: number;
   /** Covers all databases of the same store. */
   readonly transactions: TransactionFigures;
+  /** Absent if history is off. */
+  readonly history?: HistoryStatus;
 }
 
 /** Statistics of a store's transactions. Counters start when the store opens. */
@@ -266,6 +284,11 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   async databases(): Promise<string[]> {
     return [...(await this.#calls.execute({ type: "databases" }, PLAIN))];
+  }
+
+  at(moment: Date | number): PastDatabase {
+    const executor = executorAt(this.executor, versionOfMoment(moment));
+    return new ExecutorDatabase(this.name, { ...this.#deps, executor, close: async () => {} });
   }
 
   watch(options?: WatchOptions): ChangeFeed<DatabaseChange> {

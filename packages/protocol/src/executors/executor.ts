@@ -30,6 +30,8 @@ export interface RequestContext {
   readonly transaction?: string | undefined;
   /** How fresh the data of a read must be. */
   readonly consistency?: ReadConsistency | undefined;
+  /** A read sees the commits up to this version, and no others. An executor that cannot do that must refuse the request. */
+  readonly at?: number | undefined;
   /** The number of a write that may be retried, so that it is executed once. */
   readonly write?: NumberedWrite | undefined;
   /**

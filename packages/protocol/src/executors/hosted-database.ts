@@ -1,6 +1,7 @@
 import type { DocumentObject } from "@kvs/codec";
 import type { KvsError } from "@kvs/env";
 import type { RequestContext } from "./executor.ts";
+import type { HistoryStatus } from "../api/past-database.ts";
 import type { Collection } from "../api/collection.ts";
 import type { Database, TransactionFigures } from "../api/database.ts";
 import type { Freshness, NumberedWrite } from "../requests/numbered-write.ts";
@@ -206,6 +207,8 @@ export interface LocalReplica {
   readonly version: number;
   /** The last time of the wall clock at which it is known to have had all acknowledged writes. */
   readonly currentAtMs: number;
+  /** Absent if history is off. */
+  readonly history?: HistoryStatus | undefined;
   /** From this time on a query is slow. Absent if none is. */
   readonly slowQueryMs?: number | undefined;
   /**

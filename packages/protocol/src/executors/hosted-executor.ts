@@ -124,7 +124,7 @@ function executorOf(
     ): AnswerTo<R> | Promise<AnswerTo<R>> {
       const method = methods[request.type];
       if (method !== undefined && replaced.has(request.type)) {
-        return method(request as never, context) as AnswerTo<R>;
+        return method(request as never, ofPresent(context)) as AnswerTo<R>;
       }
       // A replaced `documents` may hide or change documents, so a request without a route must not go around it.
       const isOfDocuments = "collection" in request || request.type === "dropDatabase";
@@ -137,7 +137,13 @@ function executorOf(
   };
 }
 
-function unsupported(type: RequestType): Error {
+/** The methods of a program know only the present. */
+function ofPresent(context: RequestContext): RequestContext {
+  if (context.at !== undefined) throw unsupported("at");
+  return context;
+}
+
+function unsupported(type: RequestType | "at"): Error {
   const message = `the database that this server hosts does not support the request "${type}"`;
   return protocolError("PROTOCOL_BAD_REQUEST", message);
 }

@@ -34,6 +34,7 @@ export interface ConnectionCodes {
   readonly ONCE: 51;
   readonly OUTCOME: 52;
   readonly RELAXED: 53;
+  readonly AT: 54;
 }
 
 /** Messages that carry a request of the table or its context, or maintain a connection and its cursors. */
@@ -49,6 +50,7 @@ export const CONNECTION_KINDS: readonly RequestKind[] = [
   kind(51, "once", "write"),
   kind(52, "outcome"),
   kind(53, "relaxed"),
+  kind(54, "at"),
 ];
 
 function kind(code: RequestCode, name: string, trait?: "write" | "bound"): RequestKind {

@@ -2,6 +2,7 @@ import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/cod
 import { assert } from "@kvs/env";
 import * as z from "zod/mini";
 import { type ClusterStatus, clusterStatusDocument, readClusterStatus } from "./cluster-status.ts";
+import type { HistoryStatus } from "../api/past-database.ts";
 import type { DatabaseStats, TransactionFigures } from "../api/database.ts";
 import type { FoundDocument } from "../requests/encoded.ts";
 import type { Explanation } from "../api/explanation.ts";
@@ -194,6 +195,13 @@ const STATS_SCHEMA = new MessageSchema<DatabaseStats>(
       inDoubtOldestMs: z.number(),
       writeBytes: z.optional(z.number()),
     }),
+    history: z.optional(
+      objectSchema<HistoryStatus>({
+        windowMs: z.number(),
+        oldestVersion: z.number(),
+        oldestMs: z.number(),
+      }),
+    ),
   },
 );
 
@@ -201,7 +209,7 @@ const STATS_SCHEMA = new MessageSchema<DatabaseStats>(
 export const STATS: AnswerFormat<DatabaseStats> = {
   type: "value",
   fields: 1,
-  write: (frame, stats) => frame.document({ ...stats, transactions: { ...stats.transactions } }),
+  write: (frame, stats) => frame.document({ ...stats } as unknown as DocumentValue),
   read(reader) {
     const stats: unknown = decodeDocument(reader.bytes());
     STATS_SCHEMA.check(stats);

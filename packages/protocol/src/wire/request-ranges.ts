@@ -28,7 +28,8 @@ function isAboutData(frame: Uint8Array, from: number): boolean {
     for (let field = 0; field <= ONCE_FIELDS_BETWEEN; field++) at = afterValue(frame, at, 2);
   }
   const code = frame[at]!;
-  // These two carry requests about data only.
-  if (code === RequestCode.WITHIN || code === RequestCode.RELAXED) return true;
+  // These carry requests about data only.
+  if (code === RequestCode.WITHIN || code === RequestCode.RELAXED || code === RequestCode.AT)
+    return true;
   return requestFormat(code)?.scope === "data";
 }

@@ -23,6 +23,7 @@ import { IndexService } from "./index-service.ts";
 import { Expiry } from "../rows/expiry.ts";
 import { LiveQueries } from "./live/live-queries.ts";
 import { LocalDatabase } from "./local-database.ts";
+import { Past } from "./past.ts";
 import { type RowSource, RowStore } from "../rows/row-store.ts";
 import { SpaceList } from "../indexes/space-list.ts";
 import { StoredAnswers } from "../rows/stored-answers.ts";
@@ -65,6 +66,7 @@ export interface EngineDependencies {
  */
 export class DatabaseEngine implements DatabaseProvider {
   readonly replica: LocalReplica;
+  readonly past: Past;
   readonly #environment: Environment;
   readonly #deps: Omit<EngineDependencies, "log">;
   readonly #transactions: Transactions;
@@ -118,7 +120,12 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#keeper = new LogRetention(this.#rows, changes);
     this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
     this.#live = new LiveQueries(environment, this.#rows, this.#spaces, rows);
+    const past = new Past({ ...rowParts, trace, isFollowing: deps.isReadOnly === true });
+    this.past = past;
     this.replica = {
+      get history() {
+        return past.status;
+      },
       get version() {
         return rows.publishedTs;
       },
@@ -200,6 +207,7 @@ export class DatabaseEngine implements DatabaseProvider {
       keeper: this.#keeper,
       watchers: this.#watchers,
       live: this.#live,
+      past: this.past,
       closed,
     });
   }

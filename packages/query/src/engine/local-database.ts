@@ -35,6 +35,7 @@ import { type Expiry } from "../rows/expiry.ts";
 import { KeyRows } from "../execution/key-rows.ts";
 import { type LiveQueries } from "./live/live-queries.ts";
 import { LocalTransaction } from "./local-transaction.ts";
+import { type Past } from "./past.ts";
 import { RowExecutor } from "./row-executor.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
@@ -53,6 +54,7 @@ export interface LocalDatabaseDependencies {
   readonly keeper: LogRetention;
   readonly watchers: Watchers;
   readonly live: LiveQueries;
+  readonly past: Past;
   /** What `close` does besides. */
   readonly closed: () => Promise<void>;
 }
@@ -110,6 +112,8 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    if (context.at !== undefined)
+      return this.#deps.past.execute(this.#name, request, context, context.at) as AnswerTo<R>;
     const implied = context.insertionOrder === true ? impliedCollection(request) : undefined;
     const creating =
       implied === undefined ? undefined : this.#collections.createImplied(implied, context);
@@ -299,6 +303,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   async stats(): Promise<DatabaseStats> {
     const { engine, rows, spaces, transactions } = this.#deps;
     const { memoryBytes, logBytes } = engine.stats();
+    const history = this.#deps.past.status;
     return {
       name: this.#name,
       collections: await spaces.collections(this.#name),
@@ -308,6 +313,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
       logBytes,
       openCursors: rows.openWalks,
       transactions: transactions.stats(),
+      ...(history && { history }),
     };
   }
 }

@@ -1,4 +1,4 @@
-import { type Environment, KvsError, quote } from "@kvs/env";
+import { type Environment, KvsError, durationMsOf, quote } from "@kvs/env";
 import {
   DEFAULT_DATABASE,
   type HostedDatabase,
@@ -12,6 +12,7 @@ import {
 } from "@kvs/protocol";
 import {
   type CompressionOptions,
+  HISTORY_MS_MAX,
   type LocalCommitLog,
   Store,
   type StoreOptions,
@@ -32,16 +33,19 @@ const PREPARED_TREE = "prepared-transactions";
 
 /** How to open a database in this process. */
 export interface OpenOptions
-  extends Omit<StoreOptions, "path" | "commitStream">, OpenBackupOptions {
+  extends Omit<StoreOptions, "path" | "commitStream" | "historyMs">, OpenBackupOptions {
   /** Which database of the store. Default: `default`. */
   readonly database?: string;
   /** Whether other processes and threads may have the folder open at the same time. All of them must say so. Default: false. */
   readonly shared?: boolean | undefined;
+  /** How long `at` can read the past: milliseconds, or a time such as `"1h"`. At most a year. Default: 0, which is off. */
+  readonly history?: number | string;
 }
 
 const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions("open", {
   database: true,
   shared: true,
+  history: true,
   memoryBytes: true,
   segmentBytes: true,
   checkpointLogBytes: true,
@@ -88,6 +92,7 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
   }
   checkAmount("checkpointLogBytes", read.checkpointLogBytes);
   checkAmount("checkpointIntervalMs", read.checkpointIntervalMs);
+  historyMsOf(read);
   checkListener("onProgress", read.onProgress);
   checkListener("onFailure", read.onFailure);
   COMPRESSION.read(read.compression);
@@ -111,6 +116,16 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
 export function chooseCacheBytes(limitBytes: number): number {
   const ofSmall = Math.min(limitBytes / 8, 128 << 20);
   return Math.floor(Math.max(ofSmall, Math.min(limitBytes / 32, 1 << 30)));
+}
+
+/** The window that these options ask for; 0 if there is none. @throws {KvsError} `BAD_OPTION`. */
+export function historyMsOf({ history = 0 }: OpenOptions): number {
+  if (history === "0") return 0;
+  const ms = typeof history === "string" ? durationMsOf(history) : history;
+  if (Number.isInteger(ms) && ms! >= 0 && ms! <= HISTORY_MS_MAX) return ms!;
+  const expected =
+    'history is a time of at most a year, such as "30m" or "7d", or whole milliseconds';
+  throw badArgument("history", `${expected}, not ${describeGiven(history)}`);
 }
 
 /** Some number that may be infinite: no end, or never. */
@@ -223,7 +238,11 @@ export async function openDatabase(
       'backupTo needs a database that open has in a folder, and not ":memory:"',
     );
   }
-  const opened = await openEngine(environment, { ...storeOptions, path });
+  const opened = await openEngine(environment, {
+    ...storeOptions,
+    historyMs: historyMsOf(storeOptions),
+    path,
+  });
   return opened.engine.database(database, () => opened.close());
 }
 

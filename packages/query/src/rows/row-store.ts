@@ -36,7 +36,17 @@ import { type SlowQueryTable } from "./slow-query-table.ts";
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
   Partial<
-    Pick<Store, "readFirst" | "estimateRows" | "drawKey" | "onPublished" | "onBatch" | "format">
+    Pick<
+      Store,
+      | "readFirst"
+      | "estimateRows"
+      | "drawKey"
+      | "onPublished"
+      | "onBatch"
+      | "format"
+      | "history"
+      | "snapshotAt"
+    >
   >;
 
 export interface RowStoreDependencies {
@@ -49,7 +59,7 @@ export interface RowStoreDependencies {
   readonly sortSpace: SortSpace;
   readonly slowQueries?: SlowQueryTable | undefined;
   readonly trace?: Trace;
-  readonly log: CommitLog;
+  readonly log: Pick<CommitLog, "nowMs" | "requireNew">;
   readonly changes?: ChangeStage;
   /** As `EngineDependencies.enable`. */
   readonly enable: (feature: Feature) => Promise<void>;
@@ -74,7 +84,7 @@ export class RowStore extends ManyFields implements RowAccess {
   readonly #rows: RowSource;
   readonly #own = new ImplicitTransactions(this);
   readonly #copies = new ByteSlabs();
-  readonly #log: CommitLog;
+  readonly #log: RowStoreDependencies["log"];
   readonly #changes: ChangeStage | undefined;
   readonly #enable: RowStoreDependencies["enable"];
   /** Features up to this format are known to be on. */

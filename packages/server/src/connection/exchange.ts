@@ -187,6 +187,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   #kind: RequestKind = REQUEST_KINDS[0]!;
   #transaction: ClientTransaction | undefined;
   #consistency: ReadConsistency | undefined;
+  #at: number | undefined;
   #number: NumberedWrite | undefined;
   #traceparent: string | undefined;
   #arrivedMs = 0;
@@ -222,6 +223,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       principal: this.#deps.principal,
       deadlineMs: this.#deadlineMs,
       consistency: this.#consistency,
+      at: this.#at,
       write: this.#number,
       memoryBytes: this.#deps.throttle?.queryMemoryBytes,
       hold: this.#hold,
@@ -231,6 +233,10 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   relax(consistency: ReadConsistency): void {
     this.#consistency = consistency;
+  }
+
+  readAt(version: number): void {
+    this.#at = version;
   }
 
   enter(transaction: number): ClientTransaction {
@@ -512,6 +518,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   #begin(reader: FrameReader): void {
     this.#transaction = undefined;
     this.#consistency = undefined;
+    this.#at = undefined;
     this.#number = undefined;
     this.#traceparent = this.#deps.traces?.take(reader.id);
     let kind = requestKind(reader.code);

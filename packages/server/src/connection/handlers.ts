@@ -69,6 +69,8 @@ export interface HandledRequest {
   enter(transaction: number): ClientTransaction;
   /** Allows the request to read stale data on a replica. */
   relax(consistency: ReadConsistency): void;
+  /** Makes the request read as of a version. */
+  readAt(version: number): void;
   /** Continues with this request in the next turn. Later requests of the connection wait for it. */
   pause(resume: () => void): void;
   /** Answers now. */
@@ -248,11 +250,22 @@ const handleRelaxed: Handler = (handled, reader) => {
   else if (maxStalenessMs === 0) handled.relax({ consistency: "linearizable" });
   else handled.relax({ consistency: "bounded", maxStalenessMs, minVersion });
   const code = reader.uint();
+  if (code === RequestCode.AT) handleAt(handled, reader);
+  else handleRead(handled, reader, code);
+};
+
+/** AT version, code, field … → as the request with this code, which only reads. */
+const handleAt: Handler = (handled, reader) => {
+  handled.readAt(reader.uint());
+  handleRead(handled, reader, reader.uint());
+};
+
+function handleRead(handled: HandledRequest, reader: FrameReader, code: number): void {
   const format = requestFormat(code);
   if (format?.scope !== "data" || format.kind.isWrite)
     throw reader.badField(`a request with code ${code} does not only read`);
   handleData(handled, reader, format);
-};
+}
 
 /** COMMIT transaction → version. It has ended in any case. */
 const handleCommit: Handler = (handled, reader) => {
@@ -327,6 +340,7 @@ const OWN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
   [RequestCode.OPEN_SESSION, handleOpenSession],
   [RequestCode.OUTCOME, handleOutcome],
   [RequestCode.RELAXED, handleRelaxed],
+  [RequestCode.AT, handleAt],
 ] as readonly [number, Handler][]);
 
 const HANDLERS: readonly (Handler | undefined)[] = Array.from({ length: 128 }, (_, code) => {

@@ -73,6 +73,10 @@ export class FollowerReplica implements Replica, LocalReplica {
     return this.#follower.currentAtMs;
   }
 
+  get history(): LocalReplica["history"] {
+    return this.engine.replica.history;
+  }
+
   get slowQueryMs(): number | undefined {
     return this.engine.replica.slowQueryMs;
   }

@@ -35,7 +35,7 @@ type Work = "reads" | "writes";
 const WORK: ReadonlyMap<string, Work> = new Map([
   ...all(
     "reads",
-    "get scan fetch fetch-envelope find count distinct aggregate search relaxed within",
+    "get scan fetch fetch-envelope find count distinct aggregate search relaxed at within",
   ),
   ...all("reads", "getKey scanKeys getDocument listDocuments"),
   ...all("writes", "put delete batch insert update remove modify aggregate-into commit"),

@@ -56,7 +56,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
   constructor(deps: RaftCommitLogDependencies) {
     const { clock, machine } = deps;
     this.#deps = deps;
-    this.#time = new HybridClock(clock, machine.nowTs);
+    this.#time = new HybridClock(clock, machine.nowTs, machine.keepsHistory);
     this.claims = new WriteClaims(machine.sessions);
   }
 

@@ -139,6 +139,10 @@ export class ReplicaAccess implements LocalReplica, Replica {
     return this.hasCaughtUp ? this.#confirmed.wallMs : timestampToMs(this.version);
   }
 
+  get history(): LocalReplica["history"] {
+    return this.engine.replica.history;
+  }
+
   get slowQueryMs(): number | undefined {
     return this.engine.replica.slowQueryMs;
   }

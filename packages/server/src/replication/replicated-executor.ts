@@ -29,6 +29,7 @@ import {
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
 import { CLUSTER_DATABASE } from "./membership-store.ts";
+import { reachMoment } from "./reach-moment.ts";
 import { type Replica } from "./replica.ts";
 import { type Recall, type WriteAnswers } from "./repeat-write.ts";
 import { toClientError } from "./replication-error.ts";
@@ -59,6 +60,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (request.type === "put") return this.#put(request, context) as Promise<AnswerTo<R>>;
+    if (context.at !== undefined) return this.#answerAt(request, context) as AnswerTo<R>;
     if (request.type !== "get") return this.#answer(request, context) as AnswerTo<R>;
     // No closure here: its variables would be allocated for each get.
     if (this.#replica.isFresh(freshnessOf(context.consistency))) {
@@ -94,6 +96,16 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   readonly #rethrow = (error: unknown): never => {
     throw this.#replica.explain(error);
   };
+
+  #answerAt(request: DataRequest, context: RequestContext): unknown {
+    const freshness = freshnessOf(context.consistency);
+    const read = async (): Promise<unknown> => {
+      await reachMoment(this.#replica, context.at!).catch(this.#rethrow);
+      return this.#answer(request, context);
+    };
+    if (REQUEST_FORMATS[request.type].answer.type !== "batches") return read();
+    return new ReplicatedBatches(this.#replica, freshness, read as () => Promise<Batches<unknown>>);
+  }
 
   #answer(request: DataRequest, context: RequestContext): unknown {
     if (this.#replica.isBehindAnswers && REQUEST_FORMATS[request.type].seesAllKeys === true) {

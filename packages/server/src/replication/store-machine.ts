@@ -83,6 +83,10 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
     return Math.max(this.#state.store.publishedTs, this.sessions.lastTs);
   }
 
+  get keepsHistory(): boolean {
+    return this.#state.store.history !== undefined;
+  }
+
   /** `lastTs`, advanced by the time that has passed since. */
   get nowTs(): Timestamp {
     return Math.max(this.lastTs, timestampFromMs(this.#state.store.nowMs()));

@@ -1,0 +1,54 @@
+import type { Database } from "./database.ts";
+import type { KeyValue } from "./key-value.ts";
+import type { DatabaseExecutor, Executor } from "../executors/executor.ts";
+import { REQUEST_FORMATS } from "../requests/requests.ts";
+import { badArgument, describeGiven } from "./arguments.ts";
+import { VERSIONS_PER_MS } from "./cluster-time.ts";
+
+/**
+ * A database as it was at one moment: docs/history.md. It holds nothing open between calls, so it is never closed.
+ *
+ * Its reads throw {KvsError} `HISTORY_OFF`, `MOMENT_TOO_OLD` and `MOMENT_IN_FUTURE`; writes of its collections throw `BAD_OPTION`.
+ */
+export interface PastDatabase extends Pick<
+  Database,
+  "name" | "collection" | "collections" | "databases"
+> {
+  readonly kv: Pick<KeyValue, "get" | "getEntry" | "scan">;
+}
+
+/** The past that a node can read. */
+export interface HistoryStatus {
+  /** The setting `history`, in milliseconds. */
+  readonly windowMs: number;
+  /** The oldest moment that is kept, as a version and in milliseconds since 1970. */
+  readonly oldestVersion: number;
+  readonly oldestMs: number;
+}
+
+/** Versions count from 2025 on. */
+const FIRST_VERSION_MS = 1_735_689_600_000;
+
+/** The version that a moment stands for. A date includes all commits of its millisecond. @throws {KvsError} `BAD_OPTION`. */
+export function versionOfMoment(moment: Date | number): number {
+  const ms = (moment as Partial<Date> | undefined)?.getTime?.(); // `instanceof` fails under fake timers
+  const last = ms === undefined ? moment : (ms + 1 - FIRST_VERSION_MS) * VERSIONS_PER_MS - 1;
+  if (Number.isInteger(last) && (ms !== undefined || (last as number) >= 0))
+    return Math.min(Math.max(last as number, 0), Number.MAX_SAFE_INTEGER);
+  throw badArgument("at", `at takes a valid Date or a version, not ${describeGiven(moment)}`);
+}
+
+/** The same executor, which reads as of a version and refuses to write. */
+export function executorAt(inner: Executor, at: number): DatabaseExecutor {
+  return {
+    execute: (request, context) =>
+      REQUEST_FORMATS[request.type].kind.isWrite
+        ? refuse()
+        : inner.execute(request, { ...context, at }),
+    begin: refuse,
+  };
+}
+
+function refuse(): never {
+  throw badArgument("at", "the past is read-only");
+}

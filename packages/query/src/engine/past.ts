@@ -1,0 +1,251 @@
+/**
+ * Answers the reads whose context names a moment.
+ *
+ * A moment gets rows, names and catalogs of its own, over a snapshot of the store. So all code above the rows takes that
+ * moment for the present: dropped and renamed collections are there, values expire by its time, and nothing that the engine
+ * keeps in memory for the present is read or replaced.
+ */
+import { sleep } from "@kvs/env";
+import {
+  type Batch,
+  type Batches,
+  type DataRequest,
+  type Executor,
+  type HistoryStatus,
+  OpenBatches,
+  REQUEST_FORMATS,
+  type RequestContext,
+  type RequestType,
+  badArgument,
+  protocolError,
+} from "@kvs/protocol";
+import {
+  type CommitLog,
+  type ScanOptions,
+  type Snapshot,
+  type Timestamp,
+  timestampToMs,
+} from "@kvs/txn";
+import { KeyRows } from "../execution/key-rows.ts";
+import { SpaceList } from "../indexes/space-list.ts";
+import { Expiry } from "../rows/expiry.ts";
+import { isoTime } from "../rows/iso-time.ts";
+import { type RowSource, RowStore, type RowStoreDependencies } from "../rows/row-store.ts";
+import { StoredAnswers } from "../rows/stored-answers.ts";
+import { RowExecutor } from "./row-executor.ts";
+
+/** The requests that read one state. The others write, wait for commits, or are about the node. */
+const READS: ReadonlySet<RequestType> = new Set([
+  "get",
+  "scan",
+  "fetch",
+  "fetchEnvelope",
+  "find",
+  "count",
+  "distinct",
+  "explain",
+  "aggregate",
+  "search",
+  "collections",
+  "databases",
+  "indexes",
+  "schema",
+  "checkSchema",
+]);
+/** The clock of a client may be ahead. A read waits for a moment that is at most so far in the future. */
+const AHEAD_MS_MAX = 1000;
+/** Moments whose compiled catalogs are kept for the next read. */
+const MOMENTS_MAX = 4;
+/** Versions below this lie in January 2025. Whoever gives one has probably written `Date.now()`. */
+const MILLISECONDS_MAX = 1e13;
+
+export interface PastDependencies extends Omit<RowStoreDependencies, "log"> {
+  readonly log: CommitLog;
+  /** Whether another engine writes the rows. */
+  readonly isFollowing: boolean;
+}
+
+export class Past {
+  readonly #deps: PastDependencies;
+  /** The one that was used last comes last. */
+  #moments: Moment[] = [];
+
+  constructor(deps: PastDependencies) {
+    this.#deps = deps;
+  }
+
+  /** `undefined` if history is off. */
+  get status(): HistoryStatus | undefined {
+    const { history } = this.#deps.rows;
+    if (history === undefined) return undefined;
+    const { windowMs, oldestTs } = history;
+    return { windowMs, oldestVersion: oldestTs, oldestMs: timestampToMs(oldestTs) };
+  }
+
+  /** @throws {KvsError} `BAD_OPTION` for what is no read; as `untilPassed`; `MOMENT_TOO_OLD`. */
+  execute(database: string, request: DataRequest, context: RequestContext, at: Timestamp): unknown {
+    if (!READS.has(request.type)) {
+      const message = `the request "${request.type}" cannot be made of the past; make it without at`;
+      throw badArgument("at", message);
+    }
+    const enter = (): Promise<Moment> => this.#enter(at);
+    const run = (moment: Moment): unknown => moment.executorOf(database).execute(request, context);
+    if (REQUEST_FORMATS[request.type].answer.type === "batches") return new PastBatches(enter, run);
+    return enter().then(async (moment) => {
+      try {
+        return await run(moment);
+      } finally {
+        moment.leave();
+      }
+    });
+  }
+
+  /**
+   * Waits until a moment lies so many milliseconds back. Until it has passed, new commits could still fall before it.
+   *
+   * @throws {KvsError} `HISTORY_OFF`, `MOMENT_IN_FUTURE`.
+   */
+  async untilPassed(at: Timestamp, marginMs = 0): Promise<void> {
+    const { clock, log, rows } = this.#deps;
+    if (rows.history === undefined) throw historyOff();
+    while (at > rows.publishedTs) {
+      const nowMs = Math.max(clock.wallMs(), log.nowMs());
+      const aheadMs = timestampToMs(at) - nowMs;
+      if (aheadMs > AHEAD_MS_MAX) throw inFuture(at, nowMs);
+      if (aheadMs + marginMs < 0) return;
+      // The margin ends early when a later commit arrives.
+      await sleep(clock, Math.min(aheadMs + marginMs + 1, LOOK_MS));
+    }
+  }
+
+  async #enter(at: Timestamp): Promise<Moment> {
+    const { log, rows, isFollowing } = this.#deps;
+    await this.untilPassed(at);
+    // A commit has its timestamp before it is durable. In a cluster, the server has waited for such commits.
+    if (at > rows.publishedTs && !isFollowing) await log.sync();
+    const snapshot = rows.snapshotAt!(at);
+    if (snapshot === undefined) throw tooOld(at, this.status!);
+    const known = this.#moments.find((each) => each.isOf(at, snapshot));
+    const moment = known ?? new Moment(this.#deps, at, snapshot);
+    this.#moments = [...this.#moments.filter((each) => each !== known), moment].slice(-MOMENTS_MAX);
+    moment.enter(snapshot);
+    return moment;
+  }
+}
+
+/** How often a read that waits for its moment looks for a later commit. */
+const LOOK_MS = 10;
+
+/** The store at one moment. Its snapshot is open only while a read runs. */
+class Moment {
+  readonly #at: Timestamp;
+  readonly #rows: RowStore;
+  readonly #spaces: SpaceList;
+  #snapshot: Snapshot;
+  #readCount = 0;
+
+  constructor(deps: PastDependencies, at: Timestamp, snapshot: Snapshot) {
+    this.#at = at;
+    this.#snapshot = snapshot;
+    this.#rows = new RowStore({
+      ...deps,
+      rows: this.#sourceOver(deps.rows),
+      log: { nowMs: () => timestampToMs(at), requireNew: () => undefined },
+      valueSource: undefined,
+    });
+    this.#spaces = new SpaceList(this.#rows, true);
+  }
+
+  isOf(at: Timestamp, { timestamp }: Snapshot): boolean {
+    return at === this.#at && timestamp === this.#snapshot.timestamp;
+  }
+
+  /** A read begins, and hands its snapshot over. */
+  enter(snapshot: Snapshot): void {
+    if (this.#readCount++ === 0) this.#snapshot = snapshot;
+    else snapshot.close();
+  }
+
+  leave(): void {
+    if (--this.#readCount === 0) this.#snapshot.close();
+  }
+
+  executorOf(database: string): Executor {
+    const [rows, spaces] = [this.#rows, this.#spaces];
+    const keys = new KeyRows(database, rows, spaces, new Expiry(rows));
+    return new RowExecutor({ database, rows, spaces, keys, answers: new StoredAnswers(rows) });
+  }
+
+  #sourceOver(store: RowSource): RowSource {
+    const then = (options?: ScanOptions): ScanOptions => ({ snapshot: this.#snapshot, ...options });
+    return {
+      publishedTs: this.#snapshot.timestamp,
+      snapshot: () => this.#snapshot.share(),
+      read: (key, options) => store.read(key, then(options)),
+      scan: (options) => store.scan(then(options)),
+      scanBatches: (options) => store.scanBatches(then(options)),
+      readFirst: (range, limit, options) => store.readFirst?.(range, limit, then(options)),
+      estimateRows: (range) => store.estimateRows?.(range) ?? 0,
+      ...(store.drawKey && { drawKey: (range, random) => store.drawKey!(range, random) }),
+    };
+  }
+}
+
+/** A cursor that holds its moment from its first step to its end. */
+class PastBatches implements Batches<unknown> {
+  readonly #enter: () => Promise<Moment>;
+  readonly #run: (moment: Moment) => unknown;
+  #moment: Moment | undefined;
+  #batches: Batches<unknown> | undefined;
+  #isClosed = false;
+
+  constructor(enter: () => Promise<Moment>, run: (moment: Moment) => unknown) {
+    this.#enter = enter;
+    this.#run = run;
+  }
+
+  async next(itemsMax: number, bytesMax: number): Promise<Batch<unknown>> {
+    let batch: Batch<unknown> = { items: [], isEnd: true };
+    try {
+      if (this.#batches === undefined) this.#moment = await this.#enter();
+      if (this.#isClosed) return batch;
+      this.#batches ??= new OpenBatches(this.#run(this.#moment!) as Batches<unknown>);
+      batch = await this.#batches.next(itemsMax, bytesMax);
+      return batch;
+    } finally {
+      if (batch.isEnd) await this.close();
+    }
+  }
+
+  async close(): Promise<void> {
+    const moment = this.#moment;
+    this.#isClosed = true;
+    this.#moment = undefined;
+    try {
+      await this.#batches?.close();
+    } finally {
+      moment?.leave();
+    }
+  }
+}
+
+function historyOff(): Error {
+  const message =
+    'the past is not kept; open the database with an option such as {history: "1h"}, or start the server with --history 1h';
+  return protocolError("HISTORY_OFF", message);
+}
+
+function tooOld(at: Timestamp, { windowMs, oldestVersion, oldestMs }: HistoryStatus): Error {
+  const oldest = `the oldest moment that is kept is ${isoTime(oldestMs)} (version ${oldestVersion})`;
+  const cause =
+    at > 0 && at < MILLISECONDS_MAX
+      ? `version ${at} is not kept (a number is a version; give a time as a Date)`
+      : `${at === 0 ? "that moment" : isoTime(timestampToMs(at))} is not kept`;
+  const details = { windowMs, oldestVersion, oldestMs };
+  return protocolError("MOMENT_TOO_OLD", `${cause}; ${oldest}`, { details });
+}
+
+function inFuture(at: Timestamp, nowMs: number): Error {
+  const message = `${isoTime(timestampToMs(at))} lies in the future; the clock of the database says ${isoTime(nowMs)}`;
+  return protocolError("MOMENT_IN_FUTURE", message, { details: { nowMs: Math.floor(nowMs) } });
+}
