@@ -6,6 +6,7 @@ import { envScenario } from "./scenarios/env.ts";
 import { failoverScenario } from "./scenarios/failover.ts";
 import { geoScenario } from "./scenarios/geo.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
+import { pastScenario } from "./scenarios/past.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
 import { cappedScenario } from "./scenarios/capped.ts";
@@ -28,6 +29,7 @@ export const scenarios: readonly Scenario[] = [
   cappedScenario,
   geoScenario,
   sharedScenario,
+  pastScenario,
   backupScenario,
   regionsScenario,
   standbyScenario,

@@ -56,6 +56,7 @@ export class DocumentsRun {
   /** Absent in the runs that nobody watches. */
   readonly #replica: FeedReplica | undefined;
   readonly #trace: string[] = [];
+  #historyMsOf: ((environment: Environment) => number) | undefined;
   #steps = 0;
   #callsToCrash = 0;
   #fullUntilMicros = 0;
@@ -101,7 +102,9 @@ export class DocumentsRun {
     });
   }
 
-  async run(): Promise<SeedResult> {
+  /** @param historyMsOf The window of history of each process. */
+  async run(historyMsOf?: (environment: Environment) => number): Promise<SeedResult> {
+    this.#historyMsOf = historyMsOf;
     const random = this.#random.split("plan");
     const plan = drawFaultPlan(random, { canFailDisks: random.chance(0.2), canCrashAll: false });
     const calls = { ...plan.disk.calls, syncFailed: 0 }; // the machine would have to start anew
@@ -140,7 +143,8 @@ export class DocumentsRun {
 
   /** One process. It opens the database again if its disk has failed. */
   async #live(environment: Environment): Promise<void> {
-    const { crashCalls, clients, store: options } = this.#knobs;
+    const { crashCalls, clients } = this.#knobs;
+    const options = { ...this.#knobs.store, historyMs: this.#historyMsOf?.(environment) ?? 0 };
     this.#callsToCrash = crashCalls === undefined ? 0 : 1 + this.#random.below(crashCalls);
     const { engine, store } = await openEngine(this.#withHooks(environment), options);
     await auditIndexes(store, this.#notes, true);
