@@ -62,8 +62,11 @@ export const CONSISTENCY: Fields = {
   maxStalenessMs: { type: "integer", minimum: 1, description: "For bounded. Default: 5000." },
 };
 const AT = described(TEXT, "Reads the past: a version, or a time such as 2026-03-01T12:00:00Z.");
-/** Requests that wait for commits, and so have no past. */
-const FOLLOWING = /^(?:watch|watchAll|tail|live)$/;
+
+/** Requests that wait for commits have no past. */
+function readFields(request: string): Fields {
+  return /^(?:watch|watchAll|tail|live)$/.test(request) ? CONSISTENCY : { ...CONSISTENCY, at: AT };
+}
 
 export function completeRoute(route: Route): CompleteRoute {
   const [method, path] = route.at.split(" ") as [Method, string];
@@ -74,8 +77,7 @@ export function completeRoute(route: Route): CompleteRoute {
   const query = {
     ...route.query,
     ...(isOfData && { transaction: TRANSACTION }),
-    ...(isOfData && !isWrite && CONSISTENCY),
-    ...(isOfData && !isWrite && !FOLLOWING.test(request!) && { at: AT }),
+    ...(isOfData && !isWrite && readFields(request!)),
     ...(route.takesNode && { node: NODE }),
     format: FORMAT,
   };
