@@ -112,10 +112,13 @@ function isFound(specifier: string, from: string, manifest: PackedManifest): boo
     return existsSync(from.endsWith(".d.ts") ? target.replace(/\.[jt]s$/, ".d.ts") : target);
   }
   const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
-  if (manifest.dependencies?.[name] !== undefined) return true;
-  // Only programs that have React import the hook. No other entry may need an optional peer in order to load.
-  if (basename(from) === "react.js" && manifest.peerDependenciesMeta?.[name] !== undefined)
-    return true;
+  if (librariesOf(from, manifest)[name] !== undefined) return true;
   // Layers are installed together, and name each other in no manifest.
   return manifest.name.startsWith("@kvs/") && name.startsWith("@kvs/");
+}
+
+/** Only programs that have React import the hook. No other file may need an optional peer in order to load. */
+function librariesOf(file: string, manifest: PackedManifest): Readonly<Record<string, unknown>> {
+  const isHook = basename(file) === "react.js";
+  return (isHook ? manifest.peerDependenciesMeta : manifest.dependencies) ?? {};
 }
