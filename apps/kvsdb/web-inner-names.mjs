@@ -30,5 +30,5 @@ export const INNER_NAMES = [
    isFilling isLarge writtenMs cut addAgain madeMs lane sentMs lastError checkCapacity takeId lastId awaits isPausing
    takeAll sendElsewhere submit stalenessMs pinned seenVersion submitIn beginIn isHolding sendLater sendInOrder flushSoon
    awaitWrites isOrdered readsAs arm beginOn beginAdmittedOn traceOn abortOn cutOn submitOn
-   pending forget hold holds expire`,
+   pending forget hold holds expire hasPoll pollMs backOff`,
 ].flatMap((names) => names.split(/\s+/));

@@ -384,7 +384,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     if (!this.#repeater.isHolding || this.#repeater.release()) {
       this.#pumpLane(this.#frames, () => this.#pickLeader());
     }
-    this.#pumpLane(this.#anyNode, () => this.#nodes.members.pick());
+    this.#pumpLane(this.#anyNode, () => this.#nodes.members.pick(this.#anyNode.hasPoll));
   }
 
   /** The channel for the next frame to the leader. A new one waits for what is still open on the one before. */

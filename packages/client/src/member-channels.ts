@@ -94,8 +94,13 @@ export class MemberChannels {
     this.#handlers = handlers;
   }
 
-  /** A channel that is ready. After `undefined`, the handler `opened` signals when to try again. */
-  pick(): Channel | undefined {
+  /**
+   * A channel that is ready. After `undefined`, the handler `opened` signals when to try again.
+   *
+   * @param hasPoll Whether the frame has the poll of a live query. It goes to the first node in the client's order: a node that
+   *   has not answered the poll before it sends the whole result at once, so polls that took turns would never rest.
+   */
+  pick(hasPoll: boolean): Channel | undefined {
     const nowMs = this.#environment.clock.monotonicMs();
     const isFirst = this.#pickedMs === undefined;
     this.#pickedMs = nowMs;
@@ -110,7 +115,7 @@ export class MemberChannels {
     );
     this.#turn++;
     if (ready.length === 0) this.#askAgainSoon();
-    return ready[this.#turn % ready.length]?.channel;
+    return ready[hasPoll ? 0 : this.#turn % ready.length]?.channel;
   }
 
   /** Avoids a node for a while after it could not answer a read. */

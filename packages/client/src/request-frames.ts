@@ -159,6 +159,11 @@ export class RequestFrames {
     this.#writtenSession = undefined;
   }
 
+  /** Whether the oldest frame has the poll of a live query. Call `isWaiting` first. */
+  get hasPoll(): boolean {
+    return this.#waiting[0]!.requests.some(({ kind }) => kind.code === RequestCode.LIVE);
+  }
+
   /** Dequeues the oldest frame. Call `isWaiting` first, with the same `nowMs`. */
   take(nowMs: number): RequestFrame {
     const frame = this.#waiting.shift();

@@ -76,6 +76,20 @@ test("a follower alone answers a live query that allows old data", () =>
     expect(await codeOf(strict.next())).toBe("DEADLINE_EXCEEDED");
   }));
 
+test("a live query that any node may answer stays with one of them", () =>
+  withReplicas({}, async (world) => {
+    await world.leader();
+    const db = await world.connect({ consistency: "local" });
+    const waiting = nextChanges(await followIds(db));
+
+    await world.sleep(22_000); // the nodes that it has left have closed the query
+
+    const counts = NODES.map((name) => world.node(name).liveFigures().queries);
+    expect(counts.filter((count) => count > 0)).toEqual([1]);
+    await db.collection("c").insert({ _id: "b" });
+    expect(await waiting).toEqual(["entered b"]);
+  }));
+
 test("close does not wait for a poll, and ends the query", () =>
   withReplicas({}, async (world) => {
     await world.leader();
