@@ -1,23 +1,23 @@
 /**
  * Lets `$group` take the points of a time series by column, so that they never become documents.
  *
- * The points of a bucket are sorted by time. If the group's `_id` depends on the time only through `$dateTrunc`, and otherwise on
- * fields that are constant in the bucket, then two points with the same `_id` have only such points between them. The `_id` is
- * therefore evaluated only to find where each group ends.
+ * If the group's `_id` depends on the time only through `$dateTrunc`, and otherwise on fields that are constant in the bucket,
+ * then it can change only at regular steps of time. It is evaluated once for each step, and the points up to the next step go to
+ * the accumulators together.
  */
 import {
   type DocumentValue,
-  compareValues,
   decodeExact,
   documentOf,
   entriesIn,
+  isDate,
   isDocument,
   memberOf,
   toDate,
 } from "@kvs/codec";
-import type { Bucket, FieldValues } from "@kvs/series";
+import type { Bucket } from "@kvs/series";
 import { CONSTANT_BYTES_MAX } from "../../indexes/series/series-filter.ts";
-import { asDouble } from "../../language/expression/arithmetic.ts";
+import { asDouble, exactLong } from "../../language/expression/arithmetic.ts";
 import {
   Evaluation,
   type Evaluator,
@@ -26,14 +26,15 @@ import {
 } from "../../language/expression/evaluation.ts";
 import { ExpressionCompiler } from "../../language/expression/expression-compiler.ts";
 import { isUnsteady } from "../../plans/expression-bounds.ts";
-import { type Accumulator, firstIndex } from "./accumulators.ts";
+import { type Accumulator } from "./accumulators.ts";
 import { type StageCall, expressionOptions } from "./stage.ts";
 
 /** The groups of a stage, while they fit in memory. */
 export interface GroupsInMemory {
   readonly isFull: boolean;
-  /** @param add Feeds the accumulators of the group, and returns by how many bytes they have grown. */
-  addWith(id: DocumentValue, add: (accumulators: readonly Accumulator[]) => number): void;
+  /** Finds or makes a group. Call `grow` after adding to it. */
+  groupOf(id: DocumentValue): { readonly accumulators: readonly Accumulator[] };
+  grow(bytes: number): void;
 }
 
 /** One field of the stage. */
@@ -45,8 +46,20 @@ interface Input {
 }
 
 /** An input in one bucket. */
-type Column = FieldValues | { readonly type: "constant"; readonly value: Value };
+type Column =
+  | { readonly type: "constant"; readonly value: Value }
+  | { readonly type: "long" | "date"; readonly values: Float64Array }
+  | { readonly type: "number"; readonly values: Float64Array; readonly doubles: Uint8Array };
 
+/** Some points of a bucket: `indexes` in [from, to). */
+interface Part {
+  readonly indexes: Uint16Array;
+  from: number;
+  to: number;
+}
+
+/** The steps of time whose groups are remembered. */
+const KNOWN_STEPS_MAX = 4096;
 /** Each input passes over a whole bucket within one turn. */
 const INPUTS_MAX = 32;
 
@@ -55,6 +68,8 @@ export class ColumnGrouping {
   readonly #id: Evaluator;
   readonly #key: Key;
   readonly #inputs: readonly Input[];
+  /** The accumulators for each step of time, by its start. All series share them if the `_id` has only the time. */
+  readonly #known = new Map<number, readonly Accumulator[]>();
 
   private constructor(call: StageCall, id: Evaluator, key: Key, inputs: readonly Input[]) {
     this.#call = call;
@@ -63,14 +78,14 @@ export class ColumnGrouping {
     this.#inputs = inputs;
   }
 
-  /** `undefined` unless the stage is a `$group` with such an `_id`, whose inputs are paths and numbers. */
+  /** For one run of a stage. `undefined` unless the stage is a `$group` with such an `_id`, whose inputs are paths and numbers. */
   static of(
     call: StageCall,
     id: Evaluator,
     expressions: readonly Evaluator[],
   ): ColumnGrouping | undefined {
     if (call.name !== "$group" || expressions.length > INPUTS_MAX) return undefined;
-    const key: Key = { dateField: undefined, constants: new Set() };
+    const key: Key = { dateField: undefined, steps: [], constants: new Set() };
     if (!addToKey(key, memberOf(call.operand as never, "_id")!, call)) return undefined;
     const fields = entriesIn(call.operand).filter(([name]) => name !== "_id");
     const inputs = expressions.map((expression, at) => ({
@@ -84,62 +99,73 @@ export class ColumnGrouping {
 
   /** Adds the first points of a selection to their groups. @returns How many; 0 if the bucket has other columns than it needs. */
   take(groups: GroupsInMemory, bucket: Bucket, indexes: Uint16Array): number {
-    const idAt = this.#idsOf(bucket, indexes);
-    const columns = idAt && this.#inputs.map((input) => columnOf(input, bucket));
-    if (idAt === undefined || !columns?.every((column) => column !== undefined)) return 0;
-    let from = 0;
-    for (let length = indexes.length; from < indexes.length && !groups.isFull; from += length) {
-      const id = idAt(from);
-      const isPast = (offset: number): boolean =>
-        from + offset >= indexes.length || compareValues(idAt(from + offset), id) !== 0;
-      // Groups mostly have as many points as the one before.
-      const left = indexes.length - from;
-      length = Math.min(length, left);
-      if (!isPast(length) || isPast(length - 1)) length = firstIndex(left, isPast);
-      const part = indexes.subarray(from, from + length);
-      groups.addWith(id, (accumulators) =>
-        columns.reduce(
-          (bytes, column, at) =>
-            bytes + addColumn(accumulators[at]!, this.#inputs[at]!.operator, column, part),
-          0,
-        ),
-      );
+    const { dateField, constants, steps } = this.#key;
+    const members = constantsOf(bucket, constants);
+    const dates = dateField === undefined ? undefined : bucket.valuesOf([dateField]);
+    if (members === undefined || (dateField !== undefined && dates?.type !== "date")) return 0;
+    const columns = this.#inputs.map((input) => columnOf(input, bucket));
+    if (!columns.every((column) => column !== undefined)) return 0;
+    if (constants.size > 0) this.#known.clear();
+    const part: Part = { indexes, from: 0, to: 0 };
+    for (; part.from < indexes.length && !groups.isFull; part.from = part.to) {
+      const startMs = endPart(part, dates?.values, steps);
+      const accumulators = this.#known.get(startMs) ?? this.#find(groups, members, startMs);
+      groups.grow(this.#add(accumulators, columns, part));
     }
-    return from;
+    return part.from;
   }
 
-  /** The `_id` for each place in `indexes`, or `undefined` if the bucket does not meet the condition in this file's header. */
-  #idsOf(bucket: Bucket, indexes: Uint16Array): ((at: number) => DocumentValue) | undefined {
-    const { dateField, constants } = this.#key;
-    const members: [string, DocumentValue][] = [];
-    for (const name of constants) {
-      const constant = constantOf(bucket, [name]);
-      if (constant === undefined) return undefined;
-      if (constant.value !== undefined) members.push([name, constant.value]);
-    }
-    const evaluate = (all: typeof members): DocumentValue => {
-      const evaluation = new Evaluation(documentOf(all), this.#call.within.scope);
-      return evaluation.weigh(this.#id(evaluation)) ?? null;
-    };
-    if (dateField === undefined) return () => evaluate(members);
-    const dates = bucket.valuesOf([dateField]);
-    if (dates?.type !== "date" || !isAscending(dates.values, indexes)) return undefined;
-    let latest: { readonly at: number; readonly id: DocumentValue } | undefined;
-    return (at) => {
-      if (latest?.at !== at)
-        latest = {
-          at,
-          id: evaluate([...members, [dateField, toDate(dates.values[indexes[at]!]!)]]),
-        };
-      return latest.id;
-    };
+  #add(accumulators: readonly Accumulator[], columns: readonly Column[], part: Part): number {
+    let bytes = 0;
+    for (let at = 0; at < columns.length; at++)
+      bytes += addColumn(accumulators[at]!, this.#inputs[at]!.operator, columns[at]!, part);
+    return bytes;
   }
+
+  #find(groups: GroupsInMemory, members: Members, startMs: number): readonly Accumulator[] {
+    const { dateField } = this.#key;
+    const all: Members =
+      dateField === undefined ? members : [...members, [dateField, toDate(startMs)]];
+    const evaluation = new Evaluation(documentOf(all), this.#call.within.scope);
+    const { accumulators } = groups.groupOf(evaluation.weigh(this.#id(evaluation)) ?? null);
+    if (this.#known.size === KNOWN_STEPS_MAX) this.#known.clear();
+    this.#known.set(startMs, accumulators);
+    return accumulators;
+  }
+}
+
+type Members = readonly [string, DocumentValue][];
+
+/** A `$dateTrunc` changes at most at `originMs` and at whole multiples of `lengthMs` from there. */
+interface Steps {
+  readonly originMs: number;
+  readonly lengthMs: number;
+}
+
+/** Ends a part where its dates leave the step of its first point. @returns When that step starts. */
+function endPart(part: Part, dates: Float64Array | undefined, steps: readonly Steps[]): number {
+  const { indexes } = part;
+  part.to = indexes.length;
+  if (dates === undefined) return 0;
+  const firstMs = dates[indexes[part.from]!]!;
+  let startMs = -Infinity;
+  let endMs = Infinity;
+  for (const { originMs, lengthMs } of steps) {
+    const fromMs = originMs + Math.floor((firstMs - originMs) / lengthMs) * lengthMs;
+    startMs = Math.max(startMs, fromMs);
+    endMs = Math.min(endMs, fromMs + lengthMs);
+  }
+  let to = part.from + 1;
+  while (to < part.to && dates[indexes[to]!]! < endMs && dates[indexes[to]!]! >= startMs) to++;
+  part.to = to;
+  return startMs;
 }
 
 /** What an `_id` depends on. */
 interface Key {
   /** The top-level field that `$dateTrunc` reads. */
   dateField: string | undefined;
+  readonly steps: Steps[];
   /** The top-level fields that the other parts read. */
   readonly constants: Set<string>;
 }
@@ -150,36 +176,64 @@ function addToKey(key: Key, expression: DocumentValue, call: StageCall): boolean
   if (isArray(expression)) return expression.every((each) => addToKey(key, each, call));
   if (first !== undefined && !first[0].startsWith("$"))
     return entriesIn(expression).every(([, each]) => addToKey(key, each, call));
-  const field = first?.[0] === "$dateTrunc" ? truncatedField(first[1]) : undefined;
-  if (field !== undefined && (key.dateField ??= field) === field) return true;
+  return addPartToKey(key, expression, call);
+}
+
+/** As `addToKey`, for an operator, a path or a constant. */
+function addPartToKey(key: Key, expression: DocumentValue, call: StageCall): boolean {
+  const [first] = entriesIn(expression);
   const compiler = new ExpressionCompiler(expressionOptions(call.within));
-  compiler.compile(expression, call.at);
+  const evaluate = compiler.compile(expression, call.at);
+  const truncation = first?.[0] === "$dateTrunc" ? truncationOf(first[1]) : undefined;
+  if (truncation !== undefined && (key.dateField ??= truncation.field) === truncation.field) {
+    const root = documentOf([[truncation.field, toDate(AFTER_ORIGIN_MS)]]);
+    const origin = evaluate(new Evaluation(root, call.within.scope));
+    if (isDate(origin))
+      key.steps.push({ originMs: origin.getTime(), lengthMs: truncation.lengthMs });
+    return isDate(origin);
+  }
   if (compiler.fields === "all" || isUnsteady(expression)) return false;
   for (const name of compiler.fields) key.constants.add(name);
   return true;
 }
 
-const CLOCK_UNITS: ReadonlySet<unknown> = new Set(["millisecond", "second", "minute", "hour"]);
+const DAY_MS = 86_400_000;
+const UNIT_MS: ReadonlyMap<unknown, number> = new Map([
+  ["millisecond", 1],
+  ["second", 1000],
+  ["minute", 60_000],
+  ["hour", 3_600_000],
+]);
+/** 2000-02-01. `$dateTrunc` counts its bins from just before, so this date has one whatever their size. */
+const AFTER_ORIGIN_MS = 949_363_200_000;
 
-/** The field that a `$dateTrunc` reads, if its result never goes back. A local date does when a clock is set back past midnight. */
-function truncatedField(operand: DocumentValue): string | undefined {
+/** The field that a `$dateTrunc` reads, and the length of its steps. Longer units have steps of a day, except in a time zone. */
+function truncationOf(operand: DocumentValue): { field: string; lengthMs: number } | undefined {
   const options = new Map(entriesIn(operand));
   const date = options.get("date");
   options.delete("date");
+  if (typeof date !== "string" || !/^\$[^$.]+$/u.test(date)) return undefined;
   if (![...options.values()].every(isLiteral)) return undefined;
-  if ((options.get("timezone") ?? "UTC") !== "UTC" && !CLOCK_UNITS.has(options.get("unit")))
-    return undefined;
-  return typeof date === "string" && /^\$[^$.]+$/u.test(date) ? date.slice(1) : undefined;
+  const unitMs = UNIT_MS.get(options.get("unit"));
+  if (unitMs === undefined && (options.get("timezone") ?? "UTC") !== "UTC") return undefined;
+  const lengthMs =
+    unitMs === undefined ? DAY_MS : unitMs * Number(exactLong(options.get("binSize") ?? 1));
+  return lengthMs <= 366 * DAY_MS ? { field: date.slice(1), lengthMs } : undefined;
 }
 
 function isLiteral(value: DocumentValue): boolean {
   return typeof value === "string" ? !value.startsWith("$") : !isDocument(value) && !isArray(value);
 }
 
-function isAscending(values: Float64Array, indexes: Uint16Array): boolean {
-  for (let at = 1; at < indexes.length; at++)
-    if (values[indexes[at]!]! < values[indexes[at - 1]!]!) return false;
-  return true;
+/** @returns `undefined` unless each of these top-level fields is the same in all points. */
+function constantsOf(bucket: Bucket, names: ReadonlySet<string>): Members | undefined {
+  const members: [string, DocumentValue][] = [];
+  for (const name of names) {
+    const constant = constantOf(bucket, [name]);
+    if (constant === undefined) return undefined;
+    if (constant.value !== undefined) members.push([name, constant.value]);
+  }
+  return members;
 }
 
 function constantOf(
@@ -194,44 +248,40 @@ function constantOf(
 
 function columnOf({ path, constant }: Input, bucket: Bucket): Column | undefined {
   if (path === undefined) return { type: "constant", value: constant };
-  return bucket.valuesOf(path) ?? constantOf(bucket, path);
+  const column = bucket.valuesOf(path);
+  if (column?.type !== "number") return column ?? constantOf(bucket, path);
+  return { type: "number", values: column.values, doubles: column.doubles() };
 }
 
 /** @returns By how many bytes the accumulator has grown. */
-function addColumn(
-  accumulator: Accumulator,
-  operator: string,
-  column: Column,
-  indexes: Uint16Array,
-): number {
-  const only = decidingIndex(operator, column, indexes);
-  const wanted = only === undefined ? indexes : Uint16Array.of(only);
+function addColumn(accumulator: Accumulator, operator: string, column: Column, part: Part): number {
+  const only = decidingIndex(operator, column, part);
+  if (only !== undefined) return accumulator.add(valueAt(column, only));
   let bytes = 0;
-  if (column.type === "constant") {
-    for (let left = wanted.length; left > 0; left--) bytes += accumulator.add(column.value);
-  } else if (column.type === "number") {
-    const doubles = column.doubles();
-    for (let at = 0; at < wanted.length; at++) {
-      const value = column.values[wanted[at]!]!;
-      bytes += accumulator.add(doubles[wanted[at]!] === 1 ? asDouble(value) : value);
-    }
-  } else {
-    const exact = column.type === "date" ? toDate : BigInt;
-    for (const index of wanted) bytes += accumulator.add(exact(column.values[index]!));
-  }
+  for (let at = part.from; at < part.to; at++)
+    bytes += accumulator.add(valueAt(column, part.indexes[at]!));
   return bytes;
 }
 
+/** The exact value, as decoding the point would give it. */
+function valueAt(column: Column, index: number): Value {
+  if (column.type === "constant") return column.value;
+  const value = column.values[index]!;
+  if (column.type === "number") return column.doubles[index] === 1 ? asDouble(value) : value;
+  return column.type === "date" ? toDate(value) : BigInt(value);
+}
+
 /** The one point that an accumulator needs of these, if one is enough. Of equal extremes it is the first. */
-function decidingIndex(operator: string, column: Column, indexes: Uint16Array): number | undefined {
-  if (operator === "$first") return indexes[0];
-  if (operator === "$last") return indexes.at(-1);
+function decidingIndex(operator: string, column: Column, part: Part): number | undefined {
+  const { indexes, from, to } = part;
+  if (operator === "$first") return indexes[from];
+  if (operator === "$last") return indexes[to - 1];
   if (operator !== "$min" && operator !== "$max") return undefined;
-  if (column.type === "constant") return indexes[0];
+  if (column.type === "constant") return indexes[from];
   const { values } = column;
   const sign = operator === "$min" ? 1 : -1;
-  let best = indexes[0]!;
-  for (let at = 0; at < indexes.length; at++) {
+  let best = indexes[from]!;
+  for (let at = from; at < to; at++) {
     const value = values[indexes[at]!]!;
     if (Number.isNaN(value)) return undefined;
     if (sign * value < sign * values[best]!) best = indexes[at]!;

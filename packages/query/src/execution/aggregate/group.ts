@@ -190,8 +190,6 @@ export function grouping(fields: Grouping, id: Evaluator): Stage {
   const inPage = call.within.collation
     ? undefined
     : compilePageValues([...fields.inputs, id], call.compiler);
-  /** Made at the first bucket, so that other collections do not pay for it. */
-  let byColumns: { readonly grouping: ColumnGrouping | undefined } | undefined;
   return async function* (input) {
     const table = new GroupTable(fields);
     const sink: Sink = (bytes, at) => {
@@ -199,6 +197,8 @@ export function grouping(fields: Grouping, id: Evaluator): Stage {
       if (values !== undefined) table.addInMemory(values.at(-1) ?? null, values);
       return values !== undefined;
     };
+    // Made at the first bucket, so that other collections do not pay for it.
+    let byColumns: { readonly grouping: ColumnGrouping | undefined } | undefined;
     sink.takesNoBytes = inPage === undefined;
     sink.takeColumns = (bucket, indexes) => {
       byColumns ??= { grouping: ColumnGrouping.of(call, id, fields.inputs) };
@@ -252,14 +252,10 @@ class GroupTable implements GroupsInMemory {
 
   /** The table must not be full. @param inputs It may have more than the accumulators take. */
   addInMemory(id: DocumentValue, inputs: readonly Value[]): void {
-    this.#grow(this.#fields.add(this.#groupOf(id), inputs));
+    this.grow(this.#fields.add(this.groupOf(id), inputs));
   }
 
-  addWith(id: DocumentValue, add: (accumulators: readonly Accumulator[]) => number): void {
-    this.#grow(add(this.#groupOf(id).accumulators));
-  }
-
-  #groupOf(id: DocumentValue): Group {
+  groupOf(id: DocumentValue): Group {
     const key = keyOf(id, this.#call.within.collation);
     let found = this.#groups.get(key);
     if (found === undefined) {
@@ -270,7 +266,7 @@ class GroupTable implements GroupsInMemory {
     return found;
   }
 
-  #grow(addedBytes: number): void {
+  grow(addedBytes: number): void {
     const bytes = addedBytes + this.#newBytes;
     this.#newBytes = 0;
     if (bytes === 0 || this.#memory.tryAdd(bytes)) return;

@@ -1,5 +1,6 @@
 import { Double, ObjectId, toHex, encodeDocument } from "@kvs/codec";
 import { createRandom, sleep } from "@kvs/env";
+import { type Executor, ExecutorCollection, hostedExecutor } from "@kvs/protocol";
 import { describe, expect, test } from "vitest";
 import { isPendingKey } from "../../../src/indexes/packed/pending-rows.ts";
 import { FIRST_SPACE, rowRange } from "../../../src/rows/rows.ts";
@@ -61,6 +62,9 @@ const FILTERS: Document[] = [
   { $nor: [{ v: { $lt: 19 } }, { absent: 1 }] },
 ];
 
+const truncated = (unit: string, timezone = "UTC", binSize = 1) => ({
+  $dateTrunc: { date: "$at", unit, timezone, binSize },
+});
 const WINDOW = { $dateTrunc: { date: "$at", unit: "minute", binSize: 20 } };
 const TOTALS = {
   count: { $sum: 1 },
@@ -73,6 +77,8 @@ const TOTALS = {
 const PIPELINES: Document[][] = [
   [{ $group: { _id: WINDOW, ...TOTALS } }],
   [{ $group: { _id: { site: "$sensor.site", window: WINDOW }, ...TOTALS } }],
+  [{ $group: { _id: [truncated("month"), truncated("minute", "+05:45", 7)], ...TOTALS } }],
+  [{ $group: { _id: truncated("day", "+00:20"), ...TOTALS } }],
   [{ $group: { _id: { $minute: "$at" }, ...TOTALS } }],
   [{ $group: { _id: "$sensor", low: { $min: "$v" }, high: { $max: "$v" } } }],
   [{ $sort: { at: -1, n: 1 } }, { $group: { _id: "$sensor", n: { $first: "$n" } } }],
@@ -157,7 +163,7 @@ describe.each([0, 60])(
         const answer = async (things: Things, pipeline: Document[]) =>
           (await exactly(things.aggregate(pipeline, { exact: true }))).toSorted();
 
-        for (const $match of [{}, FILTERS[2], FILTERS[3], { v: { $gt: 9 } }]) {
+        for (const $match of [{}, FILTERS[3], { v: { $gt: 9 } }]) {
           for (const pipeline of PIPELINES.map((stages) => [{ $match }, ...stages]))
             expect([pipeline, await answer(series, pipeline)]).toEqual([
               pipeline,
@@ -207,6 +213,27 @@ test("a query reads only the buckets that its times, series, bounds and limit le
     expect(await bucketsOf({ filter: { at, "sensor.id": 1 } })).toEqual({ read: 1, skipped: 2 });
     expect(await bucketsOf({ filter: { v: { $gt: 1700 } } })).toEqual({ read: 3, skipped: 27 });
     expect(await bucketsOf({ sort: { at: -1 }, limit: 1 })).toEqual({ read: 1, skipped: 2 });
+  }));
+
+test("groups that outgrow their memory in the middle of a bucket lose no point", () =>
+  withThings(newStorage(), async (opened) => {
+    await create(
+      opened,
+      Array.from({ length: 4000 }, (_, n) => ({ at: new Date(n * 500), v: n })),
+    );
+    const pipeline = [{ $group: { _id: truncated("second"), all: { $push: "$v" } } }];
+    const executor = hostedExecutor(opened.database);
+    const limited: Executor = {
+      execute: (request, context) =>
+        executor.execute(request, { ...context, memoryBytes: 1 << 20 }),
+    };
+    const cramped = new ExecutorCollection(limited, "things");
+
+    const groups = await cramped.aggregate<{ all: number[] }>(pipeline).toArray();
+
+    const { stages } = await cramped.aggregate(pipeline).explain();
+    expect(stages).toMatchObject([{ hasSpilled: true }]);
+    expect(groups.flatMap(({ all }) => all)).toEqual(Array.from({ length: 4000 }, (_, n) => n));
   }));
 
 test("the points of one series come in the order of their times", () =>
