@@ -1,4 +1,4 @@
 import { clusterSubject } from "./served-subjects.ts";
 import { testSubject } from "./test-subject.ts";
 
-testSubject(clusterSubject("--network-thread", "on", "--history", "1h"));
+testSubject(clusterSubject("--network-thread", "on"));

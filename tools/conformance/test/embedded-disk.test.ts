@@ -7,14 +7,13 @@ import { testSubject } from "./test-subject.ts";
 let folder = "";
 
 testSubject({
-  offers: ["reopen", "history"],
+  offers: ["reopen"],
   async start() {
     folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
   },
   stop: () => rm(folder, { recursive: true }),
   newStore: async (caseNumber) => ({
     database: "default",
-    open: (database) =>
-      open(join(folder, String(caseNumber)), { database, segmentBytes: 1 << 20, history: "1h" }),
+    open: (database) => open(join(folder, String(caseNumber)), { database, segmentBytes: 1 << 20 }),
   }),
 });

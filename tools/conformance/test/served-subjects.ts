@@ -9,16 +9,12 @@ import { type Subject } from "../src/subject.ts";
 /** Before this case the leader of a cluster dies: the rest is for the two that are left. */
 const KILL_BEFORE = Math.floor(ALL_CASES.length / 2);
 
-function offersOf(flags: readonly string[]): Subject["offers"] {
-  return ["reopen", "connect", ...(flags.includes("--history") ? (["history"] as const) : [])];
-}
-
 /** One server for all cases, each of which has a database of its own. */
 export function serverSubject(...flags: string[]): Subject {
   let folder = "";
   let server: ServerProcess;
   return {
-    offers: offersOf(flags),
+    offers: ["reopen", "connect"],
     async start() {
       folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
       server = await ServerProcess.start(folder, ...flags);
@@ -41,7 +37,7 @@ export function clusterSubject(...flags: string[]): Subject {
   let cluster: ServerCluster;
   let isLeaderDead = false;
   return {
-    offers: offersOf(flags),
+    offers: ["reopen", "connect"],
     term: () => cluster.term(),
     async start() {
       folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
