@@ -90,6 +90,13 @@ test("the examples of docs/geo.md run", () => run("docs/geo.md"));
 
 test("the examples of docs/vectors.md run", () => run("docs/vectors.md"));
 
+test("the examples of docs/time-series.md print what they say", async () => {
+  const program = (await readExamples("docs/time-series.md")).join("\n");
+  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
+  expect(await readOutput("time-series", program)).toEqual(printed);
+  expect(printed.length).toBeGreaterThan(2);
+});
+
 test("the examples of docs/capped.md print what they say", async () => {
   const program = (await readExamples("docs/capped.md")).join("\n");
   const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);

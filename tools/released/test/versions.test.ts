@@ -437,7 +437,7 @@ const NEWER_INDEXES = [
 ] as const;
 
 function testNewerIndexes(): void {
-  test("newer kinds of indexes and capped collections are refused until the last node is upgraded", async () => {
+  test("newer kinds of indexes and collections are refused until the last node is upgraded", async () => {
     await using nodes = await RunningNodes.start(folder, ["n1", "n2"], releasedServer);
     const upgrade = async (name: string): Promise<void> => {
       await nodes.stop(name);
@@ -468,16 +468,20 @@ function testNewerIndexes(): void {
     }
     const createLog = (): Promise<unknown> =>
       database.createCollection("log", { capped: true, size: 1000 });
+    const createSeries = (): Promise<unknown> =>
+      database.createCollection("points", { timeseries: { timeField: "at" } });
     await vi.waitFor(async () => {
       await database
         .cluster()
         .transferLeadership("n1")
         .catch(() => undefined);
       await expect(createLog()).rejects.toMatchObject({ code: "CLUSTER_VERSION" });
+      await expect(createSeries()).rejects.toMatchObject({ code: "CLUSTER_VERSION" });
     }, PATIENCE_MS);
     await upgrade("n2");
 
     await vi.waitFor(createLog, PATIENCE_MS);
+    await vi.waitFor(createSeries, PATIENCE_MS);
     for (const [fields, options, stage] of NEWER_INDEXES) {
       await vi.waitFor(() => things.createIndex(fields, options), PATIENCE_MS);
       expect(await things.aggregate([stage]).toArray()).toMatchObject([{ _id: "lamp" }]);

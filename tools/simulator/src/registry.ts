@@ -12,6 +12,7 @@ import { regionsScenario } from "./scenarios/regions.ts";
 import { cappedScenario } from "./scenarios/capped.ts";
 import { searchScenario } from "./scenarios/search.ts";
 import { sharedScenario } from "./scenarios/shared-folder.ts";
+import { seriesScenario } from "./scenarios/series.ts";
 import { standbyScenario } from "./scenarios/standby.ts";
 import { storageScenario } from "./scenarios/storage.ts";
 import { trafficScenario } from "./scenarios/traffic.ts";
@@ -27,6 +28,7 @@ export const scenarios: readonly Scenario[] = [
   clusterScenario,
   searchScenario,
   cappedScenario,
+  seriesScenario,
   geoScenario,
   sharedScenario,
   pastScenario,

@@ -6,6 +6,7 @@ import type { Catalog } from "../indexes/catalog.ts";
 import { Backlog, NOTHING, sum } from "../indexes/packed/backlog.ts";
 import { type Amount, amountOf, pendingRange, stampOf } from "../indexes/packed/pending-rows.ts";
 import { BUCKET_POINTS, BucketWriter } from "../indexes/series/bucket-writer.ts";
+import type { RecentlyPacked } from "../indexes/series/recently-packed.ts";
 import {
   Kind,
   type Point,
@@ -27,11 +28,6 @@ interface Limits {
   readonly bucketPoints: number;
   /** How long fewer points wait for others. */
   readonly gatherMs: number;
-  /**
-   * They also stay for at least so long. A serializable transaction is in conflict with a write that was made and packed
-   * while it ran, because nothing shows any more which points that had.
-   */
-  readonly youngMs: number;
   /** How long a loose group must have had no new point before it is merged. */
   readonly quietMs: number;
 }
@@ -40,7 +36,6 @@ const LIMITS: Limits = {
   slice: { documents: 32_768, bytes: 4 << 20 },
   bucketPoints: BUCKET_POINTS,
   gatherMs: 2000,
-  youngMs: 500,
   quietMs: 5000,
 };
 /** In simulations, so that few points reach every state. */
@@ -48,7 +43,6 @@ const TINY_LIMITS: Limits = {
   slice: { documents: 8, bytes: 4 << 20 },
   bucketPoints: 8,
   gatherMs: 20,
-  youngMs: 0,
   quietMs: 100,
 };
 /** The pause between two steps, and after rows were found that are locked or have changed. */
@@ -177,7 +171,9 @@ export class SeriesPacker {
     this.#backlog.beginCount();
     const { rows, taken, rest, hasLocked } = await this.#slice(view, series);
     const groups = new Map<number, Map<number, Point[]>>();
+    const recent = this.#recentlyPacked();
     for (const row of rows) {
+      recent?.add(row.key, row.value);
       addPoints(groups, series, row.value);
       writer.consume(row);
       const pause = this.#turns.wait();
@@ -197,17 +193,22 @@ export class SeriesPacker {
     return hasLocked || this.#backlog.amount.documents > 0 ? gatherMs : Infinity;
   }
 
+  /** `undefined` if no transaction is open. One that begins later has the rows of this step in its snapshot. */
+  #recentlyPacked(): RecentlyPacked | undefined {
+    const { rows, catalogs } = this.#deps;
+    if (rows.transactions.stats().open > 0) return catalogs.recentlyPacked;
+    catalogs.recentlyPacked.clear();
+    return undefined;
+  }
+
   async #slice(view: RowView, series: Series): Promise<Slice> {
-    const { slice, youngMs } = this.#limits;
-    const takesYoung = this.#isUrgent || youngMs === 0;
-    const youngFromMs = takesYoung ? Infinity : this.#deps.rows.nowMs() - youngMs;
+    const { slice } = this.#limits;
     const rows: Entry[] = [];
     let [taken, rest, hasLocked] = [NOTHING, NOTHING, false];
     for await (const row of this.#scan(view, pendingRange(series.space))) {
       const isFull = taken.documents >= slice.documents || taken.bytes >= slice.bytes;
       if (this.#isLocked(row.key)) hasLocked = true;
-      else if (isFull || timestampToMs(row.version) > youngFromMs)
-        rest = sum(rest, amountOf(row.key));
+      else if (isFull) rest = sum(rest, amountOf(row.key));
       else {
         taken = sum(taken, amountOf(row.key));
         rows.push(row);
@@ -220,6 +221,7 @@ export class SeriesPacker {
     const { quietMs } = this.#limits;
     const nowMs = this.#deps.rows.nowMs();
     const current = windowOf(series, nowMs);
+    this.#recentlyPacked(); // frees them once the writes have ended
     const writer = this.#writer(view, series);
     let [count, delayMs] = [0, Infinity];
     for await (const { key, version } of this.#scan(view, looseRange(series))) {

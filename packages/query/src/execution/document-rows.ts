@@ -234,7 +234,7 @@ export class DocumentRows {
     { write }: RequestContext,
     session: SessionRow | undefined,
   ): Promise<DocumentValue[]> {
-    if (!isKvsError(error, "DUPLICATE_KEY", "QUERY_BAD_ID")) throw error;
+    if (!isKvsError(error, "DUPLICATE_ID", "QUERY_BAD_ID")) throw error;
     const call = this.rows.begin(false);
     try {
       if (!(await this.#spaces.isSeriesFor(this.rows, this.#database, request.collection)))

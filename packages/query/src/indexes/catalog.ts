@@ -37,6 +37,7 @@ import { capOf } from "./natural/order-options.ts";
 import { Backlogs } from "./packed/backlog.ts";
 import type { PackedIndex } from "./packed/packed-view.ts";
 import { PendingCache } from "./packed/pending-documents.ts";
+import { RecentlyPacked } from "./series/recently-packed.ts";
 import type { Series } from "./series/series-rows.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
@@ -179,6 +180,7 @@ export class Catalogs {
   readonly pending: PendingCache;
   readonly backlogs: Backlogs;
   readonly sequences: Sequences;
+  readonly recentlyPacked: RecentlyPacked = new RecentlyPacked();
   readonly #rows: RowStore;
   readonly #current = new Map<number, Catalog>();
   /** What queries have seen last. */

@@ -50,10 +50,10 @@ export interface RowFilter {
   /** About the memory that `matches` keeps. */
   readonly sizeBytes: number;
   /**
-   * True if each write that matters adds a row to the range, which says what the write did. Only the rows that are new since
-   * the snapshot are then tested, and one that is gone again counts as matching. Default: false.
+   * Present if each write that matters adds a row to the range, which says what the write did. Only the rows that are new
+   * since the snapshot are then tested. This gives the value of one that is gone again; `undefined` counts as matching.
    */
-  readonly isOfLog?: boolean;
+  readonly deletedValue?: (key: Uint8Array) => Uint8Array | undefined;
   /** Gives the same answer at every call, and true if it cannot tell. It keeps no reference to the bytes. */
   matches(key: Uint8Array, value: Uint8Array): boolean;
 }
@@ -222,7 +222,7 @@ export class FilteredReads {
         if (this.#deps.isInDoubt()) return this.#anyChange(query);
         const entry = window.nextEntry(query.testedSequence, this.#snapshot()!.timestamp);
         if (entry === undefined) return window.writtenInRange(query.range, Infinity);
-        const lockKey = yield* query.filter.isOfLog === true
+        const lockKey = yield* query.filter.deletedValue !== undefined
           ? this.#findNewMatchIn(entry, query)
           : this.#findMatchIn(entry, query);
         if (lockKey !== undefined) return lockKey;
@@ -255,7 +255,7 @@ export class FilteredReads {
     return undefined;
   }
 
-  /** See `RowFilter.isOfLog`. A row that is not published yet counts as gone. */
+  /** See `RowFilter.deletedValue`. A row that is not published yet counts as gone. */
   *#findNewMatchIn(entry: WindowEntry, query: FilteredRead): Steps<string | undefined> {
     const inBatch = yield* findMatchInBatch(entry, query);
     if (inBatch !== false) return inBatch === true ? undefined : inBatch;
@@ -264,8 +264,8 @@ export class FilteredReads {
       if (!isInRange(lockKey, query.range)) continue;
       const key = keyOfLockKey(lockKey);
       if ((yield* this.#readAt(this.#snapshot(), key)) !== undefined) continue;
-      const row = yield* this.#readAt(undefined, key);
-      if (row === undefined || query.filter.matches(key, row.value)) return lockKey;
+      const value = (yield* this.#readAt(undefined, key))?.value ?? query.filter.deletedValue!(key);
+      if (value === undefined || query.filter.matches(key, value)) return lockKey;
       yield undefined;
     }
     return undefined;

@@ -15,7 +15,7 @@ import type { Series } from "./series-rows.ts";
  * @param plan `undefined` if the answer depends on every point.
  */
 export function seriesView(
-  { rows }: Pick<CollectionView, "rows">,
+  { rows, catalogs }: CollectionView,
   { space }: Series,
   plan: QueryPlan | undefined,
 ): ReadRows {
@@ -23,7 +23,7 @@ export function seriesView(
   const filter = plan && rowFilterOf(plan, space);
   return rows.readByPredicate({
     range: pendingRange(space),
-    isOfLog: true,
+    deletedValue: (key) => catalogs.recentlyPacked.get(key),
     sizeBytes: filter?.sizeBytes ?? 0,
     matches: (key, value) => filter === undefined || changesMatch(filter, key, value),
   });

@@ -47,6 +47,8 @@ export interface ClusterKnobs {
   readonly hasSearch?: boolean;
   /** The same for capped collections. Only the scenario `capped` sets it. */
   readonly hasCapped?: boolean;
+  /** The same for time series. Only the scenario `series` sets it. */
+  readonly hasSeries?: boolean;
   /** Whether clients also write to a collection with geospatial indexes. Only the scenario `geo` sets it, with `hasIndexes`. */
   readonly hasPlaces?: boolean;
   /** Whether clients also make many writes of one key at once. */

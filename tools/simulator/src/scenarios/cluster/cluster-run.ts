@@ -17,6 +17,7 @@ import { createIndexedWorkloads } from "../documents/workloads/indexed-workloads
 import { TailedLogs } from "../capped/tailed-logs.ts";
 import { createPlaceWorkloads } from "../documents/workloads/moving-places.ts";
 import { SearchedArticles } from "../search/searched-articles.ts";
+import { MirroredPoints } from "../series/mirrored-points.ts";
 import { connect } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
 import { ClusterClient } from "./cluster-client.ts";
@@ -74,7 +75,7 @@ export class ClusterRun {
       void this.#trace.push(JSON.stringify(event));
     this.#random = createRandom(seed).split("cluster");
     const knobs = { ...drawClusterKnobs(this.#random.split("knobs")), ...overrides };
-    const { diskBytes, requestBytes, hasIndexes, hasSearch, hasCapped } = knobs;
+    const { diskBytes, requestBytes, hasIndexes, hasSearch, hasCapped, hasSeries } = knobs;
     this.#workloads = [...workloadsOf(knobs), ...(extension?.workloads ?? [])];
     this.simulation = new Simulation({
       seed,
@@ -88,7 +89,8 @@ export class ClusterRun {
     });
     const { simulation } = this;
     this.judge = new RaftJudge((state) => simulation.hooks.probe(state));
-    const readsDisk = [requestBytes !== undefined, hasIndexes, hasSearch, hasCapped].includes(true); // these leave no room in the cache
+    const kinds = [hasIndexes, hasSearch, hasCapped, hasSeries];
+    const readsDisk = requestBytes !== undefined || kinds.includes(true); // these leave no room in the cache
     this.notes = new ClusterNotes(simulation, ({ code }) => readsDisk && code === "DISK_IO");
     this.driver = new RunDriver(simulation, this.notes, [this.judge]);
     this.#history = new ClusterHistory(() => simulation.nowMicros);
@@ -291,6 +293,7 @@ function workloadsOf({
   hasIndexes,
   hasSearch,
   hasCapped,
+  hasSeries,
   hasPlaces,
   requestBytes,
   hasHotKeys,
@@ -299,6 +302,7 @@ function workloadsOf({
     ...(hasIndexes ? createIndexedWorkloads() : []),
     ...(hasSearch === true ? [new SearchedArticles()] : []),
     ...(hasCapped === true ? [new TailedLogs()] : []),
+    ...(hasSeries === true ? [new MirroredPoints()] : []),
     ...(hasPlaces === true ? createPlaceWorkloads() : []),
   ];
   return [

@@ -23,7 +23,7 @@ export async function runNode(
   const environment = withMemory(
     fleet,
     name,
-    knobs.hasSearch === true ? withTinyPacks(world) : world,
+    (knobs.hasSearch ?? knobs.hasSeries) === true ? withTinyPacks(world) : world,
   );
   fleet.forget(name);
   const stopped = Promise.withResolvers<void>();

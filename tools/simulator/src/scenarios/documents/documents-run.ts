@@ -193,7 +193,8 @@ export class DocumentsRun {
   }
 
   #withHooks(environment: Environment): Environment {
-    return this.#hasSearch ? withTinyPacks(environment) : environment;
+    const isTiny = this.#hasSearch || this.#workloads.some((each) => each.hasTinyPacks === true);
+    return isTiny ? withTinyPacks(environment) : environment;
   }
 
   #client(
