@@ -18,7 +18,7 @@ import {
 import { type Channel } from "./channel.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type BegunTransaction, RemoteTransaction } from "./remote-transaction.ts";
-import { type RequestPath, ask, pathWithin } from "./request.ts";
+import { type RequestPath, ask, pathAt, pathWithin } from "./request.ts";
 import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
@@ -40,9 +40,9 @@ export class RemoteExecutor implements DatabaseExecutor {
     const { scope, kind } = REQUEST_FORMATS[request.type];
     const isRead = scope === "data" && !kind.isWrite;
     const path = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
-    if (request.type === "live" && at === undefined)
-      return this.#poll(path, request) as Promise<AnswerTo<R>>;
-    return send(pathWithin(path, span, at), request);
+    if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);
+    if (request.type === "live") return this.#poll(path, request) as Promise<AnswerTo<R>>;
+    return send(pathWithin(path, span), request);
   }
 
   /** A reader that has a result keeps it while no node answers: after a pause, it hears of no difference and asks again. */

@@ -55,33 +55,36 @@ export interface ChannelPath {
   ): Promise<T>;
 }
 
-/**
- * The same path, for the requests of a call that may be traced.
- *
- * @param at As `RequestContext.at`. A server that does not know AT refuses it, where it might ignore a further field.
- */
-export function pathWithin(path: RequestPath, span: Span | undefined, at?: number): RequestPath {
-  return span === undefined && at === undefined ? path : wrappedPath(path, span, at);
+/** The same path, for the requests of a call that may be traced. */
+export function pathWithin(path: RequestPath, span: Span | undefined): RequestPath {
+  return span === undefined ? path : tracedPath(path, span);
 }
 
-function wrappedPath(
-  path: RequestPath,
-  span: Span | undefined,
-  at: number | undefined,
-): RequestPath {
+function tracedPath(path: RequestPath, span: Span): RequestPath {
+  return { ...copyOf(path), submit: (kind, read) => path.submit(kind, read, span) };
+}
+
+/** The same path, for reads as of a version. A server that does not know AT refuses it, where it might ignore a further field. */
+export function pathAt(path: RequestPath, at: number): RequestPath {
   return {
-    pinned: path.pinned,
-    ids: path.ids,
-    isRepeatable: path.isRepeatable,
+    ...copyOf(path),
     begin(kind, fields) {
-      if (at === undefined) return path.begin(kind, fields);
       const frame = path.begin(requestKind(RequestCode.AT)!, fields + 2);
       frame.uint(at);
       frame.uint(kind.code);
       return frame;
     },
+  };
+}
+
+function copyOf(path: RequestPath): RequestPath {
+  return {
+    pinned: path.pinned,
+    ids: path.ids,
+    isRepeatable: path.isRepeatable,
+    begin: (kind, fields) => path.begin(kind, fields),
     abort: (error) => path.abort(error),
-    submit: (kind, read) => path.submit(kind, read, span),
+    submit: (kind, read, span) => path.submit(kind, read, span),
   };
 }
 
