@@ -159,3 +159,23 @@ test("the examples of docs/sharing.md print what they say", async () => {
 
   expect(stdout).toBe(`${/\/\/ → (.*)/.exec(page)![1]}\n`);
 }, 300_000);
+
+test("a joined process flushes the continuous backup, and continues it as the next owner", async () => {
+  const options = { shared: true, backupTo: join(root, "backups") };
+  const owner = await open(folder, options);
+  Reflect.deleteProperty(globalThis, Symbol.for("kvsdb.openFolders")); // the next open is then like that of another thread
+  await expect(open(folder, { shared: true })).rejects.toThrow("another setting of backupTo");
+  await using joined = await open(folder, options);
+  const backup = joined.continuousBackup!;
+
+  const first = await joined.kv.put("key", 1);
+  await backup.flush();
+  const { archivedVersion, timeline } = backup.status();
+  await owner.close();
+  const second = await joined.kv.put("key", 2);
+  await backup.flush();
+
+  expect(archivedVersion).toBeGreaterThanOrEqual(first.version);
+  expect(backup.status()).toMatchObject({ state: "ok", timeline, lastGapMs: undefined });
+  expect(backup.status().archivedVersion).toBeGreaterThanOrEqual(second.version);
+}, 300_000);

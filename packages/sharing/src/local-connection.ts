@@ -2,11 +2,12 @@
  * A connection between two processes of a shared folder: frames on a local stream.
  *
  *   frame   = length (4, little-endian) bytes
- *   joiner  → nonce (16) HMAC(secret, 1 nonce)
+ *   joiner  → nonce (17) HMAC(secret, 1 nonce)        the first byte of the nonce is the purpose
  *   owner   → HMAC(secret, 2 nonce)
  *
- * After these two frames, the wire protocol follows. Each side thereby proves that it knows the secret in the folder's note,
- * which is new for each owner. Until then a peer can send only a short frame, and gets nothing but the proof.
+ * After these two frames, the wire protocol follows, or an answer about the backup. Each side has proved that it knows the
+ * secret in the folder's note, which is new for each owner.
+ * Until then a peer can send only a short frame, and gets nothing but the proof.
  */
 import { concatBytes } from "@kvs/codec";
 import {
@@ -26,12 +27,16 @@ import {
 import { WIRE_PATH } from "@kvs/protocol";
 
 const LENGTH_BYTES = 4;
-const NONCE_BYTES = 16;
+const NONCE_BYTES = 17;
 const FIRST_FRAME_BYTES_MAX = 64;
 const JOINER: Uint8Array = Uint8Array.of(1);
 const OWNER: Uint8Array = Uint8Array.of(2);
 /** The peer's event loop may be busy. Whoever gives up tries again. */
 const PROOF_TIMEOUT_MS = 5000;
+
+/** By their numbers in the nonce. */
+const PURPOSES = ["wire", "status", "flush"] as const;
+export type Purpose = (typeof PURPOSES)[number];
 
 /**
  * The joiner's side. Call it in the turn in which the stream was handed out.
@@ -43,12 +48,14 @@ export async function greetOwner(
   environment: Environment,
   stream: ByteStream,
   secretOf: () => Promise<Uint8Array>,
+  purpose: Purpose = "wire",
 ): Promise<Connection> {
   const hashes = hashesOf(environment);
   const connection = new LocalConnection(environment.clock, stream);
   try {
     const secret = await secretOf();
     const nonce = environment.random.fill(new Uint8Array(NONCE_BYTES));
+    nonce[0] = PURPOSES.indexOf(purpose);
     connection.send(concatBytes([nonce, hashes.hmacSha256(secret, JOINER, nonce)]));
     const proof = await connection.firstFrame;
     if (proof && hashes.areEqual(proof, hashes.hmacSha256(secret, OWNER, nonce))) return connection;
@@ -65,17 +72,19 @@ export async function greetJoiner(
   environment: Environment,
   stream: ByteStream,
   secret: Uint8Array,
-): Promise<Connection | undefined> {
+): Promise<{ readonly connection: Connection; readonly purpose: Purpose } | undefined> {
   const hashes = hashesOf(environment);
   const connection = new LocalConnection(environment.clock, stream);
   const frame = (await connection.firstFrame) ?? new Uint8Array(0);
   const nonce = frame.subarray(0, NONCE_BYTES);
-  if (!hashes.areEqual(frame.subarray(NONCE_BYTES), hashes.hmacSha256(secret, JOINER, nonce))) {
+  const purpose = PURPOSES[nonce[0] ?? 0];
+  const isProven = hashes.areEqual(frame.subarray(NONCE_BYTES), hashes.hmacSha256(secret, JOINER, nonce));
+  if (!isProven || purpose === undefined) {
     connection.close("discard");
     return undefined;
   }
   connection.send(hashes.hmacSha256(secret, OWNER, nonce));
-  return connection;
+  return { connection, purpose };
 }
 
 /** It does not announce long frames, since an embedded store has no budget of memory for requests. */

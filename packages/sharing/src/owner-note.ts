@@ -16,8 +16,8 @@ export interface OwnerNote {
   /** Both sides of a connection prove that they know it. With a `masterKeyName`, that key has wrapped it. */
   readonly secret: Uint8Array;
   readonly masterKeyName?: string;
-  /** A hash of the option `backupTo`, which may hold credentials; empty without one. */
-  readonly backup: string;
+  /** The options that all processes must have in common, by their names. */
+  readonly settings: Readonly<Record<string, string | number>>;
 }
 
 /** What the secret of an encrypted folder is wrapped for. No data key has the number 0. */

@@ -10,10 +10,11 @@ import {
   hashesOf,
   scheduleUpkeep,
 } from "@kvs/env";
-import { type FolderRequest, type OpenedStore, openEngine } from "@kvs/query/engine";
+import { type ContinuousBackup, type FolderRequest, type OpenedStore, openEngine } from "@kvs/query/engine";
 import { EmbeddedSessions, Server, type ServerLimits } from "@kvs/server";
 import { greetJoiner } from "./local-connection.ts";
 import { type OwnerNote, SECRET_CONTEXT, readNote, writeNote } from "./owner-note.ts";
+import { answerAboutBackup } from "./remote-backup.ts";
 
 /** What the owner's server takes for its address. A local socket has no port, and nothing connects to this one. */
 export const SERVER_ADDRESS = { host: "127.0.0.1", port: 1 } as const;
@@ -48,14 +49,10 @@ export class Owner {
    */
   static async start(given: Environment, request: FolderRequest, lock: FileLock): Promise<Owner> {
     const environment = { ...given, clock: upkeepClock(given.clock) };
-    const { disk, random } = environment;
+    const { disk } = environment;
     const { path, encryption } = request.store;
     const sessions = new EmbeddedSessions(environment);
-    const socket = new OwnerSocket(
-      environment,
-      (await readNote(disk, path))?.address,
-      random.fill(new Uint8Array(KEY_BYTES)),
-    );
+    const socket = new OwnerSocket(environment, (await readNote(disk, path))?.address);
     const onFailure = (error: unknown): void => {
       void socket.close(); // the others get no answer from a store that has failed, and ask the next owner
       request.store.onFailure?.(error);
@@ -64,6 +61,7 @@ export class Owner {
     const opened = await openEngine(environment, store, request.backup?.plan(), (log) =>
       sessions.wrapLog(log),
     );
+    socket.backup = opened.backup;
     let server: Server | undefined;
     try {
       const serving = { ...environment, network: socket.network };
@@ -75,7 +73,7 @@ export class Owner {
         address: socket.address,
         secret: wrapped?.bytes ?? socket.secret,
         ...(wrapped && { masterKeyName: wrapped.masterKeyName }),
-        backup: backupHash(environment, request),
+        settings: commonSettings(environment, request),
       };
       await writeNote(disk, path, note);
       return new Owner({ opened, server, lock, note });
@@ -109,27 +107,32 @@ interface OwnerParts {
   readonly note: OwnerNote;
 }
 
-export function backupHash(environment: Environment, { backup }: FolderRequest): string {
-  return backup === undefined ? "" : toHex(hashesOf(environment).sha256(encodeUtf8(backup.url)));
+/** The options that a takeover must not change, since data would be lost. A URL may hold credentials, so it is hashed. */
+export function commonSettings(environment: Environment, { backup }: FolderRequest): OwnerNote["settings"] {
+  return { backupTo: toHex(hashesOf(environment).sha256(encodeUtf8(backup?.url ?? ""))) };
 }
 
 /** A local socket in the place of a server's port. Only connections that have proved the secret reach the server. */
 class OwnerSocket {
   readonly secret: Uint8Array;
   readonly network: Network;
+  backup: ContinuousBackup | undefined;
   #listener: LocalListener | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(environment: Environment, replaces: string | undefined, secret: Uint8Array) {
-    const { network } = environment;
+  constructor(environment: Environment, replaces: string | undefined) {
+    const { network, random } = environment;
+    const secret = random.fill(new Uint8Array(KEY_BYTES));
     this.secret = secret;
     this.network = {
       connect: network.connect.bind(network),
       request: network.request.bind(network),
       listen: async (options) => {
         const accept = async (stream: ByteStream): Promise<void> => {
-          const connection = await greetJoiner(environment, stream, secret);
-          if (connection !== undefined) options.connection(connection);
+          const joiner = await greetJoiner(environment, stream, secret);
+          if (joiner === undefined) return;
+          if (joiner.purpose === "wire") options.connection(joiner.connection);
+          else await answerAboutBackup(joiner.connection, joiner.purpose, this.backup);
         };
         this.#listener = await network.listenLocal!({
           replaces,

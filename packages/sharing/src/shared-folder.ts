@@ -28,11 +28,12 @@ import {
   withoutCode,
 } from "@kvs/env";
 import { type DatabaseExecutor, badArgument } from "@kvs/protocol";
-import { type ContinuousBackup, type FolderRequest, type FolderStore } from "@kvs/query/engine";
+import { type FolderRequest, type FolderStore } from "@kvs/query/engine";
 import { makeDirectory } from "@kvs/txn";
-import { greetOwner } from "./local-connection.ts";
+import { type Purpose, greetOwner } from "./local-connection.ts";
 import { type OwnerNote, SECRET_CONTEXT, readNote, sharedPaths } from "./owner-note.ts";
-import { Owner, SERVER_ADDRESS, backupHash } from "./owner.ts";
+import { Owner, SERVER_ADDRESS, commonSettings } from "./owner.ts";
+import { RemoteBackup, readBackupAnswer } from "./remote-backup.ts";
 import { OwnCalls, SharedExecutor } from "./shared-executor.ts";
 
 /** Calls fail after this long without an owner that answers. */
@@ -52,7 +53,7 @@ const CLIENT_OPTIONS = {
 } as const;
 
 export class SharedFolder implements FolderStore {
-  readonly backup: ContinuousBackup | undefined;
+  readonly backup: RemoteBackup | undefined;
   readonly #environment: Environment;
   readonly #request: FolderRequest;
   readonly #mayOwn: boolean;
@@ -63,6 +64,8 @@ export class SharedFolder implements FolderStore {
   readonly #connections = new Map<string, Connection>();
   #owner: Owner | undefined;
   #seeking: Promise<OwnerNote | undefined> | undefined;
+  /** Spares a key service a call for each connection. */
+  #unwrapped: { readonly address: string; readonly secret: Uint8Array } | undefined;
   /** Why no more calls are answered. */
   #end: KvsError | undefined;
 
@@ -71,10 +74,12 @@ export class SharedFolder implements FolderStore {
     this.#request = request;
     this.#mayOwn = mayOwn;
     this.#calls = new OwnCalls(environment.clock);
-    this.backup = request.backup && {
-      status: () => this.#ownBackup().status(),
-      flush: async () => this.#ownBackup().flush(),
-    };
+    this.backup = request.backup && new RemoteBackup({
+      clock: environment.clock,
+      own: () => this.#owner?.opened.backup,
+      ask: (question) => this.#withOwner(async (note) => readBackupAnswer(await this.#connect(note, question))),
+      hold: (work) => this.#calls.hold(work),
+    });
   }
 
   /**
@@ -125,6 +130,7 @@ export class SharedFolder implements FolderStore {
   }
 
   async #leave(): Promise<void> {
+    this.backup?.stop();
     for (const connection of this.#connections.values()) connection.close("discard");
     await this.#seeking?.catch(() => undefined);
     const closing = this.#clients.splice(0).map((client) => client.close());
@@ -135,10 +141,12 @@ export class SharedFolder implements FolderStore {
     const check = async (note: OwnerNote): Promise<void> => {
       if (this.#owner !== undefined) return;
       (await this.#connect(note)).close("discard");
-      if (this.#mayOwn && note.backup !== backupHash(this.#environment, this.#request))
-        throw this.#otherSetting("backupTo");
+      if (!this.#mayOwn) return;
+      for (const [name, value] of Object.entries(commonSettings(this.#environment, this.#request)))
+        if (note.settings[name] !== value) throw this.#otherSetting(name);
     };
-    await this.#calls.hold(this.#withOwner(check, failsOpen)).finally(() => this.#calls.close());
+    const entered = this.#withOwner(check, failsOpen).then(() => this.backup?.start());
+    await this.#calls.hold(entered).finally(() => this.#calls.close());
     return this;
   }
 
@@ -239,28 +247,25 @@ export class SharedFolder implements FolderStore {
     return this.#calls.hold(this.#leave()).catch(() => undefined);
   }
 
-  async #connect(note: OwnerNote): Promise<Connection> {
+  async #connect(note: OwnerNote, purpose?: Purpose): Promise<Connection> {
     const stream = await this.#environment.network.connectLocal!(note.address);
-    return greetOwner(this.#environment, stream, () => this.#secretOf(note));
+    return greetOwner(this.#environment, stream, () => this.#secretOf(note), purpose);
   }
 
-  async #secretOf({ secret: bytes, masterKeyName }: OwnerNote): Promise<Uint8Array> {
+  async #secretOf({ address, secret: bytes, masterKeyName }: OwnerNote): Promise<Uint8Array> {
     const { path, encryption } = this.#request.store;
     if (masterKeyName === undefined) {
       if (encryption !== undefined) throw this.#otherSetting("encryption");
       return bytes;
     }
-    if (encryption !== undefined)
-      return encryption.provider.unwrap({ masterKeyName, bytes }, SECRET_CONTEXT);
+    if (this.#unwrapped?.address === address) return this.#unwrapped.secret;
+    if (encryption !== undefined) {
+      const secret = await encryption.provider.unwrap({ masterKeyName, bytes }, SECRET_CONTEXT);
+      this.#unwrapped = { address, secret };
+      return secret;
+    }
     const message = `the store in ${quote(path)} is encrypted; give each open of it the provider of its master key`;
     throw new KvsError("TXN_KEYS_REQUIRED", message, { outcome: "none", details: { path } });
-  }
-
-  #ownBackup(): ContinuousBackup {
-    const backup = this.#owner?.opened.backup;
-    if (backup !== undefined) return backup;
-    const message = `the backup of ${quote(this.#request.store.path)} runs in the process that owns the folder, which is another one`;
-    throw badArgument("shared", message);
   }
 
   #otherSetting(name: string): KvsError {
@@ -290,7 +295,7 @@ export class SharedFolder implements FolderStore {
     if (cause !== undefined && !isUnanswered(cause))
       return new KvsError(cause.code, withoutCode(cause), options);
     const message =
-      `no process that has ${quote(path)} open has answered for ${PATIENCE_MS / 1000} s; its owner may be stopped, ` +
+      `no process that has ${quote(path)} open has answered for ${PATIENCE_MS / 1000} s; its owner may be stopped, blocked, ` +
       "in a debugger, or in a container with another directory for temporary files";
     return new KvsError("DISK_LOCKED", message, options);
   }
