@@ -108,8 +108,8 @@ interface OwnerParts {
 }
 
 /** The options that a takeover must not change, since data would be lost. A URL may hold credentials, so it is hashed. */
-export function commonSettings(environment: Environment, { backup }: FolderRequest): OwnerNote["settings"] {
-  return { backupTo: toHex(hashesOf(environment).sha256(encodeUtf8(backup?.url ?? ""))) };
+export function commonSettings(environment: Environment, { backup, store }: FolderRequest): OwnerNote["settings"] {
+  return { backupTo: toHex(hashesOf(environment).sha256(encodeUtf8(backup?.url ?? ""))), history: store.historyMs ?? 0 };
 }
 
 /** A local socket in the place of a server's port. Only connections that have proved the secret reach the server. */

@@ -86,7 +86,7 @@ export class SharedFolder implements FolderStore {
    * Joins the owner of a folder, or becomes it.
    *
    * @throws {KvsError} as `openEngine`; `DISK_LOCKED` if the folder is open without `shared`, or its owner does not answer;
-   *   `BAD_OPTION` if the owner has another `backupTo` or `encryption`; `NET_DENIED`.
+   *   `BAD_OPTION` if the owner has another `backupTo`, `history` or `encryption`; `NET_DENIED`.
    */
   static async open(environment: Environment, request: FolderRequest): Promise<SharedFolder> {
     await makeDirectory(environment, sharedPaths(request.store.path).directory);

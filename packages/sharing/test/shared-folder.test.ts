@@ -123,6 +123,26 @@ test("a folder that is open without sharing is refused with that reason", async 
   await expect(machine.open(machine.b)).rejects.toThrow(/DISK_LOCKED.*did not open it as shared/);
 });
 
+test("a live query and the past outlive a killed owner, and no process joins with another history", async () => {
+  const machine = new Machine();
+  const store = { ...STORE, historyMs: 3_600_000 };
+  await machine.open(machine.a, { store });
+  const joined = await machine.open(machine.b, { store });
+  await expect(machine.open(machine.c)).rejects.toThrow("another setting of history");
+  const { version } = await machine.until(joined.kv.put("key", "old"));
+  await machine.until(joined.kv.put("key", "new"));
+  const results = joined.collection("people").find().live()[Symbol.asyncIterator]();
+  await machine.until(results.next());
+  const next = results.next();
+  await machine.until(sleep(machine.a.environment.clock, 100));
+
+  machine.a.kill();
+  await machine.until(joined.collection("people").insert({ name: "Ada" }));
+
+  expect((await machine.until(next)).value).toMatchObject({ documents: [{ name: "Ada" }] });
+  expect(await machine.until(joined.at(version).kv.get("key"))).toBe("old");
+});
+
 test("the note of another folder leads nowhere", async () => {
   const machine = new Machine();
   await machine.open(machine.a);
