@@ -6,8 +6,6 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { createNodeEnvironment } from "../src/index.ts";
 
 const { network } = createNodeEnvironment();
-/** A named pipe has no directory. */
-const hasDirectories = process.platform !== "win32";
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -47,31 +45,37 @@ test("a listener answers until it is closed, also after another has claimed to r
   await expect(roundTrip(listener.address)).rejects.toMatchObject({ code: "NET_REFUSED" });
 });
 
-test.runIf(hasDirectories)("a socket is used only in a private directory that is no link", async () => {
-  const listener = await listen();
-  const directory = dirname(listener.address);
-  const link = join(await scratch(), "kvsdb-linked");
-  await symlink(directory, link);
-  expect((await stat(directory)).mode & 0o777).toBe(0o700);
+test.skipIf(process.platform === "win32")(
+  "a socket is used only in a private directory that is no link",
+  async () => {
+    const listener = await listen();
+    const directory = dirname(listener.address);
+    const link = join(await scratch(), "kvsdb-linked");
+    await symlink(directory, link);
+    expect((await stat(directory)).mode & 0o777).toBe(0o700);
 
-  await expect(roundTrip(join(link, "socket"))).rejects.toMatchObject({ code: "NET_DENIED" });
-  await chmod(directory, 0o755);
-  await expect(roundTrip(listener.address)).rejects.toMatchObject({ code: "NET_DENIED" });
+    await expect(roundTrip(join(link, "socket"))).rejects.toMatchObject({ code: "NET_DENIED" });
+    await chmod(directory, 0o755);
+    await expect(roundTrip(listener.address)).rejects.toMatchObject({ code: "NET_DENIED" });
 
-  await listener.close();
-  await expect(stat(directory)).rejects.toMatchObject({ code: "ENOENT" });
-});
+    await listener.close();
+    await expect(stat(directory)).rejects.toMatchObject({ code: "ENOENT" });
+  },
+);
 
-test.runIf(hasDirectories)("a long TMPDIR is avoided, and the directory of a dead listener is removed", async () => {
-  const dead = join(await scratch(), "kvsdb-killed");
-  await mkdir(dead, { mode: 0o700 });
-  const long = join(await scratch(), "x".repeat(100));
-  await mkdir(long);
-  vi.stubEnv("TMPDIR", long);
+test.skipIf(process.platform === "win32")(
+  "a long TMPDIR is avoided, and the directory of a dead listener is removed",
+  async () => {
+    const dead = join(await scratch(), "kvsdb-killed");
+    await mkdir(dead, { mode: 0o700 });
+    const long = join(await scratch(), "x".repeat(100));
+    await mkdir(long);
+    vi.stubEnv("TMPDIR", long);
 
-  const { address } = await listen(join(dead, "socket"));
+    const { address } = await listen(join(dead, "socket"));
 
-  expect(await roundTrip(address)).toEqual([7]);
-  expect(address.length).toBeLessThan(104);
-  await expect(stat(dead)).rejects.toMatchObject({ code: "ENOENT" });
-});
+    expect(await roundTrip(address)).toEqual([7]);
+    expect(address.length).toBeLessThan(104);
+    await expect(stat(dead)).rejects.toMatchObject({ code: "ENOENT" });
+  },
+);

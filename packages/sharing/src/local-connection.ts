@@ -78,7 +78,10 @@ export async function greetJoiner(
   const frame = (await connection.firstFrame) ?? new Uint8Array(0);
   const nonce = frame.subarray(0, NONCE_BYTES);
   const purpose = PURPOSES[nonce[0] ?? 0];
-  const isProven = hashes.areEqual(frame.subarray(NONCE_BYTES), hashes.hmacSha256(secret, JOINER, nonce));
+  const isProven = hashes.areEqual(
+    frame.subarray(NONCE_BYTES),
+    hashes.hmacSha256(secret, JOINER, nonce),
+  );
   if (!isProven || purpose === undefined) {
     connection.close("discard");
     return undefined;

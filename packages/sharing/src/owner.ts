@@ -10,7 +10,12 @@ import {
   hashesOf,
   scheduleUpkeep,
 } from "@kvs/env";
-import { type ContinuousBackup, type FolderRequest, type OpenedStore, openEngine } from "@kvs/query/engine";
+import {
+  type ContinuousBackup,
+  type FolderRequest,
+  type OpenedStore,
+  openEngine,
+} from "@kvs/query/engine";
 import { EmbeddedSessions, Server, type ServerLimits } from "@kvs/server";
 import { greetJoiner } from "./local-connection.ts";
 import { type OwnerNote, SECRET_CONTEXT, readNote, writeNote } from "./owner-note.ts";
@@ -108,8 +113,14 @@ interface OwnerParts {
 }
 
 /** The options that a takeover must not change, since data would be lost. A URL may hold credentials, so it is hashed. */
-export function commonSettings(environment: Environment, { backup, store }: FolderRequest): OwnerNote["settings"] {
-  return { backupTo: toHex(hashesOf(environment).sha256(encodeUtf8(backup?.url ?? ""))), history: store.historyMs ?? 0 };
+export function commonSettings(
+  environment: Environment,
+  { backup, store }: FolderRequest,
+): OwnerNote["settings"] {
+  return {
+    backupTo: toHex(hashesOf(environment).sha256(encodeUtf8(backup?.url ?? ""))),
+    history: store.historyMs ?? 0,
+  };
 }
 
 /** A local socket in the place of a server's port. Only connections that have proved the secret reach the server. */

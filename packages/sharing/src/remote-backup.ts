@@ -3,7 +3,15 @@
  * answer as JSON, and is then closed.
  */
 import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Clock, type Connection, KvsError, type Timer, isKvsError, scheduleUpkeep, withoutCode } from "@kvs/env";
+import {
+  type Clock,
+  type Connection,
+  KvsError,
+  type Timer,
+  isKvsError,
+  scheduleUpkeep,
+  withoutCode,
+} from "@kvs/env";
 import { type ContinuousBackup } from "@kvs/query/engine";
 
 /** `status` cannot wait, so it gives what the owner has said at most this long ago. */
@@ -79,7 +87,11 @@ export class RemoteBackup implements ContinuousBackup {
 }
 
 /** The owner's side. */
-export async function answerAboutBackup(connection: Connection, question: BackupQuestion, backup: ContinuousBackup | undefined): Promise<void> {
+export async function answerAboutBackup(
+  connection: Connection,
+  question: BackupQuestion,
+  backup: ContinuousBackup | undefined,
+): Promise<void> {
   connection.start({ frame: () => undefined, closed: () => undefined });
   let flushError: PlainError | undefined;
   try {
@@ -101,7 +113,13 @@ export function readBackupAnswer(connection: Connection): Promise<BackupAnswer> 
   return new Promise((resolve, reject) => {
     connection.start({
       frame: (bytes) => resolve(JSON.parse(decodeUtf8(bytes)) as BackupAnswer),
-      closed: () => reject(new KvsError("NET_REFUSED", "the owner of the folder has left", { outcome: "none", retryable: true })),
+      closed: () =>
+        reject(
+          new KvsError("NET_REFUSED", "the owner of the folder has left", {
+            outcome: "none",
+            retryable: true,
+          }),
+        ),
     });
   });
 }

@@ -74,12 +74,15 @@ export class SharedFolder implements FolderStore {
     this.#request = request;
     this.#mayOwn = mayOwn;
     this.#calls = new OwnCalls(environment.clock);
-    this.backup = request.backup && new RemoteBackup({
-      clock: environment.clock,
-      own: () => this.#owner?.opened.backup,
-      ask: (question) => this.#withOwner(async (note) => readBackupAnswer(await this.#connect(note, question))),
-      hold: (work) => this.#calls.hold(work),
-    });
+    this.backup =
+      request.backup &&
+      new RemoteBackup({
+        clock: environment.clock,
+        own: () => this.#owner?.opened.backup,
+        ask: (question) =>
+          this.#withOwner(async (note) => readBackupAnswer(await this.#connect(note, question))),
+        hold: (work) => this.#calls.hold(work),
+      });
   }
 
   /**

@@ -6,7 +6,9 @@ import { greetJoiner, greetOwner } from "../src/local-connection.ts";
 const SECRET = new Uint8Array(32).fill(1);
 
 /** An owner that echoes frames, and a stream to it. The simulated network cuts its bytes anywhere. */
-async function withOwner(body: (stream: ByteStream, greet: () => Promise<Connection>) => Promise<void>): Promise<number> {
+async function withOwner(
+  body: (stream: ByteStream, greet: () => Promise<Connection>) => Promise<void>,
+): Promise<number> {
   const simulation = new Simulation({ seed: 1 });
   let acceptedCount = 0;
   let isDone = false;
@@ -15,9 +17,14 @@ async function withOwner(body: (stream: ByteStream, greet: () => Promise<Connect
       const accept = async (stream: ByteStream): Promise<void> => {
         const { connection } = (await greetJoiner(environment, stream, SECRET)) ?? {};
         if (connection !== undefined) acceptedCount++;
-        connection?.start({ frame: (bytes) => void connection.send(bytes), closed: () => undefined });
+        connection?.start({
+          frame: (bytes) => void connection.send(bytes),
+          closed: () => undefined,
+        });
       };
-      const { address } = await environment.network.listenLocal!({ stream: (each) => void accept(each) });
+      const { address } = await environment.network.listenLocal!({
+        stream: (each) => void accept(each),
+      });
       const stream = await environment.network.connectLocal!(address);
       await body(stream, () => greetOwner(environment, stream, async () => SECRET));
       await sleep(environment.clock, 1);
@@ -30,13 +37,16 @@ async function withOwner(body: (stream: ByteStream, greet: () => Promise<Connect
 }
 
 test("frames of any length arrive whole and in order", async () => {
-  const frames = [1, 3, 4, 5, 65_536, 65_537, 300_000, 2].map((bytes, at) => new Uint8Array(bytes).fill(at));
+  const frames = [1, 3, 4, 5, 65_536, 65_537, 300_000, 2].map((bytes, at) =>
+    new Uint8Array(bytes).fill(at),
+  );
   const received: string[] = [];
 
   await withOwner(async (_stream, greet) => {
     const connection = await greet();
     await new Promise<void>((resolve) => {
-      const frame = (bytes: Uint8Array): void => void (received.push(bytes.join()) === frames.length && resolve());
+      const frame = (bytes: Uint8Array): void =>
+        void (received.push(bytes.join()) === frames.length && resolve());
       connection.start({ frame, closed: () => resolve() });
       for (const each of frames) connection.send(each);
     });
