@@ -1,7 +1,15 @@
-/** The options of capped collections, as MongoDB's commands spell them. */
-import type { CollectionChanges, CreateCollectionOptions } from "@kvs/protocol";
+/** The options of capped collections, as MongoDB's commands spell them, and the command that copies a collection into one. */
+import { quote } from "@kvs/env";
+import {
+  type CollectionChanges,
+  type CreateCollectionOptions,
+  aggregateRequest,
+  encodeCatalogOptions,
+} from "@kvs/protocol";
+import type { Command, Reply, Scope } from "../command.ts";
 import { mongoError } from "./errors.ts";
-import type { Members } from "./members.ts";
+import { afterEffect, noCollection } from "./indexes.ts";
+import { type Members, collectionOf, membersOf } from "./members.ts";
 
 /** What MongoDB stores for a `max` that is not positive. */
 const NO_MAX: number = 2 ** 31 - 1;
@@ -20,7 +28,43 @@ export function cappedChanges(members: Members): CollectionChanges {
   return limitsOf(members, "cappedSize", "cappedMax");
 }
 
-function limitsOf(members: Members, sizeName: string, maxName: string): CollectionChanges {
+/** The copy has the options of its source, and no other index than that of `_id`. It stays empty if copying fails. */
+export async function cloneCollectionAsCapped(
+  command: Command,
+  { executor, context }: Scope,
+): Promise<Reply> {
+  const members = membersOf(command);
+  const name = collectionOf(command);
+  const collection = members.text("toCollection") ?? members.missing("toCollection");
+  const [source] = await executor.execute({ type: "collections", name }, context);
+  if (source === undefined) throw noCollection(command);
+  const { uuid: _uuid, clusteredName: _name, size: _size, max: _max, ...kept } = source.options;
+  if ((kept.viewOn ?? kept.timeseries) !== undefined)
+    throw mongoError("CommandNotSupportedOnView", `${quote(name)} is a view or a time series`);
+  const options = encodeCatalogOptions({
+    ...kept,
+    capped: true,
+    ...limitsOf(members, "size", "max"),
+  });
+  const made = await executor.execute({ type: "createCollection", collection, options }, context);
+  if (made !== "created")
+    throw mongoError(
+      "NamespaceExists",
+      `${quote(collection)} already exists; name another toCollection`,
+    );
+  try {
+    await executor.execute(aggregateRequest(name, { pipeline: [{ $out: collection }] }), context);
+  } catch (error) {
+    throw afterEffect(error);
+  }
+  return {};
+}
+
+function limitsOf(
+  members: Members,
+  sizeName: string,
+  maxName: string,
+): Pick<CollectionChanges, "size" | "max"> {
   const [size, max] = [members.integer(sizeName, 1), members.integer(maxName, -Infinity)];
   return {
     ...(size !== undefined && { size }),

@@ -27,6 +27,7 @@ import { mongoError, unsupported } from "./errors.ts";
 import { clusteredNameOf, indexesOf, namedIndex, withDefaults } from "./indexes.ts";
 import { Members, collectionOf, membersOf, batchSizeOf } from "./members.ts";
 import { estimateSize } from "./statistics.ts";
+import { createSeriesIndex, seriesChanges, seriesOptions } from "./time-series.ts";
 import { checkView, isSameCollation } from "./views.ts";
 
 const INDEX_MEMBERS: ReadonlySet<string> = new Set(
@@ -43,11 +44,12 @@ export async function create(command: Command, scope: Scope, uuid?: string): Pro
   const exists = (): KvsError =>
     mongoError("NamespaceExists", `collection ${namespace} already exists with other options`);
   const collation = members.filled("collation") && members.value("collation");
+  const layout = { ...cappedOptions(members), ...seriesOptions(members) };
   const own = present({ collation, clusteredName: clusteredNameOf(members), uuid });
-  const given = { ...validatorOf(members), ...viewOf(members), ...cappedOptions(members), ...own };
+  const given = { ...validatorOf(members), ...viewOf(members), ...layout, ...own };
   checkAdvice(members);
   try {
-    members.refuse("timeseries", "expireAfterSeconds", "encryptedFields");
+    members.refuse("encryptedFields");
     if (given.viewOn !== undefined) await checkView(scope, collection, given);
   } catch (error) {
     throw (await optionsOf(collection, scope)) === undefined ? error : exists();
@@ -55,6 +57,8 @@ export async function create(command: Command, scope: Scope, uuid?: string): Pro
   const options = Object.keys(given).length === 0 ? undefined : encodeCatalogOptions(given);
   const made = await executor.execute({ type: "createCollection", collection, options }, context);
   if (made === "different") throw exists();
+  if (made === "created" && given.timeseries !== undefined)
+    await createSeriesIndex(collection, given.timeseries, scope);
   return {};
 }
 
@@ -80,7 +84,7 @@ function checkAdvice(members: Members): void {
 export async function collMod(command: Command, scope: Scope): Promise<Reply> {
   const members = membersOf(command);
   const collection = collectionOf(command);
-  members.refuse("timeseries", "expireAfterSeconds", "dryRun");
+  members.refuse("dryRun");
   checkAdvice(members);
   const view = viewOf(members);
   const old = Object.keys(view).length > 0 ? await optionsOf(collection, scope) : undefined;
@@ -92,6 +96,7 @@ export async function collMod(command: Command, scope: Scope): Promise<Reply> {
     ...validatorOf(members),
     ...view,
     ...cappedChanges(members),
+    ...seriesChanges(members),
     ...(change && { index: change.index }),
   });
   await scope.executor.execute({ type: "changeCollection", collection, changes }, scope.context);
@@ -269,6 +274,7 @@ function describeCollection({ name, options: all }: CollectionDescription): Docu
   const shown = { ...options, ...collation } as DocumentObject;
   if (options.viewOn !== undefined)
     return { name, type: "view", options: shown, info: { readOnly: true } };
+  if (options.timeseries !== undefined) return { name, type: "timeseries", options: shown, info };
   if (clusteredName !== undefined) {
     const clusteredIndex = { v: 2, key: { _id: 1 }, name: clusteredName, unique: true };
     return {

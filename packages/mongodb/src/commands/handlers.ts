@@ -4,7 +4,9 @@ import type { Command, Handler, Reply, Scope } from "../command.ts";
 import { Topology } from "../hello.ts";
 import { ServerParameters } from "../parameters.ts";
 import { applyOps } from "./apply-ops.ts";
+import { BucketCommands, orOfBuckets } from "./bucket-commands.ts";
 import { bulkWrite } from "./bulk-write.ts";
+import { cloneCollectionAsCapped } from "./capped.ts";
 import * as catalog from "./catalog.ts";
 import { ClusterTimes } from "../sessions/cluster-times.ts";
 import { changeStream } from "./change-streams.ts";
@@ -75,7 +77,10 @@ const MEMBERS: Readonly<Record<string, string>> = {
   create:
     `${VALIDATOR} collation idIndex storageEngine indexOptionDefaults capped size max timeseries viewOn pipeline ` +
     "clusteredIndex expireAfterSeconds encryptedFields",
-  collMod: `${VALIDATOR} index viewOn pipeline timeseries expireAfterSeconds cappedSize cappedMax dryRun`,
+  collMod:
+    `${VALIDATOR} index viewOn pipeline timeseries expireAfterSeconds cappedSize cappedMax dryRun ` +
+    "timeseriesBucketsMayHaveMixedSchemaData",
+  cloneCollectionAsCapped: "toCollection size",
   compact: "force freeSpaceTargetMB dryRun",
   drop: "",
   dropDatabase: "",
@@ -133,6 +138,7 @@ export class Handlers {
     this.#onDifference = options.onDifference;
     const cursors = (this.cursors = new Cursors(environment, this.parameters));
     const writes = new Writes(environment);
+    const buckets = new BucketCommands(environment, writes, cursors);
     const turns = TurnBudget.of(clock);
     this.status = new ServerStatus(environment);
     const replica = (): GatewayPort["replica"] => options.port?.()?.replica;
@@ -141,14 +147,14 @@ export class Handlers {
     this.starts = new StreamStarts(clock, replica);
     const profiler = (this.#profiler = new Profiler(environment, replica));
     this.#add(WRITE, {
-      insert: (command, scope) => writes.insert(command, scope),
+      insert: orOfBuckets((command, scope) => writes.insert(command, scope), buckets.insert),
       update: (command, scope) => writes.update(command, scope),
       delete: (command, scope) => writes.delete(command, scope),
       findAndModify: (command, scope) => writes.findAndModify(command, scope),
       bulkWrite: (command, scope) => bulkWrite(command, scope, { writes, cursors, turns }),
     });
     this.#add(READ, {
-      find: (command, scope) => find(command, scope, cursors, profiler),
+      find: orOfBuckets((command, scope) => find(command, scope, cursors, profiler), buckets.find),
       distinct,
       aggregate: (command, scope) => {
         if (membersOf(command).flag("explain") === true)
@@ -191,7 +197,7 @@ export class Handlers {
       return reply;
     };
     this.#add(ADMIN, { collMod, drop, dropDatabase, renameCollection });
-    this.#add(ADMIN, { dropIndexes, compact });
+    this.#add(ADMIN, { dropIndexes, compact, cloneCollectionAsCapped });
     const { createSearchIndexes, updateSearchIndex, dropSearchIndex } = search;
     this.#add(ADMIN, { createSearchIndexes, updateSearchIndex, dropSearchIndex });
     this.#add(CREATE, { create, createIndexes });

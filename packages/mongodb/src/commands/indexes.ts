@@ -36,6 +36,8 @@ const KINDS: readonly IndexSyntax[] = Object.values(INDEX_SYNTAX).filter(
 /** The options of particular kinds of indexes. They are passed on, and the database checks them. */
 const KIND_OPTIONS = KINDS.flatMap(({ options }) => Object.entries(options));
 const KIND_VERSIONS = KINDS.flatMap(({ version }) => version ?? []);
+/** The port answers as MongoDB 8.0, which could not restore a dump that names a later version of any kind. */
+const LISTED_VERSION_MAX = 3;
 
 /** The levels only tune how MongoDB covers shapes, and the last four have no effect there either. */
 const SPECIFIED: ReadonlySet<string> = new Set([
@@ -68,17 +70,21 @@ export async function createIndexes(command: Command, scope: Scope): Promise<Rep
       hasBegun = !scope.isInTransaction; // an abort takes all of them back
       if (id !== undefined) await untilBuilt({ type: "awaitIndex", collection, id }, scope);
     }
-    const after = await ordinaryIndexes(collection, scope);
-    const isSame = after.length === before?.length;
+    const numIndexesAfter = await indexCountOf(collection, scope);
+    const isSame = numIndexesAfter === before?.length;
     return {
       numIndexesBefore: before?.length ?? 1,
-      numIndexesAfter: after.length,
+      numIndexesAfter,
       createdCollectionAutomatically: isSame ? undefined : before === undefined,
       note: isSame ? "all indexes already exist" : undefined,
     };
   } catch (error) {
     throw inNamespace(hasBegun ? afterEffect(error) : error, `${command.database}.${collection}`);
   }
+}
+
+async function indexCountOf(collection: string, scope: Scope): Promise<number> {
+  return (await indexesOf(collection, scope))?.length ?? 0;
 }
 
 export async function untilBuilt(
@@ -155,7 +161,7 @@ function versionOf(key: IndexDescription["key"]): object | undefined {
     (kind) =>
       kind.version !== undefined && fields.some(([path, order]) => kind.hasField(path, order)),
   )?.version;
-  return version && { [version.option]: version.number };
+  return version && { [version.option]: Math.min(version.number, LISTED_VERSION_MAX) };
 }
 
 /** Of a number, only the sign counts. */
@@ -218,8 +224,10 @@ export async function dropIndexes(command: Command, scope: Scope): Promise<Reply
   const wanted = members.value("index") ?? members.missing("index");
   const all = await existingIndexes(command, scope);
   const chosen =
-    wanted === "*" ? all.slice(1) : [wanted].flat().flatMap((each) => oneOf(all, each) ?? []);
-  if (chosen.includes(all[0]!)) throw mongoError("InvalidOptions", "cannot drop _id index");
+    wanted === "*"
+      ? all.filter((index) => !isOfId(index))
+      : [wanted].flat().flatMap((each) => oneOf(all, each) ?? []);
+  if (chosen.some(isOfId)) throw mongoError("InvalidOptions", "cannot drop _id index");
   for (const [at, { name }] of chosen.entries()) {
     try {
       await scope.executor.execute({ type: "dropIndex", collection, name }, scope.context);
@@ -228,6 +236,10 @@ export async function dropIndexes(command: Command, scope: Scope): Promise<Reply
     }
   }
   return { nIndexesWas: all.length };
+}
+
+function isOfId(index: IndexDescription): boolean {
+  return index.name === "_id_" || "clustered" in index;
 }
 
 /** The index of the command's collection with this name, or these fields. */
@@ -279,7 +291,7 @@ export async function ordinaryIndexes(
   return all.filter((index) => searchTypeOf(index) === undefined);
 }
 
-/** That of `_id` first; `undefined` if there is no such collection. */
+/** That of `_id` first, which a time series lacks; `undefined` if there is no such collection. */
 export async function indexesOf(
   collection: string,
   scope: Scope,
@@ -287,6 +299,7 @@ export async function indexesOf(
   const { executor, context } = scope;
   const indexes = await ordinaryIndexes(collection, scope);
   const [found] = await executor.execute({ type: "collections", name: collection }, context);
+  if (found?.options.timeseries !== undefined) return indexes.filter((index) => !isOfId(index));
   const name = found?.options.clusteredName;
   if (name === undefined) return found && indexes;
   const clustered = { ...indexes[0]!, name, unique: true, clustered: true };

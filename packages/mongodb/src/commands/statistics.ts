@@ -16,6 +16,7 @@ import { mongoError, unsupported } from "./errors.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
 import { optionsOfStage, requestOver } from "./query.ts";
 import { searchIndexesOf } from "./search-indexes.ts";
+import { BUCKETS_PREFIX } from "./time-series.ts";
 
 const STAGE_MEMBERS: ReadonlySet<string> = new Set(
   "count storageStats latencyStats queryExecStats".split(" "),
@@ -70,7 +71,8 @@ export async function dbStats(command: Command, scope: Scope, turns: Turns): Pro
 export async function collStats(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
   const scale = scaleOf(membersOf(command));
   const figures = (await figuresIfAny(command, scope, turns)) ?? NO_FIGURES;
-  return { ns: `${command.database}.${collectionOf(command)}`, ...storageStats(figures, scale) };
+  const ns = `${command.database}.${collectionOf(command)}`;
+  return { ns, ...storageStats(command, figures, scale) };
 }
 
 /** The request for a pipeline that begins with `$collStats`, as that of the shell's `stats()` does. */
@@ -92,7 +94,7 @@ export async function statsRequest(
   if (figures === undefined) throw mongoError("NamespaceNotFound", `${ns} not found`);
   const stats = {
     ns,
-    ...(scale !== undefined && { storageStats: storageStats(figures, scale) }),
+    ...(scale !== undefined && { storageStats: storageStats(command, figures, scale) }),
     ...(asked.document("count") && { count: figures.documentCount }),
   };
   return requestOver(command, [stats]);
@@ -128,9 +130,10 @@ function scaleOf(members: Members): number {
   return Math.min(members.integer("scale", 1) ?? 1, SCALE_MAX);
 }
 
-function storageStats(figures: Figures, scaleFactor: number): DocumentObject {
+function storageStats(command: Command, figures: Figures, scaleFactor: number): DocumentObject {
   const { documentCount: count, bsonBytes, indexBytes } = figures;
-  const { capped = false, size, max = 0 } = figures.options ?? {};
+  const { capped = false, size, max = 0, timeseries } = figures.options ?? {};
+  const bucketsNs = `${command.database}.${BUCKETS_PREFIX}${collectionOf(command)}`;
   const scaled = (bytes: number): number => Math.floor(bytes / scaleFactor);
   return {
     size: scaled(bsonBytes),
@@ -139,6 +142,7 @@ function storageStats(figures: Figures, scaleFactor: number): DocumentObject {
     storageSize: scaled(figures.documentBytes),
     capped,
     ...(capped && { max, maxSize: scaled(Number(size)) }),
+    ...(timeseries && { timeseries: { bucketsNs } }),
     nindexes: indexBytes.size,
     totalIndexSize: scaled(sum(indexBytes.values())),
     indexSizes: new Map(Array.from(indexBytes, ([name, bytes]) => [name, scaled(bytes)])),
@@ -168,19 +172,20 @@ async function figuresIfAny(
 }
 
 async function figuresOf(
-  { name, sizes }: CollectionDescription,
+  { name, sizes: stored, options }: CollectionDescription,
   scope: Scope,
   turns: Turns,
 ): Promise<Figures> {
-  if (sizes === undefined) {
+  if (stored === undefined) {
     const message = `the sizes of ${quote(name)} need the right stats or count; ask the administrator of the server`;
     throw mongoError("Unauthorized", message);
   }
+  const sizes = options.timeseries === undefined ? stored : withoutIdIndex(stored);
   let figures: Figures = { ...sizes, bsonBytes: sizes.documentBytes };
   try {
     const averageBytes = await averageBsonBytes(name, scope, turns);
     figures = { ...sizes, bsonBytes: Math.round(averageBytes * sizes.documentCount) };
-    if (sizes.indexBytes.size === 1) return figures;
+    if (stored.indexBytes.size === 1) return figures;
     const indexBytes = new Map(sizes.indexBytes);
     for (const index of await searchIndexesOf(name, scope)) indexBytes.delete(index.name);
     return { ...figures, indexBytes };
@@ -188,6 +193,12 @@ async function figuresOf(
     if (!isKvsError(error, "FORBIDDEN")) throw error;
     return figures; // a monitor may neither read the documents nor list the indexes
   }
+}
+
+/** A time series has no index of `_id`, so the keys of its rows count with the points. */
+function withoutIdIndex(sizes: CollectionSizes): CollectionSizes {
+  const [[, keyBytes = 0] = [], ...others] = sizes.indexBytes;
+  return { ...sizes, documentBytes: sizes.documentBytes + keyBytes, indexBytes: new Map(others) };
 }
 
 async function averageBsonBytes(

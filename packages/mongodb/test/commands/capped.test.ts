@@ -86,6 +86,21 @@ test("a capped collection tells its limits, and collMod changes them", async () 
   expect(await db.command({ validate: "log" })).toMatchObject({ valid: true });
 });
 
+test("cloneCollectionAsCapped keeps the newest documents and the validator", async () => {
+  const validator = { n: null };
+  await db.createCollection("source", { validator });
+  await named("source").insertMany([3, 1, 2].map((_id) => ({ _id })));
+  const clone = (cloneCollectionAsCapped: string): Promise<unknown> =>
+    db.command({ cloneCollectionAsCapped, toCollection: "clone", size: 30 });
+
+  await clone("source");
+
+  expect(await idsOf("clone")).toEqual([1, 2]);
+  expect(await optionsOf("clone")).toEqual({ capped: true, size: 30, validator });
+  await expect(clone("source")).rejects.toMatchObject({ codeName: "NamespaceExists" });
+  await expect(clone("absent")).rejects.toMatchObject({ codeName: "NamespaceNotFound" });
+});
+
 test("a tailable cursor waits for later documents, and fails when it is overtaken", async () => {
   await db.createCollection("queue", { capped: true, size: 1000, max: 2 });
   const queue = named("queue");

@@ -14,7 +14,7 @@ test("a driver creates, lists and uses geospatial indexes, and gets MongoDB's er
   await places.createIndex({ flat: "2d" }, { bits: 20, min: -5, max: 5 });
 
   expect((await places.indexes()).slice(1)).toEqual([
-    { v: 2, key: { at: "2dsphere" }, name: "at_2dsphere", "2dsphereIndexVersion": 4 },
+    { v: 2, key: { at: "2dsphere" }, name: "at_2dsphere", "2dsphereIndexVersion": 3 },
     { v: 2, key: { flat: "2d" }, name: "flat_2d", bits: 20, min: -5, max: 5 },
   ]);
   expect(await places.findOne(filter, { hint: { at: "2dsphere" } })).toMatchObject({ n: 1 });

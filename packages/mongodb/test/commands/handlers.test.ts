@@ -54,7 +54,7 @@ test.each<[BSON.Document, string, string]>([
   [{ find: "c", filter: 5 }, "TypeMismatch", "find.filter"],
   [{ find: 5 }, "InvalidNamespace", "name of a collection"],
   [{ create: "d", capped: true }, "InvalidOptions", "needs size"],
-  [{ create: "d", timeseries: { timeField: "t" } }, "CommandNotSupported", "timeseries"],
+  [{ create: "d", encryptedFields: { fields: [] } }, "CommandNotSupported", "encryptedFields"],
   [{ create: "d", size: 9 }, "InvalidOptions", "capped"],
   [{ create: "d", idIndex: { key: { n: 1 } } }, "BadValue", "idIndex"],
   [{ create: "d", storageEngine: 1 }, "TypeMismatch", "storageEngine"],
