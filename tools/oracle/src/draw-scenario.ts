@@ -7,6 +7,7 @@ import {
   drawExpression,
   drawStage,
 } from "./draw-expression.ts";
+import { drawOrdered, drawSeries } from "./draw-layouts.ts";
 import { drawPipelines } from "./draw-pipeline.ts";
 import { QueryDrawer } from "./draw-query.ts";
 import { UpdateDrawer } from "./draw-update.ts";
@@ -25,6 +26,8 @@ const KINDS: Readonly<Record<Exclude<Kind, "faults">, readonly [Draw, number]>> 
   updates: [drawUpdates, 100],
   expressions: [drawExpressions, 100],
   pipelines: [drawPipelines, 200],
+  order: [drawOrdered, 100],
+  series: [drawSeries, 150],
 };
 
 export type Kind =
@@ -34,7 +37,9 @@ export type Kind =
   | "writes"
   | "updates"
   | "expressions"
-  | "pipelines";
+  | "pipelines"
+  | "order"
+  | "series";
 
 export const KIND_NAMES: readonly string[] = ["faults", ...Object.keys(KINDS)];
 

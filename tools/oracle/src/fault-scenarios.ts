@@ -1,5 +1,6 @@
 /** Calls to which KVS once gave wrong answers. Every run begins with them, and the golden file has them. */
 import { Binary, type DocumentValue, Double, ObjectId, RegularExpression } from "@kvs/codec";
+import { CAPPED_SCENARIOS } from "./capped-scenarios.ts";
 import { GEO_SCENARIOS } from "./geo-scenarios.ts";
 import { RANKING_SCENARIO } from "./ranking-scenarios.ts";
 import { type Call, type Options, type Scenario } from "./scenario.ts";
@@ -184,4 +185,5 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
   ...TEXT_SCENARIOS,
   RANKING_SCENARIO,
   ...GEO_SCENARIOS,
+  ...CAPPED_SCENARIOS,
 ];

@@ -33,8 +33,7 @@ export async function judge(
   name: string,
   recording: Recording,
 ): Promise<Verdict> {
-  const collection = database.collection<object, DocumentValue>(name);
-  const side = new KvsSide(collection);
+  const side = new KvsSide(database, name);
   const verdict = { comparisons: 0, explained: [] as string[], differences: [] as Difference[] };
   const compare = (comparison: Comparison, at: number): boolean => {
     verdict.comparisons++;
@@ -72,6 +71,6 @@ export async function judge(
           );
     if (!canFollow) break;
   }
-  await collection.drop();
+  await database.collection(name).drop();
   return verdict;
 }

@@ -1,11 +1,13 @@
-/** Asks KVS, through its public `Collection` alone. */
+/** Asks KVS, through its public interface alone. */
 import { type DocumentValue } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import { BulkWriteError, type Collection } from "@kvs/protocol";
+import { BulkWriteError, type Collection, type Database } from "@kvs/protocol";
 import {
   type Answer,
   type Call,
   type Failure,
+  type Options,
+  asCompared,
   bulkEntry,
   countsOf,
   isSingleWrite,
@@ -16,15 +18,25 @@ import {
 } from "./scenario.ts";
 
 const EXACT = { exact: true };
+/** A tailable cursor that lacks a document would wait for ever. */
+const TAIL_WAIT_MS = 60_000;
 
 /** One collection of KVS, for one scenario. */
 export class KvsSide {
+  readonly #database: Database;
   readonly #collection: Collection<object, DocumentValue>;
   /** For each index, whether it has every document. */
   readonly #indexes = new Map<string, boolean>();
 
-  constructor(collection: Collection<object, DocumentValue>) {
-    this.#collection = collection;
+  /** The options with which the scenario has created its collection. */
+  #layout: Options = {};
+  #tail: AsyncGenerator<object, void, undefined> | undefined;
+  /** Is set once the tailable cursor has waited too long. */
+  readonly #tailEnd = { aborted: false };
+
+  constructor(database: Database, name: string) {
+    this.#database = database;
+    this.#collection = database.collection(name);
   }
 
   /** The hints under which a read must give the same answer; `undefined` lets the planner choose. */
@@ -54,7 +66,8 @@ export class KvsSide {
   async write(call: Call): Promise<Answer> {
     const answer = await this.#resultOf(call).then((value) => ({ value }), failed);
     if (call.method === "createIndex") return answer;
-    const { value, errors } = await this.read({ method: "find" }, undefined);
+    const options = this.#layout["timeseries"] === undefined ? {} : { sort: { _id: 1 } };
+    const { value, errors } = await this.read({ method: "find", options }, undefined);
     return { ...answer, after: Array.isArray(value) ? value : [value ?? errors![0]!.message] };
   }
 
@@ -73,7 +86,8 @@ export class KvsSide {
       });
       return values;
     }
-    return this.#collection.find({ filter, ...options }, EXACT).toArray();
+    const found = await this.#collection.find({ filter, ...options }, EXACT).toArray();
+    return found.map((document) => asCompared(document as DocumentValue, this.#layout));
   }
 
   async #resultOf(call: Call): Promise<DocumentValue> {
@@ -82,6 +96,13 @@ export class KvsSide {
     const [filter, operand] = [call.filter ?? {}, call.operand] as [never, never];
     if (method === "createIndex") return this.#createIndex(call);
     if (method === "aggregate") return this.#valueOf(call, undefined);
+    if (method === "tail") return this.#readTail(call);
+    if (method === "createCollection") {
+      this.#layout = call.options ?? {};
+      await collection.drop();
+    }
+    if (method === "createCollection" || method === "changeCollection")
+      return this.#database[method](collection.name, call.options ?? {}).then(() => null);
     // Without `ordered`, KVS inserts all or none.
     const listOptions = { ordered: true, ...call.options };
     if (method === "insertMany")
@@ -91,6 +112,19 @@ export class KvsSide {
       return countsOf(await collection.bulkWrite(entries as never, listOptions));
     }
     return this.#writeByFilter(method, [filter, operand], this.#writeOptions(call));
+  }
+
+  async #readTail({ filter, operand, options }: Call): Promise<DocumentValue> {
+    const query = { filter: filter as object, ...options };
+    this.#tail ??= this.#collection.find(query, EXACT).tail({ signal: this.#tailEnd });
+    const timer = setTimeout(() => (this.#tailEnd.aborted = true), TAIL_WAIT_MS);
+    try {
+      const documents: unknown[] = [];
+      while (documents.length < Number(operand)) documents.push((await this.#tail.next()).value);
+      return documents as DocumentValue[];
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   async #writeByFilter(

@@ -15,7 +15,7 @@ import { Run } from "./run.ts";
 import { type Recording } from "./scenario.ts";
 
 /** The golden set: many short scenarios, which KVS answers in a few seconds. */
-const GOLDEN = { seed: 1, scenarios: 93, share: 0.15 };
+const GOLDEN = { seed: 1, scenarios: 116, share: 0.15 };
 /** A small cache, and no work beside the answers. */
 const LEAN_MONGOD = [
   "--wiredTigerCacheSizeGB",

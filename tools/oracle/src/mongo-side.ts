@@ -1,10 +1,12 @@
 /**
  * Asks MongoDB. Its reads scan the collection whatever the indexes are, so that they show the meaning of a query and
- * not a plan's. Its writes visit documents in the order of `_id`, as KVS does.
+ * not a plan's. Its writes visit documents in the order of `_id`, as KVS does, or in that of
+ * insertion if the scenario asks for it.
  */
 import {
   type AnyDocument,
   type DocumentValue,
+  compareValues,
   documentOf,
   entriesOf,
   isDocument,
@@ -13,6 +15,7 @@ import {
 import {
   type Collection,
   type Document,
+  type FindCursor,
   MongoBulkWriteError,
   MongoInvalidArgumentError,
   MongoServerError,
@@ -22,10 +25,13 @@ import {
   type Answer,
   type Call,
   type Failure,
+  type Options,
   type Recording,
   type Scenario,
+  asCompared,
   bulkEntry,
   countsOf,
+  hasOrder,
   isByDistance,
   isRead,
   named,
@@ -44,7 +50,11 @@ export class MongoSide {
   readonly #collection: Collection;
   /** The documents of this scenario by their bytes. Most are found again and again, and to decode them is slow. */
   readonly #decoded = new Map<string, DocumentValue>();
-  #hasIndexes = false;
+  /** Whether the next scenario needs a new collection. */
+  #isAltered = false;
+  /** The options with which the scenario has created its collection. */
+  #layout: Options = {};
+  #tail: FindCursor | undefined;
 
   constructor(collection: Collection) {
     this.#collection = collection;
@@ -53,9 +63,11 @@ export class MongoSide {
   async record(scenario: Scenario): Promise<Recording> {
     const collection = this.#collection;
     this.#decoded.clear();
-    if (this.#hasIndexes) await collection.drop();
+    await this.#tail?.close();
+    [this.#layout, this.#tail] = [{}, undefined];
+    if (this.#isAltered) await collection.drop();
     else await collection.deleteMany({});
-    this.#hasIndexes = scenario.calls.some(({ method }) => method === "createIndex");
+    this.#isAltered = scenario.calls.some(({ method }) => method.startsWith("create"));
     if (scenario.documents.length > 0) {
       await collection.insertMany(toBson(scenario.documents) as Document[], KEEP_IDS);
     }
@@ -79,7 +91,7 @@ export class MongoSide {
     const filter = toBson(call.filter ?? {}) as Document;
     const options = {
       ...(toBson(call.options) as Document),
-      ...(!needsIndex(call) && { hint: SCAN }),
+      ...(!needsIndex(call) && !isBackwards(call) && { hint: SCAN }),
     };
     if (call.method === "countDocuments") {
       return { value: await this.#collection.countDocuments(filter, options) };
@@ -92,14 +104,26 @@ export class MongoSide {
         query: filter,
         ...options,
       };
-      return { value: fromBson((await this.#collection.db.command(command, RAW))["values"]) };
+      const values = fromBson((await this.#collection.db.command(command, RAW))["values"]);
+      // Those of a time series come in no order.
+      const isOfSeries = this.#layout["timeseries"] !== undefined;
+      return {
+        value: isOfSeries
+          ? (values as DocumentValue[]).toSorted((a, b) => compareValues(a, b))
+          : values,
+      };
     }
     return this.#answerFind(call, filter, options);
   }
 
   async #answerFind(call: Call, filter: Document, options: Document): Promise<Answer> {
     const { sort, skip, limit } = call.options ?? {};
-    if (isByDistance(call) || (isDocument(sort) && memberOf(sort, "_id") !== undefined))
+    const isNatural = sort === undefined ? hasOrder(this.#layout) : isBackwards(call);
+    if (
+      isNatural ||
+      isByDistance(call) ||
+      (isDocument(sort) && memberOf(sort, "_id") !== undefined)
+    )
       return { value: await this.#find(filter, options) };
     const window = (skip ?? limit) === undefined ? undefined : await this.#find(filter, options);
     const ties = await this.#ties(filter, options);
@@ -116,7 +140,8 @@ export class MongoSide {
     const found: unknown = await this.#collection.find(filter, { ...options, ...RAW }).toArray();
     return (found as Buffer[]).map((bytes) => {
       const key = bytes.toString("latin1");
-      if (!this.#decoded.has(key)) this.#decoded.set(key, fromBson(bytes));
+      if (!this.#decoded.has(key))
+        this.#decoded.set(key, asCompared(fromBson(bytes), this.#layout));
       return this.#decoded.get(key)!;
     });
   }
@@ -147,7 +172,14 @@ export class MongoSide {
   async #write(call: Call): Promise<Answer> {
     const answer = await this.#resultOf(call).then((value) => ({ value }), failed);
     if (call.method === "createIndex") return answer;
-    return { ...answer, after: await this.#find({}, { hint: BY_ID }) };
+    const order = this.#order === undefined ? { sort: BY_ID } : { hint: this.#order };
+    return { ...answer, after: await this.#find({}, order) };
+  }
+
+  /** The hint of a write. A time series has no index of `_id`. */
+  get #order(): Document | undefined {
+    if (this.#layout["timeseries"] !== undefined) return undefined;
+    return hasOrder(this.#layout) ? SCAN : BY_ID;
   }
 
   async #resultOf(call: Call): Promise<DocumentValue> {
@@ -156,15 +188,20 @@ export class MongoSide {
     const [filter, operand] = toBson([call.filter ?? {}, call.operand]) as [never, never];
     const given = { ...(toBson(call.options) as Document), ...KEEP_IDS };
     if (method === "aggregate") return this.#aggregate(call, {});
+    if (method === "tail") return this.#readTail(filter, given);
+    if (method === "createCollection" || method === "changeCollection")
+      return this.#setOptions(call).then(() => null);
     if (method === "createIndex")
       return collection.createIndex(operand, toBson(call.options) as Document);
     if (method === "insertMany")
       return { insertedCount: (await collection.insertMany(operand, given)).insertedCount };
     if (method === "bulkWrite") {
-      const entries = call.operations!.map((each) => toBson(bulkEntry(each, writeOptions(each))));
+      const entries = call.operations!.map((each) =>
+        toBson(bulkEntry(each, this.#writeOptions(each))),
+      );
       return countsOf(await collection.bulkWrite(entries as never, given));
     }
-    const options = toBson(writeOptions(call)) as Document;
+    const options = toBson(this.#writeOptions(call)) as Document;
     if (method === "findOneAndDelete")
       return fromBson(await collection[method](filter, { ...options, ...RAW }));
     if (method.startsWith("findOneAnd")) {
@@ -176,11 +213,40 @@ export class MongoSide {
       return countsOf(await collection[method as "deleteOne"](filter, options));
     return updateResultOf(await collection[method as "updateOne"](filter, operand, options));
   }
+
+  async #setOptions({ method, options = {} }: Call): Promise<void> {
+    const { db, collectionName } = this.#collection;
+    const { insertionOrder: _, size, max, ...others } = toBson(options) as Document;
+    if (method === "changeCollection") {
+      await db.command({ collMod: collectionName, cappedSize: size, cappedMax: max, ...others });
+      return;
+    }
+    await this.#collection.drop();
+    await db.command({ create: collectionName, size, max, ...others });
+    this.#layout = options;
+  }
+
+  /** All that the cursor has, however many the call expects. */
+  async #readTail(filter: Document, options: Document): Promise<DocumentValue> {
+    const cursor = (this.#tail ??= this.#collection.find(filter, {
+      ...options,
+      ...RAW,
+      tailable: true,
+    }));
+    const documents: DocumentValue[] = [];
+    for (let next = await cursor.tryNext(); next !== null; next = await cursor.tryNext())
+      documents.push(fromBson(next));
+    return documents;
+  }
+
+  #writeOptions({ options = {} }: Call): object {
+    const { sort } = options;
+    return { ...options, hint: this.#order, ...(isDocument(sort) && { sort: thenById(sort) }) };
+  }
 }
 
-function writeOptions({ options = {} }: Call): object {
-  const { sort } = options;
-  return { ...options, hint: BY_ID, ...(isDocument(sort) && { sort: thenById(sort) }) };
+function isBackwards({ options: { sort } = {} }: Call): boolean {
+  return isDocument(sort) && memberOf(sort, "$natural") === -1;
 }
 
 /** The answer for a refusal. Any other error, such as a lost connection, ends the run. */

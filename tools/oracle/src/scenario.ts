@@ -23,13 +23,17 @@ export type Method =
   | "distinct"
   | "aggregate"
   | "createIndex"
+  // It replaces the collection. MongoDB is not told of `insertionOrder`, and takes `changeCollection` as `collMod`.
+  | `${"create" | "change"}Collection`
+  // The next `operand` documents of the scenario's one tailable cursor, which the first such call opens.
+  | "tail"
   | "insertMany"
   | "bulkWrite"
   | `${"update" | "delete"}${"One" | "Many"}`
   | "replaceOne"
   | `findOneAnd${"Update" | "Replace" | "Delete"}`;
 
-/** A call of a method that both databases have under this name. */
+/** A call of a method that both databases have, mostly under this name. */
 export type Call = {
   readonly method: Method;
   readonly filter?: DocumentValue;
@@ -47,7 +51,7 @@ export type Answer = {
   readonly value?: DocumentValue;
   /** One error, or one for each operation of a list that failed. */
   readonly errors?: readonly Failure[];
-  /** What the collection holds after a write, in the order of `_id`. */
+  /** What the collection holds after a write, in the order of `_id`, or of insertion if it has that. */
   readonly after?: readonly DocumentValue[];
   /**
    * MongoDB's, where a `find` leaves the order open: all matches before `skip` and `limit`, in groups that the sort does
@@ -100,6 +104,17 @@ export function isByDistance({ method, filter, operand }: Call): boolean {
   return parts.some((part) =>
     entriesIn(part).some(([name]) => /^\$(?:near|nearSphere|geoNear)$/.test(name)),
   );
+}
+
+/** Whether the options of a collection fix the order of a scan. */
+export function hasOrder({ insertionOrder, capped }: Options): boolean {
+  return insertionOrder === true || capped === true;
+}
+
+/** A found document as it is compared. MongoDB keeps no order among the fields of a point of a time series. */
+export function asCompared(document: DocumentValue, { timeseries }: Options): DocumentValue {
+  if (timeseries === undefined) return document;
+  return documentOf(entriesIn(document).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** Whether a call writes only the first document that it finds. */

@@ -30,13 +30,14 @@ export async function shrink(
 
 function* smallerScenarios({ documents, calls }: Scenario): Generator<Scenario> {
   const last = calls.at(-1)!;
-  for (const fewer of shorterLists(calls.slice(0, -1)))
-    yield { documents, calls: [...fewer, last] };
+  const kept = calls.length > 1 && calls[0]!.method === "createCollection" ? 1 : 0;
+  for (const fewer of shorterLists(calls.slice(kept, -1)))
+    yield { documents, calls: [...calls.slice(0, kept), ...fewer, last] };
   for (const fewer of shorterLists(documents)) yield { documents: fewer, calls };
   // A part of a pipeline, or of the documents that it sorts, may leave the order of its results open.
   if (last.method === "aggregate") return;
-  for (const smaller of withOneSmaller(calls.toReversed(), smallerCalls))
-    yield { documents, calls: smaller.toReversed() };
+  for (const smaller of withOneSmaller(calls.slice(kept).toReversed(), smallerCalls))
+    yield { documents, calls: [...calls.slice(0, kept), ...smaller.toReversed()] };
   for (const smaller of withOneSmaller(documents, smallerDocuments))
     yield { documents: smaller, calls };
 }
