@@ -44,4 +44,30 @@ export const mutants = [
     replace: "2)",
     tests: { "packages/query/test/language/collation/collation.test.ts": "orders as" },
   },
+  {
+    id: "query.live-steps-of-another",
+    breaks: "the steps of a live query reach only readers that have its result",
+    file: "packages/query/src/engine/live/live-query.ts",
+    find: "since?.token === position.token &&",
+    replace: "since !== undefined &&",
+    tests: { "packages/query/test/engine/live/live-queries.test.ts": "the token of another query" },
+  },
+  {
+    id: "query.live-never-refilled",
+    breaks: "a live query whose spare documents have left runs again",
+    file: "packages/query/src/engine/live/live-query.ts",
+    find: "if (!result.isSufficient) return this.#runAgain(commit);",
+    replace: "",
+    tests: {
+      "packages/query/test/engine/live/live-queries.test.ts": "whose spare documents have left",
+    },
+  },
+  {
+    id: "query.live-misses-rename",
+    breaks: "a live query follows its name to another collection",
+    file: "packages/query/src/engine/live/commit-feed.ts",
+    find: "if (named !== undefined) this.#noteGap(named, timestamp);",
+    replace: "",
+    tests: { "packages/query/test/engine/live/live-queries.test.ts": "follows its name" },
+  },
 ];

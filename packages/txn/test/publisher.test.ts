@@ -1,3 +1,4 @@
+import { KvsError } from "@kvs/env";
 import { expect, test } from "vitest";
 
 import { Publisher } from "../src/publisher.ts";
@@ -49,4 +50,43 @@ test("thousands of batches that wait are forgotten as they are answered", async 
   }
   publisher.advance(10_000);
   expect(await Promise.all(answers)).toHaveLength(10_000);
+});
+
+test("a listener gets each batch when it is published, without the bytes that are not known", () => {
+  const publisher = new Publisher(0);
+  const heard: unknown[] = [];
+  const add = (timestamp: number): void =>
+    void Promise.resolve(publisher.add(timestamp, timestamp, Uint8Array.of(timestamp))).catch(
+      () => undefined,
+    );
+  add(1);
+  publisher.batchListeners.add((batch, timestamp) => heard.push([timestamp, batch?.[0]]));
+  add(2);
+  add(3);
+
+  publisher.advance(2);
+  publisher.reportInDoubt(new KvsError("DISK_FULL", "full", { outcome: "none" }));
+  add(4);
+  publisher.advance(4);
+
+  expect(heard).toEqual([
+    [1, undefined],
+    [2, 2],
+    [3, undefined],
+    [4, 4],
+  ]);
+});
+
+test("a listener of a replicated store gets each batch of a run once", () => {
+  const publisher = new Publisher(0, { isReplicated: true });
+  const heard: unknown[] = [];
+  publisher.batchListeners.add((batch) => heard.push(batch?.[0]));
+
+  publisher.show(1, Uint8Array.of(1));
+  publisher.show(2, Uint8Array.of(2));
+  void publisher.add(2, 200);
+  void publisher.add(3, 300, Uint8Array.of(3));
+  publisher.advance(300);
+
+  expect(heard).toEqual([1, 2, 3]);
 });

@@ -1,4 +1,4 @@
-import { quote, throwIfCanceled } from "@kvs/env";
+import { isKvsError, quote, throwIfCanceled } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { DocumentRows } from "../../execution/document-rows.ts";
@@ -88,7 +88,7 @@ export class LiveCollection implements Subscriber {
       const view = this.#deps.rows.view();
       try {
         const listed = readListed(await view.read(this.listKey));
-        await this.#requireDocuments(view, listed);
+        this.#requireDocuments(listed);
         if (listed.space === followed) return this.#momentOf(view, listed, source);
         this.#follow(listed.space, view.timestamp!);
       } catch (error) {
@@ -101,13 +101,23 @@ export class LiveCollection implements Subscriber {
 
   receive(commit: CollectionCommit): Promise<void> | undefined {
     if (this.running.size > 0) for (const query of this.running) query.postpone(commit);
-    const { rows } = commit;
-    if (rows === undefined) return this.#passGap(commit);
-    // Most commits write one document that affects no query, and cost no promise.
-    const first = changeOf(rows[0]!);
-    const finding = this.#find(first);
-    if (rows.length === 1 && finding === undefined && this.#candidates.size === 0) return undefined;
-    return this.#apply(commit, first, finding);
+    if (commit.rows === undefined) return this.#passGap(commit);
+    // A row that is no document: the name has become that of a time series. The runs tell what it is by now.
+    const passOver = (error: unknown): Promise<void> => {
+      if (!isKvsError(error)) throw error;
+      this.#candidates.clear();
+      return this.#passGap(commit);
+    };
+    try {
+      // Most commits write one document that affects no query, and cost no promise.
+      const first = changeOf(commit.rows[0]!);
+      const finding = this.#find(first);
+      const isOver =
+        commit.rows.length === 1 && finding === undefined && this.#candidates.size === 0;
+      return isOver ? undefined : this.#apply(commit, first, finding).catch(passOver);
+    } catch (error) {
+      return passOver(error);
+    }
   }
 
   async #apply(
@@ -156,11 +166,9 @@ export class LiveCollection implements Subscriber {
     this.#deps.feed.setSpace(this, space);
   }
 
-  async #requireDocuments(view: RowView, { space, isView: isOfView }: Listed): Promise<void> {
-    if (isOfView === true) throw isView(this.#name);
-    if (space === undefined) return;
-    const { options } = await this.#deps.spaces.catalogs.entryIn(view, space);
-    if (options === undefined || !("timeseries" in options)) return;
+  #requireDocuments(listed: Listed): void {
+    if (listed.isView === true) throw isView(this.#name);
+    if (listed.isSeries !== true) return;
     const message = `${quote(this.#name)} is a time series, whose points a live query cannot follow; use watch, or repeat the query`;
     throw protocolError("BAD_OPTION", message);
   }

@@ -207,6 +207,18 @@ test.for<[FindQuery, string]>([
   }),
 );
 
+test("a time series is refused, also to a reader that has followed its name before", () =>
+  withWorld(async ({ database, c, follow }) => {
+    await c.insertOne({ _id: 1 });
+    const reader = await follow({ filter: { sensor: "a" } });
+
+    await c.drop();
+    await database.createCollection("c", { timeseries: { timeField: "at" } });
+    await c.insertOne({ at: new Date(0), sensor: "a" });
+
+    await expect(reader.catchUp()).rejects.toThrow('"c" is a time series');
+  }));
+
 test("results count towards the memory budget, within limits for one and for all", () => {
   const memory = new MemoryBudget(12 << 20);
   return withWorld(async ({ c, engine, environment, follow }) => {
