@@ -5,6 +5,7 @@ import { documentsScenario } from "./scenarios/documents.ts";
 import { envScenario } from "./scenarios/env.ts";
 import { failoverScenario } from "./scenarios/failover.ts";
 import { geoScenario } from "./scenarios/geo.ts";
+import { liveScenario } from "./scenarios/live.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
 import { pastScenario } from "./scenarios/past.ts";
 import { raftScenario } from "./scenarios/raft.ts";
@@ -32,6 +33,7 @@ export const scenarios: readonly Scenario[] = [
   geoScenario,
   sharedScenario,
   pastScenario,
+  liveScenario,
   backupScenario,
   regionsScenario,
   standbyScenario,

@@ -51,6 +51,8 @@ export interface ClusterKnobs {
   readonly hasSeries?: boolean;
   /** Whether clients also write to a collection with geospatial indexes. Only the scenario `geo` sets it, with `hasIndexes`. */
   readonly hasPlaces?: boolean;
+  /** Whether clients also follow live queries. Only the scenario `live` sets it. */
+  readonly hasLive?: boolean;
   /** Whether clients also make many writes of one key at once. */
   readonly hasHotKeys: boolean;
   /** What a leader may have proposed and not committed. With little, it refuses some writes and takes the next. */

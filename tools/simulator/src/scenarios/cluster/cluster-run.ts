@@ -16,6 +16,7 @@ import { DiskSpace } from "../disk-space.ts";
 import { createIndexedWorkloads } from "../documents/workloads/indexed-workloads.ts";
 import { TailedLogs } from "../capped/tailed-logs.ts";
 import { createPlaceWorkloads } from "../documents/workloads/moving-places.ts";
+import { LiveBoards } from "../live/live-boards.ts";
 import { SearchedArticles } from "../search/searched-articles.ts";
 import { MirroredPoints } from "../series/mirrored-points.ts";
 import { connect } from "./client-host.ts";
@@ -89,7 +90,7 @@ export class ClusterRun {
     });
     const { simulation } = this;
     this.judge = new RaftJudge((state) => simulation.hooks.probe(state));
-    const kinds = [hasIndexes, hasSearch, hasCapped, hasSeries];
+    const kinds = [hasIndexes, hasSearch, hasCapped, hasSeries, knobs.hasLive];
     const readsDisk = requestBytes !== undefined || kinds.includes(true); // these leave no room in the cache
     this.notes = new ClusterNotes(simulation, ({ code }) => readsDisk && code === "DISK_IO");
     this.driver = new RunDriver(simulation, this.notes, [this.judge]);
@@ -295,6 +296,7 @@ function workloadsOf({
   hasCapped,
   hasSeries,
   hasPlaces,
+  hasLive,
   requestBytes,
   hasHotKeys,
 }: ClusterKnobs): Workload[] {
@@ -303,6 +305,7 @@ function workloadsOf({
     ...(hasSearch === true ? [new SearchedArticles()] : []),
     ...(hasCapped === true ? [new TailedLogs()] : []),
     ...(hasSeries === true ? [new MirroredPoints()] : []),
+    ...(hasLive === true ? [new LiveBoards()] : []),
     ...(hasPlaces === true ? createPlaceWorkloads() : []),
   ];
   return [

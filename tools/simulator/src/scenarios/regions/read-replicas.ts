@@ -1,5 +1,5 @@
 import { type Environment, isKvsError, sleep } from "@kvs/env";
-import { type Database, type NodeLocation } from "@kvs/protocol";
+import { type HostedDatabase, type NodeLocation } from "@kvs/protocol";
 import { ReadReplica, Server } from "@kvs/server";
 import { type ClusterFleet } from "../cluster/cluster-fleet.ts";
 import { DATABASE } from "../cluster/node-process.ts";
@@ -13,7 +13,7 @@ export interface ReadReplicasDependencies {
   /** How many of its newest commits a replica keeps for those that it feeds. */
   readonly tailBytes: number | undefined;
   /** Runs in each process of a replica, on its database. */
-  readonly read: (environment: Environment, database: Pick<Database, "kv">) => Promise<void>;
+  readonly read: (environment: Environment, database: HostedDatabase) => Promise<void>;
 }
 
 /** The hosts of a cluster's read replicas. Each waits until it is given a token. */

@@ -20,6 +20,7 @@ import { untilAnswered } from "../cluster/until-answered.ts";
 import { type Workload } from "../cluster/workload.ts";
 import { drawReadOptions, JournalReads } from "../cluster/workloads/journal-reads.ts";
 import { Journal } from "../cluster/workloads/journal.ts";
+import { LiveBoards, type Reading } from "../live/live-boards.ts";
 import { ReadReplicas } from "./read-replicas.ts";
 import { startRegionCuts } from "./region-cuts.ts";
 import {
@@ -98,7 +99,10 @@ class RegionsRun implements ClusterExtension {
       fleet,
       locations: this.#locations,
       tailBytes: this.#knobs.tailBytes,
-      read: (environment, database) => this.#keepReading("a replica", environment, database),
+      read: (environment, database) => {
+        if (knobs.hasLive === true) void this.#keepFollowing(environment, database);
+        return this.#keepReading("a replica", environment, database);
+      },
     });
     this.#probe(`layout-${this.#knobs.layout}`);
   }
@@ -201,6 +205,23 @@ class RegionsRun implements ClusterExtension {
         this.#fleet.deps.notes.refused(error);
       }
     }
+  }
+
+  /** Follows live queries on a replica. The cluster is not idle before the last has arrived at the final state. */
+  async #keepFollowing(environment: Environment, database: Reading["database"]): Promise<void> {
+    const { steps, deps } = this.#fleet;
+    const boards = deps.workloads.find((workload) => workload instanceof LiveBoards)!;
+    const random = environment.random.split("live");
+    const reading = { environment, database, notes: deps.notes, random };
+    steps.add(reading);
+    while (this.#fleet.isBusy) {
+      await boards.follow(reading).then(
+        () => this.#probe("followed-on-a-replica"),
+        (error: unknown) => deps.notes.refused(error),
+      );
+      await sleep(environment.clock, random.below(READ_PAUSE_MS_MAX));
+    }
+    steps.delete(reading);
   }
 
   get #leader(): ReplicatedNode | undefined {
