@@ -4,6 +4,7 @@ import { disasterSuite } from "./suites/disaster.ts";
 import { documentsSuite } from "./suites/documents.ts";
 import { embeddedSuite } from "./suites/embedded.ts";
 import { failoverSuite } from "./suites/failover.ts";
+import { liveSuite } from "./suites/live.ts";
 import { loginSuite } from "./suites/login.ts";
 import { mongodbSuite } from "./suites/mongodb.ts";
 import { nodeSuite } from "./suites/node.ts";
@@ -25,6 +26,7 @@ export const suites: readonly Suite[] = [
   serverSuite,
   loginSuite,
   observeSuite,
+  liveSuite,
   documentsSuite,
   mongodbSuite,
   searchSuite,

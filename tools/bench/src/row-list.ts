@@ -144,6 +144,11 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     { get: "reads", put: "durable puts" },
     "with a scrape each second, the console open and 1 % of the requests traced: ",
   ),
+  "live.put": "durable inserts into a collection with 1,000 live queries that they do not match",
+  "live.lag-p99-ms":
+    "time from the answer of a write until each of 1,000 subscribers of one query has it",
+  "live.takeover-ms":
+    "time from kill -9 of a shared folder's owner until a joined process has written",
   "observe.console-first-rows-ms":
     "time until Chromium, with an empty cache, shows the first rows of a million documents",
   "observe.http-get": "reads of a key through the HTTP API, each caller on a kept connection",
