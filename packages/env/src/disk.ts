@@ -25,7 +25,8 @@
  * any moment up to then. Calls on one file may overlap and take effect in any order, unless the
  * caller waits.
  *
- * Paths use "/" and are relative to the environment's root or absolute. Names are case-sensitive.
+ * Paths use "/" and are relative to the environment's root or absolute; a user of Windows may give `C:\data`. No two names
+ * should differ only in case, which Windows and macOS ignore.
  */
 export interface Disk {
   /**
@@ -35,9 +36,17 @@ export interface Disk {
    *   `DISK_TOO_MANY_FILES`; `DISK_FULL`; `DISK_IO`.
    */
   open(path: string, options?: OpenOptions): Promise<File>;
-  /** Gives the file a new name, replacing what had it. Durable after `syncDirectory` of both. */
+  /**
+   * Gives the file a new name, replacing what had it. Durable after `syncDirectory` of both.
+   *
+   * @throws {KvsError} `DISK_DENIED` on Windows if the file to replace is open, or either one is locked.
+   */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a name. The bytes stay readable through files still open. */
+  /**
+   * Removes a name. The bytes stay readable through files still open.
+   *
+   * @throws {KvsError} `DISK_DENIED` on Windows, perhaps, if the file is open or locked.
+   */
   unlink(path: string): Promise<void>;
   /** Names in a directory, without the path, sorted by code unit. */
   list(directory: string): Promise<string[]>;
@@ -235,8 +244,19 @@ export async function writeFullyAt(
   }
 }
 
-/** The directory that holds `path`; "." for a bare name, "/" for a name at the root. */
+/** How an absolute path of Windows begins: `C:\`, `\\server\share\`, or `\\?\C:\`. */
+const WINDOWS_ROOT = /^(?:[a-z]:[\\/]|\\\\(?:\?\\UNC\\)?[^\\/]+[\\/][^\\/]+[\\/]?)/i;
+
+/**
+ * The directory that holds `path`; "." for a bare name, "/" for a name at the root. Behind a drive or a share of Windows, a
+ * backslash separates names too. The drive or share itself counts as a bare name, so that each way up ends at "." or "/".
+ */
 export function parentOf(path: string): string {
+  const root = WINDOWS_ROOT.exec(path)?.[0];
+  if (root !== undefined) {
+    const names = path.slice(root.length);
+    return names === "" ? "." : root + names.replace(/[\\/]*[^\\/]*[\\/]*$/, "");
+  }
   let end = path.length;
   while (end > 1 && path.endsWith("/", end)) end--;
   const slash = path.lastIndexOf("/", end - 1);

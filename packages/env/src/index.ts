@@ -63,6 +63,7 @@ export {
 } from "./kvs-error.ts";
 export { ManyFields } from "./many-fields.ts";
 export { MemoryBudget } from "./memory-budget.ts";
+export { FlushingDisk } from "./flushing-disk.ts";
 export { MemoryDisk } from "./memory-disk.ts";
 export { Mutex } from "./mutex.ts";
 export {

@@ -72,3 +72,14 @@ test("every kind of path has a parent", () => {
 
   expect(paths.map(parentOf)).toEqual([".", ".", "a", "a/b", "a", "/", "/a", "/"]);
 });
+
+test.each([
+  ["C:\\data\\shop/log", "C:\\data\\shop", "C:\\data", "C:\\"],
+  ["d:/data/", "d:/"],
+  ["\\\\server\\share\\data\\shop", "\\\\server\\share\\data", "\\\\server\\share\\"],
+  ["\\\\?\\C:\\data", "\\\\?\\C:\\"],
+  ["\\\\?\\UNC\\server\\share\\data", "\\\\?\\UNC\\server\\share\\"],
+  ["a\\name of Linux"],
+])("the way up from %s ends at its drive or share", (...paths) => {
+  expect(paths.map(parentOf)).toEqual([...paths.slice(1), "."]);
+});

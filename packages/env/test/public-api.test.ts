@@ -10,6 +10,7 @@ test("the package exports these names", () => {
       "CancelSource",
       "CompressedConnection",
       "FRAME_MAX_BYTES",
+      "FlushingDisk",
       "FreshMap",
       "FreshSet",
       "HTTP_BODY_MAX_BYTES",

@@ -35,6 +35,10 @@ const ADVICE: Readonly<Record<DiskErrorCode, string>> = {
   DISK_CLOSED: "the file was closed by its user: open it again",
 };
 
+/** Windows reports a file in use as EBUSY or as EPERM, which is also its word for missing permissions. */
+const HELD_ADVICE =
+  "another program has it open, or permissions are missing: close that program, or exclude the folder from virus scans and file syncing";
+
 const RETRYABLE: readonly DiskErrorCode[] = ["DISK_FULL", "DISK_TOO_MANY_FILES"];
 
 /** Where an error came from. */
@@ -44,6 +48,8 @@ export interface DiskFault {
   readonly path: string;
   /** What is known of the effect. Default: "none". */
   readonly outcome?: Outcome;
+  /** In place of the advice of the error's code. */
+  readonly advice?: string;
 }
 
 /** Makes the error of one code, with the advice that belongs to it. */
@@ -54,7 +60,7 @@ export function diskError(
 ): KvsError<DiskErrorCode> {
   const errno = errnoOf(cause);
   const system = errno === undefined ? "" : ` (${errno})`;
-  const message = `cannot ${fault.operation} "${fault.path}"${system}; ${ADVICE[code]}`;
+  const message = `cannot ${fault.operation} "${fault.path}"${system}; ${fault.advice ?? ADVICE[code]}`;
   return new KvsError(code, message, {
     outcome: fault.outcome ?? "none",
     retryable: RETRYABLE.includes(code),
@@ -71,6 +77,9 @@ export function diskError(
 export function fromSystemError(error: unknown, fault: DiskFault): KvsError<DiskErrorCode> {
   if (error instanceof KvsError) return error as KvsError<DiskErrorCode>;
   const errno = errnoOf(error);
+  if (process.platform === "win32" && (errno === "EBUSY" || errno === "EPERM")) {
+    return diskError("DISK_DENIED", { ...fault, advice: HELD_ADVICE }, error);
+  }
   const code = errno === undefined ? undefined : CODES.get(errno);
   return diskError(code ?? "DISK_IO", fault, error);
 }

@@ -37,7 +37,7 @@ import { type DiskErrorCode, type FileLock, KvsError } from "@kvs/env";
 import { spawn } from "node:child_process";
 import { closeSync, constants, openSync, readFileSync, statSync, utimesSync } from "node:fs";
 import { readFile, stat, statfs } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, toNamespacedPath } from "node:path";
 import { type DatabaseSync } from "node:sqlite";
 import { diskError, errnoOf, fromSystemError } from "./disk-error.ts";
 import { isError } from "./is-error.ts";
@@ -111,7 +111,8 @@ async function lockBytes(path: string): Promise<DatabaseSync> {
   const { DatabaseSync } = process.getBuiltinModule("node:sqlite");
   let database: DatabaseSync | undefined;
   try {
-    database = new DatabaseSync(path);
+    // Windows ends other paths at 260 characters. Node.js does the same for its own calls.
+    database = new DatabaseSync(toNamespacedPath(path));
     // A journal on the disk would need room there.
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE");
     return database;

@@ -5,5 +5,6 @@ export { createThreadedNetwork } from "./threaded-network.ts";
 export { fileKeyProvider, readKeyFile } from "./file-key-provider.ts";
 export { newMasterKeyLine } from "./master-key-provider.ts";
 export { type TlsFileHandlers, TlsFiles, type TlsPaths } from "./tls-files.ts";
+export { renameFile } from "./windows-files.ts";
 export { variableKeyProvider } from "./variable-key-provider.ts";
 export { type KeySource, keyProvider, parseKeySource } from "./key-source.ts";

@@ -18,7 +18,10 @@ const TLS_ERROR =
 
 const ADVICE: Readonly<Record<NetworkErrorCode, string>> = {
   NET_ADDRESS_IN_USE: "another process listens there: stop it, or choose another port",
-  NET_DENIED: "the system refuses it: ports below 1024 need a privilege; check the firewall",
+  NET_DENIED:
+    process.platform === "win32"
+      ? "the system refuses it: the port may be reserved (netsh int ipv4 show excludedportrange tcp); choose another, or check the firewall"
+      : "the system refuses it: ports below 1024 need a privilege; check the firewall",
   NET_REFUSED: "nobody listens there, or the peer hung up: check address and port, then try again",
   NET_UNREACHABLE: "there is no way to this address: check its name and the network",
   NET_TIMEOUT: "no answer came in time: the peer is slow, stopped or cut off; try again",

@@ -11,12 +11,13 @@ import {
   type Trace,
   isKvsError,
 } from "@kvs/env";
-import { constants, type StatsFs, statfsSync } from "node:fs";
+import { constants, existsSync, type StatsFs, statfsSync } from "node:fs";
 import * as fs from "node:fs/promises";
-import { dirname, resolve, sep } from "node:path";
+import { basename, dirname, resolve, sep } from "node:path";
 import { diskError, errnoOf, fromSystemError } from "./disk-error.ts";
 import { type HeldLock, lockFile, lockedError } from "./file-lock.ts";
 import { openNodeFile } from "./node-file.ts";
+import { IS_WINDOWS, problemOfName, removeFile, renameFile, whileHeld } from "./windows-files.ts";
 import { WriteTimes } from "./write-times.ts";
 
 /** A database's files are its user's own; to share them, change the mode afterwards. */
@@ -24,13 +25,20 @@ const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 /** File systems that never overwrite in place, by the numbers of statfs(2): Btrfs, ZFS, bcachefs. */
 const COPYING_ON_WRITE: ReadonlySet<number> = new Set([0x9123_683e, 0x2fc1_2fc1, 0xca45_1a4e]);
+/** FlushFileBuffers needs a handle with the right to write. libuv opens directories too, by FILE_FLAG_BACKUP_SEMANTICS. */
+const DIRECTORY_FLAGS: number = IS_WINDOWS
+  ? constants.O_RDWR
+  : constants.O_RDONLY | constants.O_DIRECTORY;
+/** How a file system of Windows says that it flushes no directories. EISDIR is libuv's name for ERROR_INVALID_FUNCTION. */
+const NO_FLUSH: ReadonlySet<string | undefined> = new Set(["EPERM", "EISDIR", "EINVAL", "ENOTSUP"]);
+/** The way up from `//server/share` passes `//server`, which is no directory. */
+const SERVER = /^\/\/[^/]+$/;
 
 /**
  * The host's file system, below a root for relative paths.
  *
- * Sound on Linux with a local file system, which is where it is tested. On macOS a sync reaches the
- * platter (Node uses F_FULLFSYNC). On Windows directories cannot be synced, so a new name may be
- * lost in a power cut.
+ * It needs a local file system. On macOS a sync empties the drive's cache, because libuv uses F_FULLFSYNC for `fsync` and
+ * `fdatasync` alike. On Windows `syncDirectory` may answer `DISK_DENIED`, so a `FlushingDisk` goes around this one.
  */
 export class NodeDisk implements Disk {
   readonly #root: string;
@@ -60,19 +68,21 @@ export class NodeDisk implements Disk {
     if (options.create !== undefined && options.create !== false) flags |= constants.O_CREAT;
     if (options.create === "exclusive") flags |= constants.O_EXCL;
     const own = { trace: this.#trace, writeTimes: this.#writeTimes, lock: this.#lockOver(place) };
+    if ((flags & constants.O_CREAT) !== 0) checkNewNames("open", path, place);
     return this.#run("open", path, "none", () =>
-      openNodeFile({ place, path, flags, mode: FILE_MODE, readOnly, ...own }),
+      whileHeld(() => openNodeFile({ place, path, flags, mode: FILE_MODE, readOnly, ...own })),
     );
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#run("rename", from, "unknown", () =>
-      fs.rename(this.#resolve(from), this.#resolve(to)),
-    );
+    return this.#run("rename", from, "unknown", () => {
+      checkNewNames("rename to", to, this.#resolve(to));
+      return renameFile(this.#resolve(from), this.#resolve(to));
+    });
   }
 
   unlink(path: string): Promise<void> {
-    return this.#run("unlink", path, "unknown", () => fs.unlink(this.#resolve(path)));
+    return this.#run("unlink", path, "unknown", () => removeFile(this.#resolve(path)));
   }
 
   list(directory: string): Promise<string[]> {
@@ -83,11 +93,16 @@ export class NodeDisk implements Disk {
   }
 
   makeDirectory(path: string): Promise<void> {
-    return this.#run("make directory", path, "unknown", () => makeAll(this.#resolve(path)));
+    return this.#run("make directory", path, "unknown", () => {
+      checkNewNames("make directory", path, this.#resolve(path));
+      return makeAll(this.#resolve(path));
+    });
   }
 
   removeDirectory(path: string): Promise<void> {
-    return this.#run("remove directory", path, "unknown", () => fs.rmdir(this.#resolve(path)));
+    return this.#run("remove directory", path, "unknown", () =>
+      whileHeld(() => fs.rmdir(this.#resolve(path))),
+    );
   }
 
   stat(path: string): Promise<FileStat | undefined> {
@@ -108,11 +123,11 @@ export class NodeDisk implements Disk {
     const poison = this.#poisoned.get(place);
     const fault = { operation: "sync directory", path };
     if (poison !== undefined) throw diskError("DISK_SYNC_FAILED", fault, poison);
-    if (process.platform === "win32") return;
+    if (IS_WINDOWS && SERVER.test(path)) return;
     let handle: fs.FileHandle;
     try {
       handle = await this.#run("open directory", path, "none", () =>
-        fs.open(place, constants.O_RDONLY | constants.O_DIRECTORY),
+        fs.open(place, DIRECTORY_FLAGS),
       );
     } catch (error) {
       if (isKvsError(error, "DISK_DENIED") && !(await mayChangeNames(place))) return;
@@ -121,6 +136,7 @@ export class NodeDisk implements Disk {
     try {
       await handle.sync();
     } catch (error) {
+      if (IS_WINDOWS && NO_FLUSH.has(errnoOf(error))) throw diskError("DISK_DENIED", fault, error);
       if (errnoOf(error) === "EINVAL" && !(await mayChangeNames(place))) return;
       const failed = diskError("DISK_SYNC_FAILED", { ...fault, outcome: "unknown" }, error);
       this.#poisoned.set(place, failed);
@@ -224,6 +240,16 @@ async function mayChangeNames(place: string): Promise<boolean> {
   }
 }
 
+/** @throws {KvsError} `DISK_DENIED` if creating `place` would give Windows a name that its programs cannot use. */
+function checkNewNames(operation: string, path: string, place: string): void {
+  if (!IS_WINDOWS) return;
+  for (let each = place; dirname(each) !== each; each = dirname(each)) {
+    const problem = problemOfName(basename(each));
+    if (problem === undefined || existsSync(each)) continue;
+    throw diskError("DISK_DENIED", { operation, path, advice: `${problem}: choose another name` });
+  }
+}
+
 /**
  * Makes a directory and those above it. Node's own recursive mode never ends where the system
  * answers ENOENT for a directory whose parent exists, as /proc does.
@@ -243,7 +269,9 @@ async function makeOne(place: string): Promise<void> {
   try {
     await fs.mkdir(place, { mode: DIRECTORY_MODE });
   } catch (error) {
-    if (errnoOf(error) !== "EEXIST" || !(await fs.stat(place)).isDirectory()) throw error;
+    // For the root of a drive, Windows answers EPERM and macOS EISDIR.
+    const mayExist = errnoOf(error) === "EEXIST" || dirname(place) === place;
+    if (!mayExist || !(await fs.stat(place)).isDirectory()) throw error;
   }
 }
 

@@ -1,6 +1,7 @@
 import {
   type Compressors,
   type Environment,
+  FlushingDisk,
   type MemoryBudget,
   type Network,
   type ProcessMemory,
@@ -17,6 +18,7 @@ import { NodeDisk } from "./node-disk.ts";
 import { createNodeHashes } from "./node-hashes.ts";
 import { NodeRandom } from "./node-random.ts";
 import { NodeTimeZones } from "./node-time-zones.ts";
+import { IS_WINDOWS } from "./windows-files.ts";
 import { WsNetwork } from "./ws-network.ts";
 
 export interface NodeEnvironmentOptions {
@@ -42,10 +44,11 @@ export interface NodeEnvironmentOptions {
  */
 export function createNodeEnvironment(options: NodeEnvironmentOptions = {}): Environment {
   const trace = options.trace ?? noTrace;
+  const disk = new NodeDisk(options.root ?? process.cwd(), trace);
   return {
     clock: new NodeClock(),
     random: new NodeRandom(),
-    disk: new NodeDisk(options.root ?? process.cwd(), trace),
+    disk: IS_WINDOWS ? new FlushingDisk(disk) : disk,
     network: options.network ?? new WsNetwork(trace),
     ciphers: nodeCiphers,
     compressors: options.compressors ?? nodeCompressors,

@@ -14,6 +14,7 @@ test("the package exports these names", () => {
       "newMasterKeyLine",
       "parseKeySource",
       "readKeyFile",
+      "renameFile",
       "variableKeyProvider",
     ]
   `);
