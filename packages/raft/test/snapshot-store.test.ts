@@ -1,6 +1,6 @@
 import { crc32 } from "@kvs/codec";
-import { type Environment } from "@kvs/env";
-import { type DiskVerdict, type SimStorage } from "@kvs/sim";
+import { type Environment, createRandom } from "@kvs/env";
+import { type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
 import { toConfiguration } from "../src/core/configuration.ts";
@@ -42,6 +42,28 @@ test("an image that was saved is loaded, and a new one takes its place", async (
   expect(loaded.point).toEqual({ index: 9, term: 2, configuration });
   expect(await gatherSnapshot(chunksOf(loaded))).toEqual(text(stateAt(9)));
   expect(await loadedIndex(storage.worstCase())).toBe(9);
+});
+
+test("under the rules of Windows, a new image waits for a read of the old one", async () => {
+  const environment = environmentOn(
+    new SimStorage({ random: createRandom(1), hasWindowsRules: true }),
+  );
+  const { disk } = environment;
+  const refused = Promise.withResolvers<void>();
+  const store = new DiskSnapshotStore(environment, "image");
+  const old = await saveAt(store, 7);
+  const [open, rename] = [disk.open.bind(disk), disk.rename.bind(disk)];
+  disk.open = async (path, options) => {
+    const file = await open(path, options);
+    if (path === "image") await refused.promise;
+    return file;
+  };
+  disk.rename = (from, to) => rename(from, to).finally(refused.resolve);
+
+  const [stale, image] = await Promise.all([old.read(0, 3), saveAt(store, 9)]);
+
+  expect(stale).toBeUndefined();
+  expect(await image.read(6, 1)).toEqual(text("9"));
 });
 
 /** A disk on which a process died between the rename of an image and the sync of its name. */

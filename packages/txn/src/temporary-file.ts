@@ -30,7 +30,7 @@ const KEPT_BYTES: number = 512 << 20;
 /** Of a small disk, this part. */
 const KEPT_SHARE = 1 / 4;
 
-/** Names of temporary files begin so. None has one for longer than it takes to open it. */
+/** Names of temporary files begin so. */
 const PREFIX = "temporary-";
 
 /**
@@ -41,7 +41,8 @@ const PREFIX = "temporary-";
  *
  * 1. The file has no name while it holds anything: it is removed as soon as it was opened, and the removal is
  *    durable before the first write. So nothing is left of it, however the process or the machine ends. A crash
- *    between the two leaves an empty file, which goes when the next one is made.
+ *    between the two leaves an empty file, which goes when the next one is made. Where Windows refuses to remove
+ *    an open file, it keeps its name until it is closed, and a crash leaves all of it until the next one is made.
  * 2. If the store is sealed, so is the file: under a key that is made for it, and is nowhere but in memory.
  * 3. Damage is found when it is read.
  * 4. It never takes the last space of the disk, which writes need more.
@@ -58,6 +59,7 @@ export class TemporaryFile {
   #storedBytes = 0;
   #sizeBytes = 0;
   #isComplete = false;
+  #hasName = false;
 
   private constructor(disk: Disk, directory: string, file: File, seal: BlockSeal) {
     this.#disk = disk;
@@ -74,8 +76,9 @@ export class TemporaryFile {
   ): Promise<TemporaryFile> {
     const path = `${directory}/${PREFIX}${random.nextUint32()}-${random.nextUint32()}`;
     const file = await disk.open(path, { create: "exclusive" });
+    let kept: readonly string[];
     try {
-      await removeNames(disk, directory);
+      kept = await removeNames(disk, directory);
       await disk.syncDirectory(directory);
     } catch (error) {
       await file.close();
@@ -83,7 +86,9 @@ export class TemporaryFile {
     }
     const key = isSealed ? random.fill(new Uint8Array(KEY_BYTES)) : undefined;
     const seal = new BlockSeal(key && ciphers.aes256Gcm(key));
-    return new TemporaryFile(disk, directory, file, seal);
+    const temporary = new TemporaryFile(disk, directory, file, seal);
+    temporary.#hasName = kept.includes(path);
+    return temporary;
   }
 
   /** How many bytes were appended. */
@@ -138,6 +143,8 @@ export class TemporaryFile {
   /** Gives its room on the disk back. */
   async close(): Promise<void> {
     await this.#file.close();
+    // If this fails, the next temporary file removes the name.
+    if (this.#hasName) await this.#disk.unlink(this.#file.path).catch(() => undefined);
   }
 
   /** Cost: one look at the file system for each MiB. */
@@ -170,16 +177,23 @@ function noSpace(directory: string, keptBytes: number): KvsError {
   return new KvsError("DISK_FULL", message, { outcome: "none", retryable: true, details });
 }
 
-/** Removes the names of all temporary files: of this one, of what a crash left, and of any made at this moment. */
-async function removeNames(disk: Disk, directory: string): Promise<void> {
+/**
+ * Removes the names of all temporary files: of this one, of what a crash left, and of any made at this moment.
+ *
+ * @returns The paths of those that Windows keeps because they are open.
+ */
+async function removeNames(disk: Disk, directory: string): Promise<string[]> {
+  const kept: string[] = [];
   for (const name of await disk.list(directory)) {
     if (!name.startsWith(PREFIX)) continue;
     try {
       await disk.unlink(`${directory}/${name}`);
     } catch (error) {
-      if (!isKvsError(error, "DISK_NOT_FOUND")) throw error; // somebody else was faster
+      if (isKvsError(error, "DISK_DENIED")) kept.push(`${directory}/${name}`);
+      else if (!isKvsError(error, "DISK_NOT_FOUND")) throw error; // somebody else was faster
     }
   }
+  return kept;
 }
 
 /** Protects the blocks of one file, each under its number. */

@@ -147,3 +147,19 @@ test("damage is found, and a disk that fails leaves no name", async () => {
     names: [],
   });
 });
+
+test("under the rules of Windows, a file keeps its name until it is closed", async () => {
+  const storage = new SimStorage({ random: createRandom(1), hasWindowsRules: true });
+  storage.writeFile(`${DIRECTORY}/temporary-left-by-a-crash`, patterned(10));
+  const useTwo = async (environment: Environment): Promise<void> => {
+    const first = await TemporaryFile.create(environment, DIRECTORY, false);
+    const second = await TemporaryFile.create(environment, DIRECTORY, false);
+    expect(storage.files()).toHaveLength(2);
+    await first.close();
+    await second.close();
+  };
+
+  await run(useTwo, {}, storage);
+
+  expect(storage.files()).toEqual([]);
+});

@@ -328,7 +328,13 @@ export class SegmentSet {
       const { file } = dropped;
       this.#segments.push({ base, bytes, path: this.pathOf(base), file, header: undefined });
     } else {
-      await disk.unlink(path);
+      try {
+        await disk.unlink(path);
+      } catch (error) {
+        if (!isKvsError(error, "DISK_DENIED")) throw error;
+        await dropped.file.close(); // Windows may keep a file while it is open
+        await disk.unlink(path);
+      }
       await disk.syncDirectory(this.directory);
       await dropped.file.close();
     }

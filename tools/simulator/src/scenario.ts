@@ -36,6 +36,11 @@ export const CRASH_POINTS_IN_RECOVERY = "crash.point-in-recovery";
 /** Those that differed and were recovered. */
 export const CRASH_IMAGES = "crash.image-recovered";
 
+/** The file systems of a run: every fourth seed, from 3 on, has the rules of Windows. */
+export function fileSystemOf(seed: number): { readonly hasWindowsRules: boolean } {
+  return { hasWindowsRules: seed % 4 === 3 };
+}
+
 /** How often something happened, by name. */
 export type Counts = ReadonlyMap<string, number>;
 

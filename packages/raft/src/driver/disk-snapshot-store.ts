@@ -47,6 +47,8 @@ export class DiskSnapshotStore implements SnapshotStore {
   readonly #environment: Environment;
   readonly #path: string;
   #snapshot: DiskSnapshot | undefined;
+  /** Reads under way, each of which has the file open. */
+  readonly #reads = new Set<Promise<unknown>>();
 
   /** @param path The file, in a directory that exists. Drafts lie beside it. */
   constructor(environment: Environment, path: string) {
@@ -93,18 +95,30 @@ export class DiskSnapshotStore implements SnapshotStore {
   async #name(path: string): Promise<void> {
     // From here on the name may lead to other bytes: readers of the old snapshot are told.
     if (this.#snapshot !== undefined) this.#snapshot.isReplaced = true;
-    await this.#environment.disk.rename(path, this.#path);
+    await this.#despiteReads(() => this.#environment.disk.rename(path, this.#path));
+  }
+
+  /** Windows neither replaces nor removes an open file. Reads of a replaced snapshot end soon, and no new ones begin. */
+  async #despiteReads(change: () => Promise<void>): Promise<void> {
+    const reads = [...this.#reads];
+    try {
+      await change();
+    } catch (error) {
+      if (reads.length === 0 || !isKvsError(error, "DISK_DENIED")) throw error;
+      await Promise.allSettled(reads);
+      await change();
+    }
   }
 
   async #take(): Promise<StoredSnapshot> {
     await this.#environment.disk.syncDirectory(parentOf(this.#path));
-    this.#snapshot = await openSnapshot(this.#environment, this.#path);
+    this.#snapshot = await openSnapshot(this.#environment, this.#path, this.#reads);
     return this.#snapshot;
   }
 
   async #remove(path: string): Promise<void> {
     const { disk } = this.#environment;
-    if ((await disk.stat(path)) !== undefined) await disk.unlink(path);
+    if ((await disk.stat(path)) !== undefined) await this.#despiteReads(() => disk.unlink(path));
   }
 }
 
@@ -154,12 +168,19 @@ type Footer = Pick<StoredSnapshot, "point" | "sizeBytes" | "checksum">;
 class DiskSnapshot implements StoredSnapshot {
   readonly #environment: Environment;
   readonly #path: string;
+  readonly #reads: Set<Promise<unknown>>;
   readonly point: LogPoint;
   readonly sizeBytes: number;
   readonly checksum: number;
   isReplaced = false;
 
-  constructor(environment: Environment, path: string, { point, sizeBytes, checksum }: Footer) {
+  constructor(
+    environment: Environment,
+    path: string,
+    { point, sizeBytes, checksum }: Footer,
+    reads: Set<Promise<unknown>>,
+  ) {
+    this.#reads = reads;
     this.#environment = environment;
     this.#path = path;
     this.point = point;
@@ -172,11 +193,15 @@ class DiskSnapshot implements StoredSnapshot {
     assert(offset + length <= this.sizeBytes, "a snapshot is read up to its end");
     if (this.isReplaced) return undefined;
     let bytes: Uint8Array;
+    const reading = readChunk(this.#environment, this.#path, { offset, length });
+    this.#reads.add(reading);
     try {
-      bytes = await readChunk(this.#environment, this.#path, { offset, length });
+      bytes = await reading;
     } catch (error) {
       if (this.isReplaced && isKvsError(error, "DISK_NOT_FOUND")) return undefined;
       throw error;
+    } finally {
+      this.#reads.delete(reading);
     }
     if (this.isReplaced) return undefined;
     if (bytes.length !== length) throw logDamaged("the snapshot of the state is cut short");
@@ -199,14 +224,19 @@ async function readChunk(
 }
 
 /** Reads what a snapshot is; whether its bytes are those, their checksum tells. */
-async function openSnapshot(environment: Environment, path: string): Promise<DiskSnapshot> {
+/** @param reads Gets each read of the snapshot while it is under way. */
+async function openSnapshot(
+  environment: Environment,
+  path: string,
+  reads: Set<Promise<unknown>> = new Set(),
+): Promise<DiskSnapshot> {
   const fileBytes = (await environment.disk.stat(path))?.sizeBytes ?? 0;
   const length = Math.min(fileBytes, FOOTER_BYTES_MAX);
   const end = await readChunk(environment, path, { offset: fileBytes - length, length });
   const footer = decodeFooter(end);
   const isWhole = footer.sizeBytes + footer.footerBytes === fileBytes;
   if (!isWhole) throw logDamaged("the snapshot of the state is cut short");
-  return new DiskSnapshot(environment, path, footer);
+  return new DiskSnapshot(environment, path, footer, reads);
 }
 
 function encodeFooter({ point, sizeBytes, checksum }: Footer): Uint8Array {

@@ -13,6 +13,7 @@ import { type DiskOperation, type DiskVerdict } from "./disk-faults.ts";
 import { type DiskProcess } from "./disk-process.ts";
 import { SimFile } from "./sim-file.ts";
 import { type StorageState } from "./storage-state.ts";
+import { type FileUsers, checkRename, checkUnlink } from "./windows-rules.ts";
 
 /** Who holds the lock on which file. */
 export type LockTable = Map<number, DiskProcess>;
@@ -50,11 +51,17 @@ export class SimDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#change("rename", from, (state) => state.rename(from, to));
+    return this.#change("rename", from, (state) => {
+      checkRename(this.#users, from, to);
+      state.rename(from, to);
+    });
   }
 
   unlink(path: string): Promise<void> {
-    return this.#change("unlink", path, (state) => state.unlink(path));
+    return this.#change("unlink", path, (state) => {
+      checkUnlink(this.#users, path);
+      state.unlink(path);
+    });
   }
 
   makeDirectory(path: string): Promise<void> {
@@ -109,6 +116,10 @@ export class SimDisk implements Disk {
     });
   }
 
+  get #users(): FileUsers {
+    return { state: this.#process.state, locks: this.#locks };
+  }
+
   #heldLock(path: string, id: number): FileLock {
     let isHeld = true;
     return {
@@ -124,6 +135,7 @@ export class SimDisk implements Disk {
   #syncDirectory(path: string, upTo: number, verdict: DiskVerdict | undefined): void {
     const { state } = this.#process;
     const directory = state.directory(path);
+    if (state.traits.hasWindowsRules) throw diskError("DISK_DENIED", path);
     if (this.#poisoned.has(directory.id)) throw diskError("DISK_SYNC_FAILED", path, "unknown");
     this.#process.counters.syncs += 1;
     if (verdict?.type === "error") {

@@ -138,11 +138,17 @@ export class SimFile implements File {
       operation: "datasync",
       run: (verdict) => {
         this.#failIfAnotherSyncFailed();
+        if (this.#isReadOnly && this.#process.state.traits.hasWindowsRules) {
+          throw this.#error("DISK_SYNC_FAILED");
+        }
         if (verdict?.type === "error") this.#failSync(upTo, verdict.code);
         const pages = verdict === undefined ? [] : this.#file.pendingPages(upTo);
         this.#store(pages, verdict, () => this.#file.sync(upTo));
         if (this.#process.state.traits.syncAlsoSyncsName) {
           this.#process.state.syncNamesOf(this.#file.id);
+        }
+        if (this.#process.state.traits.hasWindowsRules) {
+          this.#process.state.syncNamesUpTo(this.#file.id);
         }
       },
     });

@@ -1,4 +1,4 @@
-import { type Disk, type Random, assert, pick } from "@kvs/env";
+import { type Disk, FlushingDisk, type Random, assert, pick } from "@kvs/env";
 
 import {
   type CrashMode,
@@ -68,6 +68,7 @@ export class SimStorage {
       syncAlsoSyncsName: options.syncAlsoSyncsName ?? false,
       cacheAfterFailedSync: options.cacheAfterFailedSync ?? "new",
       overwritingTakesSpace: options.overwritingTakesSpace ?? false,
+      hasWindowsRules: options.hasWindowsRules ?? false,
     });
   }
 
@@ -76,11 +77,15 @@ export class SimStorage {
     return this.#counters;
   }
 
-  /** The disk for one life of a process. Several may be attached: processes of one host. */
+  /**
+   * The disk for one life of a process. Several may be attached: processes of one host. Under the rules of Windows a
+   * `FlushingDisk` goes around it, as around the real one.
+   */
   attach(context: DiskContext): Disk {
     this.#processCount += 1;
     const process = new DiskProcess(this.#processCount, context, this.#state, this.#counters);
-    const disk = new SimDisk(process, this.#locks);
+    const plain = new SimDisk(process, this.#locks);
+    const disk = this.#state.traits.hasWindowsRules ? new FlushingDisk(plain) : plain;
     this.#incarnations.set(disk, process);
     return disk;
   }

@@ -18,6 +18,8 @@ export interface FileSystemTraits {
   readonly cacheAfterFailedSync: "new" | "old";
   /** Whether overwriting takes as much free space as writing anew does, for a moment (btrfs, ZFS). */
   readonly overwritingTakesSpace: boolean;
+  /** Whether open files stay where they are, and directories cannot be synced: see windows-rules.ts. */
+  readonly hasWindowsRules: boolean;
 }
 
 interface Place {
@@ -274,6 +276,23 @@ export class StorageState {
       );
       if (naming !== undefined) directory.sync(naming.sequence);
     }
+  }
+
+  /** Stores the names of a file and every change of names before them, as the log of NTFS does. */
+  syncNamesUpTo(id: number): void {
+    let upTo = 0;
+    for (const { pending } of this.directories.values()) {
+      const naming = pending.findLast(({ names }) => names.some(([, named]) => named === id));
+      upTo = Math.max(upTo, naming?.sequence ?? 0);
+    }
+    if (upTo === 0) return;
+    for (const directory of this.directories.values()) directory.sync(upTo);
+    this.sweep();
+  }
+
+  /** The number of the file or directory of this name. @throws {KvsError} `DISK_NOT_FOUND` for a directory above it. */
+  idOf(path: string): number | undefined {
+    return this.#find(path).id;
   }
 
   /** Every file's path, sorted by code unit. */

@@ -10,7 +10,7 @@
 import { createRandom, pick, type Random, shuffle } from "@kvs/env";
 import { type RaftEvent } from "@kvs/raft";
 import { type Nemesis, QUIET_LINK, Simulation, startNemesis, type TraceLine } from "@kvs/sim";
-import { type SeedOptions, type SeedResult } from "../../scenario.ts";
+import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { RaftJudge } from "../raft/raft-judge.ts";
 import { DiskSpace } from "../disk-space.ts";
 import { createIndexedWorkloads } from "../documents/workloads/indexed-workloads.ts";
@@ -83,7 +83,10 @@ export class ClusterRun {
       knobs: {
         giveUpMs: 3000,
         traceLevel: wantsTrace ? "info" : "error",
-        storage: diskBytes === undefined ? {} : { totalBytes: diskBytes },
+        storage: {
+          ...fileSystemOf(seed),
+          ...(diskBytes !== undefined && { totalBytes: diskBytes }),
+        },
       },
       onHostFailure: (host, error) => this.fleet.onFailure(host, error),
       ...(wantsTrace && { onTrace: note }),

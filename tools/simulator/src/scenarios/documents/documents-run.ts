@@ -14,7 +14,7 @@ import {
   drawFaultPlan,
   startNemesis,
 } from "@kvs/sim";
-import { type SeedOptions, type SeedResult } from "../../scenario.ts";
+import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";
 import { ClusterHistory } from "../cluster/cluster-history.ts";
 import { ClusterNotes } from "../cluster/cluster-notes.ts";
@@ -82,6 +82,7 @@ export class DocumentsRun {
     const onTrace = (line: TraceLine): void => void this.#trace.push(JSON.stringify(line));
     const simulation = new Simulation({
       seed,
+      knobs: { storage: fileSystemOf(seed) },
       onHostFailure: (_host, error) => this.#failed(error),
       ...(options.wantsTrace === true && { onTrace }),
     });

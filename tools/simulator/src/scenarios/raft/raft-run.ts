@@ -10,7 +10,7 @@
 import { pick, type Random, shuffle } from "@kvs/env";
 import { type RaftEvent } from "@kvs/raft";
 import { type Nemesis, NO_FAULTS, QUIET_LINK, Simulation, startNemesis } from "@kvs/sim";
-import { type SeedOptions, type SeedResult } from "../../scenario.ts";
+import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { DurabilityOracle } from "./durability-oracle.ts";
 import { DiskTrouble } from "./disk-trouble.ts";
 import { type LedBy, RaftAudit } from "./raft-audit.ts";
@@ -42,7 +42,7 @@ export class RaftRun {
     this.#options = options;
     this.simulation = new Simulation({
       seed,
-      knobs: { giveUpMs: 3000, traceLevel: "error" },
+      knobs: { giveUpMs: 3000, traceLevel: "error", storage: fileSystemOf(seed) },
       onHostFailure: (host, error) => this.fleet.onFailure(host, error),
     });
     const { simulation } = this;

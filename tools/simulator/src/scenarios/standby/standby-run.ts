@@ -16,7 +16,7 @@ import { type StandbyStatus } from "@kvs/protocol";
 import { ReplicatedNode } from "@kvs/server";
 import { type LogEnd, StoppedCommits } from "@kvs/server/backup";
 import { QUIET_LINK, Simulation, startNemesis } from "@kvs/sim";
-import { type SeedOptions, type SeedResult } from "../../scenario.ts";
+import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { FaultyTarget } from "../backup/faulty-target.ts";
 import { Restorer } from "../backup/restorer.ts";
 import { connect, runClientHost } from "../cluster/client-host.ts";
@@ -81,7 +81,11 @@ export class StandbyRun {
     const { wantsTrace = false } = options;
     const simulation = new Simulation({
       seed,
-      knobs: { giveUpMs: 3000, traceLevel: wantsTrace ? "info" : "error" },
+      knobs: {
+        giveUpMs: 3000,
+        traceLevel: wantsTrace ? "info" : "error",
+        storage: fileSystemOf(seed),
+      },
       onHostFailure: (host, error) => this.#fleet.onFailure(host, error),
       ...(wantsTrace && { onTrace: note }),
     });

@@ -21,9 +21,10 @@ const DRAWN_IMAGES = 4;
  * that the last sectors allow. Recoveries are crashed, too, until they are half as many as the
  * other crash points, a third of all.
  */
-export function exploreDrawnCrashes(random: Random): Promise<CrashReport> {
+export function exploreDrawnCrashes(random: Random, hasWindowsRules = false): Promise<CrashReport> {
   const knobs = drawStoreKnobs(random.split("knobs"));
   return exploreCrashes(drawScript(random.split("script"), knobs), {
+    hasWindowsRules,
     random: random.split("crashes"),
     callsMax: CALLS_MAX,
     recoveriesMax: RECOVERIES_MAX,

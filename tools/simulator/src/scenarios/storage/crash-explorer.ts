@@ -27,6 +27,8 @@ export interface CrashSubject {
 export interface CrashOptions {
   /** Default: `createRandom(1)`. */
   readonly random?: Random;
+  /** Default: false. */
+  readonly hasWindowsRules?: boolean;
   /** Crash at so many disk calls, drawn, and not at each. */
   readonly callsMax?: number;
   /** Stop after so many recoveries. */
@@ -167,7 +169,8 @@ class CrashExplorer {
 
   /** Runs the subject once and takes the images of some of its disk calls. */
   async #collect(from: number): Promise<CollectedPoints> {
-    const storage = new SimStorage({ random: createRandom(1) });
+    const { hasWindowsRules = false } = this.#options;
+    const storage = new SimStorage({ random: createRandom(1), hasWindowsRules });
     const model = new StoreModel(MAIN);
     const points: CrashPoint[] = [];
     const watch = new ChangeWatch(storage);

@@ -15,6 +15,7 @@ import {
   CRASH_POINTS_IN_RECOVERY,
   type SeedOptions,
   type SeedResult,
+  fileSystemOf,
 } from "../../scenario.ts";
 import { AcknowledgementOracle } from "./acknowledgement-oracle.ts";
 import { StorageViolation, auditStore, auditStructure } from "./audit.ts";
@@ -61,6 +62,7 @@ export class StorageRun {
   readonly #options: SeedOptions;
   readonly #simulation: Simulation;
   readonly #random: Random;
+  readonly #hasWindowsRules: boolean;
   readonly #knobs: StoreKnobs;
   readonly #host: SimHost;
   readonly #model = new StoreModel(MAIN);
@@ -98,10 +100,16 @@ export class StorageRun {
     const overwritingTakesSpace = draws.split("copy-on-write").chance(0.5);
     this.#simulation = new Simulation({
       seed,
-      knobs: { storage: totalBytes === undefined ? {} : { totalBytes, overwritingTakesSpace } },
+      knobs: {
+        storage: {
+          ...fileSystemOf(seed),
+          ...(totalBytes !== undefined && { totalBytes, overwritingTakesSpace }),
+        },
+      },
       onHostFailure: (host, error) => this.#failed(host, error),
       ...(wantsTrace ? { onTrace } : {}),
     });
+    this.#hasWindowsRules = fileSystemOf(seed).hasWindowsRules;
     this.#random = draws;
     this.#calls = draws.split("calls");
     this.#workLeft = this.#knobs.work;
@@ -328,7 +336,7 @@ export class StorageRun {
   /** Another store, with a short life, that is crashed at one disk call after the other. */
   async #exploreCrashes(): Promise<void> {
     if (this.#violations.length > 0) return;
-    const report = await exploreDrawnCrashes(this.#random.split("explore"));
+    const report = await exploreDrawnCrashes(this.#random.split("explore"), this.#hasWindowsRules);
     this.#images.add(report);
     this.#violations.push(...report.violations);
   }

@@ -9,7 +9,7 @@ import {
   drawFaultPlan,
   startNemesis,
 } from "@kvs/sim";
-import { type SeedOptions, type SeedResult } from "../../scenario.ts";
+import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { eventsOf, judge } from "./judge.ts";
 import { RunNotes } from "./run-notes.ts";
 import { StoreWitness } from "./store-witness.ts";
@@ -65,6 +65,7 @@ export class TransactionsRun {
     const onTrace = (line: TraceLine): void => void this.#trace.push(JSON.stringify(line));
     this.#simulation = new Simulation({
       seed,
+      knobs: { storage: fileSystemOf(seed) },
       onHostFailure: (host, error) => this.#failed(host, error),
       ...(options.wantsTrace === true ? { onTrace } : {}),
     });
