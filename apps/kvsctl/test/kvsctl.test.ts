@@ -1,9 +1,11 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
+  closeSync,
   existsSync,
-  mkdtempSync,
   mkdirSync,
+  mkdtempSync,
+  openSync,
   readFileSync,
   readdirSync,
   rmSync,
@@ -90,9 +92,13 @@ test("prepared transactions of the running server are listed and decided", async
 
 test.skipIf(!existsSync("/dev/full"))("output that cannot be written is told in a line", () => {
   const main = fileURLToPath(new URL("../bin/kvsctl.js", import.meta.url));
-  const command = `"${process.execPath}" "${main}" --help >/dev/full`;
+  const full = openSync("/dev/full", "w");
 
-  const { status, stderr } = spawnSync("sh", ["-c", command], { encoding: "utf8" });
+  const { status, stderr } = spawnSync(process.execPath, [main, "--help"], {
+    encoding: "utf8",
+    stdio: ["ignore", full, "pipe"],
+  });
+  closeSync(full);
 
   expect(status).toBe(1);
   expect(stderr).toMatch(/^kvsctl: the output cannot be written \(ENOSPC\).*\n$/);

@@ -39,46 +39,49 @@ class Sites {
   }
 }
 
-test("the commands of the standby in docs/operating/regions.md print what it says", async ({
-  onTestFinished,
-}) => {
-  const { folder, shells } = await openShells();
-  const sites = new Sites(folder, await freePorts(2));
-  onTestFinished(async () => void (await Promise.all([sites.kill("east"), sites.kill("west")])));
-  shells.remember(sites.exports);
-  const section = /^## A standby cluster\n.*?(?=^## |$(?![^]))/ms.exec(
-    await readPage("docs/operating/regions.md"),
-  )![0];
-  const [planned = "", disaster = ""] = section.split("### The primary site is gone");
-  const check = async (command: string, shown: string): Promise<void> => {
-    const { exitCode, output } = await shells.run(command);
-    expect(output, command).toMatch(patternOf(shown));
-    expect(exitCode, command).toBe(Number(shown.includes("--force promotes")));
-  };
-  const untilShown = (command: string, shown: string): Promise<void> =>
-    vi.waitFor(() => check(command, shown), AWAITED);
-  let commands = 0;
-  const follow = async (part: string): Promise<void> => {
-    for (const { language, text } of blocksOf(part)) {
-      if (language === "sh") await sites.start(text.replace(/^export .*\n/, ""));
-      for (const { command, shown } of commandsOf(text)) {
-        await (command.includes("standby status") ? untilShown : check)(command, shown);
-        commands++;
+// They are written for a POSIX shell.
+test.skipIf(process.platform === "win32")(
+  "the commands of the standby in docs/operating/regions.md print what it says",
+  async ({ onTestFinished }) => {
+    const { folder, shells } = await openShells();
+    const sites = new Sites(folder, await freePorts(2));
+    onTestFinished(async () => void (await Promise.all([sites.kill("east"), sites.kill("west")])));
+    shells.remember(sites.exports);
+    const section = /^## A standby cluster\n.*?(?=^## |$(?![^]))/ms.exec(
+      await readPage("docs/operating/regions.md"),
+    )![0];
+    const [planned = "", disaster = ""] = section.split("### The primary site is gone");
+    const check = async (command: string, shown: string): Promise<void> => {
+      const { exitCode, output } = await shells.run(command);
+      expect(output, command).toMatch(patternOf(shown));
+      expect(exitCode, command).toBe(Number(shown.includes("--force promotes")));
+    };
+    const untilShown = (command: string, shown: string): Promise<void> =>
+      vi.waitFor(() => check(command, shown), AWAITED);
+    let commands = 0;
+    const follow = async (part: string): Promise<void> => {
+      for (const { language, text } of blocksOf(part)) {
+        if (language === "sh") await sites.start(text.replace(/^export .*\n/, ""));
+        for (const { command, shown } of commandsOf(text)) {
+          await (command.includes("standby status") ? untilShown : check)(command, shown);
+          commands++;
+        }
       }
-    }
-  };
-  const find = (url: string): string => `kvsctl find orders --json --url "${url}"`;
+    };
+    const find = (url: string): string => `kvsctl find orders --json --url "${url}"`;
 
-  await sites.start("kvs-server --data-dir east");
-  await follow(planned);
-  await untilShown('kvsctl standby status --url "$WEST"', "…\n… standby │ following │ …\n…\n");
-  await sites.kill("west");
-  await check(`kvsctl insert orders '{"_id":"A-2"}' --url "$EAST"`, "…\n");
-  await sites.kill("east");
-  await sites.start('kvs-server --data-dir west --standby-of "$EAST"');
-  await follow(disaster);
+    await sites.start("kvs-server --data-dir east");
+    await follow(planned);
+    await untilShown('kvsctl standby status --url "$WEST"', "…\n… standby │ following │ …\n…\n");
+    await sites.kill("west");
+    await check(`kvsctl insert orders '{"_id":"A-2"}' --url "$EAST"`, "…\n");
+    await sites.kill("east");
+    await sites.start('kvs-server --data-dir west --standby-of "$EAST"');
+    await follow(disaster);
 
-  await check(`kvsctl insert orders '{"_id":"A-3"}' --url "$WEST"`, "…\n");
-  await untilShown(find("$EAST"), '{"_id":"A-1"}\n{"_id":"A-3"}\n');
-  expect(commands).toBeGreaterThan(10);
-}, 600_000);
+    await check(`kvsctl insert orders '{"_id":"A-3"}' --url "$WEST"`, "…\n");
+    await untilShown(find("$EAST"), '{"_id":"A-1"}\n{"_id":"A-3"}\n');
+    expect(commands).toBeGreaterThan(10);
+  },
+  600_000,
+);

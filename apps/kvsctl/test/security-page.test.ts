@@ -24,20 +24,24 @@ const AWAITED = /kvsctl (cluster status|audit show)/;
 /** Small files, and few elections on a busy machine. */
 const SERVER_VARIABLES = "export KVS_WAL_SEGMENT_SIZE=1MB KVS_ELECTION_TIMEOUT=1s";
 
-test("the commands of docs/operating/security.md print what it says", async () => {
-  const { folder, shells } = await openShells();
-  const blocks = await readBlocks(await freePorts(3));
+// They are written for a POSIX shell.
+test.skipIf(process.platform === "win32")(
+  "the commands of docs/operating/security.md print what it says",
+  async () => {
+    const { folder, shells } = await openShells();
+    const blocks = await readBlocks(await freePorts(3));
 
-  for (const { language, text } of blocks) {
-    const file = FILES.get(language);
-    if (file !== undefined) await writeFile(join(folder, file), text);
-    else if (text.includes("kvs-server")) await startNodes(shells, text);
-    else if (language === "sh") expect(await shells.run(text)).toMatchObject({ exitCode: 0 });
-    else await followTranscript(shells, text);
-  }
+    for (const { language, text } of blocks) {
+      const file = FILES.get(language);
+      if (file !== undefined) await writeFile(join(folder, file), text);
+      else if (text.includes("kvs-server")) await startNodes(shells, text);
+      else if (language === "sh") expect(await shells.run(text)).toMatchObject({ exitCode: 0 });
+      else await followTranscript(shells, text);
+    }
 
-  expect(blocks.filter(({ language }) => language === "").length).toBeGreaterThan(3);
-});
+    expect(blocks.filter(({ language }) => language === "").length).toBeGreaterThan(3);
+  },
+);
 
 /** The page's blocks of code, with these ports and this repository's client. */
 async function readBlocks(ports: readonly number[]): Promise<Block[]> {

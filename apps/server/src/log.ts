@@ -1,4 +1,12 @@
-import { closeSync, mkdirSync, openSync, renameSync, statSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  statSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { type Trace, type TraceLevel } from "@kvs/env";
 import { createStderrTrace } from "@kvs/node";
@@ -102,15 +110,21 @@ export class LogFile implements DestinationStream {
   write(line: string): void {
     try {
       if (this.#bytes >= this.#bytesMax) this.#begin();
+    } catch {
+      // On Windows, a program that reads one of the files can keep it from being renamed. The present file grows meanwhile.
+    }
+    try {
       this.#bytes += writeSync(this.#descriptor, line);
     } catch {
-      // The disk is full, or somebody moved the folder: standard output still has the line.
+      // The disk is full: standard output still has the line.
     }
   }
 
-  /** Begins a new file. */
+  /** Begins a new file. Only files before the first gap move, so repeating an attempt that failed half way loses no more of them. */
   #begin(): void {
-    for (let age = EARLIER_FILES; age >= 1; age--) {
+    let gap = 1;
+    while (gap < EARLIER_FILES && existsSync(`${this.#path}.${gap}`)) gap++;
+    for (let age = gap; age >= 1; age--) {
       const newer = age === 1 ? this.#path : `${this.#path}.${age - 1}`;
       if (statSync(newer, { throwIfNoEntry: false }) !== undefined) {
         renameSync(newer, `${this.#path}.${age}`);

@@ -19,7 +19,7 @@ import { createLog } from "./log.ts";
 import { makeMemoryBudget, splitMemory } from "./request-memory.ts";
 import { type RunningServer, explainStart, runServer } from "./run-server.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
-import { shellPathLine } from "./shell-path.ts";
+import { GREETING, shellPathLine, variableLine } from "./shell-path.ts";
 import { onStopSignal } from "./signals.ts";
 import { type Telemetry, startTelemetry } from "./telemetry/telemetry.ts";
 import { tuneGarbageCollector } from "./garbage-collector.ts";
@@ -165,10 +165,10 @@ function greet(config: ServerConfig, { port, mongodbPort }: RunningServer): void
   const s = config.networkEncryption === "none" ? "" : "s";
   const url = `kvs${s}://${config.host}:${port}/default`;
   const authority = config.tlsAuthorityFile
-    ? ` KVS_TLS_AUTHORITY=${resolve(config.tlsAuthorityFile)}`
-    : "";
+    ? { KVS_TLS_AUTHORITY: resolve(config.tlsAuthorityFile) }
+    : {};
   const isUsual = port === SETTINGS.port.fallback && s === "";
-  const urlLine = isUsual ? "" : `  export KVS_URL=${url}${authority}\n`;
+  const urlLine = isUsual ? "" : variableLine({ KVS_URL: url, ...authority });
   const mongodbUri = `mongodb://${config.host}:${mongodbPort}${s === "" ? "" : "/?tls=true"}`;
   const consoleLine = hasConsole(config)
     ? `Console: http${s}://${hostForBrowsers(config.host)}:${port}/\n`
@@ -176,7 +176,7 @@ function greet(config: ServerConfig, { port, mongodbPort }: RunningServer): void
   // A standby would refuse the write.
   const examples = config.standbyOf
     ? "  kvsctl standby status"
-    : `  kvsctl put greeting '{"hello":"world"}'\n  kvsctl get greeting`;
+    : `  kvsctl put greeting ${GREETING}\n  kvsctl get greeting`;
   process.stdout.write(`
 KVS is ready at ${url}${mongodbPort === undefined ? "" : ` and ${mongodbUri}`}
 Data: ${config.dataDir}   Health: http${s}://${config.host}:${port}/health

@@ -1,17 +1,18 @@
 import { closeSync, openSync } from "node:fs";
 import { isatty } from "node:tty";
+import { STOP_MESSAGE } from "./shell-path.ts";
 
 /** A second Ctrl-C within this time is the same one: a terminal delivers it twice through npm. */
 const SAME_SIGNAL_MS = 2000;
 
 export interface SignalHandlers {
-  /** The process is asked to end, by Ctrl-C or SIGTERM. */
+  /** The process is asked to end, by Ctrl-C or SIGTERM, or by what Windows has in their place. */
   readonly stop: () => void;
   /** It is asked again, later. */
   readonly force: () => void;
   /** The terminal was closed that the process was started from, and does not use. */
   readonly hungUp: () => void;
-  /** If given, it gets every SIGHUP, and that signal never ends the process. */
+  /** If given, it gets every SIGHUP, and that signal never ends the process. Not on Windows. */
   readonly reload?: (() => void) | undefined;
 }
 
@@ -29,7 +30,16 @@ export function onStopSignal({ stop, force, hungUp, reload }: SignalHandlers): v
   };
   process.on("SIGINT", handle);
   process.on("SIGTERM", handle);
-  process.on("SIGHUP", reload ?? (hasLeftTerminal() ? hungUp : handle));
+  if (process.platform !== "win32") {
+    process.on("SIGHUP", reload ?? (hasLeftTerminal() ? hungUp : handle));
+    return;
+  }
+  // SIGHUP means that the console window was closed, and Windows ends the process some seconds later (libuv, src/win/signal.c).
+  process.on("SIGHUP", handle);
+  process.on("SIGBREAK", handle);
+  process.on("message", (message) => {
+    if (message === STOP_MESSAGE) handle();
+  });
 }
 
 /**

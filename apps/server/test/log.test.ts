@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -38,4 +38,17 @@ test("files of the log are bounded: the oldest goes", () => {
     "06\n07\n",
     "04\n05\n",
   ]);
+});
+
+test("while an earlier file cannot be replaced, lines go into the present one", () => {
+  const folder = logFolder();
+  const log = new LogFile(folder, 2);
+  for (const line of "abcd") log.write(`${line}\n`);
+  mkdirSync(join(folder, "kvs.log.4")); // as if Windows held it
+
+  for (const line of "ef") log.write(`${line}\n`);
+
+  const files = ["kvs.log", "kvs.log.1", "kvs.log.3"];
+  const texts = files.map((file) => readFileSync(join(folder, file), "utf8"));
+  expect(texts).toEqual(["d\ne\nf\n", "c\n", "a\n"]);
 });

@@ -1,10 +1,12 @@
 import { spawn, spawnSync } from "node:child_process";
 import {
   chownSync,
+  closeSync,
   copyFileSync,
   existsSync,
   linkSync,
   mkdirSync,
+  openSync,
   readFileSync,
   rmSync,
   statSync,
@@ -239,12 +241,17 @@ test.skipIf(!canGiveUp)("a folder of another user is refused, with both users", 
 });
 
 test.skipIf(!existsSync("/dev/full"))("it serves while its log cannot be written", async () => {
-  const command = `exec "${process.execPath}" "${MAIN}" --port 0 --data-dir "${folder}/data"`;
-  const help = spawnSync("sh", ["-c", `${command} --help >/dev/full`], { encoding: "utf8" });
+  const words = [MAIN, "--port", "0", "--data-dir", join(folder, "data")];
+  const full = openSync("/dev/full", "w");
+  const help = spawnSync(process.execPath, [...words, "--help"], {
+    encoding: "utf8",
+    stdio: ["ignore", full, "pipe"],
+  });
   expect(help.status).toBe(1);
   expect(help.stderr).toMatch(/^kvs-server: the output cannot be written \(ENOSPC\).*\n$/);
 
-  const silent = spawn("sh", ["-c", `${command} >/dev/full`], { stdio: "ignore" });
+  const silent = spawn(process.execPath, words, { stdio: ["ignore", full, "ignore"] });
+  closeSync(full);
   const pages = join(folder, "data", "pages.kvs");
   await vi.waitUntil(() => existsSync(pages), 300_000);
   silent.kill("SIGTERM");

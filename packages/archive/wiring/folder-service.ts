@@ -32,6 +32,12 @@ const KNOWN_FOLDERS_MAX = 4;
 const READ_ENTRIES = 4096;
 /** If one of these calls is refused, the object has not got its name. */
 const BEFORE_THE_NAME: ReadonlySet<string | undefined> = new Set(["mkdir", "write", "link"]);
+const IS_WINDOWS = process.platform === "win32";
+/** How a file system says that it syncs no folders, and that it has no hard links. EISDIR is ERROR_INVALID_FUNCTION in libuv. */
+const NO_SYNC: readonly (string | undefined)[] = IS_WINDOWS
+  ? ["EINVAL", "EISDIR", "ENOTSUP", "EPERM"]
+  : ["EINVAL"];
+const NO_LINKS: readonly string[] = ["EPERM", "ENOTSUP", "ENOSYS", "EXDEV", "EISDIR"];
 
 export class FolderService implements Service {
   readonly mayOverwrite: boolean = false;
@@ -122,7 +128,7 @@ export class FolderService implements Service {
     });
     if (reason === "ENOSPC" || reason === "EDQUOT")
       return known("TARGET_FULL", "is full", "free some space");
-    if (error.syscall === "link" && ["EPERM", "ENOTSUP", "ENOSYS", "EXDEV"].includes(reason)) {
+    if (error.syscall === "link" && NO_LINKS.includes(reason)) {
       return known(
         "TARGET_UNSUPPORTED",
         "cannot make hard links",
@@ -357,15 +363,16 @@ async function makeFolder(path: string): Promise<void> {
 }
 
 async function syncFolder(path: string): Promise<void> {
-  if (process.platform === "win32") return;
-  const folder = await fs.open(path);
+  let folder: fs.FileHandle | undefined;
   try {
+    // Windows flushes only what is open for writing.
+    folder = await fs.open(path, IS_WINDOWS ? "r+" : "r");
     await folder.sync();
   } catch (error) {
     // Network file systems such as SMB have no sync for folders: their server makes each change of a name itself.
-    if (codeOf(error) !== "EINVAL") throw error;
+    if (!NO_SYNC.includes(codeOf(error))) throw error;
   } finally {
-    await folder.close();
+    await folder?.close();
   }
 }
 

@@ -98,7 +98,7 @@ function plainPath(text: string): string {
   if (/^["']|:\/\/|^(?:s3|azblob|file)[;/]\//i.test(text)) {
     throw invalidUrl(`is malformed or has quotes around it; give ${FORMS}`);
   }
-  return text.replace(/^~(?=\/|$)/, () => homedir());
+  return text.replace(/^~(?=[/\\]|$)/, () => homedir());
 }
 
 function parseCloudUrl(type: CloudTarget["type"], rest: string, baseDir: string): CloudTarget {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
+import { SERVER_STDIO, askToStop } from "@kvs/server-app/shell-path";
 import { SERVER_MAIN, THREAD_FLAGS } from "@kvs/server-app/testing";
 
 /**
@@ -42,7 +43,7 @@ export class ServerProcess {
         "json",
         ...more,
       ],
-      { stdio: ["ignore", "pipe", "pipe"] },
+      { stdio: SERVER_STDIO },
     );
     // A test that fails leaves no server behind.
     const reap = (): void => void child.kill("SIGKILL");
@@ -54,7 +55,7 @@ export class ServerProcess {
       });
     });
     let complaints = "";
-    child.stderr.setEncoding("utf8").on("data", (text: string) => (complaints += text));
+    child.stderr!.setEncoding("utf8").on("data", (text: string) => (complaints += text));
     const port = await Promise.race([
       readPort(child),
       exited.then(() => assert.fail(`the server did not start: ${complaints}`)),
@@ -84,7 +85,7 @@ export class ServerProcess {
 
   /** Ends it in good order. */
   async stop(): Promise<void> {
-    this.#process.kill("SIGTERM");
+    askToStop(this.#process);
     await this.#exited;
     assert.equal(this.#process.exitCode, 0, "the server stops cleanly");
   }

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
-import { readFile, rename, writeFile } from "node:fs/promises";
-import { createNodeEnvironment } from "@kvs/node";
+import { readFile, writeFile } from "node:fs/promises";
+import { createNodeEnvironment, renameFile } from "@kvs/node";
 import {
   type AuditPosition,
   type AuditRecord,
@@ -178,7 +178,7 @@ async function savePosition(file: string, position: AuditPosition): Promise<void
   const path = callersPath(file);
   try {
     await writeFile(`${path}.new`, `${formatAuditPosition(position)}\n`, { flush: true });
-    await rename(`${path}.new`, path);
+    await renameFile(`${path}.new`, path);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw new CommandFailure(`the position cannot be written to ${file} (${code})`, {

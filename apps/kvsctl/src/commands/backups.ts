@@ -94,7 +94,7 @@ export function verify({ output }: Invocation, flags: VerifyFlags): Promise<void
       failOnProblems(proof.window.problems);
     } finally {
       process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
-      await rm(scratchPath, { recursive: true, force: true });
+      await rm(scratchPath, { recursive: true, force: true, maxRetries: 5 });
     }
   });
 }

@@ -31,7 +31,7 @@ const NAME = "kvsctl console";
 const SLOW_QUERY_MS = 100;
 /** The secret ends with the process, long before. */
 const JWT_SECONDS = 365 * 86_400;
-const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK"] as const;
 
 /** Runs until Ctrl-C. */
 export async function serveConsole({ output }: Invocation, flags: ConsoleFlags): Promise<void> {

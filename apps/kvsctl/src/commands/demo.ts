@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { shellPathLine } from "@kvs/server-app/shell-path";
+import { GREETING, shellPathLine, variableLine } from "@kvs/server-app/shell-path";
 import { DemoCluster, type DemoOptions } from "../demo/demo-cluster.ts";
 import type { DemoNode } from "../demo/demo-node.ts";
 import { CommandFailure, type Invocation } from "../invocation.ts";
@@ -8,7 +8,8 @@ import { CommandFailure, type Invocation } from "../invocation.ts";
 /** Time for the nodes to start and to elect a leader. */
 const READY_MS = 60_000;
 const POLL_MS = 100;
-const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const KILL = process.platform === "win32" ? "taskkill /f /pid" : "kill -9";
+const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK"] as const;
 
 /** Runs a throw-away cluster until Ctrl-C. On a terminal, Enter starts nodes again that have ended. */
 export async function demo(invocation: Invocation, options: DemoOptions): Promise<void> {
@@ -80,12 +81,12 @@ async function tell({ output }: Invocation, cluster: DemoCluster, leader: DemoNo
     ...(mongodbUri !== undefined && { MONGODB_URI: `'${mongodbUri}'` }),
     ...security?.variables,
   });
-  const exports = variables.map(([name, value]) => `  export ${name}=${value}\n`).join("");
+  const exports = variables.map(([name, value]) => variableLine({ [name]: value })).join("");
   await output.line(`
 In another terminal:
-${shellPathLine()}${exports}  kvsctl put greeting '{"hello":"world"}'
+${shellPathLine()}${exports}  kvsctl put greeting ${GREETING}
   kvsctl get greeting
-  kill -9 ${leader.pid}          # ${others}
+  ${KILL} ${leader.pid}          # ${others}
   kvsctl cluster status
 ${security?.advice ?? ""}
 Console: http${security ? "s" : ""}://127.0.0.1:${nodes.find((node) => node !== leader)?.port ?? leader.port}/

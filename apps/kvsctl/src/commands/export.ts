@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { type FileHandle, open, realpath, rename, stat, unlink } from "node:fs/promises";
+import { type FileHandle, open, realpath, stat, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
@@ -123,7 +123,10 @@ export async function intoFile<T>(
   } catch (error) {
     const { syscall, code } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
-    const advice = "check the folder, its permissions and the free disk space";
+    const isHeld = process.platform === "win32" && syscall === "rename";
+    const advice = isHeld
+      ? "close the program that has it open"
+      : "check the folder, its permissions and the free disk space";
     throw new CommandFailure(`${file} cannot be written (${code}); ${advice}`, { cause: error });
   }
 }
@@ -138,8 +141,9 @@ async function replaceFile<T>(
   const handle = await open(partial, "wx", mode);
   try {
     const result = await fillFile(handle, fill, true);
-    await rename(partial, path);
-    await syncFolder(dirname(path));
+    const { renameFile } = await import("@kvs/node"); // an export to standard output does without
+    await renameFile(partial, path);
+    await syncName(path);
     return result;
   } catch (error) {
     await unlink(partial).catch(() => undefined);
@@ -165,14 +169,13 @@ async function fillFile<T>(
   }
 }
 
-/** Makes a new name in a folder last. Windows opens no folder, and keeps names without. */
-async function syncFolder(path: string): Promise<void> {
-  if (process.platform === "win32") return;
-  const folder = await open(path, "r");
+/** Makes the new name of a file last. Windows stores it with the file, and flushes only what is open for writing. */
+async function syncName(path: string): Promise<void> {
+  const holder = await (process.platform === "win32" ? open(path, "r+") : open(dirname(path), "r"));
   try {
-    await folder.sync();
+    await holder.sync();
   } finally {
-    await folder.close();
+    await holder.close();
   }
 }
 

@@ -8,12 +8,12 @@
  * 4. A rename, which replaces nothing, gives the collection its name. Programs never see a part of it.
  */
 import { hash } from "node:crypto";
-import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type ReadOptions, type RestoredBackup, restoreBackup } from "@kvs/archive";
 import { encodeDocument } from "@kvs/codec";
 import { type Environment, closestName, isKvsError } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
+import { createNodeEnvironment, renameFile } from "@kvs/node";
 import {
   type Collection,
   type CollectionChanges,
@@ -166,7 +166,7 @@ async function withScratch<T>({ scratch, progress }: Job, body: () => Promise<T>
     throw error;
   } finally {
     await lock.release();
-    if (!isKept) await rm(scratch, { recursive: true, force: true });
+    if (!isKept) await rm(scratch, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
@@ -180,7 +180,7 @@ async function restoreStore({
   const [path, notePath] = [join(scratch, "store"), join(scratch, "restore.json")];
   const save = async (note: Note): Promise<void> => {
     await writeFile(`${notePath}.new`, JSON.stringify(note), { flush: true });
-    await rename(`${notePath}.new`, notePath);
+    await renameFile(`${notePath}.new`, notePath);
   };
   const typed = `${flags.at?.typed ?? "newest"} in ${flags.timeline ?? "any"}`;
   let note = await readFile(notePath, "utf8").then(

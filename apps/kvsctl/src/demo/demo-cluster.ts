@@ -91,7 +91,7 @@ export class DemoCluster {
   /** Stops the nodes in good order, and removes everything. */
   async stop(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.stop()));
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
   /** Ends all nodes at once. */

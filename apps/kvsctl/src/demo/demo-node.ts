@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createWriteStream } from "node:fs";
 import { join } from "node:path";
-import { serverFile } from "@kvs/server-app/shell-path";
+import { SERVER_STDIO, askToStop, serverFile } from "@kvs/server-app/shell-path";
 
 /** Small: several share a machine with other things. */
 const FLAGS = ["--memory", "32MB", "--wal-segment-size", "4MB", "--log-format", "json"];
@@ -67,7 +67,7 @@ export class DemoNode {
   /** Stops it in good order, or, after a while, at once. */
   async stop(): Promise<void> {
     if (this.#hasEnded) return;
-    this.#child.kill("SIGTERM");
+    askToStop(this.#child);
     const impatience = setTimeout(() => this.#child.kill("SIGKILL"), STOP_MS);
     await this.#ended;
     clearTimeout(impatience);
@@ -90,11 +90,12 @@ export class DemoNode {
     ];
     const child = spawn(process.execPath, words, {
       env: variablesOfOthers(),
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: SERVER_STDIO,
+      windowsHide: true,
       detached: true, // Ctrl-C is for the demonstration, which stops its nodes in order
     });
-    child.stdout.pipe(createWriteStream(join(folder, `${name}.log`), { flags: "a" }));
-    child.stderr.setEncoding("utf8").on("data", (text: string) => {
+    child.stdout!.pipe(createWriteStream(join(folder, `${name}.log`), { flags: "a" }));
+    child.stderr!.setEncoding("utf8").on("data", (text: string) => {
       this.#complaint = (this.#complaint + text).slice(-COMPLAINT_MAX);
     });
     const ended = once(child, "close").then(([code, signal]) => {

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { SERVER_STDIO, askToStop } from "../shell-path.ts";
 
 export { freePorts } from "./free-ports.ts";
 
@@ -72,7 +73,7 @@ export class ServerProcess {
     const [command, ...parameters] = [...(options.through ?? []), node, ...commandLine];
     this.#child = spawn(command!, parameters, {
       env: options.variables ?? variablesOfOthers(),
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: SERVER_STDIO,
     });
     for (const name of ["stdout", "stderr"] as const) {
       this.#child[name]!.setEncoding("utf8").on("data", (text: string) => {
@@ -134,7 +135,8 @@ export class ServerProcess {
 
   /** Sends a signal and waits for the end of the process. */
   stop(signal: "SIGTERM" | "SIGINT" | "SIGKILL" = "SIGTERM"): Promise<Ending> {
-    this.#child.kill(signal);
+    if (signal === "SIGTERM") askToStop(this.#child);
+    else this.#child.kill(signal);
     return this.#ended;
   }
 
