@@ -7,8 +7,11 @@
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 
+const IS_WINDOWS = process.platform === "win32";
+/** What npm installs for the program. */
+const PNPM_FILE = IS_WINDOWS ? "pnpm.cmd" : "pnpm";
 const STAMP_FILE = join("node_modules", ".kvs-toolchain.json");
 const ROOT_MANIFESTS = ["package.json", "pnpm-lock.yaml", "pnpm-workspace.yaml"];
 const WORKSPACE_FOLDERS = ["packages", "apps", "tools"];
@@ -22,8 +25,8 @@ const WORKSPACE_FOLDERS = ["packages", "apps", "tools"];
 export async function installToolchain(root) {
   const hash = hashManifests(root);
   const stamp = readStamp(root);
-  const isFresh = stamp.hash === hash && existsSync(join(root, "node_modules", ".bin", "node"));
-  if (isFresh && existsSync(join(stamp.pnpmDirectory, "pnpm"))) return stamp.pnpmDirectory;
+  const isFresh = stamp.hash === hash && existsSync(pinnedNode(root));
+  if (isFresh && existsSync(join(stamp.pnpmDirectory, PNPM_FILE))) return stamp.pnpmDirectory;
 
   const pnpmPackage = pinnedPnpm(root);
   const pnpmDirectory = await locatePnpm(root, pnpmPackage);
@@ -32,9 +35,16 @@ export async function installToolchain(root) {
   return pnpmDirectory;
 }
 
+/** The file of the pinned Node.js. On Windows `.bin` may have only a script for it, which cannot be started without a shell. */
+export function pinnedNode(root) {
+  const file = IS_WINDOWS ? ["node", "bin", "node.exe"] : [".bin", "node"];
+  return join(root, "node_modules", ...file);
+}
+
 /** The variables under which the pinned tools run. */
 export function toolchainEnvironment(root, pnpmDirectory) {
   const path = [join(root, "node_modules", ".bin"), pnpmDirectory, process.env.PATH ?? ""];
+  if (IS_WINDOWS) path.unshift(dirname(pinnedNode(root)));
   // Compiler and linter are written in Go. Collecting less often saves them a tenth of their time.
   const collector = { GOGC: "300", GOMEMLIMIT: "2GiB" };
   return {
@@ -87,24 +97,31 @@ function pinnedPnpm(root) {
 
 /** Lets npx fetch the pinned pnpm into npm's own cache, and asks where it lies. */
 async function locatePnpm(root, pnpmPackage) {
-  const options = ["--yes", "--package", pnpmPackage, "--call", "command -v pnpm"];
+  const options = ["--yes", "--package", pnpmPackage, "--call", "node -p process.env.PATH"];
   const output = await run("npx", options, { cwd: root, stdio: ["ignore", "pipe", "inherit"] });
-  const executable = output.trim().split("\n").at(-1) ?? "";
-  if (!executable.endsWith("pnpm")) throw new Error(`npx does not provide ${pnpmPackage}.`);
-  return executable.slice(0, -"/pnpm".length);
+  const folders = (output.trim().split(/\r?\n/).at(-1) ?? "").split(delimiter);
+  const folder = folders.find((each) => existsSync(join(each, PNPM_FILE)));
+  if (folder === undefined) throw new Error(`npx does not provide ${pnpmPackage}.`);
+  return folder;
 }
 
 async function install(root, pnpmDirectory) {
   console.error("Installing the pinned tools and dependencies …");
   const options = ["install", "--frozen-lockfile", "--reporter", "append-only"];
   // Standard output belongs to the command; the installation reports on standard error.
-  await run(join(pnpmDirectory, "pnpm"), options, { cwd: root, stdio: ["ignore", 2, 2] });
+  await run(join(pnpmDirectory, PNPM_FILE), options, { cwd: root, stdio: ["ignore", 2, 2] });
 }
 
 /** @returns standard output, where `options` pipes it. */
 function run(file, fileArguments, options) {
   return new Promise((resolve, reject) => {
-    const child = spawn(file, fileArguments, options);
+    // On Windows, npx and pnpm are scripts of cmd.exe. With quotes around its bare name, a script would not find its own folder.
+    const words = [file, ...fileArguments].map((word) =>
+      /^[\w-]+$/.test(word) ? word : `"${word}"`,
+    );
+    const child = IS_WINDOWS
+      ? spawn(words.join(" "), { ...options, shell: true })
+      : spawn(file, fileArguments, options);
     let output = "";
     child.stdout?.on("data", (chunk) => (output += chunk));
     child.on("error", (error) => reject(new Error(`Cannot start ${file}: ${error.message}`)));

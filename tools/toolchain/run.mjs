@@ -12,9 +12,8 @@
  * than the rest.
  */
 import { spawn } from "node:child_process";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { installToolchain, toolchainEnvironment } from "./install.mjs";
+import { installToolchain, pinnedNode, toolchainEnvironment } from "./install.mjs";
 
 /** What each command runs, relative to the root. */
 const COMMANDS = {
@@ -36,7 +35,7 @@ if (entry === undefined) {
 
 try {
   const pnpmDirectory = await installToolchain(root);
-  const node = join(root, "node_modules", ".bin", "node");
+  const node = pinnedNode(root);
   runInPlace(node, [...entry, ...commandArguments], toolchainEnvironment(root, pnpmDirectory));
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
@@ -46,7 +45,9 @@ try {
 /** Stands in for `exec`, which this Node.js lacks: same streams, same signals, same end. */
 function runInPlace(file, fileArguments, environment) {
   const child = spawn(file, fileArguments, { cwd: root, env: environment, stdio: "inherit" });
-  for (const signal of FORWARDED_SIGNALS) process.on(signal, () => child.kill(signal));
+  // The console of Windows gives Ctrl-C to the child too, and `kill` would end the child before it has cleaned up.
+  const forward = process.platform === "win32" ? () => undefined : (signal) => child.kill(signal);
+  for (const signal of FORWARDED_SIGNALS) process.on(signal, forward);
   child.on("error", (error) => {
     console.error(`Cannot start ${file}: ${error.message}`);
     process.exitCode = 1;

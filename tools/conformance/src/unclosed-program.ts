@@ -80,8 +80,8 @@ async function waitForAnswers(): Promise<void> {
 
   const pid = Number(serverPid);
   process.kill(pid, "SIGSTOP");
-  const script = `sleep ${PAUSE_SECONDS}; kill -CONT ${pid}`;
-  spawn("sh", ["-c", script], { stdio: "ignore", detached: true }).unref();
+  const script = `setTimeout(() => process.kill(${pid}, "SIGCONT"), ${PAUSE_SECONDS * 1000})`;
+  spawn(process.execPath, ["-e", script], { stdio: "ignore", detached: true }).unref();
   assert.equal(await connected.kv.get("key"), "value");
 }
 

@@ -1,5 +1,4 @@
-import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdtemp, readFile, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -164,7 +163,7 @@ function megabytes({ rssBytes }: Observation): number {
 /** Why this machine cannot hold so many connections; Node itself goes up to the hard limit. */
 function whatIsMissing(): string | undefined {
   if (!existsSync("/proc/self/fd")) return "this system does not tell what a process holds (/proc)";
-  const limit = execFileSync("sh", ["-c", "ulimit -Hn"], { encoding: "utf8" }).trim();
+  const limit = /^Max open files +\S+ +(\S+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
   if (limit === "unlimited" || Number(limit) >= DESCRIPTORS) return undefined;
   return `a process may have ${limit} descriptors here, ${DESCRIPTORS} are needed (ulimit -Hn)`;
 }

@@ -5,13 +5,16 @@ import { runLimited } from "../src/run-limited.ts";
 const runShell = (script: string, limitMs: number) =>
   runLimited("sh", ["-c", script], { cwd: ROOT, env: process.env, limitMs });
 
-test("a program that fails within its limit is not late", async () => {
-  const ended = await runShell("echo said; exit 3", 60_000);
+test.skipIf(process.platform === "win32")(
+  "a program that fails within its limit is not late",
+  async () => {
+    const ended = await runShell("echo said; exit 3", 60_000);
 
-  expect(ended).toMatchObject({ exitCode: 3, output: "said\n", isLate: false });
-});
+    expect(ended).toMatchObject({ exitCode: 3, output: "said\n", isLate: false });
+  },
+);
 
-test.each([
+test.skipIf(process.platform === "win32").each([
   ["computes", "(while :; do :; done) & wait"],
   ["sleeps", "sleep 1000 & wait"],
 ])("a program whose child %s for ever is killed with it", async (_, script) => {

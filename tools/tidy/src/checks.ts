@@ -7,6 +7,7 @@ import { checkLayers } from "./check-layers.ts";
 import { checkLengths } from "./check-lengths.ts";
 import { checkManifests } from "./check-manifests.ts";
 import { checkMutants } from "./check-mutants.ts";
+import { checkShell } from "./check-shell.ts";
 import { checkSkips } from "./check-skips.ts";
 import { checkWords } from "./check-words.ts";
 import { checkErrorCodes } from "./error-codes.ts";
@@ -38,6 +39,7 @@ export const CHECKS: readonly NamedCheck[] = [
   { name: "documents", check: ({ tree }) => checkDocuments(tree) },
   { name: "faults", check: ({ tree }) => checkFaults(tree) },
   { name: "skips", check: ({ tree }) => checkSkips(tree) },
+  { name: "shell", check: ({ tree }) => checkShell(tree) },
   { name: "inputs", check: ({ tree }) => checkInputs(tree) },
   { name: "mutants", check: ({ tree }) => checkMutants(tree) },
   { name: "errors", check: ({ tree }) => checkErrorCodes(tree) },

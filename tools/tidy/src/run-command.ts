@@ -1,4 +1,6 @@
 import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 
 export interface CommandResult {
@@ -30,7 +32,11 @@ export function runCommand(
   const environment: NodeJS.ProcessEnv = { ...process.env, ...options.variables, NO_COLOR: "1" };
   for (const name of DROPPED_VARIABLES) delete environment[name];
   return new Promise((resolve) => {
-    const child = spawn(program, programArguments, {
+    const script = findWindowsScript(program);
+    const quoted = [script, ...programArguments].map((word) => `"${word}"`).join(" ");
+    const [file, words] = script === undefined ? [program, programArguments] : [quoted, []];
+    const child = spawn(file, words, {
+      shell: script !== undefined,
       cwd: options.cwd,
       env: environment,
       stdio: ["ignore", "pipe", "pipe"],
@@ -49,4 +55,15 @@ export function runCommand(
       finish(code ?? 1, signal === null ? "" : `${program} was ended by ${signal}`);
     });
   });
+}
+
+/** On Windows a package's program is a script, which only cmd.exe can run. Returns its file, unless a real program comes first. */
+function findWindowsScript(program: string): string | undefined {
+  if (process.platform !== "win32") return undefined;
+  const folders = (process.env["PATH"] ?? "").split(delimiter);
+  const files = folders.flatMap((folder) =>
+    [".exe", ".cmd"].map((end) => join(folder, program + end)),
+  );
+  const found = files.find((file) => existsSync(file));
+  return found?.endsWith(".cmd") === true ? found : undefined;
 }

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, readFile, rm, writeFile, chmod } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { runCommand } from "../src/run-command.ts";
 
@@ -17,10 +18,17 @@ beforeEach(async () => {
   await writeFile(join(root, "pnpm-workspace.yaml"), "packages");
   const bin = join(root, "bin");
   await mkdir(bin);
-  await script(join(bin, "npx"), `echo "npx $3" >> calls; echo ${bin}/pnpm`);
+  await script(
+    join(bin, "npx"),
+    "fs.appendFileSync('calls', `npx ${process.argv[4]}\\n`); console.log(process.env.PATH);",
+  );
   await script(
     join(bin, "pnpm"),
-    "echo pnpm $1 >> calls; mkdir -p node_modules/.bin; touch node_modules/.bin/node",
+    `fs.appendFileSync("calls", "pnpm " + process.argv[2] + "\\n");
+    for (const file of ["node_modules/.bin/node", "node_modules/node/bin/node.exe"]) {
+      fs.mkdirSync(require("node:path").dirname(file), { recursive: true });
+      fs.writeFileSync(file, "");
+    }`,
   );
 });
 
@@ -28,14 +36,16 @@ afterEach(async () => {
   await rm(root, { recursive: true });
 });
 
+/** Installs a program as npm does: for POSIX systems, and for cmd.exe. */
 async function script(file: string, body: string): Promise<void> {
-  await writeFile(file, `#!/bin/sh\n${body}\n`);
+  await writeFile(file, `#!/usr/bin/env node\nconst fs = require("node:fs");\n${body}\n`);
+  await writeFile(`${file}.cmd`, `@node "${file}" %*\r\n`);
   await chmod(file, 0o755);
 }
 
 async function install(): Promise<string> {
-  const module = JSON.stringify(join(TOOLCHAIN, "install.mjs"));
-  const code = `process.env.PATH = ${JSON.stringify(join(root, "bin"))} + ":" + process.env.PATH;
+  const module = JSON.stringify(pathToFileURL(join(TOOLCHAIN, "install.mjs")));
+  const code = `process.env.PATH = ${JSON.stringify(join(root, "bin") + delimiter)} + process.env.PATH;
     const { installToolchain } = await import(${module});
     console.log(await installToolchain(${JSON.stringify(root)}));`;
   const { output } = await runCommand("node", ["--input-type=module", "-e", code], { cwd: root });
