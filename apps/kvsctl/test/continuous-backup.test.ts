@@ -372,3 +372,21 @@ test.each([
 
   expect([existsSync(join(folder, "kvs-data")), scratchFolders()]).toEqual([false, []]);
 });
+
+test("a time series comes back with its points, its retention and its indexes", async () => {
+  const words = ["restore", "--from", "series-target", "--collection", "readings", "--json"];
+  const path = join(folder, "series");
+  await using source = await open(path, { ...SMALL, backupTo: join(folder, "series-target") });
+  const timeseries = { timeField: "at", granularity: "hours" } as const;
+  await source.createCollection("readings", { timeseries, expireAfterSeconds: 2 ** 40 });
+  await source.collection("readings").createIndex({ at: -1 });
+  const points = [1, 2, 3].map((n) => ({ _id: "same", at: new Date(n), n }));
+  await source.collection("readings").insertMany(points);
+  await source.continuousBackup!.flush();
+
+  const ending = await run(...words);
+
+  expect(ending).toMatchObject({ exitCode: 0, stderr: expect.stringContaining("have expired") });
+  const wanted = await contentOf(source, "readings");
+  expect(await withServer((live) => contentOf(live, "readings"))).toEqual(wanted);
+});
