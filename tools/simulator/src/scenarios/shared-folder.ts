@@ -12,7 +12,14 @@
 import { type Environment, isKvsError, pick, sleep } from "@kvs/env";
 import { type Database, ExecutorDatabase } from "@kvs/protocol";
 import { SharedFolder } from "@kvs/sharing";
-import { type FaultPlan, Simulation, allowedKinds, drawFaultPlan, startNemesis } from "@kvs/sim";
+import {
+  type FaultPlan,
+  type SimHost,
+  Simulation,
+  allowedKinds,
+  drawFaultPlan,
+  startNemesis,
+} from "@kvs/sim";
 import { type Scenario, type SeedOptions, type SeedResult } from "../scenario.ts";
 
 const PROCESSES = 3;
@@ -55,6 +62,8 @@ class SharedRun {
   /** How many marks each write may have left. */
   readonly #writes = new Map<string, "done" | "none" | "unknown">();
   readonly #finished = new Set<Environment>();
+  /** The process that has written last. */
+  #owner: SimHost | undefined;
   #isOver = false;
 
   constructor(seed: number, { wantsTrace = false }: SeedOptions) {
@@ -65,25 +74,13 @@ class SharedRun {
 
   async run(): Promise<SeedResult> {
     const simulation = this.#simulation;
-    const main = (environment: Environment): Promise<void> => this.#live(environment);
-    const first = simulation.addHost("p1", { main });
-    for (let at = 2; at <= PROCESSES; at++) simulation.addHost(`p${at}`, { main, beside: first });
+    const first = this.#addProcess("p1");
+    for (let at = 2; at <= PROCESSES; at++) this.#addProcess(`p${at}`, first);
     const plan = drawFaultPlan(simulation.random.split("plan"), {
       canFailDisks: this.#canFailDisks,
     });
     const nemesis = startNemesis(simulation, withQuickDisk(plan));
-    const random = simulation.random.split("kills");
-    for (
-      let atMs = 0;
-      atMs < FAULTS_MS && this.#writes.size < WRITES_MAX;
-      atMs += 100 + random.below(1000)
-    ) {
-      await simulation.run({ untilMs: atMs });
-      for (const host of simulation.hosts) if (!host.isAlive) host.restart();
-      if (random.chance(0.5)) continue;
-      simulation.countFault("process.kill");
-      pick(random, simulation.hosts).kill();
-    }
+    await this.#killProcesses();
     this.#isOver = true;
     nemesis.heal();
     await this.#runUntil("close the folder", () =>
@@ -106,6 +103,36 @@ class SharedRun {
       hash,
       ...(this.#trace.length > 0 && { trace: this.#trace }),
     };
+  }
+
+  #addProcess(name: string, beside?: SimHost): SimHost {
+    const host: SimHost = this.#simulation.addHost(name, {
+      main: (environment) => this.#live(environment),
+      onDiskCall: ({ operation }) => void (operation === "writeDurableAt" && (this.#owner = host)),
+      ...(beside && { beside }),
+    });
+    return host;
+  }
+
+  /** A kill at a random moment seldom falls between a commit and its answer. So the victim's answers are held up first. */
+  async #killProcesses(): Promise<void> {
+    const simulation = this.#simulation;
+    const { hosts, network } = simulation;
+    const random = simulation.random.split("kills");
+    const runFor = (ms: number): Promise<unknown> =>
+      simulation.run({ untilMs: simulation.nowMicros / 1000 + ms });
+    while (simulation.nowMicros < 1000 * FAULTS_MS && this.#writes.size < WRITES_MAX) {
+      await runFor(100 + random.below(1000));
+      for (const host of hosts) if (!host.isAlive) host.restart();
+      const victim = (random.chance(0.7) ? this.#owner : undefined) ?? pick(random, hosts);
+      const others = hosts.filter((host) => host !== victim);
+      const cuts = others.map(({ name }) => network.cut(victim.name, name));
+      await runFor(random.below(100));
+      simulation.countFault("process.kill");
+      victim.kill();
+      for (const { name } of others) network.resetConnections(victim.name, name);
+      for (const cut of cuts) cut.heal();
+    }
   }
 
   async #runUntil(what: string, isDone: () => boolean): Promise<void> {
