@@ -17,12 +17,15 @@ interface Program {
   readonly variable: string;
   /** The packages of conda-forge that provide it. They are installed together, in a folder named after the first. */
   readonly conda?: readonly [string, ...string[]];
+  /** The platform of conda-forge, for a program of another system. Such a package has its program in its root. */
+  readonly platform?: "win-64";
   /** The package of Debian that provides it. Installing that changes the machine, so it is left to the user. */
   readonly debian?: string;
 }
 
 /** By the names of their files. A new rig adds its programs here. */
 const PROGRAMS = {
+  actionlint: { variable: "ACTIONLINT_PROGRAM", conda: ["actionlint"] },
   bash: { variable: "BASH_PROGRAM", debian: "bash" },
   bun: { variable: "BUN_PROGRAM", conda: ["bun"] },
   chromium: { variable: "CHROMIUM_PROGRAM", debian: "chromium" },
@@ -35,11 +38,14 @@ const PROGRAMS = {
   mongodump: { variable: "MONGODUMP_PROGRAM", conda: ["mongo-tools"] },
   mongorestore: { variable: "MONGORESTORE_PROGRAM", conda: ["mongo-tools"] },
   moto_server: { variable: "MOTO_PROGRAM", conda: ["moto", "flask", "flask-cors"] },
+  "node.exe": { variable: "NODE_EXE_PROGRAM", conda: ["nodejs=22.22.2"], platform: "win-64" },
   prometheus: { variable: "PROMETHEUS_PROGRAM", debian: "prometheus" },
   promtool: { variable: "PROMTOOL_PROGRAM", debian: "prometheus" },
   script: { variable: "SCRIPT_PROGRAM", debian: "bsdutils" },
   vault: { variable: "VAULT_PROGRAM", conda: ["vault"] },
   weed: { variable: "WEED_PROGRAM", conda: ["seaweedfs"] },
+  wine: { variable: "WINE_PROGRAM", debian: "wine wine64" },
+  wineserver: { variable: "WINESERVER_PROGRAM", debian: "wine wine64" },
   zsh: { variable: "ZSH_PROGRAM", debian: "zsh" },
 } as const satisfies Readonly<Record<string, Program>>;
 
@@ -66,13 +72,13 @@ export default {
  * @throws {Error} with the ways to get it, if there is none.
  */
 export function findProgram(name: keyof typeof PROGRAMS): string {
-  const { variable, conda, debian }: Program = PROGRAMS[name];
+  const { variable, conda, platform, debian }: Program = PROGRAMS[name];
   const named = process.env[variable];
   if (named !== undefined) {
     if (existsSync(named)) return resolve(named);
     throw new Error(`${variable} names ${named}, which does not exist.`);
   }
-  const found = findOnPath(name) ?? (conda && installFromConda(name, conda));
+  const found = findOnPath(name) ?? (conda && installFromConda(name, conda, platform));
   if (found !== undefined) return found;
   const ways = [`put it on the path, or name its file in ${variable}`];
   if (debian !== undefined) ways.push(`on Debian, run "apt-get install ${debian}"`);
@@ -103,6 +109,7 @@ function findOnPath(name: string): string | undefined {
 function installFromConda(
   name: string,
   packages: readonly [string, ...string[]],
+  platform: Program["platform"],
 ): string | undefined {
   const folder = join(RIGS_DIR, packages[0]);
   // Conda writes the folder's path into scripts, so a finished installation is marked and cannot be renamed.
@@ -110,10 +117,11 @@ function installFromConda(
   if (!existsSync(mark)) {
     if (findOnPath("micromamba") === undefined) return undefined;
     rmSync(folder, { recursive: true, force: true });
-    install("micromamba", ["create", "--yes", "-p", folder, "-c", "conda-forge", ...packages]);
+    const from = ["-c", "conda-forge", ...(platform === undefined ? [] : ["--platform", platform])];
+    install("micromamba", ["create", "--yes", "-p", folder, ...from, ...packages]);
     writeFileSync(mark, "");
   }
-  return join(folder, "bin", name);
+  return join(folder, platform === undefined ? "bin" : "", name);
 }
 
 function install(installer: string, words: readonly string[]): void {

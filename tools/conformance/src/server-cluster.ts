@@ -7,23 +7,31 @@ const NODES = ["n1", "n2", "n3"];
 
 /** Three servers in processes of their own that are one cluster. */
 export class ServerCluster {
-  readonly #servers: Map<string, ServerProcess>;
+  readonly #servers: Map<string, ServerProcess> = new Map();
+  readonly #startNode: (name: string) => Promise<ServerProcess>;
 
-  private constructor(servers: Map<string, ServerProcess>) {
-    this.#servers = servers;
+  private constructor(startNode: (name: string) => Promise<ServerProcess>) {
+    this.#startNode = startNode;
   }
 
   /** Starts them on the data in a folder, each in one of its own. */
   static async start(folder: string, ...flags: string[]): Promise<ServerCluster> {
     const ports = await freePorts(NODES.length);
     const list = NODES.map((name, at) => `${name}=127.0.0.1:${ports[at]}`).join();
-    const servers = await Promise.all(
-      NODES.map(async (name, at) => {
-        const node = ["--port", String(ports[at]), "--node-name", name, "--cluster-nodes", list];
-        return [name, await ServerProcess.start(join(folder, name), ...node, ...flags)] as const;
-      }),
-    );
-    return new ServerCluster(new Map(servers));
+    const startNode = (name: string): Promise<ServerProcess> => {
+      const port = String(ports[NODES.indexOf(name)]);
+      const node = ["--port", port, "--node-name", name, "--cluster-nodes", list];
+      return ServerProcess.start(join(folder, name), ...node, ...flags);
+    };
+    const cluster = new ServerCluster(startNode);
+    const servers = await Promise.all(NODES.map(startNode));
+    for (const [at, name] of NODES.entries()) cluster.#servers.set(name, servers[at]!);
+    return cluster;
+  }
+
+  /** Starts a node again that was killed. */
+  async restart(name: string): Promise<void> {
+    this.#servers.set(name, await this.#startNode(name));
   }
 
   /** Of the nodes that live. */
@@ -43,8 +51,8 @@ export class ServerCluster {
     return (await client.cluster().getClusterStatus()).term;
   }
 
-  /** Ends the process of whoever leads, as SIGKILL does. The others go on. */
-  async killLeader(): Promise<void> {
+  /** Ends the process of whoever leads, as SIGKILL does, and returns its name. The others go on. */
+  async killLeader(): Promise<string> {
     const client = await this.connect();
     let leader;
     while (leader === undefined) {
@@ -54,6 +62,7 @@ export class ServerCluster {
     await this.#servers.get(leader.name)!.kill();
     this.#servers.delete(leader.name);
     await client.close();
+    return leader.name;
   }
 
   /** Ends all in good order. */
