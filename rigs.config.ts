@@ -111,7 +111,7 @@ function installFromConda(
   packages: readonly [string, ...string[]],
   platform: Program["platform"],
 ): string | undefined {
-  const folder = join(RIGS_DIR, packages[0]);
+  const folder = join(RIGS_DIR, packages[0].replace("=", "-")); // cmd.exe ends a word at "="
   // Conda writes the folder's path into scripts, so a finished installation is marked and cannot be renamed.
   const mark = join(folder, "installed");
   if (!existsSync(mark)) {
