@@ -44,7 +44,7 @@ export function executorAt(inner: Executor, at: number): DatabaseExecutor {
     execute: (request, context) =>
       REQUEST_FORMATS[request.type].kind.isWrite
         ? refuse()
-        : inner.execute(request, { ...context, at }),
+        : inner.execute(request, { ...context, at: context.at ?? at }),
     begin: refuse,
   };
 }
