@@ -129,7 +129,8 @@ class PageFuzzer {
   #decodeHeader({ id }: Sample, page: Uint8Array): void {
     const header = decodeFileHeader(page, toPageId(id), "pages");
     if (header === undefined) return this.#count("no header");
-    for (const value of Object.values(header).flat()) {
+    const { history, ...rest } = header;
+    for (const value of Object.values({ ...rest, ...history }).flat()) {
       require(typeof value === "boolean" || Number.isSafeInteger(value), "a header holds numbers");
     }
     this.#sealer.requireAuthentic(page, toPageId(id));
