@@ -188,7 +188,7 @@ test("Tab offers methods, collections and sampled fields, and runs none of the t
     ["db.users.findOneAndR", ["findOneAndReplace"]],
     ["db.users().gr", ["grant"]],
     ["people.findBy", []],
-    ['people.find({ filter: { a: ")" } }).sort({ age: 1 }).li', ["limit"]],
+    ['people.find({ filter: { a: ")" } }).sort({ age: 1 }).li', ["limit", "live"]],
     ['db.collection("o', ["old notes"]],
     ["people.count({ a", ["address", "age"]],
     ['people.find().sort({ "a', ["address", "address.city", "age"]],

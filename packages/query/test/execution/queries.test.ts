@@ -73,7 +73,7 @@ function source(count: number, chunk = 7): Source {
 /** Answers queries alone. */
 function executorOf(documents: DocumentSource): Executor {
   const answer = (request: DataRequest): unknown => {
-    if (!("query" in request)) throw new Error(request.type);
+    if (!("query" in request) || request.type === "live") throw new Error(request.type);
     return QUERIES[request.type](request as never, documents, { decodes: true });
   };
   return { execute: <R extends DataRequest>(request: R) => answer(request) as AnswerTo<R> };

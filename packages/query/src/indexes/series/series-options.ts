@@ -1,5 +1,5 @@
 /** The options `timeseries` and `expireAfterSeconds` of a collection. */
-import { type DocumentObject, entriesOf, isDocument, toPlain } from "@kvs/codec";
+import { entriesOf, isDocument, toPlain } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import {
   type CollectionChanges,
@@ -96,7 +96,7 @@ export function checkSeriesIndex(definition: NamedDefinition, kind: IndexKind): 
 function membersOf(given: unknown, names: readonly string[]): Partial<TimeSeriesOptions> {
   if (!isDocument(given))
     throw seriesError('timeseries is an object, such as {timeField: "at"}', 14);
-  const members = toPlain(given as DocumentObject) as Partial<TimeSeriesOptions>;
+  const members = toPlain(given) as Partial<TimeSeriesOptions>;
   const unknown = Object.keys(members).find((name) => !names.includes(name));
   if (unknown === undefined) return members;
   throw seriesError(`timeseries takes ${names.join(", ")}, and not ${quote(unknown)}`, 40_415);
