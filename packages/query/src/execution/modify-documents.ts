@@ -62,6 +62,8 @@ const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
 const LOOKS_MAX = 2;
 /** About what a transaction holds for a key beside its bytes: its lock, and its entry among the writes. */
 const KEY_BYTES = 200;
+/** A write of a time series holds each point twice, as it was found and in its batch. More than this cannot be committed. */
+const POINTS_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
 
 /**
  * Executes the request `modify`, which is one serializable transaction. It takes the cheapest way that keeps it so:
@@ -422,7 +424,7 @@ export class ModifyDocuments {
       updateContext: this.#updateContext(),
       returns: this.#request.returns,
       project: (point) => this.#returned(operation, point),
-      hold: (bytes) => this.#hold(bytes),
+      hold: (bytes) => this.#hold(bytes, POINTS_BYTES_MAX),
     });
   }
 
@@ -456,8 +458,8 @@ export class ModifyDocuments {
   }
 
   /** @throws {KvsError} `TXN_TOO_LARGE` beyond the memory of a query, which makes a write in parts halve its part. */
-  #hold(bytes: number): void {
-    const { memoryBytes = Infinity } = this.#context;
+  #hold(bytes: number, bytesMax = Infinity): void {
+    const memoryBytes = Math.min(this.#context.memoryBytes ?? Infinity, bytesMax);
     this.#heldBytes += bytes;
     if (this.#heldBytes <= memoryBytes) return;
     const message =

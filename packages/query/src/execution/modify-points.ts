@@ -10,7 +10,7 @@
 import { MemberWalk, compareBytes } from "@kvs/codec";
 import { throwIfCanceled } from "@kvs/env";
 import type { ModifyAnswer, ModifyRequest } from "@kvs/protocol";
-import { encodeBucket } from "@kvs/series";
+import { Bucket, encodeBucket } from "@kvs/series";
 import type { Entry, Evaluation, KeyInterval, Mutation } from "@kvs/txn";
 import { type ReadRows, nameOfKey, pendingRange } from "../indexes/packed/pending-rows.ts";
 import { PointPlacer, pointsOfBucket } from "../indexes/series/points.ts";
@@ -22,6 +22,7 @@ import {
   Records,
   type Series,
   groupRange,
+  isBucketKey,
   readBucketKey,
   windowOf,
   withoutRecords,
@@ -48,10 +49,11 @@ export interface ModifyPointsDependencies {
   readonly hold: (bytes: number) => void;
 }
 
-/** A row that holds some of the points that are looked for. */
+/**
+ * A row that holds some of the points that are looked for. It keeps copies and no decoded bucket: a thousand points may lie in
+ * a thousand buckets.
+ */
 interface Holder extends Entry {
-  /** All points of a bucket; `undefined` for an appended row. */
-  readonly points: readonly Point[] | undefined;
   /** By their index in a bucket, or by the place of their record. */
   readonly found: Map<number, Point>;
 }
@@ -125,12 +127,15 @@ export class ModifyPoints {
 
   /** Rule 1. These reads are not validated: the query's and those of rule 3 are. */
   async #lookUp(series: Series, points: readonly Point[]): Promise<Holder[]> {
-    const { target, source, operation } = this.#deps;
+    const { target, source, operation, hold } = this.#deps;
     const view = await target.rows.view();
     try {
       const { gte } = rowRange(series.space, undefined, undefined);
       const nothing = { range: { gte, lt: gte }, sizeBytes: 0, matches: () => false };
-      const search = new PointSearch(view.readByPredicate?.(nothing) ?? view, series, source);
+      const rows = view.readByPredicate?.(nothing) ?? view;
+      const search = new PointSearch(rows, series, source, (row) => {
+        if (operation.given.isMany === true) hold(row.length);
+      });
       const missing = await search.find(points, (one, other) => compareBytes(one, other) === 0);
       if (missing.length === 0) return search.holders;
       // Another write has changed them since they were found. Each still counts if it has its `_id`, and matches.
@@ -182,7 +187,10 @@ export class ModifyPoints {
   ): Promise<Uint8Array | undefined> {
     const { operation, updateContext } = this.#deps;
     const update = await operation.update();
-    if (update === undefined) return void appended.add(Kind.DELETED, point);
+    if (update === undefined) {
+      appended.add(Kind.DELETED, point);
+      return undefined;
+    }
     const after = await update.apply(point.bytes, updateContext);
     if (after === undefined) return point.bytes;
     appended.add(Kind.PREVIOUS, point);
@@ -200,10 +208,11 @@ export function copyOfPoint(document: StoredDocument): Uint8Array {
 }
 
 function without({ timeField }: Series, holder: Holder, taken: Set<number>): Mutation {
-  const { key, points } = holder;
-  if (points === undefined) return { type: "put", key, value: withoutRecords(holder, taken) };
-  const left = points.filter((_, at) => !taken.has(at)).map(({ bytes }) => bytes);
-  if (left.length === 0) return { type: "delete", key };
+  const { key, value } = holder;
+  if (!isBucketKey(key)) return { type: "put", key, value: withoutRecords(holder, taken) };
+  const bucket = new Bucket(value);
+  if (taken.size === bucket.count) return { type: "delete", key };
+  const left = bucket.points().filter((_, at) => !taken.has(at));
   return { type: "put", key, value: encodeBucket(left, timeField) };
 }
 
@@ -220,12 +229,20 @@ class PointSearch {
   readonly #rows: ReadRows;
   readonly #series: Series;
   readonly #source: DocumentSource;
+  readonly #onHolder: (row: Uint8Array) => void;
   readonly #holders = new Map<string, Holder>();
   /** What is still looked for, by series and time. */
   readonly #wanted = new Map<number, Map<number, Point[]>>();
   #wantedCount = 0;
 
-  constructor(rows: ReadRows, series: Series, source: DocumentSource) {
+  /** @param onHolder Gets the value of each row that is kept, and may throw. */
+  constructor(
+    rows: ReadRows,
+    series: Series,
+    source: DocumentSource,
+    onHolder: (row: Uint8Array) => void,
+  ) {
+    this.#onHolder = onHolder;
     this.#rows = rows;
     this.#series = series;
     this.#source = source;
@@ -256,20 +273,17 @@ class PointSearch {
   }
 
   async #searchBuckets(group: Group & { readonly times: number[] }, isSame: IsSame): Promise<void> {
-    for await (const { key, value, version } of this.#scan(groupRange(this.#series, group))) {
-      const { earliestMs, latestMs } = readBucketKey(this.#series, key);
+    for await (const row of this.#scan(groupRange(this.#series, group))) {
+      const { earliestMs, latestMs } = readBucketKey(this.#series, row.key);
       if (!group.times.some((timeMs) => timeMs >= earliestMs && timeMs <= latestMs)) continue;
-      const points = pointsOfBucket(value, group.series);
-      const row = { key, value, version, points };
-      for (const [at, point] of points.entries())
+      for (const [at, point] of pointsOfBucket(row.value, group.series).entries())
         if (this.#isWanted(point)) await this.#offer(row, at, point, isSame);
     }
   }
 
   async #searchAppended(isSame: IsSame): Promise<void> {
-    for await (const { key, value, version } of this.#scan(pendingRange(this.#series.space))) {
-      const row = { key, value, version, points: undefined };
-      for (const records = new Records(value); records.next();) {
+    for await (const row of this.#scan(pendingRange(this.#series.space))) {
+      for (const records = new Records(row.value); records.next();) {
         if (records.isLive && this.#isWanted(records))
           await this.#offer(row, records.at, records.point, isSame);
       }
@@ -292,12 +306,7 @@ class PointSearch {
     return this.#wanted.get(series)?.has(timeMs) === true;
   }
 
-  async #offer(
-    row: Omit<Holder, "found">,
-    at: number,
-    point: Point,
-    isSame: IsSame,
-  ): Promise<void> {
+  async #offer(row: Entry, at: number, point: Point, isSame: IsSame): Promise<void> {
     const name = nameOfKey(row.key);
     if (this.#holders.get(name)?.found.has(at) === true) return;
     const candidates = this.#wanted.get(point.series)!.get(point.timeMs)!;
@@ -306,9 +315,15 @@ class PointSearch {
       if (!(testing instanceof Promise ? await testing : testing)) continue;
       candidates.splice(index, 1);
       this.#wantedCount--;
-      entryOf(this.#holders, name, () => ({ ...row, found: new Map() })).found.set(at, point);
+      const { found } = entryOf(this.#holders, name, () => this.#holderOf(row));
+      found.set(at, { ...point, bytes: new Uint8Array(point.bytes) });
       return;
     }
+  }
+
+  #holderOf({ key, value, version }: Entry): Holder {
+    this.#onHolder(value);
+    return { key: new Uint8Array(key), value: new Uint8Array(value), version, found: new Map() };
   }
 }
 
