@@ -14,7 +14,7 @@ export interface BenchRequest {
   readonly isListing: boolean;
   /** Of each kind, in the suite `failover`; `undefined` means its own number. */
   readonly losses: number | undefined;
-  /** A factor for the size of the data, in the suites `search` and `recall`. */
+  /** A factor for the size of the data, in the suites `search`, `recall` and `places`. */
   readonly scale: number | undefined;
   /** Rows to run, as patterns; empty means all. */
   readonly filters: readonly string[];
@@ -110,7 +110,11 @@ function describeCommand(
     .option("--peers <list>", 'measure only against these peers, by name; "none" for KVS alone')
     .option("--quick", "small sizes and one pair: shows that it works, gives no figures to quote")
     .option("--losses <count>", "failover: lose the leader so often in each way", parseCount)
-    .option("--scale <factor>", "search, recall: so many times the data, as in 0.1", parseScale)
+    .option(
+      "--scale <factor>",
+      "search, recall, places: so many times the data, as in 0.1",
+      parseScale,
+    )
     .option("--filter <ids>", "only these rows: ids, beginnings of ids, or patterns with *")
     .addHelpText("after", `\nSuites:\n${list.join("\n")}`)
     .showSuggestionAfterError()

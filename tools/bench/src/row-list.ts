@@ -39,6 +39,14 @@ const DOCUMENT_ROWS = {
   "index-build": "documents added to a new index",
 };
 
+const SERIES_ROWS = {
+  insert: "points inserted in durable batches of 1,000, until all are packed",
+  window: "queries that group one hour of 100 sensors by minute",
+  "window-one": "queries that group one hour of one sensor by minute",
+  latest: "queries for the ten latest points of a sensor",
+  bytes: "bytes of the data files for each point",
+};
+
 const RECALL_ROWS = {
   writes: "inserts and deletes, including the upkeep of the index",
   all: "share of the ten nearest that a search finds",
@@ -208,6 +216,20 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   ),
   ...prefixed("recall.fashion.", RECALL_ROWS, "Fashion-MNIST: "),
   ...prefixed("recall.clustered.", RECALL_ROWS, "drifting clusters of 384 dimensions: "),
+  "geo.near": "queries for the ten nearest of 171,075 places",
+  "geo.driver-near": "through MongoDB's driver: queries for the ten nearest of 171,075 places",
+  ...prefixed("series.", SERIES_ROWS),
+  ...prefixed("series.driver-", SERIES_ROWS, "through MongoDB's driver: "),
+  "series.hour-of-year": "queries that group one hour of a stored year, beside one of a stored day",
+  ...prefixed(
+    "series.small-server.",
+    {
+      insert: SERIES_ROWS.insert,
+      window: SERIES_ROWS.window,
+      "rss-mb": "peak memory while it stores the points and then reads them all",
+    },
+    "100 million points in a server of 512 MB: ",
+  ),
   "cluster.get": "linearizable reads",
   "cluster.put": "writes that are durable on two of three nodes",
   ...prefixed(

@@ -60,7 +60,7 @@ export interface RunContext {
   readonly isQuick: boolean;
   /** How often a leader is lost in each way, if the user has said so. */
   readonly losses?: number | undefined;
-  /** A factor for the size of the data, in the suites `search` and `recall`. */
+  /** A factor for the size of the data, in the suites `search`, `recall` and `places`. */
   readonly scale: number;
   /** A sample that is thrown away, so that code is compiled and caches are filled. */
   readonly isWarmUp: boolean;

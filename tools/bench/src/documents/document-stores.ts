@@ -119,7 +119,7 @@ export function openKvsGateway(retryWrites: boolean): OpenDocuments {
 }
 
 /** A debug build, such as conda-forge's, would send every group to disk, to test that. Other builds do not. */
-const NO_EARLY_SPILLS = [
+export const NO_EARLY_SPILLS: readonly string[] = [
   "--setParameter",
   "internalQuerySlotBasedExecutionHashAggIncreasedSpilling=never",
 ];

@@ -25,7 +25,11 @@ export interface KvsSubject extends Subject {
 const SMALL_SERVER_BYTES: number = 512 << 20;
 
 /** Opens an empty database. A small server runs in a control group, which also counts what the system caches of its files. */
-export async function openKvs(form: KvsForm, context: RunContext): Promise<KvsSubject> {
+export async function openKvs(
+  form: KvsForm,
+  context: RunContext,
+  clientOptions: { readonly timeoutMs?: number } = {},
+): Promise<KvsSubject> {
   const folder = mkdtempSync(join(context.folder, "search-"));
   const sandbox = Sandbox.create();
   sandbox.later(() => rmSync(folder, { recursive: true, force: true }));
@@ -39,7 +43,7 @@ export async function openKvs(form: KvsForm, context: RunContext): Promise<KvsSu
     isSmall && !context.isQuick ? MemoryGroup.create(sandbox, SMALL_SERVER_BYTES) : undefined;
   const settings = isSmall ? ["--total-memory", String(SMALL_SERVER_BYTES)] : [];
   const server = await KvsServer.startProgram(folder, { prefix: group?.command ?? [], settings });
-  const database = await connect(server.url("app"));
+  const database = await connect(server.url("app"), clientOptions);
   return {
     database,
     pid: server.pid,
@@ -64,7 +68,7 @@ const QUIET_SHARE = 0.15;
  * when the process last did anything before it came to rest.
  */
 export async function runUntilAtRest(
-  { pid }: KvsSubject,
+  { pid }: Pick<KvsSubject, "pid">,
   { isQuick }: RunContext,
   operations: number,
   work: () => Promise<unknown>,
