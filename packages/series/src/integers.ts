@@ -170,6 +170,14 @@ function readBlock(reader: ByteReader, values: Float64Array, from: number, to: n
   let position = 0;
   let held = 0;
   let heldBits = 0;
+  if (width <= PIECE_BITS) {
+    // The loop below does the same for any width, in twice the time.
+    for (let at = from; at < to; at++, held >>>= width, heldBits -= width) {
+      for (; heldBits < width; heldBits += 8) held |= bytes[position++]! << heldBits;
+      values[at] = least + (held & ((1 << width) - 1));
+    }
+    return;
+  }
   for (let at = from; at < to; at++) {
     let value = least;
     for (let left = width, weight = 1; left > 0; left -= PIECE_BITS, weight *= PIECE) {

@@ -292,8 +292,11 @@ function ends(call: Call, stage: StageCall): Accumulation {
 
 function extremes(call: Call, stage: StageCall): Accumulation {
   const { members, countFor, resultOf } = selectionOf(call, stage, ["input"]);
+  const direction = call.name.startsWith("$min") ? 1 : -1;
   const order: Order = {
-    sort: [{ ...BY_KEY, direction: call.name.startsWith("$min") ? 1 : -1 }],
+    sort: [{ ...BY_KEY, direction }],
+    isBehind: (input, last) =>
+      typeof input === "number" && typeof last === "number" && direction * input >= direction * last,
     keyOf: (value) => [collate(value, stage.within.collation)],
     prefersLater: false,
     resultOf,
@@ -334,6 +337,8 @@ function tops(call: Call, stage: StageCall): Accumulation {
 interface Order {
   readonly sort: SortSpec;
   keyOf(input: DocumentValue): SortKey;
+  /** A quick test that makes no key. If it holds, the input does not come before `last`. */
+  isBehind?(input: DocumentValue, last: DocumentValue | undefined): boolean;
   /** Whether of equal inputs the later one comes first. */
   readonly prefersLater: boolean;
   resultOf(inputs: readonly DocumentValue[]): DocumentValue;
@@ -352,6 +357,7 @@ class Leaders implements Accumulator {
 
   add(input: Value): number {
     if (isNullish(input)) return 0;
+    if (this.#order.isBehind?.(input, this.#held[this.#wanted - 1]?.input) === true) return 0;
     const [held, { sort, prefersLater }] = [this.#held, this.#order];
     const key = this.#order.keyOf(input);
     const at = firstIndex(held.length, (middle) => {

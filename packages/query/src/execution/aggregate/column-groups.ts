@@ -25,6 +25,7 @@ import {
   isArray,
 } from "../../language/expression/evaluation.ts";
 import { ExpressionCompiler } from "../../language/expression/expression-compiler.ts";
+import { Sum } from "../../language/expression/statistic-operators.ts";
 import { isUnsteady } from "../../plans/expression-bounds.ts";
 import { type Accumulator } from "./accumulators.ts";
 import { type StageCall, expressionOptions } from "./stage.ts";
@@ -257,10 +258,24 @@ function columnOf({ path, constant }: Input, bucket: Bucket): Column | undefined
 function addColumn(accumulator: Accumulator, operator: string, column: Column, part: Part): number {
   const only = decidingIndex(operator, column, part);
   if (only !== undefined) return accumulator.add(valueAt(column, only));
+  if (accumulator instanceof Sum && addToSum(accumulator, column, part)) return 0;
   let bytes = 0;
   for (let at = part.from; at < part.to; at++)
     bytes += accumulator.add(valueAt(column, part.indexes[at]!));
   return bytes;
+}
+
+/** Adds ints and doubles without making an object of any. @returns False if the column has other values. */
+function addToSum(sum: Sum, column: Column, { indexes, from, to }: Part): boolean {
+  if (column.type === "number") {
+    const { values, doubles } = column;
+    for (let at = from; at < to; at++)
+      sum.addNumber(values[indexes[at]!]!, doubles[indexes[at]!] === 1);
+    return true;
+  }
+  if (column.type !== "constant" || typeof column.value !== "number") return false;
+  for (let at = from; at < to; at++) sum.addNumber(column.value, false);
+  return true;
 }
 
 /** The exact value, as decoding the point would give it. */

@@ -6,6 +6,7 @@ import {
   asDouble,
   checkedLong,
   intOrLong,
+  isInt,
   isNumber,
   numberType,
   toDecimal,
@@ -79,6 +80,13 @@ export class Sum {
       if (numberType(value) === "double") this.#type = "double";
       this.#addDouble(toDouble(value));
     }
+  }
+
+  /** As `add`, for loops over columns. @param isDouble True if the value is a double although it may fit an int. */
+  addNumber(value: number, isDouble: boolean): void {
+    this.#count++;
+    if (isDouble || !isInt(value)) this.#type = "double";
+    this.#addDouble(value);
   }
 
   #addDouble(term: number): void {
