@@ -30,6 +30,8 @@ const ROW_RECORDS_MAX = 1024;
 const ROW_BYTES: number = 128 << 10;
 /** Points between two looks at the clock. */
 const SLICE_POINTS = 128;
+/** Room for an `_id` that is a UUID, with its name. */
+const ID_MEMBER_BYTES = 48;
 const ID = new MemberNames(new Set(["_id"]));
 
 /** A time series that is written: the part of `CollectionRows` that it needs. */
@@ -103,6 +105,7 @@ export class PointInsertion {
   readonly #rows: RowAccess;
   readonly #ids: DocumentValue[] = [];
   readonly #points: Uint8Array[] = [];
+  #copies: ByteWriter | undefined;
 
   /** Encodes the documents that are objects at once, because their caller may change them. @throws {KvsError} `CODEC_…`. */
   constructor(request: InsertRequest, rows: RowAccess) {
@@ -177,24 +180,45 @@ export class PointInsertion {
 
   #add(bytes: Uint8Array): void {
     const walk = isEncodedObject(bytes) ? new MemberWalk(bytes, ID) : undefined;
-    const firstAt = walk?.to;
-    const isFirst = walk?.find() === "found" && walk.memberFrom === firstAt;
-    if (isFirst && walk.to <= SHORT_DOCUMENT_BYTES) {
+    const firstAt = walk?.to ?? 0;
+    if (walk?.find() === "found" && walk.to - walk.from <= SHORT_DOCUMENT_BYTES) {
       this.#ids.push(walk.exactValue());
-      this.#points.push(bytes);
+      this.#points.push(walk.memberFrom === firstAt ? bytes : this.#moveId(bytes, walk, firstAt));
       return;
     }
-    const { id: own, rest } = splitChecked(bytes);
-    const id =
-      own === undefined ? (this.#request.ids?.[this.#ids.length] ?? this.#rows.uuids.next()) : own;
+    const { rest } = splitChecked(bytes); // it refuses what is no object, and a long `_id`
+    const id = this.#request.ids?.[this.#ids.length] ?? this.#rows.uuids.next();
+    const writer = this.#roomFor(rest.length + ID_MEMBER_BYTES);
+    const from = writer.position;
+    prependMember(writer, "_id", id, rest);
     this.#ids.push(id);
-    this.#points.push(withId(id, rest));
+    this.#points.push(writer.view(from));
+  }
+
+  /** A copy of a point with the member that `walk` has found at `firstAt`. Clients add `_id` as the last member. */
+  #moveId(bytes: Uint8Array, { memberFrom, to }: MemberWalk, firstAt: number): Uint8Array {
+    const writer = this.#roomFor(bytes.length);
+    const from = writer.position;
+    writer.bytes(bytes);
+    const copy = writer.view(from);
+    copy.copyWithin(firstAt + to - memberFrom, firstAt, memberFrom);
+    for (let at = memberFrom; at < to; at++) copy[firstAt + at - memberFrom] = bytes[at]!;
+    return copy;
+  }
+
+  /** Copies of points share their storage, because an allocation costs more than the copy does. */
+  #roomFor(bytes: number): ByteWriter {
+    const writer = this.#copies;
+    if (writer !== undefined && writer.position + bytes <= writer.buffer.length) return writer;
+    const left = this.#request.documents.length - this.#points.length;
+    const initialBytes = Math.max(bytes, Math.min(left * bytes, ROW_BYTES));
+    return (this.#copies = new ByteWriter({ initialBytes }));
   }
 }
 
 /** @param rest An encoded point without an `_id`. */
 export function withId(id: DocumentValue, rest: Uint8Array): Uint8Array {
-  const writer = new ByteWriter({ initialBytes: rest.length + 48 });
+  const writer = new ByteWriter({ initialBytes: rest.length + ID_MEMBER_BYTES });
   prependMember(writer, "_id", id, rest);
   return writer.view();
 }

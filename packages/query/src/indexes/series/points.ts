@@ -16,11 +16,15 @@ import {
 
 /** An update appends a point as it was and as it becomes, and both must fit one value of the store. */
 const POINT_BYTES_MAX: number = 4 << 20;
+/** A request with more series than this has few points of each. */
+const KNOWN_SERIES_MAX = 4096;
 
-/** Finds the time and the series of encoded points. */
+/** Finds the time and the series of the encoded points of one write. Their bytes must not change meanwhile. */
 export class PointPlacer {
   readonly #timeField: string;
   readonly #fields: PointFields;
+  /** The meta values that it has met, by a hash of their bytes. Finding a series anew takes twice as long as the rest of `place`. */
+  readonly #known = new Map<number, { readonly meta: Uint8Array; readonly series: number }>();
 
   constructor({ timeField, metaField }: Series) {
     this.#timeField = timeField;
@@ -40,9 +44,25 @@ export class PointPlacer {
         `each point of this time series needs a date in ${quote(this.#timeField)}`,
         2,
       );
-    const meta = metaFrom === metaTo ? undefined : decodeExactAt(bytes, metaFrom);
-    return { timeMs, series: seriesOf(meta), bytes };
+    return { timeMs, series: this.#seriesAt(bytes, metaFrom, metaTo), bytes };
   }
+
+  /** The series of the meta value in [from, to), which is empty if the point has none. */
+  #seriesAt(bytes: Uint8Array, from: number, to: number): number {
+    let hash = 0;
+    for (let at = from; at < to; at++) hash = Math.imul(hash ^ bytes[at]!, 0x0100_0193);
+    const known = this.#known.get(hash >> 2);
+    if (known?.meta.length === to - from && isAt(bytes, from, known.meta)) return known.series;
+    const series = seriesOf(from === to ? undefined : decodeExactAt(bytes, from));
+    if (this.#known.size < KNOWN_SERIES_MAX)
+      this.#known.set(hash >> 2, { meta: bytes.subarray(from, to), series });
+    return series;
+  }
+}
+
+function isAt(bytes: Uint8Array, from: number, wanted: Uint8Array): boolean {
+  for (let at = 0; at < wanted.length; at++) if (bytes[from + at] !== wanted[at]) return false;
+  return true;
 }
 
 /** The points of a bucket of this series, by time. */
