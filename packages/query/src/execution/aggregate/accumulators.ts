@@ -296,7 +296,9 @@ function extremes(call: Call, stage: StageCall): Accumulation {
   const order: Order = {
     sort: [{ ...BY_KEY, direction }],
     isBehind: (input, last) =>
-      typeof input === "number" && typeof last === "number" && direction * input >= direction * last,
+      typeof input === "number" &&
+      typeof last === "number" &&
+      direction * input >= direction * last,
     keyOf: (value) => [collate(value, stage.within.collation)],
     prefersLater: false,
     resultOf,

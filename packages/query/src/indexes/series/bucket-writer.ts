@@ -21,9 +21,18 @@ import {
   readBucketKey,
 } from "./series-rows.ts";
 
-/** A bucket is full at either limit. */
+/** A bucket is full at either limit, or when `fitToPages` has cut it. */
 export const BUCKET_POINTS = 1000;
 const BUCKET_BYTES: number = 256 << 10;
+/** The store keeps a value of so many bytes beside its key, and gives a longer one whole pages: docs/formats/btree-page.md. */
+const INLINE_BYTES = 940;
+const PAGE_BYTES = 4032;
+/** About what a bucket takes whatever its count. */
+const HEAD_BYTES = 200;
+/** Points differ in size, so a bucket that is cut to fit gets so many fewer than the average allows. */
+const SPARE_POINTS = 4;
+/** A bucket is never made full with fewer points to save a page, because its head would weigh too much. */
+const FITTED_POINTS_MIN = 256;
 /** Many series that are written in step all reach a merge at once. Beyond these bytes of points, a commit leaves it to later ones. */
 const MERGED_BYTES_MAX: number = 32 << 20;
 /** The open buckets of one group that are looked at. */
@@ -121,14 +130,34 @@ export class BucketWriter {
         bytes += taken.at(-1)!.length;
         isFull = taken.length === bucketPoints || bytes >= BUCKET_BYTES;
       }
-      const count = taken.length;
+      const { count, value } = fitToPages(taken, of.timeField);
+      isFull ||= count < taken.length;
       const [earliestMs, latestMs] = [points[from]!.timeMs, points[from + count - 1]!.timeMs];
       const key = bucketKey(of, { window, series, isFull, earliestMs, latestMs, count }, stamp());
-      this.mutations.push({ type: "put", key, value: encodeBucket(taken, of.timeField) });
+      this.mutations.push({ type: "put", key, value });
       from += count;
       const pause = turns.wait();
       if (pause !== undefined) await pause;
     }
     return isFull ? 0 : 1;
   }
+}
+
+/**
+ * Encodes the points, or the first of them. A bucket that would spill a little into another page leaves those points to the
+ * next bucket: 4,300 bytes would take two pages, and 1,000 bytes a whole one.
+ */
+function fitToPages(
+  points: readonly Uint8Array[],
+  timeField: string,
+): { readonly count: number; readonly value: Uint8Array } {
+  const whole = { count: points.length, value: encodeBucket(points, timeField) };
+  const { length } = whole.value;
+  const room = Math.max(INLINE_BYTES, length - (length % PAGE_BYTES));
+  if (length <= room || length - room + HEAD_BYTES > INLINE_BYTES) return whole;
+  const count =
+    Math.floor((points.length * (room - HEAD_BYTES)) / (length - HEAD_BYTES)) - SPARE_POINTS;
+  if (count < FITTED_POINTS_MIN) return whole;
+  const value = encodeBucket(points.slice(0, count), timeField);
+  return value.length <= room ? { count, value } : whole;
 }

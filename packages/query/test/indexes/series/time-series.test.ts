@@ -74,6 +74,24 @@ describe.each(["appended", "packed"])("points that are %s", (state) => {
       expect(await opened.things.deleteMany({ _id })).toMatchObject({ deletedCount: 2 });
     }));
 
+  test("have their _id first, wherever it was given, and each its own series", () =>
+    withSeries(async (opened) => {
+      const given = Array.from({ length: 2000 }, (_, n) => {
+        const { _id, at, sensor } = point(n, { id: n % 7 });
+        const text = "x".repeat(n % 100);
+        return n % 2 === 0 ? { at, sensor, text, _id } : { at, _id, sensor, text };
+      });
+      await opened.things.insertMany(given);
+      await settle(opened);
+
+      const filter = { sensor: { id: 3 } };
+      const found = await opened.things.find({ filter, sort: { at: 1 } }).toArray();
+      expect(found).toEqual(given.filter((_, n) => n % 7 === 3));
+      expect(new Set(found.map((each) => Object.keys(each).join()))).toEqual(
+        new Set(["_id,at,sensor,text"]),
+      );
+    }));
+
   test("take any update and delete", () =>
     withSeries(async (opened) => {
       const { things } = opened;
@@ -135,6 +153,21 @@ test("points that trickle in end in full buckets, and late ones join them", () =
 
     expect(await rowsOf(opened)).toEqual({ buckets: [1000, 1000, 160, 1], others: 0 });
     expect(await opened.things.count()).toBe(2161);
+  }));
+
+test("a bucket that would spill a little into a second page leaves those points to the next", () =>
+  withSeries(async (opened) => {
+    // The ids that KVS makes take about 10 bytes each.
+    await opened.things.insertMany(points(440).map(({ at }) => ({ at })));
+    await sleep(opened.environment.clock, 20_000);
+
+    const rows = await collect(opened.store.scan(rowRange(FIRST_SPACE, undefined, undefined)));
+    const [open, full] = rows.map(({ value }) => value.length);
+    expect(rows).toHaveLength(2);
+    expect(open).toBeLessThan(940);
+    expect(full).toBeGreaterThan(3900);
+    expect(full).toBeLessThanOrEqual(4032);
+    expect(await opened.things.count()).toBe(440);
   }));
 
 test("a serializable read is in conflict with a matching write, packed or not, and with no packing", () =>
