@@ -10,6 +10,7 @@ import { HISTORY_CASES } from "./cases/history-cases.ts";
 import { INDEX_CASES } from "./cases/index-cases.ts";
 import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
+import { KIND_CASES } from "./cases/kind-cases.ts";
 import { LIVE_CASES } from "./cases/live-cases.ts";
 import { PLAN_CASES } from "./cases/plan-cases.ts";
 import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
@@ -41,6 +42,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...SEARCH_CASES,
   ...VECTOR_CASES,
   ...GEO_CASES,
+  ...KIND_CASES,
   ...INPUT_CASES,
   ...FIRST_CALL_CASES,
   ...DATABASE_CASES,

@@ -54,6 +54,7 @@ export function clusterSubject(...flags: string[]): Subject {
         await using database = await cluster.connect("format");
         await database.collection("things").setSchema({});
         await database.collection("things").createIndex({ v: "vector" }, { dimensions: 1 });
+        await database.createCollection("points", { timeseries: { timeField: "at" } });
         await cluster.killLeader();
       }
       return { database: `store-${++stores}`, open: (database) => cluster.connect(database) };

@@ -17,6 +17,7 @@ import { CHANGE_CASES } from "../src/cases/change-cases.ts";
 import { HISTORY_CASES } from "../src/cases/history-cases.ts";
 import { INPUT_CASES } from "../src/cases/input-cases.ts";
 import { KEY_CASES } from "../src/cases/key-cases.ts";
+import { KIND_CASES } from "../src/cases/kind-cases.ts";
 import { LIVE_CASES } from "../src/cases/live-cases.ts";
 import { PLAN_CASES } from "../src/cases/plan-cases.ts";
 import { SCHEMA_CASES } from "../src/cases/schema-cases.ts";
@@ -81,6 +82,7 @@ describe("conformance", () => {
     cases: [
       ...[KEY_CASES, SCHEMA_CASES, CATALOG_CASES, PLAN_CASES, AGGREGATE_CASES].flat(),
       ...[INPUT_CASES, TRANSACTION_CASES, CHANGE_CASES, SEARCH_CASES, VECTOR_CASES].flat(),
+      ...KIND_CASES,
       ...LIVE_CASES,
       ...HISTORY_CASES,
       ...ALL_CASES.filter(({ name }) => singles.test(name)),
