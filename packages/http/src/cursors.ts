@@ -2,7 +2,7 @@
  * Long answers, in pages. Each page has a cursor of its own, which works once. A caller who repeats a request after a lost
  * answer is therefore refused, and never skips a page without knowing.
  */
-import { type ExtendedJson } from "@kvs/codec";
+import { type DocumentValue, type ExtendedJson, decodeExact, decodeExactInto } from "@kvs/codec";
 import { type Environment } from "@kvs/env";
 import {
   type Batches,
@@ -10,6 +10,8 @@ import {
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_DEFAULT,
   CURSOR_BATCH_MAX,
+  FOUND_LIMITS,
+  type FoundDocument,
   type GatewayUse,
   type HttpCaller,
   OpenBatches,
@@ -41,6 +43,10 @@ export function pageOf(item: Schema): Schema {
     "For POST /v1/cursors/{cursor}; null after the last page.",
   );
   return output({ items: listOf(item), cursor });
+}
+
+export function exactDocument({ id, data }: FoundDocument): DocumentValue {
+  return id === undefined ? decodeExact(data, FOUND_LIMITS) : decodeExactInto(data, { _id: id });
 }
 
 /** Turns an item into what `jsonOf` writes. */

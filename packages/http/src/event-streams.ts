@@ -1,5 +1,5 @@
 /**
- * Streams of server-sent events (HTML Standard, 9.2), for changes and for live queries.
+ * Streams of server-sent events (HTML Standard, 9.2), for changes, live queries and tailable cursors.
  *
  * 1. The next step is read only when the reader has taken the events before, so a slow reader has no queue.
  * 2. Each step passes the guards. A failure is the event `failure`, which ends the stream.

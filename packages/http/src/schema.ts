@@ -75,7 +75,8 @@ export function checked(schema: Schema, value: DocumentValue, at: string): unkno
   if (schema.enum?.includes(value as string) === false) {
     throw badRequest(`${at} must be one of ${schema.enum.join(", ")}`);
   }
-  return type === "integer" ? inRange(schema, toPlain(value) as number, at) : value;
+  const isInteger = [type].flat().includes("integer") && isOfType(value, "integer");
+  return isInteger ? inRange(schema, toPlain(value) as number, at) : value;
 }
 
 function inRange(schema: Schema, number: number, at: string): number {

@@ -313,6 +313,59 @@ describe("changes", () => {
   });
 });
 
+test("a capped collection is followed, and a reader goes on after its last event", async () => {
+  const at = "/databases/kinds/collections/log";
+  await ask(`PUT ${at}`, { capped: true, size: 100_000, max: 9 });
+  await ask(`PATCH ${at}`, { max: 3 });
+  await ask(`POST ${at}/documents`, [
+    { _id: "z", n: 1 },
+    { _id: "m", n: 0 },
+    { _id: "a", n: 2 },
+  ]);
+  const url = `${world.url}${at}/tail?filter={"n":{"$gt":0}}`;
+  const events = await openEvents(url);
+
+  const first = (await events.next()).value!;
+  await ask(`POST ${at}/documents`, '{"_id":"k","n":{"$numberLong":"3"}}');
+  const second = (await events.next()).value!;
+  const resumed = await openEvents(`${url}&format=canonical`, { "last-event-id": first.id! });
+
+  expect(first.data.documents).toEqual([
+    { _id: "z", n: 1 },
+    { _id: "a", n: 2 },
+  ]);
+  expect(second.data.documents).toMatchObject([{ _id: "k" }]);
+  expect((await resumed.next()).value!.data.documents).toEqual([
+    { _id: "k", n: { $numberLong: "3" } },
+  ]);
+  expectToFit("/components/schemas/TailEvent", first.data);
+  await Promise.all([events, resumed].map((stream) => stream.return(undefined)));
+  expect((await read(`GET ${at}`)).options).toMatchObject({ capped: true, size: 100_000, max: 3 });
+  expect(await outcome("PUT /databases/kinds/collections/inbox", { insertionOrder: true })).toBe(
+    "201",
+  );
+  expect(await outcome("GET /databases/kinds/collections/inbox/tail")).toBe("400 BAD_OPTION");
+  await ask("DELETE /databases/kinds");
+});
+
+test("a time series is created, takes points, and changes its retention", async () => {
+  const at = "/databases/kinds/collections/heat";
+  const timeseries = { timeField: "at", metaField: "room", granularity: "minutes" };
+  const point = { _id: 1, at: { $date: "2026-03-01T10:00:00Z" }, room: "hall" };
+  await ask(`PUT ${at}`, { timeseries, expireAfterSeconds: 4e9 });
+  await ask(`POST ${at}/documents`, [point, point]);
+
+  expect((await read(`GET ${at}`)).options).toMatchObject({ timeseries });
+  expect(await read(`POST ${at}/count`, { filter: { room: "hall" } })).toEqual({ count: 2 });
+  await ask(`PATCH ${at}`, '{"expireAfterSeconds":{"$numberLong":"2000000000"}}');
+  expect((await read(`GET ${at}`)).options.expireAfterSeconds).toBe(2e9);
+  await ask(`PATCH ${at}`, { expireAfterSeconds: "off", timeseries: { granularity: "hours" } });
+  expect((await read(`GET ${at}`)).options).not.toHaveProperty("expireAfterSeconds");
+  expect(await outcome(`PATCH ${at}`, { expireAfterSeconds: "soon" })).toBe("400 BAD_OPTION");
+  expect(await outcome(`PUT ${at}2`, { timeseries: {} })).toBe("400 HTTP_BAD_REQUEST");
+  await ask("DELETE /databases/kinds");
+});
+
 test("a live query gives its result, and then the differences of each commit", async () => {
   const at = "/databases/game/collections/scores";
   await ask(`POST ${at}/documents`, '[{"_id":1,"n":{"$numberLong":"5"}},{"_id":2,"n":3}]');
@@ -556,7 +609,8 @@ test("a node describes its health, its history and its lack of a backup", async 
 });
 
 test("the tests above have used every route that needs no accounts and no other node", () => {
-  const elsewhere = /(?:changes|live)$|^\/(?:me|login|logout|audit|users|roles|apiKeys|cluster\/)/;
+  const elsewhere =
+    /(?:changes|live|tail)$|^\/(?:me|login|logout|audit|users|roles|apiKeys|cluster\/)/;
 
   expect(
     ROUTES.filter(({ name, path }) => !world.served.has(name) && !elsewhere.test(path)).map(

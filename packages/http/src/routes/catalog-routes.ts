@@ -41,6 +41,16 @@ const VALIDATOR: Fields = {
   validator: FILTER,
   validationLevel: choice("strict", "moderate", "off"),
 };
+const CAP: Fields = {
+  size: described(COUNT, "The most bytes of a capped collection's documents."),
+  max: described(COUNT, "The most documents of a capped collection."),
+};
+const BUCKET_SPAN: Fields = {
+  granularity: choice("seconds", "minutes", "hours"),
+  bucketMaxSpanSeconds: COUNT,
+  bucketRoundingSeconds: COUNT,
+};
+const RETENTION = "How long after its time a point of a time series is deleted.";
 const DESCRIPTION: Schema = {
   title: "Collection",
   ...output(
@@ -158,7 +168,18 @@ export const CATALOG_ROUTES: readonly Route[] = [
     at: `PUT ${COLLECTION}`,
     summary: "Creates a collection with options. Any other is made by its first write.",
     requests: ["createCollection"],
-    body: input({}, { ...VALIDATOR, collation: OBJECT }),
+    body: input(
+      {},
+      {
+        ...VALIDATOR,
+        ...CAP,
+        collation: OBJECT,
+        insertionOrder: FLAG,
+        capped: FLAG,
+        timeseries: input({ timeField: TEXT }, { metaField: TEXT, ...BUCKET_SPAN }),
+        expireAfterSeconds: described(COUNT, RETENTION),
+      },
+    ),
     answers: { 201: undefined, 204: undefined },
     isAlone: true,
     run: async (call) => ({
@@ -170,12 +191,19 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     name: "changeCollection",
     at: `PATCH ${COLLECTION}`,
-    summary: "Changes the validator of a collection, or the options of one of its indexes.",
+    summary:
+      "Changes the validator, the limits or the retention of a collection, or the options of one of its indexes.",
     requests: ["changeCollection"],
     body: input(
       {},
       {
         ...VALIDATOR,
+        ...CAP,
+        timeseries: input({}, BUCKET_SPAN),
+        expireAfterSeconds: {
+          type: ["integer", "string"],
+          description: `${RETENTION} "off" keeps points for ever.`,
+        },
         index: input(
           {},
           { name: TEXT, keyPattern: OBJECT, expireAfterSeconds: COUNT, hidden: FLAG },

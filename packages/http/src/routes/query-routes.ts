@@ -1,18 +1,10 @@
-import {
-  type DocumentValue,
-  decodeExact,
-  decodeExactInto,
-  encodeDocument,
-  memberOf,
-} from "@kvs/codec";
+import { encodeDocument, memberOf } from "@kvs/codec";
 import {
   type AggregateRequest,
   type Aggregation,
   CURSOR_BATCH_BYTES,
   Encoded,
-  FOUND_LIMITS,
   type FindQuery,
-  type FoundDocument,
   OpenBatches,
   QUERY_LIMITS,
   type QueryFields,
@@ -21,7 +13,7 @@ import {
   queryDocument,
 } from "@kvs/protocol";
 import type { Call } from "../call.ts";
-import { PAGE_SIZE, cursorGone, pageOf } from "../cursors.ts";
+import { PAGE_SIZE, cursorGone, exactDocument, pageOf } from "../cursors.ts";
 import { badRequest } from "../errors.ts";
 import { LiveEvents } from "../live-events.ts";
 import { Data, NO_CONTENT, type Reply, json } from "../reply.ts";
@@ -42,6 +34,7 @@ import {
   listOf,
   output,
 } from "../schema.ts";
+import { TailEvents } from "../tail-events.ts";
 
 export const DOCUMENT: Schema = {
   title: "Document",
@@ -134,6 +127,19 @@ export const QUERY_ROUTES: readonly Route[] = [
     isStream: true,
     run: (call) =>
       call.asked.services.streams.open(call, new LiveEvents(call, queryOf(call, call.asked.query))),
+  },
+  {
+    name: "tail",
+    at: `GET ${COLLECTION}/tail`,
+    summary:
+      "Streams the documents of a capped collection, and then new ones, as server-sent events.",
+    requests: ["tail"],
+    query: { filter: FILTER, projection: OBJECT, collation: OBJECT, ...CONSISTENCY },
+    answers: { 200: { title: "TailEvent", ...output({ documents: listOf(DOCUMENT) }) } },
+    isAlone: true,
+    isStream: true,
+    run: (call) =>
+      call.asked.services.streams.open(call, new TailEvents(call, queryOf(call, call.asked.query))),
   },
   {
     name: "count",
@@ -274,8 +280,4 @@ function queryOf(call: Call, members: Members): QueryFields {
   );
   const encoded = new Encoded(encodeDocument(queryDocument(query), QUERY_LIMITS));
   return { collection: call.collectionName, query: encoded };
-}
-
-function exactDocument({ id, data }: FoundDocument): DocumentValue {
-  return id === undefined ? decodeExact(data, FOUND_LIMITS) : decodeExactInto(data, { _id: id });
 }

@@ -36,7 +36,6 @@ export const ROUTES: readonly CompleteRoute[] = Object.values(ROUTES_BY_TAG)
 /** The requests that HTTP does not offer, and why. */
 export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   fetch: "fetchEnvelope gives the same document with its version",
-  tail: "the routes of changes follow a collection over HTTP",
   watchAll: "it gives MongoDB's events, to MongoDB's drivers",
   replaceIndex: "it serves updateSearchIndex of MongoDB's port",
   copy: "kvsctl backup checks the copy as it saves it",
