@@ -7,7 +7,7 @@ import {
   toPlain,
 } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import type { Collection, Database } from "@kvs/protocol";
+import type { Collection, CollectionDescription, Database, FindQuery } from "@kvs/protocol";
 import type { ImportTarget } from "@kvs/transfer";
 
 export { idAsText } from "@kvs/transfer";
@@ -86,12 +86,28 @@ export async function deleteById(documents: Documents, id: DocumentValue): Promi
   return (await documents.deleteOne(filterOf(id))).deletedCount > 0;
 }
 
+/** Empty if the collection is not described: a server of the first releases describes none, and a role may lack the right. */
+export async function optionsOf(
+  database: Database,
+  name: string,
+): Promise<CollectionDescription["options"]> {
+  const [description] = await database.collections(name).catch((error: unknown) => {
+    if (!isKvsError(error) || error.retryable) throw error;
+    return [];
+  });
+  return description?.options ?? {};
+}
+
 /** A collection as an import writes to it. */
-export function importTargetOf(documents: Documents): ImportTarget {
+export async function importTargetOf(database: Database, name: string): Promise<ImportTarget> {
+  const documents = documentsOf(database, name);
   return {
+    options: await optionsOf(database, name),
     insertMany: (batch) => documents.insertMany(batch),
     has: (id) => hasId(documents, id),
     get: (id) => getById(documents, id),
     put: (id, document) => replaceById(documents, id, document, true),
+    find: (query) => documents.find(query as FindQuery, { exact: true }).toArray(),
+    replaceOne: (filter, document) => documents.replaceOne(filter, document),
   };
 }

@@ -11,6 +11,7 @@ import {
   toPlain,
 } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
+import { type SeriesFields, type SeriesTarget, StoredPoints } from "./stored-points.ts";
 import { TransferFailure } from "./transfer-failure.ts";
 import type { SourceRecord } from "./source-record.ts";
 
@@ -67,7 +68,13 @@ export class TakenId extends TransferFailure {
 }
 
 /** The collection that an import fills. Its methods fail with a `KvsError`. */
-export interface ImportTarget {
+export interface ImportTarget extends SeriesTarget {
+  /** As the collection's description has them. */
+  readonly options: {
+    readonly insertionOrder?: boolean;
+    readonly capped?: boolean;
+    readonly timeseries?: SeriesFields;
+  };
   /** Stores all documents or none. */
   insertMany(documents: readonly object[]): Promise<unknown>;
   has(id: DocumentValue): Promise<boolean>;
@@ -114,6 +121,8 @@ interface Candidate {
 export class Importer {
   readonly tally: Tally = { inserted: 0, existing: 0, replaced: 0, bad: 0 };
   readonly #options: ImporterOptions;
+  /** Present if the collection is a time series. */
+  readonly #points: StoredPoints | undefined;
   readonly #underWay = new Set<Promise<void>>();
   #batch: Candidate[] = [];
   #batchCharacters = 0;
@@ -125,7 +134,9 @@ export class Importer {
 
   constructor(options: ImporterOptions) {
     this.#options = options;
-    this.#ids = options.ids;
+    const { timeseries } = options.collection.options;
+    this.#points = timeseries && new StoredPoints(options.collection, timeseries);
+    this.#ids = timeseries !== undefined && options.ids === "as-stored" ? "as-given" : options.ids;
   }
 
   /** Whether it stores every id as a text. */
@@ -187,6 +198,11 @@ export class Importer {
       this.#noteBad(record, record.problem ?? "there is no document");
       return;
     }
+    const problem = this.#points?.problemOf(record.document);
+    if (problem !== undefined) {
+      this.#noteBad(record, problem);
+      return;
+    }
     const given = memberOf(record.document as AnyDocument, "_id");
     const isMade = given === undefined;
     const own = isMade || !this.hasTextIds ? given : idAsText(given);
@@ -206,15 +222,34 @@ export class Importer {
     this.#batchCharacters = 0;
     if (batch.length === 0) return;
     while (this.#underWay.size >= BATCHES_MAX) await Promise.race(this.#underWay);
-    const storing = this.#store(batch)
+    const storing = (this.#points ? this.#storePoints(batch, this.#points) : this.#store(batch))
       .catch((error: unknown) => {
         this.#failure ??= { error };
       })
       .finally(() => this.#underWay.delete(storing));
     this.#underWay.add(storing);
-    // One after the other, where the last record of an id has to win.
-    if (this.#isFirst || this.#options.onExisting === "replace") await storing;
+    // One after the other, where the last record of an id has to win, or the collection keeps the order.
+    const { onExisting, collection } = this.#options;
+    const isOrdered =
+      collection.options.insertionOrder === true || collection.options.capped === true;
+    if (this.#isFirst || onExisting === "replace" || isOrdered) await storing;
     this.#isFirst = false;
+  }
+
+  /** A time series takes an id twice without an error, so the importer looks before it writes. */
+  async #storePoints(batch: readonly Candidate[], points: StoredPoints): Promise<void> {
+    const found = await points.find(batch.map(({ document }) => document));
+    const missing = batch.filter((_, at) => found[at] === undefined);
+    const changed = batch.filter(
+      (candidate, at) => found[at] !== undefined && this.#isToReplace(candidate, found[at], false),
+    );
+    this.tally.existing += batch.length - missing.length - changed.length;
+    for (const { document } of changed) {
+      await points.replace(document);
+      this.tally.replaced++;
+    }
+    if (missing.length > 0) await this.#store(missing);
+    else this.#options.onStored(this.tally);
   }
 
   /** @param mayBeOurs Whether what is there may come of an earlier attempt, which may also arrive late. */
@@ -234,6 +269,8 @@ export class Importer {
   /** Nobody knows whether the batch was stored, since a node of a cluster died: its ids tell. */
   #mayLookAgain(error: unknown): boolean {
     if (!isKvsError(error) || error.outcome !== "unknown") return false;
+    // In a time series, the first attempt could arrive after the look, and be stored beside the second.
+    if (this.#points !== undefined) return false;
     return this.#looksLeft-- > 0;
   }
 

@@ -11,6 +11,9 @@ import { type SourceRecord } from "../src/source-record.ts";
 
 /** Stores documents, and may fail after a batch, whether it stored it or not. */
 class FailingCollection implements ImportTarget {
+  readonly options = {};
+  readonly find = (): Promise<never> => Promise.reject(new Error("only a time series is searched"));
+  readonly replaceOne = this.find;
   readonly documents = new Map<string, object>();
   readonly #fails: (call: number) => "before" | "after" | "late" | undefined;
   #calls = 0;

@@ -85,7 +85,7 @@ export async function importFile(
       const into = documentsOf(database, collection);
       const known = await KnownMembers.of((limit) => into.find({ limit }));
       const importer = new Importer({
-        collection: importTargetOf(into),
+        collection: await importTargetOf(database, collection),
         name: flags.name ?? source.name,
         onExisting: policyOf(flags, isNamed),
         ids: idPolicyOf(flags),

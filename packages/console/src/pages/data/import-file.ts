@@ -21,6 +21,7 @@ import {
 } from "@kvs/transfer";
 import { isApiError } from "../../api/api-error.ts";
 import { type Api, type Page } from "../../api/api.ts";
+import { type CollectionOptions, loadOptions } from "../../api/collection-options.ts";
 import {
   type CollectionName,
   collectionPath,
@@ -139,33 +140,36 @@ export async function importFile(
   const { file, into } = plan;
   const [problems, losses]: [string[], string[]] = [[], []];
   let [readBytes, totalBytes] = [0, 1];
+  let importer: Importer | undefined;
   const tell = (phase: ImportState["phase"], more?: Partial<ImportState>): void =>
     report({
       into,
       phase,
       share: readBytes / totalBytes,
-      tally: { ...importer.tally },
+      tally: { inserted: 0, existing: 0, replaced: 0, bad: 0, ...importer?.tally },
       problems,
       hints: [],
       ...more,
     });
-  const importer: Importer = new Importer({
-    collection: targetOf(api, into),
-    name: plan.idPrefix,
-    onExisting: plan.onExisting,
-    ids: plan.wishes.types?.get("_id") === "text" ? "text" : "as-given",
-    stopsOnError: false,
-    onProblem: (text) => problems.length < PROBLEMS_SHOWN && problems.push(text),
-    onLoss: (text) => losses.length < PREVIEW_RECORDS && losses.push(text),
-    onStored: () => tell("running"),
-  });
+  const importerOf = (options: CollectionOptions): Importer =>
+    new Importer({
+      collection: targetOf(api, into, options),
+      name: plan.idPrefix,
+      onExisting: plan.onExisting,
+      ids: plan.wishes.types?.get("_id") === "text" ? "text" : "as-given",
+      stopsOnError: false,
+      onProblem: (text) => problems.length < PROBLEMS_SHOWN && problems.push(text),
+      onLoss: (text) => losses.length < PREVIEW_RECORDS && losses.push(text),
+      onStored: () => tell("running"),
+    });
   const onRead = (bytes: number): void => {
     readBytes += bytes;
     tell("running");
   };
-  signal.addEventListener("abort", () => importer.stop());
+  signal.addEventListener("abort", () => importer?.stop());
   tell("running");
   try {
+    importer = importerOf(await loadOptions(api, into, signal));
     const source = readSource(
       { path: file.name, isRepeatable: true, open: () => chunksOf(file, signal, onRead) },
       plan.wishes,
@@ -186,7 +190,7 @@ export async function importFile(
   }
 }
 
-function targetOf(api: Api, name: CollectionName): ImportTarget {
+function targetOf(api: Api, name: CollectionName, options: CollectionOptions): ImportTarget {
   const post = async (route: string, value: unknown): Promise<void> => {
     const body = exactBody(value);
     if (utf8Length(body) > BODY_BYTES_MAX) {
@@ -196,17 +200,18 @@ function targetOf(api: Api, name: CollectionName): ImportTarget {
     }
     await patiently(() => api.post(`${collectionPath(name)}/${route}`, { body }));
   };
-  const get = gathered(async (ids) => {
-    const options = {
-      ...exactAnswer<Page<AnyDocument>>(),
-      body: exactBody({ filter: { _id: { $in: ids } } }),
-    };
+  const find = async (query: object): Promise<AnyDocument[]> => {
+    const asked = { ...exactAnswer<Page<AnyDocument>>(), body: exactBody(query) };
     const found: AnyDocument[] = [];
-    for await (const { items } of api.pages("POST", `${collectionPath(name)}/find`, options))
+    for await (const { items } of api.pages("POST", `${collectionPath(name)}/find`, asked))
       found.push(...items);
     return found;
-  });
+  };
+  const get = gathered((ids) => find({ filter: { _id: { $in: ids } } }));
   return {
+    options,
+    find: (query) => patiently(() => find(query), true),
+    replaceOne: (filter, replacement) => post("replaceOne", { filter, replacement }),
     insertMany: (documents) => post("documents", documents),
     put: (id, replacement) =>
       post("replaceOne", { filter: { _id: { $eq: id } }, replacement, upsert: true }),
