@@ -144,14 +144,20 @@ export function addCatalogCommands(program: Command, invocationOf: InvocationOf)
       (await load.catalog()).listCollections(invocationOf(command)),
     );
   const collection = program.command("collection").description("create, change or rename one");
-  validatorOptions(collection.command("create <name>"))
+  limitOptions(validatorOptions(collection.command("create <name>")))
     .description("create an empty collection with options; a write creates any other")
     .option("--collation <collation>", COLLATION)
+    .option("--insertion-order", "give documents as they were inserted, unless a query sorts")
+    .option("--capped", "evict the oldest documents beyond --size and --max")
+    .option("--time-field <field>", "make it a time series, whose points have a date in this field")
+    .option("--meta-field <field>", "the field that names the series of a point")
     .action(async (name: string, flags: CollectionFlags, command: Command) =>
       (await load.catalog()).createCollection(invocationOf(command), name, flags),
     );
-  validatorOptions(collection.command("change <name>"))
-    .description("change the validator; stored documents are not checked")
+  limitOptions(validatorOptions(collection.command("change <name>")))
+    .description(
+      "change the limits, the retention, or the validator, which checks later writes only",
+    )
     .action(async (name: string, flags: CollectionFlags, command: Command) =>
       (await load.catalog()).changeCollection(invocationOf(command), name, flags),
     );
@@ -186,6 +192,26 @@ function queryOptions(command: Command): Command {
     .option("--hint <index>", 'the index to use: its name, or {"age":1}')
     .option("--collation <collation>", COLLATION)
     .option("--let <variables>", 'variables for expressions: {"least":30}');
+}
+
+function limitOptions(command: Command): Command {
+  const granularity = new Option(
+    "--granularity <unit>",
+    "about the time between points of a series",
+  );
+  return command
+    .option("--size <bytes>", "the most bytes of a capped collection's documents", count)
+    .option("--max <n>", "the most documents of a capped collection", count)
+    .addOption(granularity.choices(["seconds", "minutes", "hours"]))
+    .option(
+      "--bucket-span <seconds>",
+      "in place of --granularity: the time that a bucket covers",
+      count,
+    )
+    .option(
+      "--expire-after <time>",
+      "delete points of a time series after 3600 (seconds), 30d, or off",
+    );
 }
 
 function validatorOptions(command: Command): Command {

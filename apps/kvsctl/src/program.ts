@@ -217,6 +217,7 @@ function addDocumentCommands(program: Command): void {
     .description('find documents: {"filter":{…},"sort":{…}, …}')
     .option("--limit <n>", "print at most this many results", count)
     .option("--live", "go on printing how the result changes")
+    .option("--tail", "of a capped collection: go on printing new documents")
     .addOption(extendedJson("print"))
     .action(
       async (collection: string, query: string | undefined, flags: FindFlags, command: Command) =>

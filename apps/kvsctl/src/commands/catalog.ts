@@ -1,7 +1,12 @@
 /** Databases and collections as a whole, and the settings of the change log. */
 import { toJson } from "@kvs/codec";
 import { durationMsOf } from "@kvs/env";
-import type { ChangeLogStatus, CreateCollectionOptions } from "@kvs/protocol";
+import type {
+  ChangeLogStatus,
+  CollectionChanges,
+  CreateCollectionOptions,
+  TimeSeriesOptions,
+} from "@kvs/protocol";
 import { askPerson } from "../ask-person.ts";
 import {
   CommandFailure,
@@ -20,6 +25,17 @@ export interface CollectionFlags {
   readonly validator?: string;
   readonly level?: "strict" | "moderate" | "off";
   readonly action?: "error" | "warn";
+  readonly insertionOrder?: boolean;
+  readonly capped?: boolean;
+  readonly size?: number;
+  readonly max?: number;
+  readonly timeField?: string;
+  readonly metaField?: string;
+  readonly granularity?: NonNullable<TimeSeriesOptions["granularity"]>;
+  /** Seconds. */
+  readonly bucketSpan?: number;
+  /** Seconds, a duration, or `off`. */
+  readonly expireAfter?: string;
 }
 
 export interface RetentionFlags {
@@ -91,7 +107,7 @@ export function createCollection(
   flags: CollectionFlags,
 ): Promise<void> {
   requireName(name);
-  const options = optionsOf(flags);
+  const options = createOptionsOf(flags);
   return withDatabase(invocation, async (database) => {
     const created = await database.createCollection(name, options);
     const text = created ? `created ${name}` : `${name} exists with these options`;
@@ -104,9 +120,11 @@ export function changeCollection(
   name: string,
   flags: CollectionFlags,
 ): Promise<void> {
-  const options = optionsOf(flags);
+  const options = changesOf(flags);
   if (Object.keys(options).length === 0)
-    throw new CommandFailure("say what to change: --validator, --level or --action");
+    throw new CommandFailure(
+      "say what to change: --validator, --level or --action; --size or --max; --expire-after or --granularity",
+    );
   return withDatabase(invocation, async (database) => {
     const changed = await database.changeCollection(name, options);
     const text = changed ? `changed ${name}` : `${name} already has these options`;
@@ -126,10 +144,49 @@ export function renameCollection(
   });
 }
 
-function optionsOf(flags: CollectionFlags): CreateCollectionOptions {
-  const { validator, level, action } = flags;
+function createOptionsOf(flags: CollectionFlags): CreateCollectionOptions {
+  const { insertionOrder, capped, timeField, metaField } = flags;
+  const { timeseries, expireAfterSeconds, ...shared } = changesOf(flags);
+  if (timeField === undefined && (metaField ?? timeseries ?? expireAfterSeconds) !== undefined) {
+    const problem =
+      "--meta-field, --granularity, --bucket-span and --expire-after are for a time series";
+    throw new CommandFailure(`${problem}; add --time-field`);
+  }
   return {
+    ...shared,
     ...queryOptionsOf(flags),
+    ...(insertionOrder === true && { insertionOrder }),
+    ...(capped === true && { capped }),
+    ...(timeField !== undefined && {
+      timeseries: { timeField, ...(metaField !== undefined && { metaField }), ...timeseries },
+    }),
+    ...(typeof expireAfterSeconds === "number" && { expireAfterSeconds }),
+  };
+}
+
+function secondsOf(text: string): number | "off" {
+  if (text === "off") return text;
+  const seconds = /^\d+$/.test(text) ? Number(text) : (durationMsOf(text) ?? Number.NaN) / 1000;
+  if (Number.isSafeInteger(seconds)) return seconds;
+  throw new CommandFailure(
+    `--expire-after takes seconds, a duration such as 30d, or off, not ${text}`,
+  );
+}
+
+function changesOf(flags: CollectionFlags): CollectionChanges {
+  const { validator, level, action, size, max, granularity, bucketSpan, expireAfter } = flags;
+  const timeseries = {
+    ...(granularity !== undefined && { granularity }),
+    ...(bucketSpan !== undefined && {
+      bucketMaxSpanSeconds: bucketSpan,
+      bucketRoundingSeconds: bucketSpan,
+    }),
+  };
+  return {
+    ...(size !== undefined && { size }),
+    ...(max !== undefined && { max }),
+    ...((granularity ?? bucketSpan) !== undefined && { timeseries }),
+    ...(expireAfter !== undefined && { expireAfterSeconds: secondsOf(expireAfter) }),
     ...(validator !== undefined && {
       validator: parseObject(validator, 'a filter such as {"age":{"$gte":0}}'),
     }),

@@ -8,6 +8,7 @@ import {
   documentsOf,
   filterOf,
   hasId,
+  optionsOf,
   replaceById,
   resolveId,
 } from "../document-ids.ts";
@@ -161,7 +162,15 @@ async function deleteFound(
   found: Found,
   flags: DeleteFlags,
 ): Promise<void> {
-  if (await isConfirmed(database, found, flags)) await deleteConfirmed(invocation, database, found);
+  if (!(await isConfirmed(database, found, flags))) return;
+  const { collection, filter = {} } = found;
+  if ((await optionsOf(database, collection)).timeseries === undefined) {
+    await deleteConfirmed(invocation, database, found);
+    return;
+  }
+  // The points of a time series cannot be deleted by id.
+  const deleted = await database.collection(collection).deleteMany(filter, { atomic: false });
+  await sayDeleted(invocation, deleted.deletedCount);
 }
 
 async function isConfirmed(

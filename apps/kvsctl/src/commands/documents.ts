@@ -27,6 +27,7 @@ const TERMINAL_DOCUMENTS = 50;
 export interface FindFlags extends JsonFlags {
   readonly limit?: number;
   readonly live?: boolean;
+  readonly tail?: boolean;
 }
 
 /** Prints the documents that a query finds. */
@@ -39,6 +40,7 @@ export function find(
   requireName(collection);
   const { output } = invocation;
   const given = queryOf(parseObject(query, 'a query such as {"filter":{"age":{"$gt":30}}}'));
+  if (flags.tail === true) return tail(invocation, collection, given, flags);
   const wanted = flags.limit ?? given.limit; // the flags hold those of all commands, too
   const isShort = isTable(output, flags) && wanted === undefined;
   const limit = isShort ? TERMINAL_DOCUMENTS + 1 : wanted;
@@ -54,6 +56,29 @@ export function find(
       await printLive(output, found.live(), { ...flags, more });
     } else if (!(await printDocuments(output, found, { ...flags, more })))
       await noteIfMissing(database, collection);
+  });
+}
+
+/** Prints one document a line, also on a terminal, until Ctrl-C or the limit. */
+function tail(
+  invocation: Invocation,
+  collection: string,
+  { limit, ...query }: FindQuery,
+  flags: FindFlags,
+): Promise<void> {
+  if (flags.live === true) throw new CommandFailure("give either --tail or --live");
+  if (folderOf(invocation) !== undefined)
+    throw new CommandFailure("--tail follows a server; leave --data-dir out, and give --url");
+  const { output } = invocation;
+  const wanted = flags.limit ?? limit;
+  return withSource(invocation, async (database) => {
+    const exact = flags.extendedJson !== undefined;
+    let count = 0;
+    for await (const document of database.collection(collection).find(query, { exact }).tail()) {
+      await output.value(document, flags.extendedJson);
+      await output.flush();
+      if (++count === wanted) return;
+    }
   });
 }
 

@@ -36,8 +36,8 @@ export interface Layout {
 }
 
 /**
- * Writes all documents of a collection in the order of their ids: as JSON Lines, one JSON list or CSV, as the file's
- * ending says. A file appears under its name when it is complete.
+ * Writes all documents of a collection in the order in which `find` gives them: as JSON Lines, one JSON list or CSV, as the
+ * file's ending says. A file appears under its name when it is complete.
  *
  * @throws {CommandFailure} if there is no such collection: a backup is not replaced by nothing.
  */
