@@ -1,36 +1,18 @@
 import { type VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import UPlot from "uplot";
+import type UPlot from "uplot";
 import { type Theme } from "../../app/theme.ts";
 import { formatTime } from "../../ui/format.ts";
+import { axisOf, colourOf, textColourOf, usePlot } from "../../ui/plot.ts";
 import { type Aligned, type Figure } from "./chart-data.ts";
 
 const HEIGHT = 150;
-const FONT = "11px system-ui, sans-serif";
-/** A canvas cannot use the variables of the style sheet. The lines differ also for people who confuse red and green. */
-const COLOURS = {
-  light: {
-    text: "#596273",
-    grid: "#eceef2",
-    lines: ["#2f5bd8", "#d9730d", "#0f9080", "#b5399e", "#6b7280", "#8a7400", "#1aa3d9"],
-  },
-  dark: {
-    text: "#9ba4b5",
-    grid: "#262b35",
-    lines: ["#8aa9ff", "#f5a756", "#4fd1bd", "#ee8fdc", "#b6bdc9", "#dcd05a", "#63cdf5"],
-  },
-};
 /** In seconds. Whole minutes keep the labels short. */
 const TIME_STEPS = [60, 120, 300, 600, 900, 1800];
 const BINARY_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 const WHOLE_STEPS = Array.from({ length: 12 }, (_, power) =>
   [1, 2, 5].map((step) => step * 10 ** power),
 ).flat();
-
-export function colourOf(theme: Theme, at: number): string {
-  const { lines } = COLOURS[theme];
-  return lines[at % lines.length]!;
-}
 
 export interface ChartProps {
   readonly figure: Figure;
@@ -44,27 +26,12 @@ export interface ChartProps {
 /** One figure, with a line for each node. */
 export function Chart(props: ChartProps): VNode {
   const { figure, data, theme, electionsMs } = props;
-  const parent = useRef<HTMLDivElement>(null);
-  const plot = useRef<UPlot | undefined>(undefined);
   const latest = useRef(props);
   latest.current = props;
-  useEffect(() => {
-    const element = parent.current!;
-    const made = new UPlot(
-      optionsOf(() => latest.current, element.clientWidth),
-      columnsOf(props),
-      element,
-    );
-    const observer = new ResizeObserver(() =>
-      made.setSize({ width: element.clientWidth, height: HEIGHT }),
-    );
-    observer.observe(element);
-    plot.current = made;
-    return () => {
-      observer.disconnect();
-      made.destroy();
-    };
-  }, [theme, data.samples.length]);
+  const { parent, plot } = usePlot(
+    () => ({ options: optionsOf(() => latest.current), data: columnsOf(props) }),
+    [theme, data.samples.length],
+  );
   useEffect(() => plot.current?.setData(columnsOf(props)), [data, electionsMs.length]);
   return (
     <div ref={parent} class="cluster-plot" role="img" aria-label={`${figure.title}, over time`} />
@@ -76,15 +43,9 @@ function columnsOf({ data, figure }: ChartProps): UPlot.AlignedData {
   return [data.timesMs.map((atMs) => atMs / 1000), ...lines];
 }
 
-function optionsOf(props: () => ChartProps, width: number): UPlot.Options {
+function optionsOf(props: () => ChartProps): Omit<UPlot.Options, "width"> {
   const { figure, data, theme } = props();
-  const { text, grid } = COLOURS[theme];
-  const axis = {
-    stroke: text,
-    font: FONT,
-    ticks: { show: false },
-    grid: { stroke: grid, width: 1 },
-  };
+  const axis = axisOf(theme);
   const lines = data.samples.map((_, at): UPlot.Series => {
     const stroke = colourOf(theme, at);
     return {
@@ -94,7 +55,6 @@ function optionsOf(props: () => ChartProps, width: number): UPlot.Options {
     };
   });
   return {
-    width,
     height: HEIGHT,
     padding: [8, 20, 0, 0],
     legend: { show: false },
@@ -112,7 +72,7 @@ function optionsOf(props: () => ChartProps, width: number): UPlot.Options {
       },
     ],
     hooks: {
-      draw: [(plot) => markElections(plot, props().electionsMs, text)],
+      draw: [(plot) => markElections(plot, props().electionsMs, textColourOf(theme))],
       setCursor: [({ cursor }) => props().onCursor(cursor.idx ?? undefined)],
     },
   };
