@@ -18,9 +18,9 @@ export async function write(editor: Locator, text: string): Promise<void> {
   await editor.page().keyboard.insertText(text);
 }
 
-export async function find(page: Page, filter: string): Promise<void> {
+export async function find(page: Page, filter: string, action = "Find"): Promise<void> {
   await write(field(page, "Filter"), filter);
-  await button(page, "Find").click();
+  await button(page, action).click();
 }
 
 export async function seeCount(page: Page, text: string): Promise<void> {

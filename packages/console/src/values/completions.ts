@@ -30,7 +30,7 @@ export function fieldsOf(documents: readonly DocumentValue[]): Fields {
 }
 
 export const FILTER_OPERATORS: readonly string[] =
-  "$eq $ne $gt $gte $lt $lte $in $nin $exists $type $regex $options $not $all $elemMatch $size $mod $and $or $nor $expr $text $search $jsonSchema".split(
+  "$eq $ne $gt $gte $lt $lte $in $nin $exists $type $regex $options $not $all $elemMatch $size $mod $and $or $nor $expr $text $search $jsonSchema $near $nearSphere $geoWithin $geoIntersects $geometry $minDistance $maxDistance".split(
     " ",
   );
 

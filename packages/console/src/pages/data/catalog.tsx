@@ -2,13 +2,15 @@
 import { type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type Api, path } from "../../api/api.ts";
-import { collectionPath } from "../../api/documents.ts";
+import { type CollectionOptions } from "../../api/collection-options.ts";
+import { collectionPath, exactBody } from "../../api/documents.ts";
 import { hrefOf, navigate } from "../../app/route.ts";
 import { Button } from "../../ui/button.tsx";
 import { FormDialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
 import { formatBytes, formatCount } from "../../ui/format.ts";
 import { type Column } from "../../ui/table.tsx";
+import { KindFields, ORDINARY, optionsOfDraft } from "./collection-kind.tsx";
 
 /** The server's estimate reads so many documents of a collection, and is exact for a smaller one. */
 const SAMPLE_DOCUMENTS = 1000;
@@ -22,7 +24,7 @@ interface Sizes {
 
 export interface Described {
   readonly name: string;
-  readonly options: { readonly viewOn?: string };
+  readonly options: CollectionOptions;
   readonly sizes?: Sizes;
   readonly isEstimate: boolean;
 }
@@ -96,16 +98,20 @@ export function NewCollection(props: {
 }): VNode {
   const [database, setDatabase] = useState(props.database ?? "");
   const [collection, setCollection] = useState("");
+  const [draft, setDraft] = useState(ORDINARY);
+  const options = optionsOfDraft(draft);
   const isNew = props.database === undefined;
   const name = { database: database.trim(), collection: collection.trim() };
   return (
     <FormDialog
       title={isNew ? "New database" : "New collection"}
       action="Create"
-      canSubmit={name.database !== "" && name.collection !== ""}
+      canSubmit={name.database !== "" && name.collection !== "" && options !== undefined}
       onClose={props.onClose}
       onSubmit={async (api) => {
-        const { status } = await api.call("PUT", collectionPath(name));
+        const { status } = await api.call("PUT", collectionPath(name), {
+          body: exactBody(options),
+        });
         if (status !== 201)
           throw new Error(`${name.database} has a collection of this name already`);
         navigate(hrefOf(["data", name.database, name.collection]));
@@ -118,6 +124,7 @@ export function NewCollection(props: {
         value={collection}
         onValue={setCollection}
       />
+      <KindFields draft={draft} onDraft={setDraft} />
     </FormDialog>
   );
 }

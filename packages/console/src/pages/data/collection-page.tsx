@@ -1,8 +1,11 @@
 import { type ComponentType, type VNode } from "preact";
+import { type CollectionOptions, ShownOptions, loadOptions } from "../../api/collection-options.ts";
 import { type CollectionName } from "../../api/documents.ts";
+import { useLoad } from "../../api/use-load.ts";
 import { changeQuery, hrefOf, useRoute } from "../../app/route.ts";
 import { Page } from "../../ui/page.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
+import { describeKind } from "./collection-kind.tsx";
 import { DocumentsTab } from "./documents-tab.tsx";
 import { LazyView } from "./lazy-view.tsx";
 
@@ -15,6 +18,11 @@ interface Tab {
 
 const TABS: readonly Tab[] = [
   { id: "documents", title: "Documents" },
+  {
+    id: "chart",
+    title: "Chart",
+    load: async () => (await import("../series/chart-tab.tsx")).ChartTab,
+  },
   {
     id: "search",
     title: "Search",
@@ -47,26 +55,35 @@ const TABS: readonly Tab[] = [
   },
 ];
 
+const NO_OPTIONS: CollectionOptions = {};
+
 export function CollectionPage(name: CollectionName): VNode {
   const chosen = useRoute().query.get("tab");
-  const tab = TABS.find(({ id }) => id === chosen) ?? TABS[0]!;
+  const load = useLoad((api, signal) => loadOptions(api, name, signal), []);
+  const options = load.isLoading ? undefined : (load.value ?? NO_OPTIONS);
+  // A time series has a chart, and cannot have a search index.
+  const absent = options?.timeseries === undefined ? "chart" : "search";
+  const tabs = TABS.filter(({ id }) => id !== absent || id === chosen);
+  const tab = tabs.find(({ id }) => id === chosen) ?? tabs[0]!;
   const parents = [
     { title: "Databases", href: hrefOf(["data"]) },
     { title: name.database, href: hrefOf(["data", name.database]) },
   ];
   return (
-    <Page title={name.collection} parents={parents}>
+    <Page title={name.collection} parents={parents} description={options && describeKind(options)}>
       <Tabs
         label="Views of the collection"
-        tabs={TABS}
+        tabs={tabs}
         selected={tab.id}
         onSelect={(id) => changeQuery({ tab: id })}
       >
-        {tab.load === undefined ? (
-          <DocumentsTab {...name} />
-        ) : (
-          <LazyView load={tab.load} props={name} />
-        )}
+        <ShownOptions.Provider value={options}>
+          {tab.load === undefined ? (
+            <DocumentsTab {...name} />
+          ) : (
+            <LazyView load={tab.load} props={name} />
+          )}
+        </ShownOptions.Provider>
       </Tabs>
     </Page>
   );

@@ -3,7 +3,6 @@ import { useState } from "preact/hooks";
 import { collectionPath } from "../../api/documents.ts";
 import { useLoad } from "../../api/use-load.ts";
 import { hrefOf, navigate, useRoute } from "../../app/route.ts";
-import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { Confirmation } from "../../ui/dialog.tsx";
 import { EmptyState } from "../../ui/empty-state.tsx";
@@ -20,6 +19,7 @@ import {
   useShown,
 } from "./catalog.tsx";
 import { ChangesTab } from "./changes-tab.tsx";
+import { KindBadge } from "./collection-kind.tsx";
 import { KeysTab } from "./keys-tab.tsx";
 import { LazyView } from "./lazy-view.tsx";
 
@@ -110,10 +110,10 @@ function Collections(
   const shown = useShown(props.collections);
   const [dropped, setDropped] = useState<string>();
   const link = ({ name, options }: Described): VNode => (
-    <>
-      <a href={hrefOf(["data", database, name])}>{name}</a>{" "}
-      {options.viewOn !== undefined && <Badge>view</Badge>}
-    </>
+    <div class="row">
+      <a href={hrefOf(["data", database, name])}>{name}</a>
+      <KindBadge options={options} />
+    </div>
   );
   return (
     <>

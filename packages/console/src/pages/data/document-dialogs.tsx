@@ -1,6 +1,7 @@
 import { isDocument, memberOf } from "@kvs/codec";
 import { type VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useContext, useState } from "preact/hooks";
+import { ShownOptions } from "../../api/collection-options.ts";
 import { type CollectionName, collectionPath, exactBody } from "../../api/documents.ts";
 import { useApi } from "../../api/session.ts";
 import { useAction } from "../../api/use-action.ts";
@@ -8,6 +9,7 @@ import { useFields } from "../../api/use-fields.ts";
 import { Button } from "../../ui/button.tsx";
 import { CodeDialog } from "../../ui/code-dialog.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
+import { Loading } from "../../ui/loaded.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { ValueEditor } from "../../ui/value-editor.tsx";
 import { ValueTree } from "../../ui/value-tree.tsx";
@@ -18,7 +20,7 @@ import { ExportDialog } from "./export-dialog.tsx";
 import { type Query } from "./query-bar.tsx";
 import { queryAsTypeScript } from "./query-code.ts";
 import { DraftDialog, StoredDialog } from "./stored-dialog.tsx";
-import { Writer, storedDocument } from "./stored.ts";
+import { Writer, storedDocument, storedPoint } from "./stored.ts";
 
 export type DocumentTask =
   | { readonly type: "open"; readonly row: Row }
@@ -37,6 +39,7 @@ export function DocumentDialog(props: DocumentDialogProps): VNode {
   const { name, task, onChange, onClose } = props;
   const api = useApi();
   const [writer] = useState(() => new Writer(api));
+  const options = useContext(ShownOptions);
   if (task.type === "insert") return <InsertDialog {...props} writer={writer} />;
   if (task.type === "export") return <ExportDialog {...props} />;
   if (task.type !== "open") {
@@ -45,8 +48,13 @@ export function DocumentDialog(props: DocumentDialogProps): VNode {
   }
   const { value } = task.row;
   const id = memberOf(value, "_id");
-  if (id !== undefined) {
-    const stored = storedDocument(writer, name, id);
+  if (options === undefined) return <Loading />;
+  const timeField = options.timeseries?.timeField;
+  if (id !== undefined && memberOf(value, timeField ?? "_id") !== undefined) {
+    const stored =
+      options.timeseries === undefined
+        ? storedDocument(writer, name, id)
+        : storedPoint(writer, name, value, options.timeseries);
     return (
       <StoredDialog
         title={`Document ${preview(id, 60)}`}
@@ -63,7 +71,10 @@ export function DocumentDialog(props: DocumentDialogProps): VNode {
       <div class="value-box">
         <ValueTree label="Value" value={value} openLevels={1} />
       </div>
-      <Notice>To edit a document, leave its _id in the projection.</Notice>
+      <Notice>
+        To edit a document, leave its _id{timeField !== undefined && " and its time"} in the
+        projection.
+      </Notice>
     </Dialog>
   );
 }

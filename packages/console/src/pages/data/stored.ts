@@ -1,5 +1,6 @@
 /** Reads and writes one document or one key. A change names the version that it has seen, and happens once however often it is sent. */
 import { type AnyDocument, type DocumentValue, isDocument, memberOf, toPlain } from "@kvs/codec";
+import type { TimeSeriesOptions } from "@kvs/protocol";
 import { ApiError, isApiError } from "../../api/api-error.ts";
 import { type Answer, type Api, type CallOptions, path } from "../../api/api.ts";
 import {
@@ -14,6 +15,8 @@ import { areSame } from "../../values/changes.ts";
 
 const ATTEMPTS_MAX = 3;
 const RETRY_MS = 500;
+/** So many points with one id and one time are compared with a row. */
+const POINTS_COMPARED = 1000;
 
 export interface Versioned {
   readonly value: DocumentValue;
@@ -76,14 +79,61 @@ export function storedDocument(writer: Writer, name: CollectionName, id: Documen
   const hasRoute = id !== null && id !== "" && !isDocument(id) && !Number.isNaN(toPlain(id));
   const stored = hasRoute
     ? storedAt(writer, collectionPath(name) + path`/documents/${exactBody(id)}`)
-    : storedByFilter(writer, name, id);
+    : storedByFilter(writer, name, { _id: { $eq: id } });
+  return checkingWrites(stored, writer, name, { _id: { $eq: id } });
+}
+
+/** The ids of a time series may repeat and have no index. So a point is found by its id, its time and its series, and among several by its content. */
+export function storedPoint(
+  writer: Writer,
+  name: CollectionName,
+  listed: AnyDocument,
+  { timeField, metaField }: TimeSeriesOptions,
+): Stored {
+  const filter = {
+    _id: { $eq: memberOf(listed, "_id")! },
+    [timeField]: { $eq: memberOf(listed, timeField) },
+  };
+  const metaOf = (point: AnyDocument): DocumentValue | undefined =>
+    metaField === undefined ? undefined : memberOf(point, metaField);
+  const stored: Stored = {
+    ...storedByFilter(writer, name, filter),
+    async read(signal = new AbortController().signal) {
+      const query = { filter, limit: POINTS_COMPARED };
+      const { documents } = await findPage(writer.api, name, query, signal);
+      const ofSeries = documents.filter(
+        (point) => metaOf(listed) === undefined || areSame(metaOf(point), metaOf(listed)),
+      );
+      const value =
+        ofSeries.length > 1 ? ofSeries.find((point) => areSame(point, listed)) : ofSeries[0];
+      if (value === undefined && ofSeries.length > 1)
+        throw new Error(
+          "several points have this _id and this time; change one with kvsctl update --filter",
+        );
+      return value && { value, version: undefined };
+    },
+  };
+  return checkingWrites(stored, writer, name, filter);
+}
+
+/** Finds a document without a scan. */
+interface IdFilter {
+  readonly _id: { readonly $eq: DocumentValue };
+}
+
+function checkingWrites(
+  stored: Stored,
+  writer: Writer,
+  name: CollectionName,
+  filter: IdFilter,
+): Stored {
   return {
     ...stored,
     async write(value, base) {
       if (!isDocument(value)) throw new Error('a document is an object, such as {name: "Ada"}');
-      if (!areSame(memberOf(value, "_id"), id))
+      if (!areSame(memberOf(value, "_id"), filter._id.$eq))
         throw new Error("the _id of a document cannot be changed; insert a copy with the new _id");
-      if (base !== undefined && (await isMisread(writer.api, name, stored, base))) {
+      if (base !== undefined && (await isMisread(writer.api, name, { stored, filter }, base))) {
         const cause =
           'this document has an object that looks like a type of Extended JSON, such as {"$oid": "…"}';
         throw new Error(`${cause}, and saving would change it; use kvsctl update`);
@@ -97,10 +147,10 @@ export function storedDocument(writer: Writer, name: CollectionName, id: Documen
 async function isMisread(
   api: Api,
   name: CollectionName,
-  stored: Stored,
+  { stored, filter }: { readonly stored: Stored; readonly filter: IdFilter },
   base: Versioned,
 ): Promise<boolean> {
-  const body = exactBody({ filter: filterOfWhole(base.value) });
+  const body = exactBody({ filter: filterOfWhole(base.value, filter) });
   // If the question cannot be asked, as for a very long document, the write goes ahead.
   const answer = await api
     .post<{ count: number }>(`${collectionPath(name)}/count`, { body })
@@ -110,9 +160,8 @@ async function isMisread(
   return now?.version === base.version && areSame(now?.value, base.value);
 }
 
-function filterOfWhole(document: DocumentValue): object {
-  const id = memberOf(document as AnyDocument, "_id");
-  return { _id: { $eq: id }, $expr: { $eq: ["$$ROOT", { $literal: document }] } };
+function filterOfWhole(document: DocumentValue, filter: IdFilter): object {
+  return { ...filter, $expr: { $eq: ["$$ROOT", { $literal: document }] } };
 }
 
 function storedAt(writer: Writer, to: string, ttlMs?: number): Stored {
@@ -146,14 +195,13 @@ function conditionOf(base: Versioned | undefined): Record<string, string> {
 }
 
 /** An id such as an object has no URL, and so its document no `ETag`. Its writes demand the whole old document instead. */
-function storedByFilter(writer: Writer, name: CollectionName, id: DocumentValue): Stored {
+function storedByFilter(writer: Writer, name: CollectionName, filter: IdFilter): Stored {
   const change = async (
     route: string,
     base: Versioned,
     replacement?: DocumentValue,
   ): Promise<void> => {
-    const filter = filterOfWhole(base.value);
-    const body = exactBody({ filter, replacement });
+    const body = exactBody({ filter: filterOfWhole(base.value, filter), replacement });
     const { value } = await writer.send<{ matchedCount?: number; deletedCount?: number }>(
       "POST",
       `${collectionPath(name)}/${route}`,
@@ -164,7 +212,7 @@ function storedByFilter(writer: Writer, name: CollectionName, id: DocumentValue)
   };
   return {
     async read(signal = new AbortController().signal) {
-      const query = { filter: { _id: { $eq: id } }, limit: 1 };
+      const query = { filter, limit: 1 };
       const [value] = (await findPage(writer.api, name, query, signal)).documents;
       return value && { value, version: undefined };
     },

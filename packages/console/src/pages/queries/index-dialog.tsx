@@ -54,7 +54,8 @@ export function IndexDialog({ name, onBuilding, onClose }: IndexDialogProps): VN
         onValue={setKey}
       >
         Put the fields that queries compare for equality first, then those of the sort, then a
-        range. 1 ascends, -1 descends, and "text" is for searching words.
+        range. 1 ascends, -1 descends, "text" is for searching words, and "2dsphere" and "2d" are
+        for places.
       </EditorField>
       <TextField
         label="Name"
@@ -75,7 +76,7 @@ export function IndexDialog({ name, onBuilding, onClose }: IndexDialogProps): VN
         value={options}
         onValue={setOptions}
       >
-        Optional: sparse, partialFilter, expireAfterSeconds, collation, hidden, weights.
+        Optional: sparse, partialFilter, expireAfterSeconds, collation, hidden, weights, min, max.
       </EditorField>
       {isBusy && <BuildProgress {...name} />}
     </FormDialog>
