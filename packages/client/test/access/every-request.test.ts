@@ -325,7 +325,7 @@ test("an account without rights opens the default database alone, and begins not
     expect(await codeOf(world.connect({ apiKey }, "_cluster"))).toBe("FORBIDDEN");
     expect(opened.code).toBe("ok");
     expect(codes.join(" ")).toBe(
-      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN",
+      "ok CURSOR_EXPIRED ok CURSOR_EXPIRED FORBIDDEN TXN_ENDED ok FORBIDDEN SESSION_EXPIRED FORBIDDEN FORBIDDEN",
     );
   }));
 
