@@ -8,6 +8,7 @@
  * 3. Inner classes lose the methods that nothing calls, and asserts lose their texts.
  * 4. Members of enumerations, such as `Token.MAP`, become their numbers.
  * 5. Constants that nothing uses are dropped even if a call makes them, since our modules do nothing when they are loaded.
+ * 6. The stack that a call records in Bun is left out: see caller-stack.ts of @kvs/protocol.
  *
  * The minifier also shortens the properties that web-inner-names.mjs lists.
  *
@@ -61,7 +62,10 @@ async function bundle(known, mangleProps) {
   const build = await rolldown({
     input: join(here, "web.ts"),
     platform: "browser",
-    transform: { ...bundleOptions.transform, target: "es2024" },
+    transform: {
+      target: "es2024",
+      define: { ...bundleOptions.transform.define, Bun: "undefined" },
+    },
     treeshake: { moduleSideEffects: false, propertyReadSideEffects: false },
     optimization: { inlineConst: { mode: "all", pass: 3 } },
     plugins: [{ name: "web", resolveId, transform: (code, file) => trim(code, file, known) }],

@@ -1,6 +1,6 @@
 import { type Aggregation, aggregateRequest } from "../requests/aggregate.ts";
 import { refuseCallback } from "./arguments.ts";
-import { readAll, stepsOf } from "./cursor.ts";
+import { readAll, readFirst, stepsOf } from "./cursor.ts";
 import type { FoundDocument } from "../requests/encoded.ts";
 import {
   type Batches,
@@ -59,8 +59,7 @@ export class PipelineCursor<T> implements AggregateCursor<T> {
 
   async first(callback?: unknown): Promise<T | undefined> {
     refuseCallback("first", callback);
-    for await (const [document] of stepsOf(this.#use()())) return document as T;
-    return undefined;
+    return (await readFirst(this.#use()())) as T | undefined;
   }
 
   async explain(): Promise<PipelineExplanation> {

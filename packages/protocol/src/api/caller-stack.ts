@@ -5,10 +5,16 @@
  * Recording a stack at each call would cost more than a get. But V8 can follow a promise to the async functions that await
  * it (https://v8.dev/docs/stack-trace-api, "Async stack traces"). So the stack is taken again on the failure's way back,
  * at a place from which only such promises lead to the caller.
+ *
+ * Bun's engine follows only `await`, and loses the caller at each `catch` of a promise and at each promise that an async
+ * function returns. So in Bun a call whose answer has to wait does record its stack.
  */
 import { KvsError } from "@kvs/env";
 import type { Executor, RequestContext } from "../executors/executor.ts";
 import type { AnswerTo, DataRequest } from "../requests/requests.ts";
+
+/** Only Bun has this global. The build for browsers defines it as absent, and so drops the code for Bun. */
+declare const Bun: unknown;
 
 /** Marks an error whose stack belongs to one caller. */
 const HAS_CALLER = Symbol("hasCaller");
@@ -52,7 +58,9 @@ export class CallerStackExecutor implements Executor {
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     try {
       const answer = this.#inner.execute(request, context);
-      return answer instanceof Promise ? answer.catch(rejectWithCallerStack) : answer;
+      if (!(answer instanceof Promise)) return answer;
+      if (typeof Bun !== "undefined") return answer.catch(rejectWithStackOf(new Error()));
+      return answer.catch(rejectWithCallerStack);
     } catch (error) {
       throw withCallerStack(error);
     }
@@ -65,4 +73,16 @@ export async function rejectWithCallerStack(error: unknown): Promise<never> {
   await Promise.resolve();
   await Promise.resolve();
   throw withCallerStack(error, rejectWithCallerStack);
+}
+
+/** A handler for `catch` that gives the error the frames of `call`. They are formatted only if the call fails. */
+function rejectWithStackOf(call: Error): (error: unknown) => never {
+  return (error) => {
+    const own = withCallerStack(error);
+    if (own instanceof KvsError) {
+      const frames = call.stack?.replace(/^.*/, "") ?? "";
+      Reflect.set(own, "stack", String(own) + frames);
+    }
+    throw own;
+  };
 }

@@ -454,7 +454,8 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   ): Promise<Stored<T, Id> | undefined> {
     const [filter, options] = given;
     if (given.length > 0 && filter === undefined) throw noFilter("filter", filter);
-    return this.#cursor("findOne", filter, options).first();
+    // Without `await`, Bun's stack of a failure would lack the caller.
+    return await this.#cursor("findOne", filter, options).first();
   }
 
   async count(filter?: object, options?: ReadOptions): Promise<number> {

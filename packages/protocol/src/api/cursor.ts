@@ -167,8 +167,7 @@ export class ExecutorCursor<T> implements Cursor<T> {
     // The database refuses an invalid limit, so it is passed on unchanged.
     const isEnough = Number.isSafeInteger(limit);
     const query = isEnough ? { ...this.#query, limit: 1 } : this.#query;
-    for await (const [document] of stepsOf(this.#find(query))) return document as T;
-    return undefined;
+    return (await readFirst(this.#find(query))) as T | undefined;
   }
 
   async count(callback?: unknown): Promise<number> {
@@ -299,6 +298,23 @@ export async function readAll(open: () => Batches<FoundDocument>): Promise<Docum
     } finally {
       await found.close();
     }
+  }
+}
+
+/** The first result of a query. It does not use `stepsOf`, because Bun's stack of a failure ends at a generator. */
+export async function readFirst(
+  found: Batches<FoundDocument>,
+): Promise<DocumentObject | undefined> {
+  try {
+    for (;;) {
+      const { items, isEnd } = await found.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
+      if (items.length > 0) return decoded(items[0]!, new SeriesDecoder(FOUND_LIMITS));
+      if (isEnd) return undefined;
+    }
+  } catch (error) {
+    throw withCallerStack(error);
+  } finally {
+    await found.close();
   }
 }
 
