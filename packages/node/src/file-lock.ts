@@ -108,11 +108,12 @@ export async function lockFile(path: string): Promise<HeldLock> {
 /** Takes SQLite's lock for writers. */
 async function lockBytes(path: string): Promise<DatabaseSync> {
   // Loaded late: programs that lock nothing need no SQLite (and no notice that it is young).
-  const { DatabaseSync } = process.getBuiltinModule("node:sqlite");
+  const sqlite = process.getBuiltinModule("node:sqlite");
+  if (sqlite === undefined) throw noSqliteError(path);
   let database: DatabaseSync | undefined;
   try {
     // Windows ends other paths at 260 characters. Node.js does the same for its own calls.
-    database = new DatabaseSync(toNamespacedPath(path));
+    database = new sqlite.DatabaseSync(toNamespacedPath(path));
     // A journal on the disk would need room there.
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE");
     return database;
@@ -323,6 +324,14 @@ export function lockedError(path: string, owner: number | undefined): KvsError<"
     `"${path}" is locked by ${who}; stop it, or use another directory`,
     { outcome: "none", details: owner === undefined ? { path } : { path, owner } },
   );
+}
+
+/** Bun 1.3 lacks the module, and so does Node.js with `--no-experimental-sqlite`. */
+function noSqliteError(path: string): KvsError<"DISK_IO"> {
+  const message =
+    `this runtime has no node:sqlite, which KVS needs to lock "${path}"; ` +
+    "use Node.js 22.18, Bun 1.5 or Deno 2.8, or a newer version";
+  return new KvsError("DISK_IO", message, { outcome: "none", details: { path } });
 }
 
 async function lockError(error: unknown, path: string): Promise<KvsError> {

@@ -19,3 +19,17 @@ test.runIf(process.platform !== "darwin")(
     await expect(locking).rejects.toMatchObject({ code: "DISK_LOCKED" });
   },
 );
+
+test.runIf(process.platform !== "darwin")(
+  "a runtime without SQLite, such as Bun 1.3, is told which runtimes can lock",
+  async () => {
+    const path = join(await tempFolder(), "lock");
+    const load = vi.spyOn(process, "getBuiltinModule").mockReturnValue(undefined);
+    onTestFinished(() => load.mockRestore());
+
+    await expect(lockFile(path)).rejects.toMatchObject({
+      code: "DISK_IO",
+      message: expect.stringMatching(/no node:sqlite.*Bun 1\.5/),
+    });
+  },
+);
