@@ -1,6 +1,6 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cp, mkdir, mkdtemp, rm } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -8,13 +8,19 @@ const TOOL = join(import.meta.dirname, "..");
 const ROOT = join(TOOL, "..", "..");
 
 /** What the tools inherit: nothing of the test runner that starts them, and no leave to send reports. */
-const VARIABLES = {
+export const VARIABLES: NodeJS.ProcessEnv = {
   ...Object.fromEntries(
     Object.entries(process.env).filter(
       ([name]) => !/^(?:VITEST|NODE_ENV$|NODE_OPTIONS$|TEST$)/.test(name),
     ),
   ),
   NEXT_TELEMETRY_DISABLED: "1",
+  DO_NOT_TRACK: "1",
+  DENO_NO_UPDATE_CHECK: "1",
+  PM2_DISABLE_VERSION_CHECK: "1",
+  // Without this, pm2 reports its version when it first uses a home folder.
+  PM2_DISCRETE_MODE: "1",
+  PM2_NO_INTERACTION: "true",
   NO_COLOR: "1",
 };
 
@@ -44,6 +50,23 @@ export class UserProject {
     await project.node(".", [join(ROOT, "apps/kvsdb/build.mjs"), installed]);
     await cp(join(ROOT, "package.json"), join(installed, "package.json"));
     return project;
+  }
+
+  /** Packs the built package, and has npm install that archive in its place. */
+  async installPacked(): Promise<void> {
+    const npm = async (...words: string[]): Promise<string> => {
+      const flags = ["--ignore-scripts", "--offline", "--no-audit", "--no-update-notifier"];
+      const all = [...words, ...flags, "--no-package-lock", "--silent"];
+      return (await promisify(execFile)("npm", all, { cwd: this.#folder })).stdout.trim();
+    };
+    const archive = await npm("pack", this.path("node_modules/kvsdb"));
+    await rm(this.path("node_modules/kvsdb"), { recursive: true });
+    await npm("install", `./${archive}`);
+  }
+
+  async edit(file: string, from: string, to: string): Promise<void> {
+    const text = await readFile(this.path(file), "utf8");
+    await writeFile(this.path(file), text.replaceAll(from, to));
   }
 
   path(within: string): string {

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { cp, readFile, readdir, writeFile } from "node:fs/promises";
+import { cp, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { build } from "esbuild";
@@ -22,18 +22,14 @@ afterAll(async () => {
   await project.remove();
 });
 
-async function edit(file: string, from: string, to: string): Promise<void> {
-  const text = await readFile(project.path(file), "utf8");
-  await writeFile(project.path(file), text.replaceAll(from, to));
-}
-
 test("two copies of the package share a store, errors and values; another version is refused", async () => {
   for (const copy of ["second", "newer"]) {
     const into = project.path(`node_modules/${copy}`);
     await cp(project.path("node_modules/kvsdb"), into, { recursive: true });
   }
   for (const file of await readdir(project.path("node_modules/newer/dist"))) {
-    if (file.endsWith(".js")) await edit(`node_modules/newer/dist/${file}`, '"kvsdb ', '"kvsdb 9');
+    if (file.endsWith(".js"))
+      await project.edit(`node_modules/newer/dist/${file}`, '"kvsdb ', '"kvsdb 9');
   }
 
   const printed = await project.node("copies", ["--test-reporter=tap", "copies.mjs"], variables);
@@ -96,7 +92,7 @@ test("Vite evaluates the module that opens it again after an edit", async () => 
   await using site = await project.serve("vite", ["server.js"]);
   expect(await site.text("/")).toBe("first edition, visit 1");
 
-  await edit("vite/db.js", "first edition", "second edition");
+  await project.edit("vite/db.js", "first edition", "second edition");
 
   await expect.poll(() => site.text("/edition")).not.toBe("first edition");
   expect(await site.text("/")).toBe("second edition, visit 2");
@@ -119,7 +115,7 @@ describe("a page and a route of Next.js share the database", () => {
     await using site = await project.serve("next", [next, "dev", ...listen]);
     const before = await visit(site, "first edition");
 
-    await edit("next/db.js", "first edition", "second edition");
+    await project.edit("next/db.js", "first edition", "second edition");
 
     for (const path of ["/", "/visits?look"]) {
       await expect.poll(() => site.text(path)).not.toContain("first edition");
@@ -128,7 +124,7 @@ describe("a page and a route of Next.js share the database", () => {
   });
 
   test("in production", async () => {
-    await edit("next/db.js", "first edition", "second edition");
+    await project.edit("next/db.js", "first edition", "second edition");
 
     const printed = await project.node("next", [next, "build"]);
     await using site = await project.serve("next", [next, "start", ...listen]);
