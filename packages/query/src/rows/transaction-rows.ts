@@ -71,7 +71,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
     return this.#transaction.readTimestamp ?? this.#rows.publishedTs;
   }
 
-  /** Calls of `write` that have taken effect. */
+  /** Calls of `write` that have taken effect. One that only locks is not counted: its request may go on. */
   get writeCount(): number {
     return this.#writeCount;
   }
@@ -154,11 +154,11 @@ export class TransactionRows extends ManyFields implements RowAccess {
     const mutations = completing instanceof Promise ? await completing : completing;
     if (mutations.length > 1) return this.#writeAll(mutations);
     const only = mutations[0];
-    const writing = only && transaction.write(only.key, valueOf(only), only.tree);
+    if (only === undefined) return undefined;
+    const writing = transaction.write(only.key, valueOf(only), only.tree);
     if (writing !== undefined) await writing;
-    if (only !== undefined) this.#annotate(only);
-    this.#writeCount++;
-    return only === undefined ? undefined : 0;
+    this.#annotate(only);
+    return this.#noteWrite();
   }
 
   writeRow(row: Uint8Array, value: Uint8Array): Timestamp | Promise<Timestamp> {

@@ -80,6 +80,19 @@ test("sixteen callers that insert, update and delete keep the cap, also in trans
     await Promise.all(Array.from({ length: 16 }, (_, caller) => work(caller)));
   }));
 
+test("overlapping inserts of one transaction each get a place", () =>
+  withCapped({ max: 3 }, async ({ database, things }) => {
+    await things.insert({ _id: 0 });
+
+    await database.transaction(async (each) => {
+      const log = each.collection<{ _id: number }>("things");
+      await log.insert({ _id: 9 });
+      await Promise.all(documentsOf(3, 2, 1).map((document) => log.insert(document)));
+    });
+
+    expect(await idsOf(things)).toEqual([3, 2, 1]);
+  }));
+
 test("a tailable cursor misses nothing that sixteen writers insert", () =>
   withCapped({}, async ({ things }) => {
     const write = async (writer: number): Promise<void> => {
