@@ -182,6 +182,7 @@ test("the first account ends the connections that needed none", async () => {
 type Need = "nothing" | "login" | "read" | "write" | "admin" | "root";
 
 const SHOP = { $db: "shop" };
+const SEARCHED = { mappings: { dynamic: true } };
 const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
   hello: ["nothing", {}],
   isMaster: ["nothing", {}],
@@ -242,6 +243,20 @@ const ROWS: Readonly<Record<string, readonly [Need, Document]>> = {
     { createIndexes: "orders", indexes: [{ key: { n: 1 }, name: "n" }], ...SHOP },
   ],
   dropIndexes: ["admin", { dropIndexes: "orders", index: "n", ...SHOP }],
+  createSearchIndexes: [
+    "admin",
+    { createSearchIndexes: "orders", indexes: [{ name: "s", definition: SEARCHED }], ...SHOP },
+  ],
+  updateSearchIndex: [
+    "admin",
+    { updateSearchIndex: "orders", name: "s", definition: SEARCHED, ...SHOP },
+  ],
+  listSearchIndexes: ["read", { listSearchIndexes: "orders", ...SHOP }],
+  dropSearchIndex: ["admin", { dropSearchIndex: "orders", name: "s", ...SHOP }],
+  cloneCollectionAsCapped: [
+    "admin",
+    { cloneCollectionAsCapped: "orders", toCollection: "capped", size: 4096, ...SHOP },
+  ],
   renameCollection: ["admin", { renameCollection: "shop.made", to: "shop.renamed" }],
   drop: ["admin", { drop: "orders", ...SHOP }],
   dropDatabase: ["admin", SHOP],

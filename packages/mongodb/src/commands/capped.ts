@@ -52,8 +52,10 @@ export async function cloneCollectionAsCapped(
       "NamespaceExists",
       `${quote(collection)} already exists; name another toCollection`,
     );
+  // The copy has the validator, which older documents may not meet.
+  const copy = aggregateRequest(name, { pipeline: [{ $out: collection }], bypassValidation: true });
   try {
-    await executor.execute(aggregateRequest(name, { pipeline: [{ $out: collection }] }), context);
+    await executor.execute(copy, context);
   } catch (error) {
     throw afterEffect(error);
   }
