@@ -34,7 +34,7 @@ test("a path within another is refused", () => {
 });
 
 test("operators that cannot stand where they do are named", () => {
-  expect(errorOf({ a: { $meta: "indexKey" } })).toContain('only "textScore" is supported');
+  expect(errorOf({ a: { $meta: "indexKey" } })).toContain("$meta takes one of textScore, ");
   expect(errorOf({ "a.b": { $elemMatch: { c: 1 } } })).toContain("takes a top-level field");
   expect(errorOf({ "a.$": 0 })).toContain("can only be included");
   expect(errorOf({ "a.$.b": 1 })).toContain("it ends a path");
