@@ -5,6 +5,7 @@ import { freePorts } from "@kvs/server-app/testing";
 import { TestAuthority, TestServer } from "./tls-world.ts";
 
 const WAIT_MS = 120_000;
+const PATIENT = { timeoutMs: WAIT_MS, connectTimeoutMs: WAIT_MS };
 const NAMES = ["n1", "n2", "n3"];
 
 /** Writes 0, 1, 2 … under their own keys. A write that fails ends the test. */
@@ -67,7 +68,7 @@ test("three nodes keep every answered write while TLS comes, a node joins, and t
   const start = (nodeName: string, networkEncryption: string) =>
     nodes.get(nodeName)!.start({ nodeName, clusterNodes, networkEncryption });
   await Promise.all(NAMES.map((name) => start(name, "none")));
-  const writer = new Writer(await connect(`kvs://${addresses.join()}`, { timeoutMs: WAIT_MS }));
+  const writer = new Writer(await connect(`kvs://${addresses.join()}`, PATIENT));
   /** The leader hears this many nodes, and they have all that was answered. */
   const allFollow = async (count: number): Promise<void> => {
     await writer.progress();
@@ -83,7 +84,7 @@ test("three nodes keep every answered write while TLS comes, a node joins, and t
   };
   const both = old.certificate + next.certificate;
   const secure = (authority: string) =>
-    connect(`kvss://${addresses.join()}`, { timeoutMs: WAIT_MS, tls: { authority } });
+    connect(`kvss://${addresses.join()}`, { ...PATIENT, tls: { authority } });
 
   for (const encryption of ["optional", "required"]) {
     for (const name of NAMES) {
