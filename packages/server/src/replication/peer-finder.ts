@@ -12,6 +12,7 @@ const LOOK_MS_MAX = 5000;
 /** Addresses that are remembered: those of the largest cluster, before and after a move. */
 const HINTS_MAX = 200;
 const ADDRESS = /^[\w.:[\]-]+:\d{1,5}$/;
+const IP_ADDRESS = /^(?:\[|[\d.]+:)/;
 /** A node logs a warning after this many failed searches in a row, about five seconds. */
 const MISSED_LOOKS_MAX = 4;
 /**
@@ -202,7 +203,23 @@ export class PeerFinder {
       const isWhereItWas = roster.node(id)?.address === address;
       if (isWhereItWas || !found.has(id)) found.set(id, address);
     }
+    for (const [id, address] of found) {
+      found.set(id, this.#listedAddress(id, address, answers.get(address)!));
+    }
     return this.#move(found);
+  }
+
+  /**
+   * The address to list for a member that has answered at this one. The host name of a restarted pod resolves later than its
+   * IP address answers, and clients need the name, which its certificate has. So only Raft takes the IP address then.
+   */
+  #listedAddress(id: NodeId, address: string, { members }: ClusterStatus): string {
+    const { roster } = this.#deps;
+    const own = members.find((member) => member.id === id)?.address ?? "";
+    const isNamed = ADDRESS.test(own) && !IP_ADDRESS.test(own);
+    const isDetour = isNamed && IP_ADDRESS.test(address) && address !== roster.node(id)?.address;
+    roster.detour(id, isDetour ? address : undefined);
+    return isDetour ? own : address;
   }
 
   /** @returns Whether a member was found at another address than it had. */

@@ -30,6 +30,8 @@ export class Roster {
   #ownAddress: string | undefined;
   /** Members that answered at another address than the membership store's. That address counts until the membership store's changes. */
   readonly #found = new Map<NodeId, { readonly address: string; readonly inBook: string }>();
+  /** IP addresses at which members answered while their host names did not. Only Raft's connections use them. */
+  readonly #detours = new Map<NodeId, string>();
   /** Members that joined after this node's list was written, as a known member told. */
   #newcomers: readonly NodeRecord[] = [];
   /** As of the membership store; 0 before it was read. */
@@ -72,6 +74,12 @@ export class Roster {
     const inBook = this.#found.get(id)?.inBook ?? this.node(id)?.address ?? "";
     this.#found.set(id, { address, inBook });
     this.#members = this.#members.map((each) => (each.id === id ? { ...each, address } : each));
+  }
+
+  /** Raft reaches another member at this address, whatever clients are told; `undefined`: at its own again. */
+  detour(id: NodeId, address: string | undefined): void {
+    if (address === undefined) this.#detours.delete(id);
+    else this.#detours.set(id, address);
   }
 
   /** Where another member was found, if the membership store does not say so yet. */
@@ -128,7 +136,7 @@ export class Roster {
   /** The URL at which peers reach a node. */
   peerUrl(id: NodeId): string | undefined {
     const node = this.peer(id);
-    return node && `ws://${node.address}${PEER_PATH}`;
+    return node && `ws://${this.#detours.get(id) ?? node.address}${PEER_PATH}`;
   }
 
   /** What clients are told of the leader. */
