@@ -103,6 +103,22 @@ describe("the server", () => {
     );
   });
 
+  test("lets the administrator's certificate in without an account, and no other", async () => {
+    await using guarded = new TestServer(texts);
+    await guarded.start({ login: "required", adminCertificate: "operator" });
+    const tls = { authority, ...(await own.user("operator")) };
+
+    await using database = await connect(guarded.url, { tls });
+    await database.kv.put("a", 1);
+
+    expect(await get("/metrics", tls, guarded)).toMatch(/^200 /);
+    expect(await get("/v1/operations", tls, guarded)).toMatch(/^200 /);
+    expect(await get("/v1/me", tls, guarded)).toContain('"operator (certificate)"');
+    expect(await get("/metrics", { authority, ...ann }, guarded)).toMatch(/^401 /);
+    const stranger = { authority, ...(await other.user("operator")) };
+    expect(await get("/metrics", stranger, guarded)).toMatch(/^403 /);
+  });
+
   test("speaks TLS 1.2 and 1.3, and not 1.1", async () => {
     const shake = async (maxVersion: "TLSv1.1" | "TLSv1.2" | "TLSv1.3"): Promise<string | null> => {
       const old = { minVersion: "TLSv1", ciphers: "DEFAULT@SECLEVEL=0" } as const;

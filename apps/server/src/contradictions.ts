@@ -4,6 +4,7 @@ import { idleAuditSettings } from "./audit-settings.ts";
 import { idleBackupSettings } from "./backup-settings.ts";
 import { checkLogin } from "./login-settings.ts";
 import { otherGatewaysOf } from "./mongodb-settings.ts";
+import { checkRestore } from "./restore-settings.ts";
 import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
 import { checkStandby, isClusterUrl } from "./standby-settings.ts";
 import { checkTls } from "./tls-settings.ts";
@@ -23,7 +24,9 @@ export function contradictions(config: ServerConfig): string[] {
   const idle = idleAuditSettings(config);
   if (idle.length > 0) refuse(idle, `there is no audit log without ${SETTINGS.auditDir.path}`);
   checkBackup(config, refuse);
+  checkRestore(config, refuse);
   checkStandby(config, refuse);
+  if (config.zone && config.zoneFile) refuse(["zone", "zoneFile"], "name one of them");
   checkMode(config, refuse);
   checkReadReplica(config, refuse);
   checkAddress(config, refuse);
@@ -45,8 +48,8 @@ function checkKeys(config: ServerConfig, refuse: Refuse): void {
 }
 
 function checkBackup(config: ServerConfig, refuse: Refuse): void {
-  const { standbyOf = "" } = config;
-  const readsTarget = standbyOf !== "" && !isClusterUrl(standbyOf);
+  const { standbyOf = "", restoreFrom = "" } = config;
+  const readsTarget = restoreFrom !== "" || (standbyOf !== "" && !isClusterUrl(standbyOf));
   const idle = idleBackupSettings(config).filter(
     (name) => !(readsTarget && name.startsWith("backupKey")),
   );

@@ -9,6 +9,7 @@ export interface LoginConfig {
   readonly login?: LoginMode;
   readonly firstAdmin?: string;
   readonly firstAdminPasswordFile?: string;
+  readonly adminCertificate?: string;
   readonly jwtIssuer?: string;
   readonly jwtAudience?: string;
   /** With commas between them. */
@@ -39,6 +40,13 @@ export const LOGIN_SETTINGS: {
     ...named("first_admin_password_file", "file"),
     description: "file with the first administrator's password",
     schema: place(0),
+    fallback: "",
+  },
+  adminCertificate: {
+    ...named("admin_certificate", "name"),
+    description:
+      "a client certificate with this common name has the role admin, without an account",
+    schema: text(0, 128),
     fallback: "",
   },
   jwtIssuer: {
@@ -109,6 +117,12 @@ export function checkLogin(
   if (countOf("firstAdmin", "firstAdminPasswordFile") === 1) {
     refuse(["firstAdmin", "firstAdminPasswordFile"], "name both, or neither");
   }
+  if (config.adminCertificate && !config.tlsAuthorityFile) {
+    refuse(
+      ["adminCertificate", "tlsAuthorityFile"],
+      "no certificate is verified without the second",
+    );
+  }
   const keyCount = countOf("jwtKeysFile", "jwtKeysUrl");
   const claimCount = countOf("jwtIssuer", "jwtAudience");
   if (keyCount + claimCount === 0) return;
@@ -127,7 +141,11 @@ export async function loginOptionsOf(
   hasAccounts: boolean,
 ): Promise<LoginOptions> {
   const { login: mode, firstAdmin: name = "", firstAdminPasswordFile = "" } = config;
-  const options = { mode, jwt: jwtOptionsOf(config) };
+  const options = {
+    mode,
+    jwt: jwtOptionsOf(config),
+    adminCertificate: config.adminCertificate || undefined,
+  };
   if (name === "" || hasAccounts) return options;
   const content = await readText("firstAdminPasswordFile", firstAdminPasswordFile);
   const password = content.replace(/^\uFEFF|\r?\n$/g, ""); // as editors and `echo` write it

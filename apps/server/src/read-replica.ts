@@ -1,12 +1,8 @@
 import { type Environment } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
-import { ReadReplica, type ReplicatedNodeOptions, addressOf } from "@kvs/server";
+import { ReadReplica, type ReplicatedNodeOptions, type Server, addressOf } from "@kvs/server";
 import { findMembers } from "./find-members.ts";
 import { type ServerConfig } from "./settings.ts";
-
-interface Closable {
-  close(): Promise<void>;
-}
 
 /**
  * Opens a read replica, and has it served.
@@ -17,15 +13,16 @@ interface Closable {
  */
 export async function startReadReplica(
   environment: Environment,
-  { nodeId: name, nodeAddress, host, port, join, joinToken: token }: ServerConfig,
-  { store, location, tls, onFailure }: ReplicatedNodeOptions,
-  serve: (replica: ReadReplica) => Promise<Closable>,
-): Promise<Closable> {
+  { nodeId: name, nodeAddress, host, port, join, joinToken }: ServerConfig,
+  { store, location, tls, onFailure, membership }: ReplicatedNodeOptions,
+  serve: (replica: ReadReplica) => Promise<Server>,
+): Promise<{ close(): Promise<void> }> {
   if (port === 0 && nodeAddress === "") {
     throw protocolError("BAD_OPTION", "a read replica has a port that others know: say --port");
   }
   const address = nodeAddress === "" ? addressOf(host, port) : nodeAddress;
   const seeds = (): Promise<readonly string[]> => findMembers(join);
+  const token = joinToken || membership?.sharedToken;
   const options = { name, address, seeds, token, location, store, tls, onFailure };
   const replica = await ReadReplica.open(environment, options);
   const server = await serve(replica).catch(async (error: unknown) => {
@@ -34,6 +31,7 @@ export async function startReadReplica(
   });
   return {
     close: async () => {
+      await server.drain();
       await replica.handOver();
       await server.close().finally(() => replica.close());
     },

@@ -35,6 +35,7 @@ import { loginOptionsOf } from "./login-settings.ts";
 import { loadGateway } from "./mongodb-settings.ts";
 import { startReadReplica } from "./read-replica.ts";
 import { splitMemory } from "./request-memory.ts";
+import { restoreAtStart } from "./restore-at-start.ts";
 import { compressionOf, nodeOptionsOf } from "./served-data.ts";
 import { type ServerConfig } from "./settings.ts";
 import { counter, readSystemMetrics } from "./system-metrics.ts";
@@ -90,6 +91,7 @@ export async function runServer(
     otherSite?.close?.();
   };
   try {
+    await restoreAtStart(environment, config);
     otherSite = await loadOtherSite(environment, config, secure?.tls);
     let served: ServedNode | undefined;
     const serve = async (node: RoleNode | ReadReplica): Promise<Server> => {
@@ -251,8 +253,14 @@ export function explainStart(error: unknown, config: ServerConfig): string {
   if (isKvsError(error, "DISK_NOT_FOUND", "DISK_EXISTS")) {
     return `the folder ${config.dataDir} cannot be made, for there is a file of that name on its way; choose another --data-dir`;
   }
+  if (isKvsError(error, "BAD_JOIN_TOKEN")) return explainToken(error, config);
   if (isKvsError(error)) return withoutCode(error);
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
+}
+
+function explainToken(error: KvsError, { joinSecretFile, joinToken }: ServerConfig): string {
+  if (!joinSecretFile || joinToken !== "") return withoutCode(error);
+  return `the cluster's leader does not have the secret of ${joinSecretFile}; start all nodes with the same --join-secret-file`;
 }
 
 /** A volume that another user owns is the usual case in containers. */

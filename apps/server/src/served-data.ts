@@ -1,10 +1,12 @@
+import { readFile } from "node:fs/promises";
 import { connectWith } from "@kvs/client";
-import { type CompressionMethod, type Environment, isKvsError } from "@kvs/env";
+import { type CompressionMethod, type Environment, isKvsError, sleep } from "@kvs/env";
 import {
   CLUSTER_VERSION,
   type Invitation,
   type JoinRequest,
   type NodeLocation,
+  badArgument,
   protocolError,
 } from "@kvs/protocol";
 import {
@@ -18,6 +20,7 @@ import {
   parseClusterNodes,
 } from "@kvs/server";
 import { findMembers } from "./find-members.ts";
+import { readSharedToken } from "./join-secret.ts";
 import { encryptionOf } from "./key-settings.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 
@@ -27,6 +30,9 @@ const TICK_MS = 10;
 const DRIFT_BOUND = 0.1;
 /** Of the cluster's log, this part stays when it is cut: who lags by less needs no image. */
 const KEPT_SHARE = 0.1;
+/** How long a node with the cluster's secret tries to join, and its pause between two attempts. */
+const PATIENCE_MS = 60_000;
+const JOIN_PAUSE_MS = 1000;
 
 /** How to open the data that a server serves: its part of a cluster's, which may be a cluster of one. */
 export async function nodeOptionsOf(
@@ -35,10 +41,12 @@ export async function nodeOptionsOf(
   tls?: NetworkTls,
   backup?: StartBackup,
 ): Promise<ReplicatedNodeOptions> {
+  const sharedToken = await readSharedToken(config);
+  const joinToken = config.joinToken || (sharedToken ?? "");
   return {
     cluster: clusterOf(config),
-    join: await joinOf(environment, config, tls),
-    location: locationOf(config),
+    join: await joinOf(environment, { ...config, joinToken }, tls),
+    location: await locationOf(config),
     foundsWithNewestFormat: true,
     tls,
     backup,
@@ -58,6 +66,7 @@ export async function nodeOptionsOf(
       minimumNodes: config.minimumNodes,
       maxClusterSize: config.mode === "single" ? 1 : config.maxClusterSize,
       removeAfterMs: config.removeAfter,
+      sharedToken,
     },
     timing: timingOf(config),
     raft: {
@@ -78,8 +87,16 @@ export function compressionOf({ networkCompression }: ServerConfig): Compression
   return networkCompression === "none" ? undefined : networkCompression;
 }
 
-function locationOf({ region = "", zone = "", preferredRegion = "" }: ServerConfig): NodeLocation {
-  return { region, zone, preferredRegion };
+/** @throws {KvsError} `BAD_OPTION` if there is a file of the zone, and it cannot be read. */
+async function locationOf(config: ServerConfig): Promise<NodeLocation> {
+  const { region = "", zone = "", zoneFile = "", preferredRegion = "" } = config;
+  if (zoneFile === "") return { region, zone, preferredRegion };
+  const inFile = await readFile(zoneFile, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+    if (code === "ENOENT") return "";
+    const setting = SETTINGS.zoneFile.path;
+    throw badArgument(setting, `${setting}: ${zoneFile} cannot be read (${code})`);
+  });
+  return { region, zone: inFile.trim(), preferredRegion };
 }
 
 /** Without a list the server is alone; data that belong to a cluster know better. */
@@ -113,10 +130,31 @@ async function joinOf(
     seeds,
     ask: async (attempt, newestFormat) => {
       tls?.checkNode(config.nodeId); // before the token is used up
-      const members = await findMembers(join);
-      return askToJoin(amongNodes(environment, tls), config, members, { attempt, newestFormat });
+      const ask = async (): Promise<Invitation> => {
+        const members = await findMembers(join);
+        return askToJoin(amongNodes(environment, tls), config, members, { attempt, newestFormat });
+      };
+      return config.joinSecretFile ? patiently(environment, ask) : ask();
     },
   };
+}
+
+/** An orchestrator may start a node before its cluster answers, and waits longer after each exit. */
+async function patiently<T>({ clock, trace }: Environment, ask: () => Promise<T>): Promise<T> {
+  const endMs = clock.monotonicMs() + PATIENCE_MS;
+  for (;;) {
+    try {
+      return await ask();
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      // For two election timeouts, the leader takes the lost predecessor of this name for alive.
+      const mayPass =
+        error.retryable || error.outcome === "unknown" || error.code === "NODE_EXISTS";
+      if (!mayPass || clock.monotonicMs() >= endMs) throw error;
+      trace.event("warn", "server.members", "this node has not joined yet", { code: error.code });
+    }
+    await sleep(clock, JOIN_PAUSE_MS);
+  }
 }
 
 function timingOf(config: ServerConfig): NonNullable<ReplicatedNodeOptions["timing"]> {

@@ -20,6 +20,7 @@ import {
 import { LOGIN_SETTINGS, type LoginConfig } from "./login-settings.ts";
 import { HTTP_SETTINGS, type HttpConfig } from "./http-settings.ts";
 import { MONGODB_SETTINGS, type MongodbConfig } from "./mongodb-settings.ts";
+import { RESTORE_SETTINGS, type RestoreConfig } from "./restore-settings.ts";
 import { STANDBY_SETTINGS, type StandbyConfig } from "./standby-settings.ts";
 import { TLS_SETTINGS, type TlsConfig } from "./tls-settings.ts";
 
@@ -50,6 +51,7 @@ export interface ServerConfig
     LimitConfig,
     LoginConfig,
     MongodbConfig,
+    RestoreConfig,
     TlsConfig {
   readonly host: string;
   readonly port: number;
@@ -95,11 +97,15 @@ export interface ServerConfig
   /** Where this node is; "" if that is not told. */
   readonly region?: string;
   readonly zone?: string;
+  /** File that names the zone instead; "" for none. */
+  readonly zoneFile?: string;
   /** The founders of the cluster, `name=host:port,…`; "" for a server that begins alone. */
   readonly clusterNodes: string;
   /** Members to ask to take this node in: `host:port,…`, or names with SRV records. */
   readonly join: string;
   readonly joinToken: string;
+  /** File with a secret that all nodes share, and that lets any number of nodes join; "" for none. */
+  readonly joinSecretFile?: string;
   /** Whether the node joins as a read replica, and not as a member. */
   readonly readReplica?: boolean;
   readonly replicationFactor: number;
@@ -359,6 +365,14 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     schema: locationName(),
     fallback: "",
   },
+  zoneFile: {
+    path: "node.zone_file",
+    variable: "KVS_ZONE_FILE",
+    flag: "--zone-file <file>",
+    description: "file that names the zone instead; a missing or empty one means no zone",
+    schema: place(0),
+    fallback: "",
+  },
   clusterNodes: {
     path: "cluster.nodes",
     variable: "KVS_CLUSTER_NODES",
@@ -381,6 +395,14 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     flag: "--join-token <token>",
     description: "from: kvsctl cluster add; needed once",
     schema: text(0, 64),
+    fallback: "",
+  },
+  joinSecretFile: {
+    path: "cluster.join_secret_file",
+    variable: "KVS_JOIN_SECRET_FILE",
+    flag: "--join-secret-file <file>",
+    description: "a secret, the same on all nodes, with which a node joins without a token",
+    schema: place(0),
     fallback: "",
   },
   readReplica: {
@@ -464,6 +486,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     fallback: 0,
   },
   ...BACKUP_SETTINGS,
+  ...RESTORE_SETTINGS,
   ...STANDBY_SETTINGS,
   ...AUDIT_SETTINGS,
   logLevel: {

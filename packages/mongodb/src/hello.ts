@@ -150,7 +150,7 @@ function replicaSet(
   return {
     setName,
     setVersion: 1,
-    secondary: !isLeading && own.role !== "witness",
+    secondary: !isLeading && own.role !== "witness" && cluster.isDraining !== true,
     ...list("hosts", "voter"),
     ...list("passives", "learner"),
     ...list("arbiters", "witness"),

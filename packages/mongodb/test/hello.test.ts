@@ -21,6 +21,14 @@ test("a read replica is a passive secondary, with its location as tags", () => {
   expect(hello).toMatchObject({ passives: ["r1:1"], tags: { region: "us", zone: "a" } });
 });
 
+test("a draining replica stays in the set, and is no secondary", () => {
+  const [members, replicas] = [[{ ...LEADER, isSelf: false }], [{ ...REPLICA, isSelf: true }]];
+
+  const hello = helloOf({ isLeading: false, isDraining: true, members, replicas });
+
+  expect(hello).toMatchObject({ setName: "kvs", secondary: false, passives: ["r1:1"] });
+});
+
 test("a single server stays a router when it gets a replica, and a replica never is one", () => {
   expect(helloOf({ replicas: [REPLICA] })["msg"]).toBe("isdbgrid");
   expect(helloOf({ isLeading: false, members: [] })).toMatchObject({ isreplicaset: true });

@@ -47,8 +47,12 @@ export interface ClusterControl {
   readonly replicaAddress?: string;
   /** Tells a read replica where one of its gateways listens, so that the other nodes can name it to drivers. */
   gatewayListens?(protocol: string, address: string): void;
+  /** Takes a read replica off the clients' lists for good. It goes on getting commits. */
+  unlist?(): void;
   /** Why the node should get no requests; `undefined` if it may. Absent: it is ready while it knows a leader. */
   whyNotReady?(): string | undefined;
+  /** Whether a member has nearly all that its leader has committed. It may ask the leader. Absent: it has. */
+  isCaughtUp?(): Promise<boolean>;
   /** For health and metrics; absent unless the node is a follower. */
   followerStatus?(): FollowerStatus;
   /** For health and metrics; absent or `undefined` without a continuous backup. */

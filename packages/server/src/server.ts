@@ -54,6 +54,7 @@ import { AnswerFlusher } from "./connection/outbox.ts";
 import { ClientConnection, type ConnectionHost } from "./connection/client-connection.ts";
 import { type GatewayDependencies, Gateways } from "./gateway/gateways.ts";
 import { HttpApi, isApiRequest } from "./gateway/http-api.ts";
+import { drainClients } from "./replicas/drain.ts";
 import { amongNodes } from "./tls/node-network.ts";
 import { TlsListener } from "./tls/tls-listener.ts";
 import { AddressGate } from "./limits/address-gate.ts";
@@ -121,6 +122,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   /** Since when there has been a wait for memory while no long frame holds any. */
   #inVainSinceMs = 0;
   #closing: Promise<void> | undefined;
+  #isDraining = false;
 
   private constructor(environment: Environment, options: ServerOptions) {
     super();
@@ -382,6 +384,23 @@ export class Server extends ManyFields implements AsyncDisposable {
   }
 
   /**
+   * Call it before a read replica shuts down. It sends the clients to other nodes, and waits up to 15 s for their cursors.
+   * `/ready` fails from then on, and requests are still served.
+   */
+  drain(): Promise<void> {
+    this.#isDraining = true;
+    return drainClients({
+      clock: this.#environment.clock,
+      operations: this.#host.operations,
+      dismissDrivers: () => this.#gateways.drain(),
+      unlist: () => {
+        this.#host.cluster.unlist?.();
+        return this.#clients.size > 0 || this.#httpApi !== undefined;
+      },
+    });
+  }
+
+  /**
    * Refuses new connections and requests, waits up to `closeGraceMs` for requests in flight and cursors being read,
    * then disconnects the clients and closes the databases. A second call waits for the first.
    */
@@ -493,15 +512,16 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#environment.trace.event("warn", "server", message, { page: page.slice(0, 200) });
   }
 
-  #notReady(): string | undefined {
-    if (this.#closing !== undefined) return "closing";
+  async #notReady(): Promise<string | undefined> {
+    if (this.#closing !== undefined || this.#isDraining) return "closing";
     const { cluster } = this.#host;
     if (cluster.whyNotReady !== undefined) return cluster.whyNotReady();
     const follower = cluster.followerStatus?.();
     if (follower !== undefined)
       return follower.version > 0 ? undefined : "the node has no data yet";
     const { leaderName } = cluster.status();
-    return leaderName === undefined ? "no node leads the cluster" : undefined;
+    if (leaderName === undefined) return "no node leads the cluster";
+    return (await cluster.isCaughtUp?.()) === false ? "the node has not caught up" : undefined;
   }
 
   #scheduleSweep(): void {

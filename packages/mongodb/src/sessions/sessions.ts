@@ -54,7 +54,8 @@ export class Sessions {
   readonly #transactions: Transactions;
   readonly #snapshots: Snapshots;
   readonly #insertionOrder: boolean | undefined;
-  readonly #isClosing = (): boolean => this.#cluster().isClosing;
+  readonly #isClosing = (): boolean =>
+    this.#cluster().isClosing || this.#cluster().isDraining === true;
 
   /** @param cluster Is asked for each command. It is at least as new as the last answer to `hello`. */
   constructor(

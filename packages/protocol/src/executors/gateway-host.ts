@@ -74,6 +74,8 @@ export interface GatewayCluster {
   /** Whether this node takes writes. A new leader does so a moment after its election, and none while it hands over. */
   readonly isLeading: boolean;
   readonly isClosing: boolean;
+  /** Whether this node is about to close. It should get no new reads, and still serves them. */
+  readonly isDraining?: boolean;
   /** In the order of their names. This node is missing while it joins, and once it has left. */
   readonly members: readonly GatewayMember[];
   /** The read replicas that are ready, with the role of learners. Absent if there is none. */

@@ -15,7 +15,7 @@ export interface Principal {
   readonly keyId?: string;
   /** The stamp of the account when it was proven. The principal is void once the account has another. */
   readonly stamp?: string;
-  /** Of a JWT: the roles that it claims. Those of users and keys are read from their accounts. */
+  /** The roles that a JWT claims, or that of the server's `adminCertificate`. Those of other users and keys are read from their accounts. */
   readonly roles?: readonly string[];
   /** Of a JWT, an API key or a token for HTTP: when it ends, by the wall clock. */
   readonly expiresAtMs?: number;

@@ -99,7 +99,7 @@ export class Access {
       return isLoginNeeded() ? undefined : this.#remember(database, type, () => EVERYTHING);
     }
     if (type === "node") return this.#remember(database, type, () => OF_NODES);
-    const roles = type === "jwt" ? (principal.roles ?? []) : this.#rolesOf(principal);
+    const roles = principal.roles ?? (type === "jwt" ? [] : this.#rolesOf(principal));
     if (roles === undefined) return undefined;
     const grants = (): Grant[] => grantsOf(roles, accounts?.roles ?? new Map());
     return this.#remember(database, JSON.stringify(roles), grants);

@@ -27,6 +27,7 @@ export class OpenPort implements GatewayPort {
   readonly #unsubscribes: ((() => void) | undefined)[] = [];
   #listener: Listener | undefined;
   #acceptedCount = 0;
+  #isDraining = false;
   #closing: Promise<void> | undefined;
 
   constructor(host: GatewayDependencies, options: GatewayPortOptions, metrics: GatewayMetrics) {
@@ -125,6 +126,7 @@ export class OpenPort implements GatewayPort {
       timelineStart,
       isLeading: cluster.isLeading ?? role === "leader",
       isClosing: this.#closing !== undefined,
+      ...(this.#isDraining && { isDraining: true }),
       members: members.map((member) => {
         const isSelf = member.name === nodeName;
         const address = isSelf ? this.address : this.#finder.addressOf(member.id);
@@ -156,6 +158,13 @@ export class OpenPort implements GatewayPort {
   sweep(nowMs: number): void {
     for (const connection of this.#connections) connection.sweep(nowMs);
     this.#look();
+  }
+
+  /** Tells drivers to choose other nodes. @returns Whether any is connected. */
+  drain(): boolean {
+    this.#isDraining = true;
+    this.#tell();
+    return this.#connections.size > 0;
   }
 
   close(): Promise<void> {

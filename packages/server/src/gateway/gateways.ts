@@ -88,6 +88,11 @@ export class Gateways implements GatewayHost {
     for (const port of this.#ports) port.sweep(nowMs);
   }
 
+  /** Tells drivers to choose other nodes. @returns Whether any is connected. */
+  drain(): boolean {
+    return [...this.#ports].map((port) => port.drain()).includes(true);
+  }
+
   /** `undefined` if there is no port. */
   close(): Promise<unknown> | undefined {
     this.#forwarded.close();

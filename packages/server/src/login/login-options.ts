@@ -13,6 +13,8 @@ export interface LoginOptions {
   readonly mode?: LoginMode | undefined;
   /** Created by the leader while the cluster has no account. Default: the leader logs a one-time code. */
   readonly firstAdministrator?: { readonly name: string; readonly password: string } | undefined;
+  /** A client certificate with this common name logs in with the role `admin`, and needs no account. Default: none. */
+  readonly adminCertificate?: string | undefined;
   /** Default: no JWT is accepted. */
   readonly jwt?: JwtOptions | undefined;
 }
@@ -53,6 +55,7 @@ const KEYS_URL =
 const LOGIN_OPTIONS: KnownOptions<LoginOptions> = new KnownOptions("login", {
   mode: true,
   firstAdministrator: true,
+  adminCertificate: true,
   jwt: true,
 });
 const JWT_OPTIONS: KnownOptions<JwtOptions> = new KnownOptions("jwt", {
@@ -73,6 +76,9 @@ export function checkLoginOptions(given: LoginOptions | undefined): LoginOptions
   const { firstAdministrator: first } = options;
   if (first !== undefined && !(isText(first.name) && isText(first.password))) {
     throw badArgument("firstAdministrator", "the first administrator needs a name and a password");
+  }
+  if (options.adminCertificate !== undefined && !isText(options.adminCertificate)) {
+    throw badArgument("adminCertificate", "adminCertificate is the common name of a certificate");
   }
   if (options.jwt !== undefined) checkJwtOptions(options.jwt);
   return options;

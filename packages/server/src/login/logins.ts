@@ -188,6 +188,11 @@ export class Logins {
 
   async #withCertificate(origin: Origin): Promise<Principal> {
     const claim: Claim = { type: "user", name: origin.identity!.commonName, method: "certificate" };
+    if (claim.name === this.#deps.options.adminCertificate) {
+      // Limits, sessions and operations go by the name, and must not be shared with an account that has the plain one.
+      const name = `${claim.name} (certificate)`;
+      return principalOf(origin, { ...claim, name, roles: ["admin"] });
+    }
     const find = (): UserAccount | undefined => this.#user(claim.name);
     const isCurrent = this.isNeeded && find() === undefined && (await this.#catchUp());
     const user = find();
@@ -448,9 +453,10 @@ export class Logins {
   }
 
   /** The roles of a principal now. */
-  rolesOf({ type, name, keyId = "", roles = [] }: Principal): readonly string[] {
+  rolesOf({ type, name, keyId = "", roles }: Principal): readonly string[] {
+    if (roles !== undefined) return roles;
     if (type === "user") return this.#user(name)?.roles ?? [];
-    return type === "key" ? (this.#deps.accounts?.key(keyId)?.roles ?? []) : roles;
+    return type === "key" ? (this.#deps.accounts?.key(keyId)?.roles ?? []) : [];
   }
 
   /** A user who may log in. */

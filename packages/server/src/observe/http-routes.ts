@@ -11,7 +11,7 @@ export interface RouteSources {
   readonly health: () => Promise<HealthReport>;
   readonly cluster: () => ClusterStatus;
   /** Why no new requests are taken; `undefined` if they are. */
-  readonly notReady: () => string | undefined;
+  readonly notReady: () => Promise<string | undefined>;
   /** All metrics, as text. */
   readonly metrics: () => Promise<string>;
 }
@@ -35,7 +35,7 @@ export async function answerHttp(
     return text(405, "only GET and HEAD\n", { allow: "GET, HEAD" });
   }
   if (path === "/ready") {
-    const why = sources.notReady();
+    const why = await sources.notReady();
     return why === undefined ? text(200, "ready\n") : text(503, `${why}\n`);
   }
   const operation = path.slice(1) as HttpOperation;

@@ -80,6 +80,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
   #token: string;
   #source: AssignedSource | undefined;
   #refusal: KvsError | undefined;
+  #isUnlisted = false;
   #isLeaving = false;
 
   private constructor(environment: Environment, options: ReadReplicaOptions, attempt: string) {
@@ -214,6 +215,11 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     this.#link.reportSoon();
   }
 
+  unlist(): void {
+    this.#isUnlisted = true;
+    this.#link.reportSoon();
+  }
+
   transferLeadership(): Promise<never> {
     return this.#node.transferLeadership();
   }
@@ -305,7 +311,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     return {
       replica: this.#record,
       token: this.#token,
-      state: this.#isLeaving ? "leaving" : state,
+      state: this.#isLeaving ? "leaving" : this.#isUnlisted ? "draining" : state,
       source: this.#source?.name ?? "",
       hasData: lagMs !== undefined,
       lagMs: lagMs ?? 0,

@@ -26,7 +26,7 @@ export interface ReplicaReport {
   readonly replica: ReplicaRecord;
   /** The join token, until the replica is registered. */
   readonly token: string;
-  /** As `FollowerStatus.state`, or `leaving` when it shuts down. */
+  /** As `FollowerStatus.state`; `draining` while its clients move on, and then `leaving` when it shuts down. */
   readonly state: string;
   /** The source that the state is about. */
   readonly source: string;

@@ -31,6 +31,7 @@ export interface ReplicaRegisterDependencies {
   readonly book: MembershipStore;
   /** The cluster's database. Writes to it fail unless this node leads. */
   readonly shared: HostedDatabase;
+  readonly isSharedToken: (token: string) => boolean;
   readonly rows: ClusterRows;
   readonly history: () => History;
   /** Gives the cluster a history unless it has one. */
@@ -128,10 +129,11 @@ export class ReplicaRegister {
   async #admit(record: ReplicaRecord, token: string | undefined): Promise<void> {
     const { environment, book, history, beginHistory } = this.#deps;
     const { name, address, attempt } = record;
+    const isShared = this.#deps.isSharedToken(token ?? "");
     if (history().length === 0) {
       // Without a history there is no permit. A stranger must not make the cluster begin one.
       if (!token) throw tokenNeeded(name);
-      await book.change((change) => findToken(environment, change, token));
+      if (!isShared) await book.change((change) => findToken(environment, change, token));
       await beginHistory();
     }
     await book.change(async (change) => {
@@ -143,7 +145,7 @@ export class ReplicaRegister {
       const isPermitted = permit?.attempt === attempt && permit.timeline === timeline;
       if (isPermitted || token === undefined) return;
       if (token === "") throw tokenNeeded(name);
-      await spendToken(environment, change, { token, attempt, name });
+      if (!isShared) await spendToken(environment, change, { token, attempt, name });
       await change.transaction.put([PERMITS, name], { attempt, timeline }, { ttlMs: PERMIT_MS });
     });
   }

@@ -75,7 +75,7 @@ export interface MemberParts {
   readonly file: NodeFile;
   readonly roster: Roster;
   readonly replica: ReplicaAccess;
-  readonly members: Pick<MemberService, "book" | "formats">;
+  readonly members: Pick<MemberService, "book" | "formats" | "membership">;
   readonly accounts: Pick<ReplicatedAccounts, "clusterRows">;
   readonly timelines: Timelines;
   readonly tls: NetworkTls | undefined;
@@ -91,6 +91,7 @@ export function serveReplicas(parts: MemberParts, status: () => ClusterStatus): 
     status,
     book: members.book,
     shared: new ReplicatedDatabase(CLUSTER_DATABASE, { clock, random, replica }),
+    isSharedToken: (token) => members.membership.isSharedToken(token),
     rows: accounts.clusterRows,
     history: () => timelines.history,
     beginHistory: async () => {
@@ -266,7 +267,9 @@ export class ReplicaService {
     this.#note(report, entry?.source);
     const isListed = entry !== undefined && textOf(entry) === textOf(replica);
     if (!isListed || replica.newestFormat < this.#deps.format()) await this.#enter(report, guard);
-    if (!isListed || entry.source === "") await this.#update(); // so that the answer names a source
+    // The answer should name a source, and the clients of a draining replica learn from it that they should go.
+    const isStale = !isListed || entry.source === "" || (state === "draining" && entry.isReady);
+    if (isStale) await this.#update();
   }
 
   /** @param assigned The source that the replica should have. */
@@ -274,7 +277,8 @@ export class ReplicaService {
     const { replica, state, source, lagMs } = report;
     const atMs = this.#deps.environment.clock.monotonicMs();
     const before = this.#latest(replica);
-    const isWell = state === "copying" || (state === "following" && lagMs <= LAG_MS_MAX);
+    const isFed = state === "following" || state === "draining";
+    const isWell = state === "copying" || (isFed && lagMs <= LAG_MS_MAX);
     const isSameSource = source === assigned && source === before?.report.source;
     const wellMs = isSameSource && !isWell ? before.wellMs : atMs;
     this.#heard.set(keyOf(replica), { atMs, report, wellMs });
@@ -417,8 +421,8 @@ export class ReplicaService {
     if (heard === undefined) return { ...entry, isStuck: false, fitness: 0 };
     const { report, atMs, wellMs } = heard;
     const isStuck = report.source === entry.source && atMs - wellMs >= STUCK_MS;
-    const cannotFollow = report.state === "diverged" || report.state === "outdated";
-    return { ...entry, isStuck, fitness: cannotFollow ? -1 : Number(report.hasData) };
+    const cannotRelay = ["diverged", "outdated", "draining"].includes(report.state);
+    return { ...entry, isStuck, fitness: cannotRelay ? -1 : Number(report.hasData) };
   }
 
   /** A change of source takes a moment, so a ready replica stays so until it lags. */

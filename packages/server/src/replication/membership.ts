@@ -31,6 +31,8 @@ const TOKEN_MS = 3_600_000;
 const TOKEN_MS_MAX: number = 30 * 24 * 3_600_000;
 /** Nodes generate shorter ids than this. */
 const ATTEMPT_LENGTH_MAX = 64;
+/** The shared token has no row, and always counts as unused. */
+const SHARED_TOKEN: TokenRecord = { name: "", expiresAtMs: Infinity, attempt: "" };
 
 export interface MembershipDependencies {
   readonly environment: Environment;
@@ -72,6 +74,13 @@ export class Membership {
     return { token, expiresAtMs };
   }
 
+  /** Whether this is the token that all nodes share. Digests are compared, so the time taken reveals nothing of it. */
+  isSharedToken(token: string): boolean {
+    const { environment, settings } = this.#deps;
+    const proof = proofOf(environment, settings.sharedToken ?? "");
+    return proof !== undefined && proof === proofOf(environment, token);
+  }
+
   /** Admits a node that has a token. A repeated attempt gets the same answer. */
   async join(request: JoinRequest): Promise<Invitation> {
     try {
@@ -88,8 +97,9 @@ export class Membership {
     checkRequest(request);
     const proof = proofOf(environment, request.token);
     if (proof === undefined) throw badToken();
+    const isShared = this.isSharedToken(request.token);
     return book.change(async (change) => {
-      const token = await change.token(proof);
+      const token = isShared ? SHARED_TOKEN : await change.token(proof);
       if (token === undefined) throw badToken();
       const list = await change.members();
       this.#checkFormat(request); // after the list is locked: the gate for features reads it, too
@@ -98,7 +108,8 @@ export class Membership {
       });
       const isAgain = known !== undefined && token.attempt === request.attempt;
       if (!isAgain) checkToken(token, environment.clock.wallMs());
-      if (!isAgain) await change.setToken(proof, { ...token, attempt: request.attempt });
+      if (!isAgain && !isShared)
+        await change.setToken(proof, { ...token, attempt: request.attempt });
       if (known !== undefined) return this.#invitation(list, known);
       const name = token.name === "" ? request.name : token.name;
       const { next, member } = this.#admit(list, { ...request, name });

@@ -34,6 +34,10 @@ const CATCH_UP_MS = 2000;
  * just after it is cut off.
  */
 const CONTACT_MS = 1000;
+/** A member is ready while its data are no older than a ready read replica's may be. */
+const READY: Freshness = { minVersion: 0, maxStalenessMs: 5000 };
+/** How long a readiness check waits for the leader. Kubernetes gives a probe a second. */
+const READY_WAIT_MS = 500;
 
 export interface ReplicaAccessDependencies {
   readonly environment: Environment;
@@ -191,6 +195,19 @@ export class ReplicaAccess implements LocalReplica, Replica {
     const { node, roster } = this.#deps;
     if (node.role !== "leader") return this.#questions.join(roster.members.length - 1);
     return this.#confirmAsLeader().then(() => undefined);
+  }
+
+  /** Whether the data here are at most a few seconds old. If that is not known, it asks the leader, and waits briefly. */
+  async isCaughtUp(): Promise<boolean> {
+    if (this.isFresh(READY)) return true;
+    const { promise: late, resolve } = Promise.withResolvers<void>();
+    const timer = this.#deps.environment.clock.schedule(READY_WAIT_MS, resolve);
+    const asked = this.confirm(READY).catch((error: unknown) => {
+      if (!isKvsError(error)) throw error;
+    });
+    await Promise.race([asked, late]);
+    timer.cancel();
+    return this.isFresh(READY);
   }
 
   /** @returns The read index. */

@@ -359,6 +359,12 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     };
   }
 
+  async isCaughtUp(): Promise<boolean> {
+    const { replica, isWitness, fence } = this.#deps;
+    // A witness has no data, and a fenced node confirms nothing.
+    return isWitness || fence.isRaised || replica.isCaughtUp();
+  }
+
   noteQuery(query: string): void {
     this.#deps.members.locations.noteQuery(query);
   }

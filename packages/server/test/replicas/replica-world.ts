@@ -26,6 +26,7 @@ export interface ReplicaWorld extends ClusterWorld {
   /** Ends a replica's process as a signal does. */
   readonly stop: (host: string) => Promise<void>;
   readonly replica: (host: string) => ReadReplica;
+  readonly server: (host: string) => Server;
   /** The database "app" of a replica. */
   readonly replicated: (host: string) => Promise<HostedDatabase>;
   readonly token: () => Promise<string>;
@@ -75,6 +76,7 @@ export function withReplicas(
       ...world,
       start,
       replica,
+      server: (host) => running.get(host)!.server,
       token,
       listed,
       stop: async (host) => {
