@@ -1,4 +1,5 @@
 import { type Suite } from "./suite.ts";
+import { cloudSuite } from "./suites/cloud.ts";
 import { clusterSuite } from "./suites/cluster.ts";
 import { disasterSuite } from "./suites/disaster.ts";
 import { documentsSuite } from "./suites/documents.ts";
@@ -36,4 +37,5 @@ export const suites: readonly Suite[] = [
   clusterSuite,
   failoverSuite,
   disasterSuite,
+  cloudSuite,
 ];

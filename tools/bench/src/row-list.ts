@@ -244,6 +244,21 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     },
     "time until a new write is acknowledged after the leader ",
   ),
+  ...prefixed("cloud.", {
+    "leader-cpu-100-by-5": "the leader's processor time for a put with 100 nodes, by that with 5",
+    "leader-put-micros": "the leader's processor time for a put; the number counts the nodes",
+    "replica-put-micros": "the processor time of each of 95 replicas for a put",
+    "voter-put-bytes": "bytes that a voter receives for a put of 108 bytes",
+    "replica-put-bytes": "bytes that a replica receives for a put of 108 bytes",
+    "leader-idle-percent": "the share of a core that the leader of 100 idle nodes takes",
+    "replica-idle-percent": "the share of a core that an idle replica takes",
+    "leader-idle-bytes": "bytes that the leader of 100 idle nodes receives",
+    "replica-idle-bytes": "bytes that an idle replica receives",
+    "replica-read-micros":
+      "a replica's processor time for a linearizable get; the number counts the replicas",
+    "voter-read-micros": "the time of the four other voters together for such a get",
+    "leader-read-micros": "the leader's time for such a get",
+  }),
   "failover.false-elections": "elections under load while no node fails",
   "disaster.put": "durable writes with a continuous backup into a folder on the same disk",
   "disaster.lag-p99-ms":
