@@ -3,6 +3,9 @@ import { type Clock } from "./clock.ts";
 /** How long a turn may last before remaining work waits for the next one, so that other connections are served. */
 export const TURN_BUDGET_MS = 5;
 
+/** The same while a process serves several owners. A short request takes a few turns, and waits for others' work in each. */
+const SHARED_TURN_MS = 0.25;
+
 /** The most consecutive turns that long work yields to short work. */
 const LEFT_OUT_MAX = 3;
 
@@ -16,6 +19,9 @@ const LEFT_OUT_MAX = 3;
  *    otherwise wait for a slice of long work at each step.
  * 3. After three skipped turns one task resumes, however long the turn has lasted, so none starves. Tasks resume in
  *    round-robin order.
+ * 4. Owners resume in round-robin order, and the tasks of one owner take its turns. A hundred scans of one tenant so get as
+ *    much time as one scan of another. A task has the owner that was set last in its turn, and keeps it while it waits here.
+ *    After a wait for anything else, such as a page, it may have none or another, which costs fairness and nothing more.
  *
  * In a simulation, computation takes no time, so work is never interrupted.
  *
@@ -23,13 +29,17 @@ const LEFT_OUT_MAX = 3;
  */
 export class TurnBudget {
   static readonly #shared = new WeakMap<Clock, TurnBudget>();
+  /** For whom the running code works; `undefined` at the begin of each turn. */
+  owner: object | undefined = undefined;
+  /** Whether several owners have work at present. Turns are shorter then. */
+  isShared = false;
   readonly #clock: Clock;
   readonly #limitMs: number;
   /** When the budget was first checked in this turn; `undefined` between turns. */
   #startMs: number | undefined;
-  /** The tasks that wait for a turn, in order of arrival: new ones, and those to resume. */
+  /** The tasks that wait for a turn, in order of arrival: new ones, and by their owner those to resume. */
   readonly #beginning: (() => void)[] = [];
-  readonly #goingOn: (() => void)[] = [];
+  readonly #goingOn = new Map<object | undefined, (() => void)[]>();
   /** Whether a task resumed in this turn. */
   #hasGoneOn = false;
   /** Whether short work ran at the end of this turn. */
@@ -63,12 +73,13 @@ export class TurnBudget {
       this.#startMs = nowMs;
       this.#clock.defer(() => {
         this.#startMs = undefined;
+        this.owner = undefined;
         this.#hasGoneOn = false;
         this.#isShort = false;
         this.#isLeftOut = undefined;
       });
     }
-    return nowMs - this.#startMs > limitMs;
+    return nowMs - this.#startMs > (this.isShared ? Math.min(limitMs, SHARED_TURN_MS) : limitMs);
   }
 
   /**
@@ -86,7 +97,10 @@ export class TurnBudget {
 
   /** Pauses long work until a turn has time left. Returns `undefined` if this turn has. */
   wait(): Promise<void> | undefined {
-    return this.isSpent() ? this.#queue(this.#goingOn) : undefined;
+    if (!this.isSpent()) return undefined;
+    const waiting = this.#goingOn.get(this.owner) ?? [];
+    this.#goingOn.set(this.owner, waiting);
+    return this.#queue(waiting);
   }
 
   /** Like `wait`, for new work, or work that other tasks wait for. */
@@ -95,8 +109,12 @@ export class TurnBudget {
   }
 
   #queue(waiting: (() => void)[]): Promise<void> {
+    const { owner } = this;
     return new Promise((resolve) => {
-      waiting.push(resolve);
+      waiting.push(() => {
+        this.owner = owner;
+        resolve();
+      });
       this.#clock.defer(this.#admit);
     });
   }
@@ -119,11 +137,14 @@ export class TurnBudget {
   }
 
   #nextToGoOn(hasTime: boolean): (() => void) | undefined {
-    if (this.#goingOn.length === 0 || (this.#hasGoneOn && !hasTime)) return undefined;
+    if (this.#goingOn.size === 0 || (this.#hasGoneOn && !hasTime)) return undefined;
     this.#isLeftOut ??= this.#leavesOut();
     if (this.#isLeftOut) return undefined;
     this.#hasGoneOn = true;
-    return this.#goingOn.shift();
+    const [owner, waiting] = this.#goingOn.entries().next().value!;
+    this.#goingOn.delete(owner);
+    if (waiting.length > 1) this.#goingOn.set(owner, waiting);
+    return waiting.shift();
   }
 
   /** Whether long work yields this turn to short work. */

@@ -158,3 +158,36 @@ test("short work in every turn does not keep long work from its end", async () =
   expect(done.filter((name) => name === "long")).toHaveLength(3);
   expect(done.join(" ")).not.toMatch(/( short){6} long/);
 });
+
+test("owners take turns, however many tasks each has", async () => {
+  const clock = new ManualClock();
+  const budget = new TurnBudget(clock, 5);
+  const [loud, quiet] = [{ slices: 0 }, { slices: 0 }];
+  const workFor = async (owner: { slices: number }): Promise<void> => {
+    budget.owner = owner;
+    for (;;) {
+      await budget.wait();
+      owner.slices++;
+      clock.nowMs += 6;
+    }
+  };
+  budget.isSpent();
+  clock.nowMs = 6;
+
+  for (const owner of [loud, loud, loud, loud, loud, quiet]) void workFor(owner);
+  while (loud.slices + quiet.slices < 20) await clock.endTurnSlowly();
+
+  expect([loud.slices, quiet.slices]).toEqual([10, 10]);
+});
+
+test("turns are shorter while several owners have work", () => {
+  const clock = new ManualClock();
+  const budget = new TurnBudget(clock, 5);
+  budget.isSpent();
+  clock.nowMs = 1;
+  expect(budget.isSpent()).toBe(false);
+
+  budget.isShared = true;
+
+  expect(budget.isSpent()).toBe(true);
+});
