@@ -38,7 +38,7 @@ export function addAccountCommands(
 function addUserCommands(user: Command, add: Add): void {
   add(user, "list", "print all users", (all) => all.listUsers);
   withPassword(
-    withRights(add(user, "create <name>", "create a user", (all) => all.createUser)),
+    withTenant(withRights(add(user, "create <name>", "create a user", (all) => all.createUser))),
   ).option("--certificate-only", "give the user no password");
   withPassword(
     add(
@@ -75,7 +75,9 @@ function addRoleCommands(role: Command, add: Add): void {
 function addKeyCommands(key: Command, add: Add): void {
   add(key, "list", "print all keys, without their secrets", (all) => all.listKeys);
   withRights(
-    add(key, "create <name>", "create a key, and print it once", (all) => all.createKey),
+    withTenant(
+      add(key, "create <name>", "create a key, and print it once", (all) => all.createKey),
+    ),
   ).option(
     "--expires <time>",
     "the key's lifetime, such as 90d, 12h or 30m (default: never)",
@@ -102,6 +104,10 @@ function withPassword(command: Command): Command {
 function withRights(command: Command): Command {
   const help = "a role, such as read or write@shop; may be repeated";
   return withLimits(command.option("--role <role>", help, gather));
+}
+
+function withTenant(command: Command): Command {
+  return command.option("--tenant <name>", "bind it to a tenant, whose quotas it shares");
 }
 
 function withLimits(command: Command): Command {

@@ -1,5 +1,6 @@
 import { Argument, Command, InvalidArgumentError, Option } from "commander";
 import { addAccountCommands } from "./account-commands.ts";
+import { addTenantCommands } from "./tenant-commands.ts";
 import { addAuditCommands } from "./audit-commands.ts";
 import { addBackupCommands } from "./backup-commands.ts";
 import { addConsoleCommand } from "./console-command.ts";
@@ -95,6 +96,7 @@ export function createProgram(version: string): Command {
   addCertificateCommands(program, invocationOf);
   addLoginCommands(program, invocationOf);
   addAccountCommands(program, invocationOf);
+  addTenantCommands(program, invocationOf);
   addAuditCommands(program, invocationOf, count);
   program.commandsGroup("Backups:");
   addBackupCommands(program, { invocationOf, keyOptions, count, defaultDataDir: DEFAULT_DATA_DIR });

@@ -187,6 +187,8 @@ test("Tab offers methods, collections and sampled fields, and runs none of the t
     ["await db.kv.get", ["get", "getEntry"]],
     ["db.users.findOneAndR", ["findOneAndReplace"]],
     ["db.users().gr", ["grant"]],
+    ["db.tenants.findOneAndR", ["findOneAndReplace"]],
+    ["db.tenants().su", ["suspend"]],
     ["people.findBy", []],
     ['people.find({ filter: { a: ")" } }).sort({ age: 1 }).li', ["limit", "live"]],
     ['db.collection("o', ["old notes"]],

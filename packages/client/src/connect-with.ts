@@ -2,9 +2,11 @@ import { type Environment } from "@kvs/env";
 import {
   type Database,
   ExecutorOperations,
+  ExecutorTenants,
   ExecutorUsers,
   type Identity,
   type Operations,
+  type Tenants,
   TracedExecutor,
   type Users,
 } from "@kvs/protocol";
@@ -42,6 +44,8 @@ export interface ConnectedDatabase extends Database {
   whoami(): Identity;
   /** The users, roles and API keys of those nodes. */
   users(): Users;
+  /** The tenants of those nodes. */
+  tenants(): Tenants;
   /** What runs on the leader, or with `directConnection` on the node that the URL names. */
   operations(): Operations;
 }
@@ -49,6 +53,7 @@ export interface ConnectedDatabase extends Database {
 class RemoteDatabase extends ClientDatabase implements ConnectedDatabase {
   readonly #dispatcher: Dispatcher;
   readonly #users: Users;
+  readonly #tenants: Tenants;
 
   constructor(environment: Environment, client: OpenClient) {
     const { tracer } = environment;
@@ -59,6 +64,11 @@ class RemoteDatabase extends ClientDatabase implements ConnectedDatabase {
     super(environment, client, executor);
     this.#dispatcher = client.dispatcher;
     this.#users = new ExecutorUsers(environment, executor);
+    this.#tenants = new ExecutorTenants(environment, executor);
+  }
+
+  tenants(): Tenants {
+    return this.#tenants;
   }
 
   override users(): Users {

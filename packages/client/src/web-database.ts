@@ -39,6 +39,10 @@ class DataOnlyDatabase extends ClientDatabase {
     throw notOnWeb("users");
   }
 
+  tenants(): never {
+    throw notOnWeb("tenants");
+  }
+
   cluster(): never {
     throw notOnWeb("cluster");
   }

@@ -70,6 +70,8 @@ export const INSERTION_ORDER: Feature = {
 };
 /** An older program would take their buckets for damaged documents, and write documents between them. */
 export const TIME_SERIES: Feature = { name: "time series", format: 14 };
+/** An older program would ignore their quotas and states, and show their accounts what concerns other tenants. */
+export const TENANTS: Feature = { name: "tenants", format: 15 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -92,6 +94,7 @@ const FEATURES: readonly Feature[] = [
   GEO_INDEXES,
   INSERTION_ORDER,
   TIME_SERIES,
+  TENANTS,
 ];
 
 /** The newest format that this program knows. */

@@ -46,6 +46,7 @@ test("the package exports these names", () => {
       "SHORT_LIVED_SLAB_BYTES",
       "SeriesDecoder",
       "Shape",
+      "TENANTS",
       "TEXT_LANGUAGES",
       "TIMESTAMP_TYPE",
       "TIME_SERIES",

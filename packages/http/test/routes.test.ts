@@ -610,7 +610,7 @@ test("a node describes its health, its history and its lack of a backup", async 
 
 test("the tests above have used every route that needs no accounts and no other node", () => {
   const elsewhere =
-    /(?:changes|live|tail)$|^\/(?:me|login|logout|audit|users|roles|apiKeys|cluster\/)/;
+    /(?:changes|live|tail)$|^\/(?:me|login|logout|audit|users|roles|apiKeys|tenants|cluster\/)/;
 
   expect(
     ROUTES.filter(({ name, path }) => !world.served.has(name) && !elsewhere.test(path)).map(

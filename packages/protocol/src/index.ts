@@ -484,6 +484,23 @@ export {
   type Users,
   maskClientKey,
 } from "./api/users.ts";
+export {
+  type TenantChange,
+  type TenantDescription,
+  type TenantQuotas,
+  type TenantState,
+  type TenantUsage,
+  checkTenantChange,
+} from "./security/tenants.ts";
+export { type TenantUse } from "./requests/request-row.ts";
+export { type TenantChanged } from "./requests/tenant-requests.ts";
+export {
+  ExecutorTenants,
+  type NewTenant,
+  type TenantCredentials,
+  type Tenants,
+  unknownTenant,
+} from "./api/tenants.ts";
 export { requestRanges } from "./wire/request-ranges.ts";
 export { type CompactionResult, compactStore } from "./requests/store-requests.ts";
 export {

@@ -15,7 +15,7 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * Of a server and its clients:
  *
  * - `OVERLOADED` (retryable): too many requests are waiting; retry later.
- * - `RATE_LIMITED` (retryable): the user, key or address has reached a limit of requests, bytes or connections; nothing
+ * - `RATE_LIMITED` (retryable): the user, key, tenant or address has reached a limit of requests, bytes or connections; nothing
  *   happened. Repeat it after `details.retryAfterMs`.
  * - `SHUTTING_DOWN` (retryable): the server is shutting down, and nothing happened; retry.
  * - `NOT_LEADER` (retryable): this node is not the leader, and nothing happened; send the request to the leader.
@@ -52,7 +52,16 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `ACCOUNT_UNKNOWN`: no user, role or API key has this name; nothing happened.
  * - `ACCOUNT_NEEDED`: the change would remove the last administrator, or a role that is in use; the message says what
  *   to do first.
- * - `TOO_MANY_ACCOUNTS`: the cluster has its 10,000 users, 10,000 API keys or 1000 roles; remove some.
+ * - `TOO_MANY_ACCOUNTS`: the cluster has its 10,000 users, 10,000 API keys, 1000 roles or 50,000 tenants; remove some.
+ *
+ * Of tenants:
+ *
+ * - `TENANT_EXISTS`: a tenant has this name, or a database with data has; choose another name, or adopt the database.
+ * - `TENANT_UNKNOWN`: no tenant has this name; nothing happened.
+ * - `TENANT_SUSPENDED`: the account's tenant is suspended; ask the administrator of the server.
+ * - `TENANT_READ_ONLY`: the tenant takes no writes at present; try again later.
+ * - `TENANT_MOVED`: another cluster has the tenant; connect to `details.address`.
+ * - `QUOTA_EXCEEDED`: the tenant is at its quota of storage, and nothing happened; delete data, or have the quota raised.
  *
  * Of every `Database`:
  *
@@ -110,6 +119,12 @@ export type ProtocolErrorCode =
   | "ACCOUNT_UNKNOWN"
   | "ACCOUNT_NEEDED"
   | "TOO_MANY_ACCOUNTS"
+  | "TENANT_EXISTS"
+  | "TENANT_UNKNOWN"
+  | "TENANT_SUSPENDED"
+  | "TENANT_READ_ONLY"
+  | "TENANT_MOVED"
+  | "QUOTA_EXCEEDED"
   | "BAD_DATABASE_NAME"
   | "COLLECTION_NOT_FOUND"
   | "COLLECTION_IS_VIEW"

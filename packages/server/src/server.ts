@@ -33,6 +33,7 @@ import { addStandbyMetrics, reportStandby } from "./observe/standby-health.ts";
 import { auditGuard } from "./audit/audit-guard.ts";
 import { AuditLog } from "./audit/audit-log.ts";
 import { Access, accountsOf } from "./access/access.ts";
+import { type Accounts } from "./access/account-view.ts";
 import { AccountRequests } from "./access/account-requests.ts";
 import { SoleNode } from "./cluster-control.ts";
 import { ConsoleSite, isConsoleRequest } from "./console-site.ts";
@@ -59,6 +60,7 @@ import { amongNodes } from "./tls/node-network.ts";
 import { TlsListener } from "./tls/tls-listener.ts";
 import { AddressGate } from "./limits/address-gate.ts";
 import { Limiter } from "./limits/limiter.ts";
+import { TenantService } from "./tenants/tenant-service.ts";
 import { WebOrigins, originIn } from "./web-origins.ts";
 
 /** How often deadlines, idle cursors and silent connections are looked for. */
@@ -108,6 +110,8 @@ export class Server extends ManyFields implements AsyncDisposable {
   readonly #gate: AddressGate;
   readonly #logins: Logins;
   readonly #access: Access;
+  /** Absent on a server whose databases are a program's own. */
+  readonly #tenants: TenantService | undefined;
   readonly #httpLogin: HttpLogin;
   readonly #tlsListener: TlsListener | undefined;
   readonly #gateways: Gateways;
@@ -154,11 +158,10 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#httpLogin = new HttpLogin(this.#logins, (principal, operation) =>
       access.authorise(principal, { operation }),
     );
-    this.#limiter = new Limiter(environment.clock, this.#metrics.registry, {
-      ...options,
-      accounts,
-    });
     const operations = new OperationRegistry(environment.clock, nodeId, options.databases);
+    this.#tenants = accounts && this.#makeTenants(options, accounts, operations);
+    const counted = { ...options, accounts, tenants: accounts, meters: this.#tenants?.meters };
+    this.#limiter = new Limiter(environment.clock, this.#metrics.registry, counted);
     this.#host = {
       operations,
       limiter: this.#limiter,
@@ -210,6 +213,26 @@ export class Server extends ManyFields implements AsyncDisposable {
     });
   }
 
+  #makeTenants(
+    { tls }: ServerOptions,
+    accounts: Accounts,
+    operations: OperationRegistry,
+  ): TenantService {
+    return new TenantService({
+      environment: this.#environment,
+      amongNodes: amongNodes(this.#environment, tls),
+      accounts,
+      access: this.#access,
+      operations,
+      cluster: () => this.#host.cluster,
+      admission: this.#admission,
+      addresses: () => ({
+        mongodbHosts: this.#gateways.addressesOf("mongodb"),
+        isEncrypted: tls !== undefined,
+      }),
+    });
+  }
+
   /** From the wire inwards. */
   #makeGuards(
     { authorize }: ServerOptions,
@@ -224,7 +247,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       audit && auditGuard(environment.clock, audit),
       access.guard,
       authorize && ((inner, { database }) => authorized(inner, database, authorize)),
-      new AccountRequests(environment.clock, access, accounts).guard,
+      new AccountRequests(environment.clock, access, accounts, this.#tenants).guard,
       new OperationRequests(
         operations,
         access,
@@ -487,7 +510,9 @@ export class Server extends ManyFields implements AsyncDisposable {
       return refusePage();
     }
     const toNode =
-      this.#gateways.answerNode(request) ?? this.#host.cluster.site?.answerPeer(request);
+      this.#gateways.answerNode(request) ??
+      this.#tenants?.answerNode(request) ??
+      this.#host.cluster.site?.answerPeer(request);
     if (toNode !== undefined) return toNode;
     const answer = await answerHttp(request, {
       refusalOf: (operation) => this.#httpLogin.refusalOf(request, operation),
@@ -537,6 +562,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       this.#tlsListener?.sweep(nowMs);
       if (this.#closing === undefined) this.#logins.sweep();
       if (this.#closing === undefined) this.#monitor.sweep(nowMs);
+      if (this.#closing === undefined) this.#tenants?.sweep(nowMs);
       this.#limiter.sweep();
       this.#host.operations.sweep(nowMs);
       this.#gate.sweep(nowMs);
@@ -586,11 +612,18 @@ export class Server extends ManyFields implements AsyncDisposable {
     if (this.#httpApi !== undefined) await this.#httpApi.close();
     await this.#listener?.close();
     if (gatewaysClosed !== undefined) await gatewaysClosed;
+    await this.#release();
+    trace.event("info", "server", "the server is closed", { abandoned: this.#admission.requests });
+  }
+
+  /** Closes what the server holds, once it has no client any more. */
+  async #release(): Promise<void> {
+    const reported = this.#tenants?.close();
+    if (reported !== undefined) await reported;
     this.#sweepTimer?.cancel();
     this.#access.close();
     this.#tlsListener?.close();
     await this.#databases.close().finally(() => this.#audit?.close());
-    trace.event("info", "server", "the server is closed", { abandoned: this.#admission.requests });
   }
 
   /** Rethrows a broken invariant outside of any handler, so that it ends the process. */

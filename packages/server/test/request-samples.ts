@@ -194,6 +194,13 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   slowQueryExample: { "": [{ collection: "c", shape: "n $eq" }] },
   indexUsage: { "": [{ collection: "c" }] },
   validate: { "": [{ collection: "c" }] },
+  tenants: { "": [{ isOwn: false, name: "acme" }], "for one's own": [{ isOwn: true }] },
+  changeTenant: {
+    "": [
+      { change: { action: "create", name: "acme", quotas: { connections: 5 }, verifier } },
+      { isChanged: true },
+    ],
+  },
   accounts: { "": [{ of: "users" }], "for one's own password": [{ of: "password" }] },
   changeAccounts: {
     "": [{ change: { action: "createUser", name: "bob", grant: ["read"], verifier } }],

@@ -14,6 +14,7 @@ const OWNERS: Readonly<Record<string, string>> = {
   cluster: "Cluster",
   operations: "Operations",
   users: "Users",
+  tenants: "Tenants",
 };
 
 /** Types that tell the names in options and in results. */

@@ -161,7 +161,7 @@ test("what only Node.js has is refused, with what to do", async () => {
   await expect(web.connect(`kvss://127.0.0.1:${server.port}`, tls)).rejects.toThrow(
     /^BAD_OPTION: .* no option tls; .* install the authority/,
   );
-  for (const method of ["users", "cluster", "operations"] as const) {
+  for (const method of ["users", "cluster", "operations", "tenants"] as const) {
     expect(() => db[method]()).toThrow(`no db.${method}(); use the HTTP API`);
   }
 });

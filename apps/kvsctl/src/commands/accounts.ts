@@ -7,6 +7,7 @@ export interface AccountFlags {
   readonly role?: readonly string[];
   readonly withoutRole?: readonly string[];
   readonly limit?: CallerLimits;
+  readonly tenant?: string;
   /** Milliseconds from now. */
   readonly expires?: number;
   readonly passwordStdin?: boolean;
@@ -26,7 +27,8 @@ export const createUser: Action = changing("user", "created", async (users, chan
     throw new CommandFailure("--certificate-only and --password-stdin contradict each other");
   }
   const password = change.certificateOnly === true ? undefined : await newPassword(change);
-  await users.create(change.name, { password, roles: change.role, limits: change.limit });
+  const { name, role: roles, limit: limits, tenant } = change;
+  await users.create(name, { password, roles, limits, tenant });
 });
 
 export const grant: Action = changing("user", "changed", (users, { name, rest }) =>
@@ -88,12 +90,12 @@ export const setPassword: Action = (invocation, [name], flags) =>
 export const createKey: Action = (
   invocation,
   [name = ""],
-  { role: roles, limit: limits, expires },
+  { role: roles, limit: limits, expires, tenant },
 ) =>
   withDatabase(invocation, async (database) => {
     const { output } = invocation;
     const expiry = expires === undefined ? {} : { expiresAtMs: Date.now() + expires };
-    const key = await database.users().createApiKey(name, { roles, limits, ...expiry });
+    const key = await database.users().createApiKey(name, { roles, limits, tenant, ...expiry });
     await (output.isJson ? output.value({ name, key, ...expiry }) : output.line(key));
     if (output.isTerminal) process.stderr.write("keep this key: it cannot be shown again\n");
   });

@@ -17,7 +17,7 @@ const PATIENCE_MS = 5000;
 const COMMANDS = ["use", "show", "help", "it", "exit"];
 
 /** The library's calls that return a handle, send nothing, and need no argument. */
-const HANDLE_CALLS = new Set("find scan watch users cluster operations backup".split(" "));
+const HANDLE_CALLS = new Set("find scan watch users tenants cluster operations backup".split(" "));
 /** An object with one of these is the library's. An object of the user's may have a `find`, too, which must not run. */
 const LIBRARY_METHODS = "createCollection savepoint getEntry findOneAndUpdate explain".split(" ");
 /** The methods of a cursor that return it. */

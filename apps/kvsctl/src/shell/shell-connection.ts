@@ -21,10 +21,10 @@ import { killOwnOperations, uniqueClientName } from "../own-operations.ts";
 /** A loop that catches every error would never let the prompt run, were its requests refused at once. */
 const REFUSAL_MS = 10;
 /** The calls that only a connection has. */
-const CONNECTED_CALLS = ["cluster", "operations", "users", "whoami"] as const;
+const CONNECTED_CALLS = ["cluster", "operations", "tenants", "users", "whoami"] as const;
 /** Calls that have the usual name of a collection. `db.users()` is the call, and `db.users.find()` asks the collection. */
 const CALLS_AND_COLLECTIONS: ReadonlySet<string> = new Set(
-  "users operations documents stats collections".split(" "),
+  "users operations tenants documents stats collections".split(" "),
 );
 
 export class ShellConnection {

@@ -1,4 +1,4 @@
-import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
+import { type DocumentValue, decodeDocument, encodeDocument, newestFormat } from "@kvs/codec";
 import { type ClientTls, type Connection, type Environment, isKvsError, sleep } from "@kvs/env";
 import { CLUSTER_VERSION, FrameWriter, RequestCode, type Users } from "@kvs/protocol";
 import { type JoinOptions, NetworkTls, ReplicatedNode, Server } from "@kvs/server";
@@ -15,6 +15,9 @@ export interface AccessOptions {
   readonly isEmpty?: boolean;
   /** After so many entries the cluster's log is truncated. Default: never. */
   readonly logEntries?: number;
+  readonly requestsMax?: number;
+  /** A node that knows the formats only up to this one. */
+  readonly older?: readonly [name: string, format: number];
 }
 
 export const THREE: readonly string[] = ["n1", "n2", "n3"];
@@ -145,10 +148,10 @@ export class AccessWorld {
   /** Lets a node with an empty disk join, and waits until it listens. */
   async join(): Promise<void> {
     const { token } = await this.root.cluster().addNode();
-    const ask: JoinOptions["ask"] = async (attempt, newestFormat) => {
+    const ask: JoinOptions["ask"] = async (attempt, format) => {
       const node = { token, name: SPARE, address: `${SPARE}:5000`, version: CLUSTER_VERSION };
       const leader = this.node(await this.leader());
-      return leader.joinCluster({ ...node, attempt, newestFormat });
+      return leader.joinCluster({ ...node, attempt, newestFormat: format });
     };
     const main = (environment: Environment): Promise<void> =>
       this.#serve(environment, SPARE, { seeds: [], ask });
@@ -170,8 +173,9 @@ export class AccessWorld {
     return sleep(this.environment.clock, ms);
   }
 
-  async #serve(environment: Environment, name: string, join?: JoinOptions): Promise<void> {
-    const { isEncrypted = false, logEntries } = this.#options;
+  async #serve(given: Environment, name: string, join?: JoinOptions): Promise<void> {
+    const { isEncrypted = false, logEntries, requestsMax, older } = this.#options;
+    const environment = older?.[0] === name ? knowingFormat(given, older[1]) : given;
     const credentials = simulatedCredentials(nodeCertificate(name));
     const tls = isEncrypted
       ? new NetworkTls(environment, { encryption: "required", credentials })
@@ -188,9 +192,21 @@ export class AccessWorld {
       },
     });
     const parts = { databases: node, clusterControl: node, peers: node, nodeId: name };
-    await Server.start(environment, { ...parts, tls, host: name, insecure: true });
+    const limits = requestsMax === undefined ? {} : { requestsMax };
+    await Server.start(environment, { ...parts, tls, host: name, insecure: true, limits });
     this.#nodes.set(name, node);
   }
+}
+
+function knowingFormat(environment: Environment, format: number): Environment {
+  const { hooks: own } = environment;
+  const hooks: Environment["hooks"] = {
+    buggify: (site) => own.buggify(site),
+    probe: (state) => own.probe(state),
+    hasMutant: (mutant) => own.hasMutant(mutant),
+    furtherFormats: format - newestFormat(own),
+  };
+  return { ...environment, hooks };
 }
 
 export function nodeCertificate(name: string, expiresAtMs?: number): string {

@@ -20,6 +20,7 @@ import { expect, test } from "vitest";
 import {
   type AccessWorld,
   type Asked,
+  ROOT,
   type Wire,
   codeOf,
   helloOf,
@@ -141,6 +142,8 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
     "server",
     "admin auditRecords",
   ],
+  tenants: [{ isOwn: false }, "server", "admin tenants"],
+  changeTenant: [{ change: { action: "drop", name: "acme" } }, "server", "admin changeTenant"],
   backups: [{}, "server", "admin backups"],
   diagnostics: [{}, "server", "admin diagnostics"],
   top: [{}, "server", "admin top"],
@@ -310,6 +313,50 @@ test("every request is refused with all rights but its own, and allowed with tho
       );
       expect([type, ...refusals]).toEqual([type]);
     }
+  }));
+
+test("a tenant is answered only about its own database, and no answer names another tenant", () =>
+  withAccess({}, async (world) => {
+    const tenants = world.root.tenants();
+    await world.root.setChangeRetention({ mode: "on" });
+    await tenants.create("app");
+    const { password } = await tenants.create("secret");
+    const other = await world.connect({ user: "secret", password, name: "secret" }, "secret");
+    await other.collection("c").insertOne({ _id: "a", secret: 1 });
+    await other.kv.put("k", "secret");
+    await (await other.begin()).put("locked", "secret");
+    const prepared = await (await world.connect(ROOT, "secret")).begin();
+    await prepared.put("prepared", 1);
+    await prepared.prepare("secret");
+    const [open] = (await other.operations().list()).operations;
+    const apiKey = await world.users.createApiKey("k", { tenant: "app", roles: ["admin"] });
+    const wire = await world.loggedIn("n1", apiKey);
+    const ask = wire.ask.bind(wire);
+    const seen: DocumentValue[] = [];
+    wire.ask = async (...asked) => {
+      const answer = await ask(...asked);
+      seen.push([...answer.fields]);
+      return answer;
+    };
+
+    const refused = [];
+    for (const type of TYPES) {
+      await world.sleep(200); // an account may open only so many sessions in a second
+      const codes = await askAllWays(wire, type);
+      if (codes.every((code) => code === "FORBIDDEN")) refused.push(type);
+      else expect([type, ...codes.filter((code) => /FORBIDDEN|closed/.test(code))]).toEqual([type]);
+    }
+    for (const code of [RequestCode.OPERATIONS, RequestCode.CONNECTIONS])
+      expect((await wire.ask([code, 2])).code).toBe("ok");
+    const killed = await wire.ask([RequestCode.KILL_OPERATION, open!.id]);
+    const stats = await (await world.connect({ apiKey })).stats();
+
+    const ofServer = TYPES.filter((type) => REQUESTS[type][1] === "server");
+    expect(refused.toSorted()).toEqual([...ofServer, "prepare"].toSorted());
+    expect(new TextDecoder().decode(encodeDocument(seen))).not.toMatch(/secret|root/);
+    expect(killed).toEqual({ code: "ok", fields: [false] });
+    expect(Object.values(stats.transactions).filter((count) => count !== 0)).toEqual([]);
+    expect([await other.kv.get("k"), await other.collection("c").count()]).toEqual(["secret", 1]);
   }));
 
 test("an account without rights opens the default database alone, and begins nothing there", () =>

@@ -39,6 +39,7 @@ const GRANTS = listOf({
     { database: TEXT, collection: TEXT, operations: listOf(TEXT) },
   ),
 });
+const TENANT = described(TEXT, "The tenant to which the account is bound.");
 const ACCOUNT: Fields = { name: TEXT, roles: ROLES, limits: LIMITS, createdAtMs: NUMBER };
 const CHANGE: Fields = { grant: ROLES, revoke: ROLES, limits: LIMITS };
 
@@ -78,7 +79,10 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
   ),
   list(
     { name: "listUsers", at: "GET /users", summary: "Lists the users." },
-    { title: "User", ...output({ ...ACCOUNT, hasPassword: FLAG, isDisabled: FLAG }) },
+    {
+      title: "User",
+      ...output({ ...ACCOUNT, hasPassword: FLAG, isDisabled: FLAG }, { tenant: TENANT }),
+    },
     (users) => users.list(),
   ),
   change(
@@ -87,7 +91,7 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
       at: "PUT /users/{user}",
       summary: "Creates a user. The first one needs a password and the role admin.",
     },
-    input({}, { password: TEXT, roles: ROLES, limits: LIMITS }),
+    input({}, { password: TEXT, roles: ROLES, limits: LIMITS, tenant: TENANT }),
     (users, call) => users.create(call.parameter("user"), call.body<object>()),
   ),
   change(
@@ -125,7 +129,10 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
       at: "GET /apiKeys",
       summary: "Lists the API keys, without their secrets.",
     },
-    { title: "ApiKey", ...output({ ...ACCOUNT, id: TEXT }, { expiresAtMs: NUMBER }) },
+    {
+      title: "ApiKey",
+      ...output({ ...ACCOUNT, id: TEXT }, { expiresAtMs: NUMBER, tenant: TENANT }),
+    },
     (users) => users.apiKeys(),
   ),
   {
@@ -133,7 +140,7 @@ export const ACCOUNT_ROUTES: readonly Route[] = [
     at: "PUT /apiKeys/{apiKey}",
     summary: "Creates an API key. The answer is the only place where it is shown.",
     requests: ["changeAccounts"],
-    body: input({}, { roles: ROLES, limits: LIMITS, expiresAtMs: COUNT }),
+    body: input({}, { roles: ROLES, limits: LIMITS, expiresAtMs: COUNT, tenant: TENANT }),
     answers: { 201: output({ key: TEXT }) },
     run: async (call) =>
       json(

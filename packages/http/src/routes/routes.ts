@@ -13,6 +13,7 @@ import { MONITORING_ROUTES } from "./monitoring-routes.ts";
 import { OPERATION_ROUTES } from "./operation-routes.ts";
 import { QUERY_ROUTES } from "./query-routes.ts";
 import { SEARCH_ROUTES } from "./search-routes.ts";
+import { TENANT_ROUTES } from "./tenant-routes.ts";
 import { TRANSACTION_ROUTES } from "./transaction-routes.ts";
 
 export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
@@ -24,6 +25,7 @@ export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
   changes: CHANGE_ROUTES,
   catalog: CATALOG_ROUTES,
   accounts: [...LOGIN_ROUTES, ...ACCOUNT_ROUTES, ...AUDIT_ROUTES],
+  tenants: TENANT_ROUTES,
   cluster: CLUSTER_ROUTES,
   operations: OPERATION_ROUTES,
   monitoring: MONITORING_ROUTES,

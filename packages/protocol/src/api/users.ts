@@ -78,6 +78,8 @@ export interface NewUser {
   readonly roles?: readonly string[] | undefined;
   /** Default: those of the server. */
   readonly limits?: CallerLimits | undefined;
+  /** Binds the account to a tenant, for good. It holds its roles in that tenant's database alone, and shares its quotas. */
+  readonly tenant?: string | undefined;
 }
 
 export interface NewApiKey extends Omit<NewUser, "password"> {
@@ -104,11 +106,13 @@ const NEW_USER: KnownOptions<NewUser> = new KnownOptions("create", {
   password: true,
   roles: true,
   limits: true,
+  tenant: true,
 });
 const NEW_KEY: KnownOptions<NewApiKey> = new KnownOptions("createApiKey", {
   roles: true,
   limits: true,
   expiresAtMs: true,
+  tenant: true,
 });
 const CHANGED = { grant: true, revoke: true, limits: true } as const;
 const KEY_CHANGE: KnownOptions<ApiKeyChange> = new KnownOptions("changeApiKey", CHANGED);
@@ -129,9 +133,9 @@ export class ExecutorUsers implements Users {
   }
 
   async create(name: string, options?: NewUser): Promise<void> {
-    const { password, roles: grant, limits } = NEW_USER.read(options);
+    const { password, roles: grant, limits, tenant } = NEW_USER.read(options);
     const verifier = password === undefined ? undefined : await this.#verifier(password);
-    await this.#change({ action: "createUser", name, grant, limits, verifier });
+    await this.#change({ action: "createUser", name, grant, limits, verifier, tenant });
   }
 
   async change(name: string, change: UserChange): Promise<void> {
@@ -185,11 +189,11 @@ export class ExecutorUsers implements Users {
   }
 
   async createApiKey(name: string, options?: NewApiKey): Promise<string> {
-    const { roles: grant, limits, expiresAtMs } = NEW_KEY.read(options);
+    const { roles: grant, limits, expiresAtMs, tenant } = NEW_KEY.read(options);
     const text = makeApiKey(this.#environment.random);
     const { id, secret } = parseApiKey(text)!;
     const key = { id, hash: hashesOf(this.#environment).sha256(secret), expiresAtMs };
-    await this.#change({ action: "createKey", name, grant, limits, key });
+    await this.#change({ action: "createKey", name, grant, limits, key, tenant });
     return text;
   }
 
@@ -248,7 +252,7 @@ export function maskClientKey(
 const PASSWORD_CHARACTERS_MAX = 1024;
 
 /** The message leaves the value out: it may be the password. */
-function checkPassword(password: unknown): void {
+export function checkPassword(password: unknown): void {
   const length = typeof password === "string" ? password.length : 0;
   if (length > 0 && length <= PASSWORD_CHARACTERS_MAX) return;
   throw badArgument(

@@ -32,6 +32,8 @@ export interface RequestContext {
   readonly consistency?: ReadConsistency | undefined;
   /** A read sees the commits up to this version, and no others. An executor that cannot do that must refuse the request. */
   readonly at?: number | undefined;
+  /** A watch skips the commits up to this version, before its pipeline sees them. It has no form on the wire. */
+  readonly afterVersion?: number | undefined;
   /** The number of a write that may be retried, so that it is executed once. */
   readonly write?: NumberedWrite | undefined;
   /**
@@ -54,6 +56,8 @@ export interface RequestContext {
   readonly insertionOrder?: boolean | undefined;
   /** Is told of the queries that the request runs, for a profiler. It has no form on the wire. */
   readonly queries?: QueryObserver | undefined;
+  /** Called when a read begins that has waited for the cluster, so that its caller can name the owner of the turn again. */
+  readonly onResume?: (() => void) | undefined;
   /** What a remote caller says about its trace, as `Tracer.sample` takes it. */
   readonly traceparent?: string | undefined;
   /** The span of the request. Absent unless the request is sampled. */

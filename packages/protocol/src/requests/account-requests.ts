@@ -48,6 +48,7 @@ const ACCOUNTS = [
 export const ACCOUNT_ROWS: RequestRows<{ accounts: 70; changeAccounts: 71 }> = {
   accounts: {
     code: 70,
+    forTenants: (request) => (needsGrant(request) ? undefined : "always"),
     access: "admin",
     scope: "cluster",
     targets: ACCOUNTS,
@@ -68,6 +69,7 @@ export const ACCOUNT_ROWS: RequestRows<{ accounts: 70; changeAccounts: 71 }> = {
   },
   changeAccounts: {
     code: 71,
+    forTenants: (request) => (needsGrant(request) ? undefined : "always"),
     isWrite: true,
     access: "admin",
     scope: "cluster",
@@ -94,8 +96,19 @@ function needsGrant(request: AccountRequest): boolean {
 
 /** It names each member, so that no verifier, proof or hash is recorded. */
 function auditedChange(change: AccountChange): object {
-  const { action, name, grant, revoke, limits, isDisabled, grants, key, verifier } = change;
+  const { action, name, grant, revoke, limits, isDisabled, grants, key, verifier, tenant } = change;
   const setsPassword = verifier !== undefined || undefined;
   const ofKey = { apiKeyId: key?.id, expiresAtMs: key?.expiresAtMs };
-  return { action, name, setsPassword, isDisabled, ...ofKey, limits, grant, revoke, grants };
+  return {
+    action,
+    name,
+    setsPassword,
+    isDisabled,
+    ...ofKey,
+    limits,
+    grant,
+    revoke,
+    grants,
+    tenant,
+  };
 }

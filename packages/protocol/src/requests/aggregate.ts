@@ -137,6 +137,7 @@ const READS: TargetRow<PipelineFields & Pick<AggregateRequest, "isOverAnswer">> 
 export const AGGREGATE_ROWS: RequestRows<{ aggregate: 67; aggregateInto: 68 }> = {
   aggregate: {
     code: 67,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [READS],
@@ -152,6 +153,7 @@ export const AGGREGATE_ROWS: RequestRows<{ aggregate: 67; aggregateInto: 68 }> =
   },
   aggregateInto: {
     code: 68,
+    forTenants: "belowQuota",
     isWrite: true,
     access: "write",
     scope: "data",

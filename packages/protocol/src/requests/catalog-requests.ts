@@ -247,6 +247,7 @@ export const CATALOG_ROWS: RequestRows<{
 }> = {
   createCollection: {
     code: 80,
+    forTenants: "belowQuota",
     isWrite: true,
     access: "write", // an insert makes one, too
     scope: "database",
@@ -278,6 +279,7 @@ export const CATALOG_ROWS: RequestRows<{
   },
   collections: {
     code: 81,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [
@@ -307,6 +309,7 @@ export const CATALOG_ROWS: RequestRows<{
   },
   renameCollection: {
     code: 82,
+    forTenants: "always",
     isWrite: true,
     access: "admin",
     scope: "database",
@@ -343,6 +346,7 @@ export const CATALOG_ROWS: RequestRows<{
   },
   changeCollection: {
     code: 83,
+    forTenants: "belowQuota",
     isWrite: true,
     access: "admin",
     scope: "database",
@@ -363,6 +367,7 @@ export const CATALOG_ROWS: RequestRows<{
   },
   drop: {
     code: 27,
+    forTenants: "always",
     isWrite: true,
     access: "admin",
     scope: "data",
@@ -376,6 +381,7 @@ export const CATALOG_ROWS: RequestRows<{
   },
   dropDatabase: {
     code: 84,
+    forTenants: "always",
     isWrite: true,
     access: "admin",
     scope: "database",
@@ -393,6 +399,7 @@ export const CATALOG_ROWS: RequestRows<{
   },
   databases: {
     code: 85,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [{ scope: "anyDatabase", operation: "stats" }],

@@ -223,6 +223,7 @@ export const CHANGE_ROWS: RequestRows<{
 }> = {
   watch: {
     code: 90,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [
@@ -266,6 +267,7 @@ export const CHANGE_ROWS: RequestRows<{
   },
   startChanges: {
     code: 92,
+    forTenants: "always",
     access: "read",
     scope: "database",
     targets: [{ scope: "collection", operation: "watch" }, SHOWS_DOCUMENTS],
@@ -276,6 +278,7 @@ export const CHANGE_ROWS: RequestRows<{
   },
   changeRetention: {
     code: 93,
+    forTenants: "always",
     access: "read",
     scope: "database",
     targets: [{ scope: "anyPart", operation: "stats" }],

@@ -45,6 +45,7 @@ export const CLUSTER_ROWS: RequestRows<{
 }> = {
   clusterStatus: {
     code: 40,
+    forTenants: "always",
     access: "read",
     scope: "cluster",
     // Every client needs it to find the leader.

@@ -56,6 +56,7 @@ export const DOCUMENT_ROWS: RequestRows<{
 }> = {
   insert: {
     code: 20,
+    forTenants: "belowQuota",
     isWrite: true,
     access: "write",
     scope: "data",
@@ -80,6 +81,7 @@ export const DOCUMENT_ROWS: RequestRows<{
   },
   fetch: {
     code: 21,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [{ scope: "collection" }],
@@ -92,6 +94,7 @@ export const DOCUMENT_ROWS: RequestRows<{
   },
   fetchEnvelope: {
     code: 22,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [{ scope: "collection", operation: "fetch" }],
@@ -104,6 +107,7 @@ export const DOCUMENT_ROWS: RequestRows<{
   },
   update: {
     code: 23,
+    forTenants: "belowQuota",
     isWrite: true,
     access: "write",
     scope: "data",
@@ -133,6 +137,7 @@ export const DOCUMENT_ROWS: RequestRows<{
   },
   remove: {
     code: 24,
+    forTenants: "always",
     isWrite: true,
     access: "write",
     scope: "data",

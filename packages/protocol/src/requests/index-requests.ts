@@ -65,6 +65,7 @@ export const INDEX_ROWS: RequestRows<{
   createIndex: {
     ...DEFINING,
     code: 61,
+    forTenants: "belowQuota",
     // A unique index that fails names two documents and their key.
     targets: [{ scope: "collection" }, SHOWS_DOCUMENTS],
     read: (reader) => ({ type: "createIndex", ...readDefining(reader) }),
@@ -72,6 +73,7 @@ export const INDEX_ROWS: RequestRows<{
   replaceIndex: {
     ...DEFINING,
     code: 119,
+    forTenants: "belowQuota",
     targets: [
       { scope: "collection", operation: "createIndex" },
       { scope: "collection", operation: "dropIndex" },
@@ -81,6 +83,7 @@ export const INDEX_ROWS: RequestRows<{
   },
   awaitIndex: {
     code: 62,
+    forTenants: "always",
     access: "admin",
     scope: "database",
     targets: [{ scope: "collection", operation: "createIndex" }, SHOWS_DOCUMENTS],
@@ -95,6 +98,7 @@ export const INDEX_ROWS: RequestRows<{
   },
   dropIndex: {
     code: 63,
+    forTenants: "always",
     isWrite: true,
     access: "admin",
     scope: "database",
@@ -111,6 +115,7 @@ export const INDEX_ROWS: RequestRows<{
   },
   indexes: {
     code: 64,
+    forTenants: "always",
     access: "read",
     scope: "data",
     // `collection()` asks for the indexes before its first write.

@@ -23,6 +23,7 @@ import {
   type RequestRows,
   lazily,
   unlessChanged,
+  unlessAllDelete,
 } from "./request-row.ts";
 
 export type KeyRequest =
@@ -70,6 +71,7 @@ const REPEAT_WITH_VERSION: RepeatRow<number> = { isProof: () => true, answer: "v
 export const KEY_ROWS: RequestRows<{ get: 10; put: 11; delete: 12; batch: 13; scan: 14 }> = {
   get: {
     code: 10,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [{ scope: "database" }],
@@ -82,6 +84,7 @@ export const KEY_ROWS: RequestRows<{ get: 10; put: 11; delete: 12; batch: 13; sc
   },
   put: {
     code: 11,
+    forTenants: "belowQuota",
     isWrite: true,
     access: "write",
     scope: "data",
@@ -106,6 +109,7 @@ export const KEY_ROWS: RequestRows<{ get: 10; put: 11; delete: 12; batch: 13; sc
   },
   delete: {
     code: 12,
+    forTenants: "always",
     isWrite: true,
     access: "write",
     scope: "data",
@@ -127,6 +131,7 @@ export const KEY_ROWS: RequestRows<{ get: 10; put: 11; delete: 12; batch: 13; sc
   /** [[0, key, value, ttlMs?] or [1, key] …] */
   batch: {
     code: 13,
+    forTenants: ({ operations }) => unlessAllDelete(operations),
     isWrite: true,
     access: "write",
     scope: "data",
@@ -151,6 +156,7 @@ export const KEY_ROWS: RequestRows<{ get: 10; put: 11; delete: 12; batch: 13; sc
   },
   scan: {
     code: 14,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [{ scope: "database" }],

@@ -63,6 +63,7 @@ export interface LiveAnswers {
 export const LIVE_ROWS: RequestRows<{ live: 96 }> = {
   live: {
     code: 96,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [{ scope: "collection", operation: "find" }],

@@ -16,7 +16,7 @@ import type { FrameWriter } from "../wire/frame-writer.ts";
 import { QUERY_DEPTH_MAX } from "../wire/limits.ts";
 import { QUERY_LIMITS, queryDocument } from "./query-document.ts";
 import { type ReadSteps, inSteps, readList } from "./request-fields.ts";
-import { type RequestRows, lazily } from "./request-row.ts";
+import { type RequestRows, lazily, unlessAllDelete } from "./request-row.ts";
 import { SHOWS_DOCUMENTS } from "./targets.ts";
 
 export interface ModifyRequest {
@@ -120,6 +120,7 @@ const MODIFIED: AnswerFormat<ModifyAnswer> = {
 export const MODIFY_ROWS: RequestRows<{ modify: 60 }> = {
   modify: {
     code: 60,
+    forTenants: ({ operations }) => unlessAllDelete(operations),
     isWrite: true,
     access: "write",
     scope: "data",

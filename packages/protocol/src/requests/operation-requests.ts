@@ -98,6 +98,7 @@ export const OPERATION_ROWS: RequestRows<{
 }> = {
   operations: {
     code: 120,
+    forTenants: (request) => (isOfAll(request) ? undefined : "always"),
     ...LIST,
     // The console asks every few seconds, so only a list that shows values is recorded.
     audit: { ...LIST.audit, isEmpty: ({ operations }) => !operations.some(showsValues) },
@@ -106,6 +107,7 @@ export const OPERATION_ROWS: RequestRows<{
   },
   killOperation: {
     code: 121,
+    forTenants: "always",
     access: "admin",
     scope: "cluster",
     targets: [
@@ -121,6 +123,7 @@ export const OPERATION_ROWS: RequestRows<{
   },
   connections: {
     code: 122,
+    forTenants: (request) => (isOfAll(request) ? undefined : "always"),
     ...LIST,
     read: (reader) => ({ type: "connections", of: readWhose(reader) }),
     answer: documentAnswer(),
@@ -182,6 +185,7 @@ export const OPERATION_ROWS: RequestRows<{
   },
   indexUsage: {
     code: 125,
+    forTenants: "always",
     access: "read",
     scope: "database",
     targets: [{ scope: "collection", operation: "indexes" }],
@@ -193,6 +197,7 @@ export const OPERATION_ROWS: RequestRows<{
   },
   validate: {
     code: 126,
+    forTenants: "always",
     access: "admin",
     scope: "database",
     // A problem names a document.

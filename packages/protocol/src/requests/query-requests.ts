@@ -45,6 +45,7 @@ export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinc
   {
     find: {
       code: 25,
+      forTenants: "always",
       access: "read",
       scope: "data",
       targets: [{ scope: "collection" }],
@@ -56,6 +57,7 @@ export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinc
     },
     count: {
       code: 26,
+      forTenants: "always",
       access: "read",
       scope: "data",
       targets: [{ scope: "collection" }],
@@ -68,6 +70,7 @@ export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinc
     },
     explain: {
       code: 29,
+      forTenants: "always",
       access: "read",
       scope: "data",
       targets: [{ scope: "collection" }],
@@ -80,6 +83,7 @@ export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinc
     },
     distinct: {
       code: 28,
+      forTenants: "always",
       access: "read",
       scope: "data",
       targets: [{ scope: "collection" }],
@@ -94,6 +98,7 @@ export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinc
     },
     tail: {
       code: 95,
+      forTenants: "always",
       access: "read",
       scope: "data",
       targets: [{ scope: "collection", operation: "find" }],

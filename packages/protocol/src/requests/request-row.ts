@@ -44,6 +44,8 @@ export interface RequestRow<T extends RequestType = RequestType> {
   readonly scope: "data" | "database" | "transaction" | "cluster";
   /** What it reads and writes. Rights are checked in this order, and a refusal names the first that is missing. */
   readonly targets: readonly [TargetRow<RequestOf<T>>, ...TargetRow<RequestOf<T>>[]];
+  /** Whether the accounts of a tenant may ask it. Absent: they may not, so that a new request shows them nothing of others. */
+  readonly forTenants?: TenantUse | ((request: RequestOf<T>) => TenantUse | undefined);
   /** Without it, a record has only the type, the collection and the outcome. */
   readonly audit?: AuditRow<RequestOf<T>, Answers[T]>;
   /** Every write of data has it, and a test demands that. */
@@ -67,6 +69,14 @@ export interface RequestRow<T extends RequestType = RequestType> {
   /** As `read`, for a request with a list that may be long. It pauses where a server can serve other connections. */
   readInSteps?(this: void, reader: FrameReader): ReadSteps<RequestOf<T>>;
   readonly answer: AnswerFormats[T];
+}
+
+/** `belowQuota` is for requests that may add data: they are refused while the tenant is at its quota of storage. */
+export type TenantUse = "always" | "belowQuota";
+
+/** Of a list of writes. The request decides, and not its batch: a delete also writes rows. */
+export function unlessAllDelete(operations: readonly { readonly type: string }[]): TenantUse {
+  return operations.every(({ type }) => type === "delete") ? "always" : "belowQuota";
 }
 
 type AnswerFormats = {

@@ -48,6 +48,7 @@ import type { AuditRow, RequestRow } from "./request-row.ts";
 import { SCHEMA_ROWS, type SchemaAnswers, type SchemaRequest } from "./schema-requests.ts";
 import { STANDBY_ROWS, type StandbyAnswers, type StandbyRequest } from "./standby-requests.ts";
 import { STORE_ROWS, type StoreAnswers, type StoreRequest } from "./store-requests.ts";
+import { TENANT_ROWS, type TenantAnswers, type TenantRequest } from "./tenant-requests.ts";
 import { type Target, completeTarget } from "./targets.ts";
 import {
   TRANSACTION_ROWS,
@@ -80,6 +81,7 @@ export type DataRequest =
   | MonitoringRequest
   | StandbyRequest
   | AuditRequest
+  | TenantRequest
   | AccountRequest;
 
 /** What each request is answered with. */
@@ -104,6 +106,7 @@ export interface Answers
     MonitoringAnswers,
     StandbyAnswers,
     AuditAnswers,
+    TenantAnswers,
     AccountAnswers {}
 
 type Rows = typeof KEY_ROWS &
@@ -125,6 +128,7 @@ type Rows = typeof KEY_ROWS &
   typeof MONITORING_ROWS &
   typeof STANDBY_ROWS &
   typeof AUDIT_ROWS &
+  typeof TENANT_ROWS &
   typeof ACCOUNT_ROWS;
 
 const ROWS: Rows = {
@@ -148,6 +152,7 @@ const ROWS: Rows = {
   ...STANDBY_ROWS,
   ...ACCOUNT_ROWS,
   ...AUDIT_ROWS,
+  ...TENANT_ROWS,
 };
 
 export type RequestType = DataRequest["type"];
@@ -187,6 +192,7 @@ function completeRow(type: RequestType): RequestFormat {
     access,
     scope,
     targets,
+    forTenants: row.forTenants,
     audit,
     onRepeat,
     endsTransaction,

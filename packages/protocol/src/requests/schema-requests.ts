@@ -30,6 +30,7 @@ export interface SchemaAnswers {
 export const SCHEMA_ROWS: RequestRows<{ setSchema: 65; schema: 66; checkSchema: 69 }> = {
   setSchema: {
     code: 65,
+    forTenants: "belowQuota",
     isWrite: true,
     access: "admin",
     scope: "database",
@@ -53,6 +54,7 @@ export const SCHEMA_ROWS: RequestRows<{ setSchema: 65; schema: 66; checkSchema: 
   },
   schema: {
     code: 66,
+    forTenants: "always",
     access: "read",
     scope: "data",
     // `collection()` asks for the schema before its first write.
@@ -64,6 +66,7 @@ export const SCHEMA_ROWS: RequestRows<{ setSchema: 65; schema: 66; checkSchema: 
   },
   checkSchema: {
     code: 69,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [{ scope: "collection" }],

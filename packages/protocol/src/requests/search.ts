@@ -49,6 +49,7 @@ export function searchRequest(
 export const SEARCH_ROWS: RequestRows<{ search: 86 }> = {
   search: {
     code: 86,
+    forTenants: "always",
     access: "read",
     scope: "data",
     targets: [{ scope: "collection", operation: "find" }],

@@ -54,6 +54,7 @@ const COMPACTED: ItemFormat<CompactionResult> = {
 export const STORE_ROWS: RequestRows<{ stats: 2; checkpoint: 3; copy: 4; compact: 5 }> = {
   stats: {
     code: 2,
+    forTenants: "always",
     access: "read",
     scope: "database",
     targets: [{ scope: "anyPart" }],

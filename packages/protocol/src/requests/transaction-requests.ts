@@ -49,6 +49,7 @@ export const TRANSACTION_ROWS: RequestRows<{
 }> = {
   getForUpdate: {
     code: 32,
+    forTenants: "always",
     access: "write", // it takes a lock
     scope: "transaction",
     targets: [
@@ -63,6 +64,7 @@ export const TRANSACTION_ROWS: RequestRows<{
   },
   savepoint: {
     code: 33,
+    forTenants: "always",
     access: "read",
     scope: "transaction",
     targets: [{ scope: "anyPart", checkedBy: WITHOUT_ROLES }],
@@ -74,6 +76,7 @@ export const TRANSACTION_ROWS: RequestRows<{
   },
   rollbackTo: {
     code: 34,
+    forTenants: "always",
     access: "read",
     scope: "transaction",
     targets: [{ scope: "anyPart", checkedBy: WITHOUT_ROLES }],
@@ -105,6 +108,7 @@ export const TRANSACTION_ROWS: RequestRows<{
   },
   commit: {
     code: 35,
+    forTenants: "always",
     isWrite: true,
     access: "read", // each of its writes was allowed by itself
     scope: "transaction",
@@ -118,6 +122,7 @@ export const TRANSACTION_ROWS: RequestRows<{
   },
   rollback: {
     code: 36,
+    forTenants: "always",
     access: "read",
     scope: "transaction",
     // Every caller may roll back, since that neither shows nor changes data.

@@ -24,13 +24,13 @@ type Member = Exclude<keyof AccountChange, "action" | "name">;
 
 /** The members of each action. One that is not known is refused, since it may have been meant to narrow a right. */
 const MEMBERS: ReadonlyMap<unknown, readonly Member[]> = new Map<AccountAction, Member[]>([
-  ["createUser", ["grant", "limits", "verifier"]],
+  ["createUser", ["grant", "limits", "verifier", "tenant"]],
   ["changeUser", ["grant", "revoke", "limits", "verifier", "isDisabled"]],
   ["removeUser", []],
   ["changePassword", ["verifier", "proof"]],
   ["setRole", ["grants"]],
   ["removeRole", []],
-  ["createKey", ["grant", "limits", "key"]],
+  ["createKey", ["grant", "limits", "key", "tenant"]],
   ["changeKey", ["grant", "revoke", "limits"]],
   ["removeKey", []],
 ]);
@@ -53,6 +53,10 @@ const CHECKS: { readonly [Name in Member]: (value: never) => AccountChange[Name]
   proof: (value: unknown) => checkBytes("proof", value, HASH_BYTES),
   grants: (value: readonly Grant[]) => checkList("grants", value, GRANTS_MAX).map(checkGrant),
   key: checkKey,
+  tenant(name: string) {
+    checkDatabaseName(name);
+    return name;
+  },
 };
 
 /**
@@ -149,7 +153,8 @@ function checkGrant(given: Grant): Grant {
   };
 }
 
-function checkVerifier(given: Partial<ScramVerifier> | null): ScramVerifier {
+/** Returns a copy. @throws {KvsError} `BAD_OPTION`. */
+export function checkVerifier(given: Partial<ScramVerifier> | null): ScramVerifier {
   const { salt, iterations = 0, storedKey, serverKey } = given ?? {};
   checkInteger("iterations", iterations, SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX);
   return {

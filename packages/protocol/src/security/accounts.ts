@@ -23,6 +23,8 @@ export interface UserDescription {
   readonly hasPassword: boolean;
   readonly isDisabled: boolean;
   readonly createdAtMs: number;
+  /** The tenant to which it is bound, if any. */
+  readonly tenant?: string | undefined;
 }
 
 export interface RoleDescription {
@@ -40,6 +42,8 @@ export interface ApiKeyDescription {
   readonly createdAtMs: number;
   /** Absent if it never expires. */
   readonly expiresAtMs?: number | undefined;
+  /** The tenant to which it is bound, if any. */
+  readonly tenant?: string | undefined;
 }
 
 /** One change of the accounts. It holds no password and no secret of a key: clients derive verifiers and hashes. */
@@ -62,6 +66,8 @@ export interface AccountChange {
   readonly grants?: readonly Grant[] | undefined;
   /** Of `createKey`. */
   readonly key?: NewKey | undefined;
+  /** Of `createUser` and `createKey`: binds the account to a tenant. */
+  readonly tenant?: string | undefined;
 }
 
 export interface NewKey {

@@ -42,6 +42,7 @@ test("all that changes data is a write", () => {
     "set-schema",
     "aggregate-into",
     "change-accounts",
+    "change-tenant",
     "create-collection",
     "rename-collection",
     "change-collection",

@@ -26,6 +26,7 @@ import { LocalDatabase } from "./local-database.ts";
 import { Past } from "./past.ts";
 import { type RowSource, RowStore } from "../rows/row-store.ts";
 import { SpaceList } from "../indexes/space-list.ts";
+import { storageBytesOf } from "./storage-bytes.ts";
 import { StoredAnswers } from "../rows/stored-answers.ts";
 
 /** What sorts may hold where the environment has no budget. */
@@ -249,6 +250,12 @@ export class DatabaseEngine implements DatabaseProvider {
   /** Names of the databases that something was written into, sorted. */
   databases(): Promise<string[]> {
     return this.#spaces.databases();
+  }
+
+  /** Bytes of the keys, documents and indexes of a database; an estimate if it is large. */
+  storageBytes(database: string): Promise<number> {
+    const { random } = this.#environment;
+    return storageBytesOf({ rows: this.#rows, spaces: this.#spaces, random }, database);
   }
 
   /** The database that a row of the main tree belongs to, if it is a key or document and this engine has used its space. */

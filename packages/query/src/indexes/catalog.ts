@@ -441,7 +441,8 @@ export function encodeEntry(entry: CatalogEntry): Uint8Array {
   return encodeDocument(entry as unknown as DocumentObject, ENTRY_LIMITS);
 }
 
-function catalogKey(space: number): Uint8Array {
+/** The row of the catalog of a collection. */
+export function catalogKey(space: number): Uint8Array {
   return rowKey(SPACE_CATALOG, rowKey(space, new Uint8Array(0)));
 }
 

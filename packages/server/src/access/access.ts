@@ -13,6 +13,7 @@ import { FollowerNode } from "../follow/follower-node.ts";
 import { Bucket } from "../limits/usage.ts";
 import { ReadReplica } from "../replicas/read-replica.ts";
 import { ReplicatedNode } from "../replication/replicated-node.ts";
+import { Tenancy } from "../tenants/tenancy.ts";
 import { type Accounts, type UserAccount } from "./account-view.ts";
 import { forbidden, loggedOut, noRightIn } from "./refusals.ts";
 import { type Need, Rights, grantsOf } from "./rights.ts";
@@ -102,20 +103,22 @@ export class Access {
     const roles = principal.roles ?? (type === "jwt" ? [] : this.#rolesOf(principal));
     if (roles === undefined) return undefined;
     const grants = (): Grant[] => grantsOf(roles, accounts?.roles ?? new Map());
-    return this.#remember(database, JSON.stringify(roles), grants);
+    return this.#remember(database, JSON.stringify(roles), grants, principal);
   }
 
   /**
    * Decides whether a connection may open its database, of which a server holds only so many. Everybody may open the
    * default one, to change a password or to ask about the cluster.
    *
-   * @throws {KvsError} `FORBIDDEN`, `UNAUTHENTICATED`; as `AccountView.catchUp`.
+   * @throws {KvsError} `FORBIDDEN`, `UNAUTHENTICATED`, `TENANT_SUSPENDED`, `TENANT_MOVED`; as `AccountView.catchUp`.
    */
   admit(caller: Caller): Promise<void> | undefined {
     const { principal, database } = caller;
     const refusal = (): Error | undefined => {
       const rights = this.rightsOf(principal, database);
       if (rights === undefined) return loggedOut(principal);
+      const halt = rights.tenancy?.halt();
+      if (halt !== undefined) return halt;
       const hasAny = rights.hasAny && principal.type !== "node";
       return hasAny || database === DEFAULT_DATABASE ? undefined : noRightIn(caller);
     };
@@ -185,14 +188,19 @@ export class Access {
     }
   }
 
-  /** Waits until this node has applied the accounts to all connections, and their earlier writes have ended. */
-  async untilEnforced(): Promise<void> {
+  /**
+   * Waits until this node has applied the accounts to all connections, and their earlier writes have ended.
+   *
+   * @returns False if it has stopped waiting for such a write.
+   */
+  async untilEnforced(): Promise<boolean> {
     await this.#pass;
-    if (this.#oldWrites.size === 0) return;
+    if (this.#oldWrites.size === 0) return true;
     const { promise: late, resolve } = Promise.withResolvers<void>();
     const timer = this.#deps.environment.clock.schedule(OLD_WRITES_MS, resolve);
-    await Promise.race([Promise.all(this.#oldWrites), late]);
+    const ended = await Promise.race([Promise.all(this.#oldWrites), late]);
     timer.cancel();
+    return ended !== undefined;
   }
 
   close(): void {
@@ -207,16 +215,32 @@ export class Access {
     return "isDisabled" in account && account.isDisabled ? undefined : account.roles;
   }
 
-  #remember(database: string | undefined, who: string, grants: () => readonly Grant[]): Rights {
+  #remember(
+    database: string | undefined,
+    who: string,
+    grants: () => readonly Grant[],
+    principal?: Principal,
+  ): Rights {
     this.#forgetIfRedefined();
-    const label = `${database ?? ""} ${who}`;
+    const tenancy = this.#tenancyOf(principal, database);
+    const label = `${database ?? ""} ${who}${tenancy?.label ?? ""}`;
     let rights = this.#remembered.get(label);
     if (rights === undefined) {
       if (this.#remembered.size >= REMEMBERED_MAX) this.#remembered.clear();
-      rights = new Rights(grants(), database);
+      rights = new Rights(grants(), database, tenancy);
       this.#remembered.set(label, rights);
     }
     return rights;
+  }
+
+  #tenancyOf(principal: Principal | undefined, database = ""): Tenancy | undefined {
+    const { accounts } = this.#deps;
+    const own = principal && accounts?.tenantOf(principal);
+    if (own !== undefined) return new Tenancy(own, true);
+    const opened = accounts?.tenants.get(database);
+    return opened === undefined || opened.state === "active"
+      ? undefined
+      : new Tenancy(opened, false);
   }
 
   #forgetIfRedefined(): void {

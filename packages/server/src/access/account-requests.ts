@@ -11,6 +11,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Caller, type Guard } from "../connection/guard.ts";
+import { type TenantService, isAboutTenants } from "../tenants/tenant-service.ts";
 import { type Access } from "./access.ts";
 import { type Accounts } from "./account-view.ts";
 import { BUILT_IN_ROLES } from "./rights.ts";
@@ -20,25 +21,35 @@ const GUESS_PAUSE_MS = 1000;
 
 type Listed = AccountLists[keyof AccountLists];
 
-/** Answers the requests about accounts, and passes all others on. It stands behind the check of rights. */
+/** Answers the requests about accounts and tenants, and passes all others on. It stands behind the check of rights. */
 export class AccountRequests {
   readonly #clock: Clock;
   readonly #access: Access;
   readonly #accounts: Accounts | undefined;
+  readonly #tenants: TenantService | undefined;
   /** When each user may try its old password again. An entry lasts for one pause. */
   readonly #pausedUntilMs = new Map<string, number>();
 
-  constructor(clock: Clock, access: Access, accounts: Accounts | undefined) {
+  constructor(
+    clock: Clock,
+    access: Access,
+    accounts: Accounts | undefined,
+    tenants?: TenantService,
+  ) {
+    this.#tenants = tenants;
     this.#clock = clock;
     this.#access = access;
     this.#accounts = accounts;
   }
 
-  readonly guard: Guard = (inner, caller) => {
+  readonly guard: Guard = (database, caller) => {
+    const inner = this.#tenants?.guard(database, caller) ?? database;
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       if (request.type === "accounts") return this.#list(request, caller.principal);
       if (request.type === "changeAccounts") return this.#change(request, context, caller);
-      return inner.execute(request, context);
+      if (!isAboutTenants(request)) return inner.execute(request, context);
+      this.#require();
+      return this.#tenants!.answer(request, context, caller);
     };
     return {
       execute: execute as DatabaseExecutor["execute"],
@@ -111,14 +122,18 @@ export class AccountRequests {
 /** Each names the members that it shows, so that no verifier, hash or stamp can leave by being added to an account. */
 const LISTS: Record<keyof AccountLists, (accounts: Accounts, caller: Principal) => Listed[]> = {
   users: ({ users }) =>
-    Array.from(users.values(), ({ name, roles, limits = {}, scram, isDisabled, createdAtMs }) => ({
-      name,
-      roles,
-      limits,
-      hasPassword: scram !== undefined,
-      isDisabled,
-      createdAtMs,
-    })),
+    Array.from(
+      users.values(),
+      ({ name, roles, limits = {}, scram, isDisabled, createdAtMs, tenant }) => ({
+        name,
+        roles,
+        limits,
+        hasPassword: scram !== undefined,
+        isDisabled,
+        createdAtMs,
+        ...(tenant !== undefined && { tenant }),
+      }),
+    ),
   roles: ({ roles }) =>
     Array.from(new Map([...BUILT_IN_ROLES, ...roles]), ([name, grants]) => ({
       name,
@@ -126,14 +141,18 @@ const LISTS: Record<keyof AccountLists, (accounts: Accounts, caller: Principal) 
       isBuiltIn: !roles.has(name),
     })),
   keys: ({ keys }) =>
-    Array.from(keys.values(), ({ name, id, roles, limits = {}, createdAtMs, expiresAtMs }) => ({
-      name,
-      id,
-      roles,
-      limits,
-      createdAtMs,
-      expiresAtMs,
-    })),
+    Array.from(
+      keys.values(),
+      ({ name, id, roles, limits = {}, createdAtMs, expiresAtMs, tenant }) => ({
+        name,
+        id,
+        roles,
+        limits,
+        createdAtMs,
+        expiresAtMs,
+        ...(tenant !== undefined && { tenant }),
+      }),
+    ),
   password(accounts, { type, name }) {
     const scram = type === "user" ? accounts.user(name)?.scram : undefined;
     return scram === undefined ? [] : [{ name, salt: scram.salt, iterations: scram.iterations }];

@@ -6,6 +6,8 @@
  *   ["keys", id]     a `KeyAccount`
  *   ["roles", name]  a list of `Grant`
  *
+ * tenant-rows.ts has the rows of tenants.
+ *
  * Format: docs/formats/accounts.md.
  */
 import { type Key } from "@kvs/codec";
@@ -13,6 +15,15 @@ import { type Grant } from "@kvs/protocol";
 import { type FollowedKey } from "@kvs/query/engine";
 import * as z from "zod/mini";
 import { serverError } from "../server-error.ts";
+import {
+  REPORT_ROW,
+  type ReportMark,
+  TENANT_ROW,
+  type TenantRecord,
+  USAGE_ROW,
+  USAGE_TIME_KEY,
+  type UsageRow,
+} from "../tenants/tenant-rows.ts";
 import { type KeyAccount, type UserAccount } from "./account-view.ts";
 
 export const TOKEN_KEY = "token-key";
@@ -28,6 +39,8 @@ export class AccountRows {
   /** By id. */
   readonly keys: Map<string, KeyAccount> = new Map();
   readonly roles: Map<string, readonly Grant[]> = new Map();
+  readonly tenants: Map<string, TenantRecord> = new Map();
+  readonly usage: UsageRows = new UsageRows();
   tokenKey: Uint8Array | undefined;
 
   /**
@@ -42,13 +55,24 @@ export class AccountRows {
       return true;
     }
     const [table, name] = Array.isArray(key) ? (key as readonly unknown[]) : [];
+    if (key === USAGE_TIME_KEY) this.usage.timeMs = checked(TIME, value);
     if (typeof name !== "string") return false;
+    // Usage changes every few seconds and decides no right, so it does not count as a change of the accounts.
+    if (table === "usage") update(this.usage.ofTenants, name, USAGE_ROW, value);
+    if (table === "usage-reports") update(this.usage.reports, name, REPORT_ROW, value);
     if (table === "users") update(this.users, name, USER, value);
     else if (table === "keys") update(this.keys, name, KEY, value);
     else if (table === "roles") update(this.roles, name, GRANTS, value);
+    else if (table === "tenants") update(this.tenants, name, TENANT_ROW, value);
     else return false;
     return true;
   }
+}
+
+class UsageRows {
+  readonly ofTenants: Map<string, UsageRow> = new Map();
+  readonly reports: Map<string, ReportMark> = new Map();
+  timeMs = 0;
 }
 
 function update<T>(table: Map<string, T>, name: string, schema: z.ZodMiniType, row: unknown): void {
@@ -69,12 +93,15 @@ const BYTES = z.pipe(
   z.transform((bytes): Uint8Array => Uint8Array.from(bytes)),
 );
 
+const TIME = z.number();
+
 const ACCOUNT = {
   name: z.string(),
   stamp: z.string(),
   roles: z.array(z.string()),
   limits: z.optional(z.record(z.string(), z.number())),
   createdAtMs: z.number(),
+  tenant: z.optional(z.string()),
 };
 
 const USER = z.object({

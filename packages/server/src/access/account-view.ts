@@ -1,11 +1,15 @@
 import {
+  type BatchOperation,
   type CallerLimits,
   type Grant,
+  type NumberedWrite,
   type Principal,
   type RequestContext,
   type AccountChange,
   type ScramVerifier,
 } from "@kvs/protocol";
+import { type DatabaseEngine } from "@kvs/query/engine";
+import { type ReportMark, type TenantRecord, type UsageRow } from "../tenants/tenant-rows.ts";
 
 /**
  * The accounts of a cluster as one node knows them, in memory.
@@ -49,6 +53,23 @@ export interface Accounts extends AccountView {
   readonly keys: ReadonlyMap<string, KeyAccount>;
   /** Those that were defined, without the built-in ones. */
   readonly roles: ReadonlyMap<string, readonly Grant[]>;
+  readonly tenants: ReadonlyMap<string, TenantRecord>;
+  /** It changes without a new revision. */
+  readonly usage: UsageView;
+  /** The tenant to which the account of a principal is bound. */
+  tenantOf(principal: Principal): TenantRecord | undefined;
+  /** The engine for writes. @throws {KvsError} `NOT_LEADER`. */
+  leaderEngine(): DatabaseEngine;
+  /**
+   * Commits keys of the cluster's database, on the leader. No other change is made between the evaluation and the commit.
+   *
+   * @returns Whether there was anything to write.
+   * @throws {KvsError} `NOT_LEADER`, and what `evaluate` throws.
+   */
+  commit(
+    evaluate: () => readonly BatchOperation[] | Promise<readonly BatchOperation[]>,
+    write?: NumberedWrite,
+  ): Promise<boolean>;
   /** Calls the listener in the turn of each change, until the returned function is called. */
   onChange(listener: () => void): () => void;
   /**
@@ -67,6 +88,15 @@ export interface Accounts extends AccountView {
   createFirstAdministrator(name: string, verifier: ScramVerifier): Promise<void>;
 }
 
+/** What the tenants have used: the rows of tenant-rows.ts. */
+interface UsageView {
+  /** By the name of the tenant. */
+  readonly ofTenants: ReadonlyMap<string, UsageRow>;
+  /** By the name of the node. */
+  readonly reports: ReadonlyMap<string, ReportMark>;
+  readonly timeMs: number;
+}
+
 export interface UserAccount {
   readonly name: string;
   /** Changes with the password, and when the name is used anew. A principal or a token with another one is void. */
@@ -77,6 +107,8 @@ export interface UserAccount {
   readonly limits?: CallerLimits | undefined;
   readonly isDisabled: boolean;
   readonly createdAtMs: number;
+  /** The tenant to which it is bound. It then holds all its roles in that database. */
+  readonly tenant?: string | undefined;
 }
 
 export interface KeyAccount {
@@ -89,4 +121,6 @@ export interface KeyAccount {
   readonly roles: readonly string[];
   readonly limits?: CallerLimits | undefined;
   readonly createdAtMs: number;
+  /** The tenant to which it is bound. It then holds all its roles in that database. */
+  readonly tenant?: string | undefined;
 }

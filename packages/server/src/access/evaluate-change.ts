@@ -9,6 +9,7 @@ import {
   maskClientKey,
   protocolError,
   splitHeldRole,
+  unknownTenant,
 } from "@kvs/protocol";
 import { type AccountRows, TOKEN_KEY, accountKey } from "./account-rows.ts";
 import { type KeyAccount, type UserAccount } from "./account-view.ts";
@@ -23,7 +24,7 @@ import {
   grantsOf,
 } from "./rights.ts";
 
-/** Every node has all accounts in memory: some 10 MB at these bounds. */
+/** Every node has all accounts in memory: some 10 MB at these bounds. The first user of a tenant does not count. */
 const ACCOUNTS_MAX = { users: 10_000, keys: 10_000, roles: 1000 } as const;
 const TOKEN_KEY_BYTES = 32;
 const STAMP_BYTES = 12;
@@ -33,9 +34,10 @@ const STAMP_BYTES = 12;
  *
  * 1. If there is any account, a user who is not disabled may change the accounts. Keys do not count: they expire.
  * 2. Every role that somebody holds exists.
+ * 3. An account that is bound to a tenant holds all its roles in that database, and the tenant keeps its first user.
  *
  * @throws {KvsError} `ACCOUNT_EXISTS`, `ACCOUNT_UNKNOWN`, `ACCOUNT_NEEDED`, `TOO_MANY_ACCOUNTS`, `BAD_OPTION`;
- *   `FORBIDDEN` for a wrong old password.
+ *   `TENANT_UNKNOWN`; `FORBIDDEN` for a wrong old password.
  */
 export function evaluateChange(
   environment: Environment,
@@ -85,6 +87,10 @@ class Evaluation {
 
   removeUser(): BatchOperation {
     const { name } = this.#user();
+    if (this.#rows.tenants.has(name)) {
+      const message = `the tenant ${quote(name)} needs its first user; disable the user, or drop the tenant`;
+      throw protocolError("ACCOUNT_NEEDED", message);
+    }
     this.#requireAdministrator(this.#rows.roles, [name, undefined]);
     return { type: "delete", key: accountKey("users", name) };
   }
@@ -165,13 +171,22 @@ class Evaluation {
   }
 
   #newAccount(): Pick<UserAccount, "name" | "stamp" | "createdAtMs" | "roles" | "limits"> {
+    const { name, tenant } = this.#change;
+    if (
+      tenant !== undefined &&
+      (this.#rows.tenants.get(tenant)?.state ?? "dropping") === "dropping"
+    )
+      throw unknownTenant(tenant);
     const createdAtMs = Math.floor(this.#environment.clock.wallMs());
-    return this.#changed({ name: this.#change.name, stamp: this.#stamp(), createdAtMs, roles: [] });
+    const bound = tenant !== undefined && { tenant };
+    return this.#changed({ name, stamp: this.#stamp(), createdAtMs, roles: [], ...bound });
   }
 
   /** The account with the roles and limits that the change asks for. */
-  #changed<A extends Pick<UserAccount, "roles" | "limits">>(account: A): A {
-    const { name, grant = [], revoke = [], limits } = this.#change;
+  #changed<A extends Pick<UserAccount, "roles" | "limits" | "tenant">>(account: A): A {
+    const { name, limits } = this.#change;
+    const grant = heldWithin(account.tenant, this.#change.grant ?? []);
+    const revoke = heldWithin(account.tenant, this.#change.revoke ?? []);
     const notHeld = revoke.find((held) => !account.roles.includes(held));
     if (notHeld !== undefined) {
       const held = account.roles.join(", ") || "none";
@@ -218,14 +233,31 @@ class Evaluation {
 
   #requireRoom(table: keyof typeof ACCOUNTS_MAX): void {
     const most = ACCOUNTS_MAX[table];
-    if (this.#rows[table].size < most) return;
+    const uncounted = table === "users" ? this.#rows.tenants.size : 0;
+    if (this.#rows[table].size - uncounted < most) return;
     const message = `there are ${most} ${table}, as many as there may be; remove some`;
     throw protocolError("TOO_MANY_ACCOUNTS", message, { details: { most } });
   }
 
   #stamp(): string {
-    return toHex(this.#environment.random.fill(new Uint8Array(STAMP_BYTES)));
+    return newStamp(this.#environment);
   }
+}
+
+/** As `UserAccount.stamp`. */
+export function newStamp({ random }: Environment): string {
+  return toHex(random.fill(new Uint8Array(STAMP_BYTES)));
+}
+
+/** Rule 3: `read` becomes `read@acme`. @throws {KvsError} `BAD_OPTION` for a role in another database. */
+function heldWithin(tenant: string | undefined, roles: readonly string[]): readonly string[] {
+  if (tenant === undefined) return roles;
+  return roles.map((held) => {
+    const { role, database = tenant } = splitHeldRole(held);
+    if (database === tenant) return `${role}@${tenant}`;
+    const message = `an account of the tenant ${quote(tenant)} holds no role in another database, such as ${held}`;
+    throw badArgument("roles", message);
+  });
 }
 
 function administers(

@@ -3,6 +3,7 @@ import { type Environment, Mutex, TurnBudget } from "@kvs/env";
 import {
   type AccountChange,
   type CallerLimits,
+  type NumberedWrite,
   type Grant,
   type Principal,
   type RequestContext,
@@ -11,13 +12,14 @@ import {
   normalAccountName,
   protocolError,
 } from "@kvs/protocol";
-import { type FollowedKey, KeyFollower } from "@kvs/query/engine";
+import { type DatabaseEngine, type FollowedKey, KeyFollower } from "@kvs/query/engine";
 import { type NodeId } from "@kvs/raft";
 import { type Store } from "@kvs/txn";
 import { ClusterRows } from "../replication/cluster-rows.ts";
 import { CLUSTER_DATABASE, listsMember } from "../replication/membership-store.ts";
 import { type Replica } from "../replication/replica.ts";
 import { type StoreCopy } from "../replication/replica-state.ts";
+import { type TenantRecord } from "../tenants/tenant-rows.ts";
 import { AccountRows } from "./account-rows.ts";
 import { type Accounts, type KeyAccount, type UserAccount } from "./account-view.ts";
 import { evaluateChange } from "./evaluate-change.ts";
@@ -86,6 +88,14 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     return this.#rows.roles;
   }
 
+  get tenants(): Accounts["tenants"] {
+    return this.#rows.tenants;
+  }
+
+  get usage(): Accounts["usage"] {
+    return this.#rows.usage;
+  }
+
   get isLeading(): boolean {
     return this.#replica!.leadership.engine !== undefined;
   }
@@ -106,6 +116,12 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   limitsOf({ type, name, keyId = "" }: Principal): CallerLimits | undefined {
     if (type === "user") return this.user(name)?.limits;
     return type === "key" ? this.key(keyId)?.limits : undefined;
+  }
+
+  tenantOf({ type, name, keyId = "" }: Principal): TenantRecord | undefined {
+    const { tenants } = this.#rows;
+    if (tenants.size === 0 || (type !== "user" && type !== "key")) return undefined;
+    return tenants.get((type === "user" ? this.user(name) : this.key(keyId))?.tenant ?? "");
   }
 
   whenCurrent(): undefined {
@@ -186,6 +202,25 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
     };
     const answers = { isProof: () => true, recall: () => undefined };
     await this.#changing.run(() => replica.write(write, answers, context.write));
+  }
+
+  leaderEngine(): DatabaseEngine {
+    const { leadership } = this.#replica!;
+    leadership.require();
+    return leadership.engine!;
+  }
+
+  commit(evaluate: Parameters<Accounts["commit"]>[0], write?: NumberedWrite): Promise<boolean> {
+    const replica = this.#replica!;
+    const body = async (): Promise<boolean> => {
+      // If leadership moves meanwhile, this engine writes nothing.
+      const { executor } = replica.engine.database(CLUSTER_DATABASE);
+      const operations = await evaluate();
+      if (operations.length > 0) await executor.execute({ type: "batch", operations }, { write });
+      return operations.length > 0;
+    };
+    const answers = { isProof: (hasWritten: boolean) => hasWritten, recall: () => true };
+    return this.#changing.run(() => replica.write(body, answers, write));
   }
 
   createFirstAdministrator(name: string, verifier: ScramVerifier): Promise<void> {

@@ -139,6 +139,8 @@ export class RightsGuard implements DatabaseExecutor {
     if (writes.count > 0) this.#deps.outlasting(new Promise((ended) => (writes.ended = ended)));
     for (const watched of this.#transactions) this.#check(watched);
     if (rights === undefined && this.#changes.size === 0) this.#end();
+    const halt = rights?.tenancy?.halt();
+    if (halt !== undefined) this.#caller.end(halt);
   }
 
   #end(): void {
@@ -148,6 +150,8 @@ export class RightsGuard implements DatabaseExecutor {
   #refusalOf(request: DataRequest): KvsError | undefined {
     if (this.#revision !== this.#accounts.revision) this.refresh();
     if (this.#rights === undefined) return loggedOut(this.principal);
+    const refusal = this.#rights.tenancy?.refusalOf(request);
+    if (refusal !== undefined) return refusal;
     return this.#forbidden(this.#rights.missingFor(request));
   }
 
@@ -212,6 +216,7 @@ export class RightsGuard implements DatabaseExecutor {
     const context = this.#owned(given);
     if (request.type === "changeAccounts") return this.#changeAccounts(request, context);
     const done = executor.execute(request, context);
+    if (request.type === "changeTenant") return done; // it waits for the writes that are counted here
     if (request.type === "put" && !(done instanceof Promise)) return done; // noted in a transaction
     const answer = Promise.resolve<unknown>(done);
     const writes = this.#writes;
@@ -306,6 +311,8 @@ export class RightsGuard implements DatabaseExecutor {
   #refusalOfTransactions(): KvsError | undefined {
     this.refresh();
     if (this.#rights === undefined) return loggedOut(this.principal);
+    const halt = this.#rights.tenancy?.halt();
+    if (halt !== undefined) return halt;
     const mayUse = this.#rights.hasAny && this.principal.type !== "node";
     return mayUse ? undefined : noRightIn(this.#caller);
   }
@@ -314,6 +321,7 @@ export class RightsGuard implements DatabaseExecutor {
   #check(watched: Watched): void {
     const { written } = watched;
     let refusal = this.#refusalOfTransactions();
+    if (written.size > 0) refusal ??= this.#rights!.tenancy?.refusalOfWrites();
     for (const reached of written.values())
       refusal ??= this.#forbidden(this.#rights!.missingAmong(reached));
     if (written.size >= WRITTEN_MAX) refusal ??= forbidden(this.#caller, { operation: "batch" });

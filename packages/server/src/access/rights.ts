@@ -14,6 +14,7 @@ import {
   type Target,
   splitHeldRole,
 } from "@kvs/protocol";
+import { type Tenancy } from "../tenants/tenancy.ts";
 
 const ROUTES = ["cluster"] as const;
 
@@ -137,6 +138,8 @@ export function grantsOf(
 export class Rights {
   /** Whether any grant applies to the database. */
   readonly hasAny: boolean;
+  /** Present if the account is bound to a tenant, or if the database is that of a tenant that is not active. */
+  readonly tenancy: Tenancy | undefined;
   readonly #grants: readonly Grant[];
   readonly #ofDatabase: Grant[] = [];
   readonly #ofCollections = new Map<string, Grant[]>();
@@ -144,7 +147,8 @@ export class Rights {
   readonly #restricted = new Map<RequestType, readonly Target[]>();
 
   /** @param database `undefined` over HTTP, where only grants for all databases count. */
-  constructor(grants: readonly Grant[], database: string | undefined) {
+  constructor(grants: readonly Grant[], database: string | undefined, tenancy?: Tenancy) {
+    this.tenancy = tenancy;
     this.#grants = grants;
     for (const grant of grants) {
       if (grant.database !== undefined && grant.database !== database) continue;
@@ -203,8 +207,9 @@ export class Rights {
     return grants.some((grant) => covers(grant, "stats") || covers(grant, "count"));
   }
 
-  /** Whether some grant allows `stats`, whose counters are those of the whole server, in whatever database. */
+  /** Whether some grant allows `stats`, whose counters are those of the whole server, in whatever database. No tenant may see those. */
   get hasStatsAnywhere(): boolean {
+    if (this.tenancy?.isBound === true) return false;
     return this.#grants.some((grant) => covers(grant, "stats"));
   }
 

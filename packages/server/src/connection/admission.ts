@@ -7,11 +7,14 @@ import { assert } from "@kvs/env";
 export class Admission {
   readonly #requestsMax: number;
   readonly #bytesMax: number;
+  /** Of a part: the whole, in which its requests count too. */
+  readonly #whole: Admission | undefined;
   #requests = 0;
   #bytes = 0;
   #polls: Admission | undefined;
 
-  constructor(requestsMax: number, bytesMax: number) {
+  constructor(requestsMax: number, bytesMax: number, whole?: Admission) {
+    this.#whole = whole;
     this.#requestsMax = requestsMax;
     this.#bytesMax = bytesMax;
   }
@@ -29,20 +32,33 @@ export class Admission {
    * they would take the room of writes, and a closing server would wait for them.
    */
   get polls(): Admission {
-    return (this.#polls ??= new Admission(this.#requestsMax, this.#bytesMax));
+    return (this.#polls ??= new Admission(this.#requestsMax, this.#bytesMax, this.#whole?.polls));
+  }
+
+  /** Whether it is a part that is full while the whole has room. */
+  get isFullPart(): boolean {
+    return this.#whole?.hasCapacity === true && !this.hasCapacity;
+  }
+
+  /** The admission of one tenant, which has this share of the bounds. */
+  part(share: number): Admission {
+    return new Admission(Math.ceil(this.#requestsMax * share), this.#bytesMax * share, this);
   }
 
   /** Whether one more may begin. */
   get hasCapacity(): boolean {
+    if (this.#whole?.hasCapacity === false) return false;
     return this.#requests < this.#requestsMax && this.#bytes < this.#bytesMax;
   }
 
   enter(bytes: number): void {
+    this.#whole?.enter(bytes);
     this.#requests++;
     this.#bytes += bytes;
   }
 
   leave(bytes: number): void {
+    this.#whole?.leave(bytes);
     this.#requests--;
     this.#bytes -= bytes;
     assert(this.#requests >= 0 && this.#bytes >= 0, "what leaves has entered");

@@ -199,7 +199,8 @@ export class Exchange extends ManyFields implements HandledRequest {
   constructor(deps: ExchangeDependencies) {
     super();
     const { limits, hooks } = deps;
-    this.#deps = deps;
+    const admission = deps.throttle?.meter?.admission;
+    this.#deps = admission === undefined ? deps : { ...deps, admission };
     this.executor = deps.executor;
     this.replica = deps.replica;
     this.itemsMax = hooks.buggify("server.small-cursor-steps") ? 3 : CURSOR_BATCH_MAX;
@@ -470,6 +471,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     const { compression } = this.#deps.outbox;
     compression?.noteAnswer(frame, writer.itemsOf?.(value) ?? writer, writer.messageOf?.(value));
     if (this.#throttle === undefined || this.#isNeverLimited(kind)) return;
+    this.#throttle.meter?.countAnswer(frame.sizeBytes - frame.messageFrom);
     this.#throttle.payBytes(frame.sizeBytes - frame.messageFrom);
   }
 
@@ -553,6 +555,7 @@ export class Exchange extends ManyFields implements HandledRequest {
     else if (kind.code === RequestCode.OPEN_SESSION) throttle.admitSession(this.#nowMs);
     else if (kind.isBound) this.#asked = asked;
     else throttle.admit(asked, this.#nowMs);
+    if (!this.#isNeverLimited(kind)) throttle.meter?.countRequest(asked.bytes);
   }
 
   /** A node that is known as one has no throttle. Where no login is needed, one that joins is anonymous. */
@@ -750,10 +753,11 @@ function unwritable(kind: RequestKind, cause: unknown): KvsError {
   return protocolError("INTERNAL", message, { outcome: kind.isWrite ? "applied" : "none", cause });
 }
 
-export function overloaded({ requests, bytes }: Admission): Error {
+export function overloaded({ requests, bytes, isFullPart }: Admission): Error {
+  const [who, most] = isFullPart ? ["this tenant", "it may"] : ["the server", "it accepts"];
   return protocolError(
     "OVERLOADED",
-    `the server has ${requests} requests of ${bytes} bytes under way, as much as it accepts; ` +
+    `${who} has ${requests} requests of ${bytes} bytes under way, as much as ${most}; ` +
       "try again later",
     { details: { requests, bytes } },
   );

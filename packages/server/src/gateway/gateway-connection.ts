@@ -28,6 +28,7 @@ import {
   toKvsError,
 } from "@kvs/protocol";
 import { loggedOut } from "../access/refusals.ts";
+import { type Admission } from "../connection/admission.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
 import { longestRequest } from "../connection/frame-reservation.ts";
 import { plainAddress } from "../limits/networks.ts";
@@ -71,8 +72,11 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
   #connectedMs: number | undefined;
   #beganMs = 0;
   #kind: GatewayCommandKind = "greeting";
+  /** Whether the current command has passed the rates, so that its answer is billed. */
+  #isMetered = false;
   /** What the current command counts as in the server's admission. */
   #admittedBytes: number | undefined;
+  #admission: Admission | undefined;
 
   constructor(port: PortDependencies, stream: ByteStream, refusal: KvsError | undefined) {
     super();
@@ -154,6 +158,7 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     this.#connectedMs = undefined;
     this.#beganMs = this.#host.environment.clock.monotonicMs();
     this.#kind = kind;
+    this.#isMetered = false;
     if (this.#refusal !== undefined) throw this.#refusal;
     if (kind === "greeting") return undefined;
     const isLimited = kind === "work" || kind === "step";
@@ -174,6 +179,8 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     const deadlineMs = this.#beganMs + REQUEST_TIMEOUT_MS;
     if (isLimited) await throttle?.wait({ bytes, deadlineMs }, "nothing happened, try again");
     else throttle?.payBytes(Math.max(0, bytes - FREE_BYTES));
+    if (isLimited) throttle?.meter?.countRequest(bytes);
+    this.#isMetered = isLimited;
     await this.#reserveAndAdmit(isLimited);
   }
 
@@ -185,14 +192,19 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
   }
 
   #admit(isLimited: boolean): void {
-    const { admission } = this.#host;
+    const admission = this.#tenantAdmission ?? this.#host.admission;
     const kind = this.#kind;
     const isClosing = this.#port.isClosing() && (kind === "work" || kind === "commit");
     if (isClosing || this.stream.isEnded) throw shuttingDown();
     if (isLimited && !admission.hasCapacity) throw overloaded(admission);
     if (kind === "step") this.steppedMs = this.#beganMs;
     this.#admittedBytes = this.stream.hasLongMessage ? 0 : this.stream.takenBytes;
+    this.#admission = admission;
     admission.enter(this.#admittedBytes);
+  }
+
+  get #tenantAdmission(): Admission | undefined {
+    return this.#login?.throttle?.meter?.admission;
   }
 
   async forward(
@@ -248,6 +260,7 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     const throttle = this.#login?.throttle;
     const isPaid = this.#kind === "work" || this.#kind === "step";
     if (isPaid && throttle?.isActive === true) throttle.payBytes(bytes.length);
+    if (this.#isMetered) throttle?.meter?.countAnswer(bytes.length);
     return this.stream.send(bytes);
   }
 
@@ -259,7 +272,7 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
   }
 
   #release(): void {
-    if (this.#admittedBytes !== undefined) this.#host.admission.leave(this.#admittedBytes);
+    if (this.#admittedBytes !== undefined) this.#admission!.leave(this.#admittedBytes);
     this.#admittedBytes = undefined;
     this.stream.release();
   }

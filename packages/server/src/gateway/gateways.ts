@@ -79,6 +79,16 @@ export class Gateways implements GatewayHost {
     };
   }
 
+  /** Host and port at which the members serve a protocol, as far as this node knows them. */
+  addressesOf(protocol: string): string[] {
+    const port = [...this.#ports].find(({ name }) => name === protocol);
+    return (
+      port
+        ?.cluster()
+        .members.flatMap(({ address, role }) => (role === "witness" ? [] : (address ?? []))) ?? []
+    );
+  }
+
   get hasLongMessage(): boolean {
     return [...this.#ports].some((port) => port.hasLongMessage);
   }

@@ -28,6 +28,7 @@ import {
   REQUEST_TIMEOUT_MS,
   protocolError,
 } from "@kvs/protocol";
+import { type Admission } from "../connection/admission.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
 import { longestRequest, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
 import { type Limiter } from "../limits/limiter.ts";
@@ -160,6 +161,8 @@ class Exchange implements HttpExchange {
   #caller: SharedCaller | undefined;
   #name: string | undefined;
   #reservedBytes = 0;
+  /** Whether a tenant is billed for it here: it has passed the rates, and no other node has answered it. */
+  #isMetered = false;
   #admittedBytes: number | undefined;
 
   constructor(host: HttpApiDependencies, callers: HttpCallers, request: HttpRequest) {
@@ -203,6 +206,7 @@ class Exchange implements HttpExchange {
     if (waiting !== undefined) await waiting;
     if (this.#host.isClosing() && kind !== "release") throw shuttingDown();
     this.#admit(isLimited);
+    this.#isMetered = isLimited;
     return caller;
   }
 
@@ -223,8 +227,13 @@ class Exchange implements HttpExchange {
     return throttle.wait({ bytes, deadlineMs }, "nothing happened, try again");
   }
 
+  /** That of the caller's tenant, if it has one. */
+  get #admission(): Admission {
+    return this.#caller?.throttle?.meter?.admission ?? this.#host.admission;
+  }
+
   #admit(isLimited: boolean): void {
-    const { admission } = this.#host;
+    const admission = this.#admission;
     if (isLimited && !admission.hasCapacity) throw overloaded(admission);
     this.#admittedBytes = this.hasLongMessage ? 0 : this.request.body.length;
     admission.enter(this.#admittedBytes);
@@ -252,7 +261,13 @@ class Exchange implements HttpExchange {
     const span = this.span?.child("kvs.forward", { "kvs.forward.node": member }, "client");
     const answer = forwardRequest(this.#host, { member, principal, request, span });
     if (span !== undefined) endWith(span, answer);
-    return answer;
+    // If the answer is lost, the member may have billed the request.
+    const isMetered = this.#isMetered;
+    this.#isMetered = false;
+    return answer.then((response) => {
+      this.#isMetered = isMetered && response === undefined;
+      return response;
+    });
   }
 
   expire(): void {
@@ -271,6 +286,7 @@ class Exchange implements HttpExchange {
     if (caller === undefined) return response;
     const { memory } = this.#host.environment;
     const { body, stream } = response;
+    this.#bill(caller, body);
     if (stream !== undefined) return { ...response, stream: metered(stream, caller, memory) };
     if (body === undefined) return response;
     const isLong = body.length > PART_BYTES && memory !== undefined;
@@ -283,9 +299,15 @@ class Exchange implements HttpExchange {
     return { status: response.status, headers, stream: charged(body, memory) };
   }
 
+  #bill({ throttle }: SharedCaller, answer: Uint8Array | undefined): void {
+    if (!this.#isMetered || throttle?.meter === undefined) return;
+    throttle.meter.countRequest(this.request.body.length);
+    throttle.meter.countAnswer(answer?.length ?? 0);
+  }
+
   finish(metrics: GatewayMetrics, status: number): void {
-    const { admission, environment } = this.#host;
-    if (this.#admittedBytes !== undefined) admission.leave(this.#admittedBytes);
+    const { environment } = this.#host;
+    if (this.#admittedBytes !== undefined) this.#admission.leave(this.#admittedBytes);
     if (this.#reservedBytes > 0) environment.memory!.give(this.#reservedBytes);
     this.#caller?.release();
     this.span?.set("http.response.status_code", status);
@@ -331,6 +353,7 @@ function metered(
       hold(0);
       await waitForTurn(sentBytes).catch(() => undefined); // the stream has ended, and says so itself
       const part = await stream.next();
+      caller.throttle?.meter?.countAnswer(part?.length ?? 0);
       if (!closing.signal.aborted) hold(part?.length ?? 0);
       return part;
     },

@@ -4,14 +4,16 @@ import {
   CALLER_LIMIT_NAMES,
   type CallerLimits,
   type Principal,
+  type TenantQuotas,
   checkCallerLimits,
 } from "@kvs/protocol";
 import { type Accounts } from "../access/account-view.ts";
 import { type Caller } from "../connection/guard.ts";
 import { type Metrics } from "../observe/metrics.ts";
+import { type Meters } from "../tenants/meters.ts";
 import { countedAddress } from "./networks.ts";
 import { CONNECTION_RETRY_MS, type Excess, Refusals } from "./refusals.ts";
-import { type Share, Throttle, excessOf, pay } from "./throttle.ts";
+import { type Share, Throttle, type ThrottleDependencies, excessOf, pay } from "./throttle.ts";
 import { type Usage, UsageTable } from "./usage.ts";
 
 /** What an address may use of a node, over all who connect from it. */
@@ -22,6 +24,8 @@ export interface LimiterOptions {
   readonly callerLimits?: CallerLimits | undefined;
   readonly addressLimits?: AddressLimits | undefined;
   readonly accounts?: Pick<Accounts, "limitsOf" | "revision"> | undefined;
+  readonly tenants?: Pick<Accounts, "tenantOf" | "revision"> | undefined;
+  readonly meters?: Meters | undefined;
 }
 
 const NO_LIMITS: Required<CallerLimits> = {
@@ -35,14 +39,14 @@ const NO_LIMITS: Required<CallerLimits> = {
 const FREE_PATHS: ReadonlySet<string> = new Set(["/ready", "/health", "/cluster"]);
 const STATUS_TOO_MANY = 429;
 
-/** The connection of a user, key or subject of a JWT. */
+/** The connection of a user, key or subject of a JWT, in its own share or in that of its tenant. */
 interface Entered {
   readonly caller: Caller;
   readonly share: Share;
   readonly throttle: Throttle;
 }
 
-/** The limits of callers and addresses on one node. Nodes do not share what they count. */
+/** The limits of callers, addresses and tenants on one node. Nodes do not share what they count. */
 export class Limiter {
   readonly #clock: Clock;
   readonly #accounts: LimiterOptions["accounts"];
@@ -54,6 +58,9 @@ export class Limiter {
   readonly #refusals: Refusals;
   readonly #callers = new UsageTable();
   readonly #addresses = new UsageTable();
+  readonly #ofTenants = new UsageTable();
+  readonly #tenants: LimiterOptions["tenants"];
+  readonly #meters: Meters | undefined;
   /** Oldest first. */
   readonly #entered = new Set<Entered>();
 
@@ -61,6 +68,8 @@ export class Limiter {
   constructor(clock: Clock, metrics: Metrics, options: LimiterOptions) {
     this.#clock = clock;
     this.#accounts = options.accounts;
+    this.#tenants = options.tenants;
+    this.#meters = options.meters;
     this.#defaults = { ...NO_LIMITS, ...checkCallerLimits(options.callerLimits ?? {}) };
     const ofAddress = { ...NO_LIMITS, ...checkCallerLimits(options.addressLimits ?? {}) };
     this.#ofAddress = Object.values(ofAddress).some((max) => max > 0) ? ofAddress : undefined;
@@ -70,7 +79,7 @@ export class Limiter {
   /**
    * Counts a connection until it is over. Returns its throttle; `undefined` if no limit can ever apply to it.
    *
-   * @throws {KvsError} `RATE_LIMITED` if its caller or its address has all the connections that it may.
+   * @throws {KvsError} `RATE_LIMITED` if its caller, its address or its tenant has all the connections that it may.
    */
   enter(caller: Caller, repeatsInOrder: boolean): Throttle | undefined {
     const { principal } = caller;
@@ -83,22 +92,26 @@ export class Limiter {
     const own = principal.type === "anonymous" ? undefined : this.#shareOf(caller);
     if (own !== undefined) shares.push(own);
     if (shares.length === 0 && this.#defaults.queryMemoryBytes === 0) return undefined;
-    const reload = this.#reloader(principal, own);
-    const parts = { clock: this.#clock, refusals: this.#refusals, shares, reload, repeatsInOrder };
-    const throttle = new Throttle(parts);
+    const ofAccount = { reload: this.#reloader(principal, own), shares };
+    const parts = { clock: this.#clock, refusals: this.#refusals, repeatsInOrder };
+    const throttle = new Throttle({
+      ...parts,
+      ...ofAccount,
+      ...this.#joinTenant(caller, ofAccount),
+    });
     for (const share of shares) {
       const excess = tooMany(share, share.usage.holders);
       if (excess !== undefined) throw this.#refusals.refuse(excess);
     }
-    if (own !== undefined) {
-      const entered = { caller, share: own, throttle };
+    for (const share of shares.filter(({ scope }) => scope !== "address")) {
+      const entered = { caller, share, throttle };
       this.#entered.add(entered);
       caller.onEnd(() => this.#entered.delete(entered));
     }
     return throttle;
   }
 
-  /** Ends the newest connections of accounts whose limit was lowered. Called a few times a second. */
+  /** Ends the newest connections of accounts and tenants whose limit was lowered. Called a few times a second. */
   sweep(): void {
     if (this.#revision === this.#accounts?.revision) return;
     this.#revision = this.#accounts?.revision;
@@ -180,9 +193,35 @@ export class Limiter {
       return share.limits.queryMemoryBytes;
     };
   }
+
+  /**
+   * Adds the share of the caller's tenant, if it has one. The new `reload` keeps that share up to date too, and gives a query
+   * the smaller of the two limits of memory.
+   */
+  #joinTenant(
+    caller: Caller,
+    ofAccount: { readonly reload: () => number; readonly shares: Share[] },
+  ): Pick<ThrottleDependencies, "reload" | "meter"> | undefined {
+    const tenants = this.#tenants;
+    const tenant = tenants?.tenantOf(caller.principal);
+    if (tenants === undefined || tenant === undefined) return undefined;
+    const usage = this.#hold(this.#ofTenants, tenant.id, caller);
+    const share: Share = { scope: "tenant", usage, limits: NO_LIMITS };
+    ofAccount.shares.push(share);
+    let revision: number | undefined;
+    const reload = (): number => {
+      if (tenants.revision !== revision) {
+        revision = tenants.revision;
+        share.limits = withDefaults(tenants.tenantOf(caller.principal)?.quotas ?? {}, NO_LIMITS);
+      }
+      const [own, ofTenant] = [ofAccount.reload(), share.limits.queryMemoryBytes];
+      return own === 0 || ofTenant === 0 ? own + ofTenant : Math.min(own, ofTenant);
+    };
+    return { reload, meter: this.#meters?.hold(tenant, caller) };
+  }
 }
 
-function withDefaults(own: CallerLimits, defaults: Required<CallerLimits>): Required<CallerLimits> {
+function withDefaults(own: TenantQuotas, defaults: Required<CallerLimits>): Required<CallerLimits> {
   const limits = { ...defaults };
   for (const name of CALLER_LIMIT_NAMES) limits[name] = own[name] ?? defaults[name];
   return limits;

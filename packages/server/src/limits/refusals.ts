@@ -2,8 +2,8 @@ import { type KvsError } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { type Counter, type Metrics } from "../observe/metrics.ts";
 
-/** Whose limit it is: that of a user, key or JWT's subject, or that of an address. */
-export type Scope = "caller" | "address";
+/** Whose limit it is: that of a user, key or JWT's subject, that of an address, or that of a tenant. */
+export type Scope = "caller" | "address" | "tenant";
 export type LimitName = "requests" | "bytes" | "connections";
 
 /** A limit that was reached. */
@@ -28,7 +28,7 @@ export class Refusals {
 
   constructor(metrics: Metrics) {
     const help = "Requests and connections that were refused with RATE_LIMITED.";
-    for (const scope of ["caller", "address"]) {
+    for (const scope of ["caller", "address", "tenant"]) {
       for (const limit of ["requests", "bytes", "connections"]) {
         const counter = metrics.counter("kvs_rate_limited_total", help, { scope, limit });
         this.#counters.set(`${scope} ${limit}`, counter);
@@ -58,7 +58,7 @@ function isSame(left: Excess, right: Excess): boolean {
 
 function rateLimited({ scope, limit, max, waitMs }: Excess, advice: string): KvsError {
   const retryAfterMs = Math.max(1, Math.ceil(waitMs));
-  const who = scope === "caller" ? "this account" : "this address";
+  const who = scope === "caller" ? "this account" : `this ${scope}`;
   const what = limit === "connections" ? `${max} connections` : `${max} ${limit} a second`;
   const message = `${who} has reached its limit of ${what} on this node; ${advice} in ${retryAfterMs} ms`;
   return protocolError("RATE_LIMITED", message, { details: { retryAfterMs, scope, limit, max } });

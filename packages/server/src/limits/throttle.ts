@@ -17,6 +17,7 @@
  */
 import { CancelSource, type Clock, sleep } from "@kvs/env";
 import { CURSOR_BATCH_BYTES, type CallerLimits, type RequestKind } from "@kvs/protocol";
+import { type Meter } from "../tenants/meters.ts";
 import { type Excess, type Refusals, type Scope } from "./refusals.ts";
 import { type Usage } from "./usage.ts";
 
@@ -27,7 +28,7 @@ const WORK_MS = 100;
 /** A step of a cursor takes this part of a second's bytes, so that the wait after it stays short. */
 const STEP_SHARE = 0.25;
 
-/** A caller or an address: what it has used, and what it may. Every limit is filled in; 0 is none. */
+/** A caller, an address or a tenant: what it has used, and what it may. Every limit is filled in; 0 is none. */
 export interface Share {
   readonly scope: Scope;
   readonly usage: Usage;
@@ -42,6 +43,7 @@ export interface ThrottleDependencies {
   readonly reload: () => number;
   /** Whether the client repeats refused requests under their ids, in the order of their refusals. */
   readonly repeatsInOrder: boolean;
+  readonly meter?: Meter | undefined;
 }
 
 /** A request as the limits see it. */
@@ -63,12 +65,14 @@ interface Turn {
 }
 
 export class Throttle {
-  /** Whether there is a rate. If not, nothing but `refresh` needs to be called. */
+  /** Whether there is a rate or a meter. If not, nothing but `refresh` needs to be called. */
   isActive = false;
   /** The memory of one query; `undefined` is no limit. */
   queryMemoryBytes: number | undefined;
   /** The most bytes in one step of a cursor. */
   stepBytes: number = CURSOR_BATCH_BYTES;
+  /** Of a tenant. Each protocol counts in it the requests that have passed, and their answers. */
+  readonly meter: Meter | undefined;
   readonly #deps: ThrottleDependencies;
   readonly #ended = new CancelSource();
   #turn: Turn | undefined;
@@ -76,6 +80,7 @@ export class Throttle {
 
   constructor(deps: ThrottleDependencies) {
     this.#deps = deps;
+    this.meter = deps.meter;
     this.refresh();
   }
 
@@ -83,7 +88,7 @@ export class Throttle {
   refresh(): void {
     const memoryBytes = this.#deps.reload();
     this.queryMemoryBytes = memoryBytes === 0 ? undefined : memoryBytes;
-    this.isActive = this.#turn !== undefined;
+    this.isActive = this.#turn !== undefined || this.meter !== undefined;
     this.stepBytes = CURSOR_BATCH_BYTES;
     for (const { limits } of this.#deps.shares) {
       const { requestsPerSecond, bytesPerSecond } = limits;

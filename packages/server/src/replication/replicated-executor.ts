@@ -116,7 +116,10 @@ export class ReplicatedExecutor implements DatabaseExecutor {
 
   #answerNow(request: DataRequest, context: RequestContext): unknown {
     const { scope, kind, answer, isOfNode } = REQUEST_FORMATS[request.type];
-    const local = (): unknown => this.#local().execute(request, context);
+    const local = (): unknown => {
+      context.onResume?.();
+      return this.#local().execute(request, context);
+    };
     if (request.type === "stats") return this.#stats(local() as Promise<Answers["stats"]>);
     if (isOfNode === true) return local();
     if (answer.type === "batches") {

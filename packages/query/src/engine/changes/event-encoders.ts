@@ -97,6 +97,8 @@ interface Scope {
 /** Tells changes as `ChangeFeed` delivers them. */
 export class EventEncoder {
   readonly fromVersion: number | undefined;
+  /** As `RequestContext.afterVersion`. */
+  afterVersion = 0;
   protected readonly reader: LoggedChange["onlyFor"] = "feeds";
   protected readonly scope: Scope;
   protected readonly pass: Pass;
@@ -112,7 +114,11 @@ export class EventEncoder {
     return { ...from, phase: 0 };
   }
 
-  wants({ type, database, collection, to, onlyFor }: LoggedChange, { version }: Place): boolean {
+  wants(change: LoggedChange, { version }: Place): boolean {
+    return version > this.afterVersion && this.#isInScope(change, version);
+  }
+
+  #isInScope({ type, database, collection, to, onlyFor }: LoggedChange, version: number): boolean {
     const { scope } = this;
     if (version < (this.fromVersion ?? 0) || (onlyFor ?? this.reader) !== this.reader) return false;
     if (

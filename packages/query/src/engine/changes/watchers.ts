@@ -91,6 +91,7 @@ export class Watchers {
     const run = new PipelineRun(documentsOf(database), context.memoryBytes);
     try {
       const encoder = await encoderOf(request, run, documentsOf);
+      encoder.afterVersion = context.afterVersion ?? 0;
       const { changes, place } = await this.#untilChanges(request, context, encoder);
       const { version, ordinal, count, phase } = place;
       return {

@@ -1,0 +1,73 @@
+/** The command `tenant`. */
+import { type Command, InvalidArgumentError } from "commander";
+import type * as Tenants from "./commands/tenants.ts";
+import type { Invocation } from "./invocation.ts";
+import { count } from "./options.ts";
+
+type Action = (invocation: Invocation, name: string, flags: Tenants.TenantFlags) => Promise<void>;
+
+export function addTenantCommands(
+  program: Command,
+  invocationOf: (command: Command) => Invocation,
+): void {
+  const tenant = program
+    .command("tenant")
+    .description("databases with their own logins and quotas");
+  const add = (usage: string, help: string, pick: (all: typeof Tenants) => Action): Command => {
+    const command = tenant.command(usage).description(help);
+    return command.action(async () => {
+      const action = pick(await import("./commands/tenants.ts"));
+      await action(invocationOf(command), command.args[0] ?? "", command.opts());
+    });
+  };
+  withPassword(
+    withQuotas(
+      add("create <name>", "create a tenant, and print its credentials once", (all) => all.create),
+    ),
+  ).option("--adopt", "give the tenant a database that already has data");
+  add("list", "print all tenants with their usage", (all) => all.list);
+  add(
+    "show [name]",
+    "print a tenant's quotas and usage; without a name, your own",
+    (all) => all.show,
+  );
+  withQuotas(
+    add("set <name>", "change the quotas that are given; 0 removes one", (all) => all.set),
+  );
+  add("suspend <name>", "end a tenant's work, and refuse its accounts", (all) => all.suspend);
+  add("resume <name>", "make a tenant active again", (all) => all.resume);
+  withPassword(
+    add(
+      "password <name>",
+      "replace a tenant's password, and print the new one",
+      (all) => all.password,
+    ),
+  );
+  add("drop <name>", "remove a tenant with its accounts and data", (all) => all.drop).option(
+    "--yes",
+    "do not ask",
+  );
+}
+
+function withPassword(command: Command): Command {
+  const help = "read the password from standard input (default: KVS_NEW_PASSWORD, or a random one)";
+  return command.option("--password-stdin", help);
+}
+
+function withQuotas(command: Command): Command {
+  return command
+    .option("--storage <size>", "keys, documents and indexes, such as 1GB", size)
+    .option("--requests <number>", "requests a second on each node", count)
+    .option("--bandwidth <size>", "bytes of requests and answers a second on each node", size)
+    .option("--connections <number>", "connections to each node", count)
+    .option("--memory <size>", "memory of one query, at least 1MB", size);
+}
+
+/** As in the settings of the server, the units are powers of 1024. */
+function size(text: string): number {
+  const [, amount, unit = ""] =
+    /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/.exec(text.toLowerCase()) ?? [];
+  const bytes = Math.ceil(Number(amount) * 1024 ** ["", "k", "m", "g", "t"].indexOf(unit));
+  if (Number.isSafeInteger(bytes)) return bytes;
+  throw new InvalidArgumentError("It is a size such as 500MB or 1GB.");
+}

@@ -1,0 +1,167 @@
+import { ExecutorTenants, type NewTenant, type TenantChange, type Tenants } from "@kvs/protocol";
+import type { Call } from "../call.ts";
+import { NO_CONTENT, json } from "../reply.ts";
+import { type Route } from "../route.ts";
+import {
+  COUNT,
+  FLAG,
+  NUMBER,
+  type Schema,
+  TEXT,
+  choice,
+  described,
+  input,
+  listOf,
+  output,
+} from "../schema.ts";
+
+const QUOTAS: Schema = {
+  title: "Quotas",
+  ...input(
+    {},
+    {
+      storageBytes: COUNT,
+      requestsPerSecond: COUNT,
+      bytesPerSecond: COUNT,
+      connections: COUNT,
+      queryMemoryBytes: COUNT,
+    },
+  ),
+};
+const USAGE = output({
+  requests: NUMBER,
+  bytesIn: NUMBER,
+  bytesOut: NUMBER,
+  storageByteHours: NUMBER,
+});
+const MOVED_TO = described(
+  TEXT,
+  "In the state moved: the address of the cluster that has the tenant.",
+);
+const TENANT: Schema = {
+  title: "Tenant",
+  ...output(
+    {
+      name: TEXT,
+      id: TEXT,
+      state: choice("active", "readOnly", "suspended", "moved", "dropping"),
+      quotas: QUOTAS,
+      createdAtMs: NUMBER,
+      storageBytes: NUMBER,
+      usage: USAGE,
+    },
+    { movedTo: MOVED_TO },
+  ),
+};
+const CREDENTIALS: Schema = {
+  title: "TenantCredentials",
+  ...output({ database: TEXT, user: TEXT, password: TEXT, url: TEXT }, { mongodbUrl: TEXT }),
+};
+const PASSWORD = described(TEXT, "Default: a random one.");
+
+export const TENANT_ROUTES: readonly Route[] = [
+  {
+    name: "listTenants",
+    at: "GET /tenants",
+    summary: "Lists the tenants, with their quotas and usage.",
+    requests: ["tenants"],
+    isOfLeader: true,
+    answers: { 200: listOf(TENANT) },
+    run: async (call) => json(await tenantsOf(call).list()),
+  },
+  {
+    name: "getTenant",
+    at: "GET /tenants/{tenant}",
+    summary: "Describes a tenant, and measures its storage anew.",
+    requests: ["tenants"],
+    isOfLeader: true,
+    answers: { 200: TENANT },
+    run: async (call) => json(await tenantsOf(call).get(call.parameter("tenant"))),
+  },
+  {
+    name: "getOwnTenant",
+    at: "GET /me/tenant",
+    summary: "Describes the tenant to which the caller is bound.",
+    requests: ["tenants"],
+    answers: { 200: TENANT },
+    run: async (call) => json(await tenantsOf(call).own()),
+  },
+  {
+    name: "createTenant",
+    at: "PUT /tenants/{tenant}",
+    summary: "Creates a tenant and its first user. With a password, the request can be repeated.",
+    requests: ["changeTenant"],
+    body: input(
+      {},
+      {
+        password: PASSWORD,
+        quotas: QUOTAS,
+        state: choice("active", "readOnly", "suspended"),
+        adopt: described(FLAG, "Whether a database that already has data becomes the tenant's."),
+      },
+    ),
+    answers: { 201: CREDENTIALS },
+    async run(call) {
+      const [name, options] = [call.parameter("tenant"), call.body<NewTenant>()];
+      return json(await hashing(call, (tenants) => tenants.create(name, options)), 201);
+    },
+  },
+  {
+    name: "setTenantQuotas",
+    at: "PATCH /tenants/{tenant}/quotas",
+    summary: "Replaces the quotas that are given. 0 removes one.",
+    requests: ["changeTenant"],
+    body: QUOTAS,
+    answers: { 204: undefined },
+    async run(call) {
+      await tenantsOf(call).setQuotas(call.parameter("tenant"), call.body<object>());
+      return NO_CONTENT;
+    },
+  },
+  {
+    name: "setTenantState",
+    at: "PUT /tenants/{tenant}/state",
+    summary: "Suspends or resumes a tenant, or stops its writes.",
+    requests: ["changeTenant"],
+    body: input(
+      { state: choice("active", "readOnly", "suspended", "moved") },
+      { movedTo: MOVED_TO },
+    ),
+    answers: { 204: undefined },
+    async run(call) {
+      const { state, movedTo } = call.body<TenantChange>();
+      await tenantsOf(call).setState(call.parameter("tenant"), state!, movedTo);
+      return NO_CONTENT;
+    },
+  },
+  {
+    name: "newTenantPassword",
+    at: "POST /tenants/{tenant}/password",
+    summary: "Gives the tenant's first user another password, and ends that user's connections.",
+    requests: ["changeTenant"],
+    body: input({}, { password: PASSWORD }),
+    answers: { 200: CREDENTIALS },
+    async run(call) {
+      const [name, { password }] = [call.parameter("tenant"), call.body<NewTenant>()];
+      return json(await hashing(call, (tenants) => tenants.newPassword(name, password)));
+    },
+  },
+  {
+    name: "dropTenant",
+    at: "DELETE /tenants/{tenant}",
+    summary: "Removes a tenant with its accounts and data.",
+    requests: ["changeTenant"],
+    answers: { 200: output({ dropped: FLAG }) },
+    run: async (call) => json({ dropped: await tenantsOf(call).drop(call.parameter("tenant")) }),
+  },
+];
+
+/** A password is hashed before the guards see the request. One at a time keeps a caller from holding up all logins. */
+function hashing<T>(call: Call, work: (tenants: Tenants) => Promise<T>): Promise<T> {
+  const { services, caller } = call.asked;
+  return services.turns.take(`accounts ${caller.owner}`, () => work(tenantsOf(call)));
+}
+
+function tenantsOf(call: Call): Tenants {
+  return new ExecutorTenants(call.asked.services.environment, call);
+}

@@ -1,0 +1,169 @@
+/** Tenants as plain data: what is listed of them, and the changes that can be asked for. docs/operating/tenants.md explains them. */
+import { describeValue } from "@kvs/env";
+import { badArgument, checkInteger, describeGiven } from "../api/arguments.ts";
+import { KnownOptions } from "../api/known-options.ts";
+import { DEFAULT_DATABASE } from "../wire/limits.ts";
+import { checkVerifier } from "./account-change.ts";
+import { QUERY_MEMORY_BYTES_MIN } from "./caller-limits.ts";
+import type { ScramVerifier } from "./scram.ts";
+
+/** What all accounts of a tenant may use together. Each is an integer, and 0 is no limit. */
+export interface TenantQuotas {
+  /** Keys, documents and indexes, before compression. It is soft: writes are refused once the size is measured to be at it. */
+  readonly storageBytes?: number | undefined;
+  /** On each node. */
+  readonly requestsPerSecond?: number | undefined;
+  /** Bytes of requests and answers together, on each node. */
+  readonly bytesPerSecond?: number | undefined;
+  /** On each node. */
+  readonly connections?: number | undefined;
+  /** Memory of each of its queries, at least 1 MiB. A sort that needs more goes on in a temporary file. */
+  readonly queryMemoryBytes?: number | undefined;
+}
+
+/**
+ * | state | the tenant's accounts | other accounts with rights in its database |
+ * |---|---|---|
+ * | `active` | read and write | read and write |
+ * | `readOnly` | read | read |
+ * | `suspended` | get `TENANT_SUSPENDED` | read and write |
+ * | `moved` | get `TENANT_MOVED`, with the address | read, and may drop the database |
+ * | `dropping` | are gone | read |
+ */
+export type TenantState = "active" | "readOnly" | "suspended" | "moved" | "dropping";
+
+/** What a tenant has used of all nodes since it was created. No figure ever falls, so a bill is a difference. */
+export interface TenantUsage {
+  /** As the quota of requests counts them: a step of a cursor is one, and so is a batch. */
+  readonly requests: number;
+  /** Bytes of requests, and of their answers. */
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  /** Each stored byte adds 1 in an hour. */
+  readonly storageByteHours: number;
+}
+
+export interface TenantDescription {
+  /** Also that of its database, and of its first user. */
+  readonly name: string;
+  /** Differs from that of an earlier tenant of this name. */
+  readonly id: string;
+  readonly state: TenantState;
+  /** In the state `moved`: the address of the cluster that has it. */
+  readonly movedTo?: string | undefined;
+  /** Those that are set. */
+  readonly quotas: TenantQuotas;
+  readonly createdAtMs: number;
+  /** As last measured. That of a large collection is estimated from a sample. */
+  readonly storageBytes: number;
+  readonly usage: TenantUsage;
+}
+
+/** One change of a tenant. It holds no password: clients derive the verifier. */
+export interface TenantChange {
+  readonly action: "create" | "change" | "drop";
+  readonly name: string;
+  /** Of the password of the tenant's first user. */
+  readonly verifier?: ScramVerifier | undefined;
+  /** Replaces the quotas that it names. */
+  readonly quotas?: TenantQuotas | undefined;
+  readonly state?: Exclude<TenantState, "dropping"> | undefined;
+  /** Needed with the state `moved`. */
+  readonly movedTo?: string | undefined;
+  /** Of `create`: whether the database may have data already. */
+  readonly adopt?: boolean | undefined;
+}
+
+const QUOTA_NAMES = {
+  storageBytes: true,
+  requestsPerSecond: true,
+  bytesPerSecond: true,
+  connections: true,
+  queryMemoryBytes: true,
+} as const;
+const QUOTAS: KnownOptions<TenantQuotas> = new KnownOptions("quotas", QUOTA_NAMES);
+
+const CHANGE: KnownOptions<TenantChange> = new KnownOptions("a change of a tenant", {
+  action: true,
+  name: true,
+  verifier: true,
+  quotas: true,
+  state: true,
+  movedTo: true,
+  adopt: true,
+});
+
+/** It needs no escape in a URL or a shell. */
+const NAME = /^[A-Za-z0-9][\w-]{0,62}$/;
+/** Every account may open these databases, or MongoDB's drivers give them a meaning. */
+const RESERVED_NAMES: readonly string[] = [DEFAULT_DATABASE, "admin", "config", "local"];
+const STATES: readonly unknown[] = ["active", "readOnly", "suspended", "moved"];
+/** Every refused caller is told it, so it has no credentials. */
+const ADDRESS = /^[^\s@\p{C}]{1,2000}$/u;
+
+/** @throws {KvsError} `BAD_OPTION`. */
+export function checkTenantName(name: unknown): string {
+  if (typeof name !== "string" || !NAME.test(name)) {
+    const rule = '1 to 63 letters, digits, "_" and "-", beginning with a letter or a digit';
+    throw badArgument("name", `${describeValue(name)} is no name of a tenant; use ${rule}`);
+  }
+  if (!RESERVED_NAMES.includes(name)) return name;
+  throw badArgument("name", `all accounts share the database ${name}; choose another name`);
+}
+
+/**
+ * Returns a copy of a change without absent members. A client checks it for a good message, and a server because it must.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function checkTenantChange(given: unknown): TenantChange {
+  const { action, name, verifier, quotas, state, movedTo, adopt } = CHANGE.read(
+    given as TenantChange,
+  );
+  if (!["create", "change", "drop"].includes(action)) {
+    throw badArgument("action", `${describeValue(action)} is no change of a tenant`);
+  }
+  if (action === "create" && verifier === undefined) {
+    throw badArgument("verifier", "a new tenant needs a password");
+  }
+  if (adopt !== undefined && typeof adopt !== "boolean") {
+    throw badArgument("adopt", `adopt is true or false, not ${describeGiven(adopt)}`);
+  }
+  checkState(state, movedTo);
+  return {
+    action,
+    name: checkTenantName(name),
+    ...(verifier !== undefined && { verifier: checkVerifier(verifier) }),
+    ...(quotas !== undefined && { quotas: checkQuotas(quotas) }),
+    ...(state !== undefined && { state }),
+    ...(movedTo !== undefined && { movedTo }),
+    ...(adopt === true && { adopt }),
+  };
+}
+
+function checkState(state: unknown, movedTo: unknown): void {
+  if (state !== undefined && !STATES.includes(state)) {
+    const message = `the state of a tenant is one of ${STATES.join(", ")}, not ${describeGiven(state)}`;
+    throw badArgument("state", message);
+  }
+  if ((state === "moved") !== (movedTo !== undefined)) {
+    throw badArgument("movedTo", "the state moved needs movedTo, and no other state takes it");
+  }
+  if (movedTo === undefined || (typeof movedTo === "string" && ADDRESS.test(movedTo))) return;
+  throw badArgument(
+    "movedTo",
+    "movedTo is an address without credentials, such as kvss://host:5000",
+  );
+}
+
+function checkQuotas(given: TenantQuotas): TenantQuotas {
+  const entries = Object.entries(QUOTAS.read(given)).filter(([, value]) => value !== undefined);
+  for (const [name, value] of entries as [string, number][]) {
+    checkInteger(
+      name,
+      value,
+      name === "queryMemoryBytes" && value !== 0 ? QUERY_MEMORY_BYTES_MIN : 0,
+    );
+  }
+  return Object.fromEntries(entries);
+}

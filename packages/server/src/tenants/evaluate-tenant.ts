@@ -1,0 +1,158 @@
+import { encodeBase64, toHex } from "@kvs/codec";
+import { type Environment, type KvsError, hashesOf, quote } from "@kvs/env";
+import {
+  type BatchOperation,
+  type TenantChange,
+  type TenantQuotas,
+  protocolError,
+  unknownTenant,
+} from "@kvs/protocol";
+import { accountKey } from "../access/account-rows.ts";
+import { type Accounts, type UserAccount } from "../access/account-view.ts";
+import { newStamp } from "../access/evaluate-change.ts";
+import { type TenantRecord, type UsageRow, tenantKey } from "./tenant-rows.ts";
+
+/** As many as a server holds databases open. Every node has them in memory: some 100 MB at this bound. */
+const TENANTS_MAX = 50_000;
+const ID_BYTES = 8;
+
+type Rows = Pick<Accounts, "tenants" | "users" | "keys">;
+
+/** The database of a new tenant, as it is now. */
+export interface FoundDatabase {
+  readonly storageBytes: number;
+  readonly version: number;
+}
+
+/**
+ * The writes that make a tenant, with its first user; none if it exists with this verifier.
+ *
+ * @throws {KvsError} `TENANT_EXISTS`, `ACCOUNT_EXISTS`, `ACCOUNT_NEEDED`, `TOO_MANY_ACCOUNTS`.
+ */
+export function evaluateCreate(
+  environment: Environment,
+  rows: Rows,
+  change: TenantChange,
+  { storageBytes, version }: FoundDatabase,
+): BatchOperation[] {
+  const { name, verifier, state = "active", movedTo } = change;
+  if (rows.tenants.has(name)) {
+    const scram = rows.users.get(name)?.scram;
+    if (scram && hashesOf(environment).areEqual(scram.storedKey, verifier!.storedKey)) return [];
+    throw tenantExists(name, scram);
+  }
+  requireRoom(rows, name);
+  if (storageBytes > 0 && change.adopt !== true) {
+    const message = `the database ${quote(name)} has data, which the tenant could read; choose another name, or adopt the database`;
+    throw protocolError("TENANT_EXISTS", message);
+  }
+  const createdAtMs = Math.floor(environment.clock.wallMs());
+  const record: TenantRecord = {
+    name,
+    id: toHex(environment.random.fill(new Uint8Array(ID_BYTES))),
+    state,
+    ...(movedTo !== undefined && { movedTo }),
+    quotas: withQuotas({}, change.quotas),
+    createdAtMs,
+    afterVersion: version,
+  };
+  const user: UserAccount = {
+    name,
+    stamp: newStamp(environment),
+    scram: verifier,
+    roles: [`admin@${name}`],
+    isDisabled: false,
+    createdAtMs,
+    tenant: name,
+  };
+  const counts = { requests: 0, bytesIn: 0, bytesOut: 0 };
+  const usage: UsageRow = {
+    ...counts,
+    storageBytes,
+    measuredAtMs: createdAtMs,
+    storageByteHours: 0,
+  };
+  return [
+    { type: "put", key: tenantKey("tenants", name), value: record },
+    { type: "put", key: accountKey("users", name), value: user },
+    { type: "put", key: tenantKey("usage", name), value: usage },
+  ];
+}
+
+/** The writes that change quotas, state or password; none if nothing differs. @throws {KvsError} `TENANT_UNKNOWN`. */
+export function evaluateUpdate(
+  environment: Environment,
+  rows: Rows,
+  change: TenantChange,
+): BatchOperation[] {
+  const { name, verifier } = change;
+  const before = rows.tenants.get(name);
+  if (before === undefined) throw unknownTenant(name);
+  if (before.state === "dropping") throw beingDropped("TENANT_UNKNOWN", name);
+  const { state = before.state, movedTo } = change.state === undefined ? before : change;
+  const { id, createdAtMs, afterVersion } = before;
+  const quotas = withQuotas(before.quotas, change.quotas);
+  const operations: BatchOperation[] = [];
+  const isSame = state === before.state && movedTo === before.movedTo;
+  if (!isSame || JSON.stringify(quotas) !== JSON.stringify(withQuotas(before.quotas, {}))) {
+    const moved = movedTo !== undefined && { movedTo };
+    const value: TenantRecord = { name, id, state, ...moved, quotas, createdAtMs, afterVersion };
+    operations.push({ type: "put", key: tenantKey("tenants", name), value });
+  }
+  if (verifier !== undefined) {
+    const value = { ...rows.users.get(name)!, scram: verifier, stamp: newStamp(environment) };
+    operations.push({ type: "put", key: accountKey("users", name), value });
+  }
+  return operations;
+}
+
+/** The first step of a drop: the accounts go. The record stays until the data are gone, so that no new tenant gets them. */
+export function evaluateDrop({ tenants, users, keys }: Rows, name: string): BatchOperation[] {
+  const tenant = tenants.get(name);
+  if (tenant === undefined || tenant.state === "dropping") return [];
+  const { movedTo: _movedTo, ...kept } = tenant;
+  const operations: BatchOperation[] = [
+    { type: "put", key: tenantKey("tenants", name), value: { ...kept, state: "dropping" } },
+  ];
+  for (const [table, accounts] of [["users", users] as const, ["keys", keys] as const]) {
+    for (const [id, account] of accounts) {
+      if (account.tenant === name) operations.push({ type: "delete", key: accountKey(table, id) });
+    }
+  }
+  return operations;
+}
+
+/** @throws {KvsError} `ACCOUNT_NEEDED`, `ACCOUNT_EXISTS`, `TOO_MANY_ACCOUNTS`. */
+export function requireRoom({ tenants, users }: Rows, name: string): void {
+  if (users.size === 0) {
+    const message =
+      "tenants need a server with logins; create the first administrator with kvsctl setup";
+    throw protocolError("ACCOUNT_NEEDED", message);
+  }
+  if (users.has(name)) {
+    const message = `there is a user called ${quote(name)}, and a tenant needs that name for its own; choose another name`;
+    throw protocolError("ACCOUNT_EXISTS", message);
+  }
+  if (tenants.size < TENANTS_MAX) return;
+  const message = `there are ${TENANTS_MAX} tenants, as many as there may be; drop some, or use another cluster`;
+  throw protocolError("TOO_MANY_ACCOUNTS", message, { details: { most: TENANTS_MAX } });
+}
+
+/** In the order of their names, and without those that are 0. */
+function withQuotas(before: TenantQuotas, changed: TenantQuotas | undefined): TenantQuotas {
+  const set = Object.entries({ ...before, ...changed }).filter(([, max]) => max !== 0);
+  return Object.fromEntries(set.toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** It has the salt, which every login is told too, so that a client can show that it knows the password. */
+function tenantExists(name: string, scram: UserAccount["scram"]): KvsError {
+  if (scram === undefined) return beingDropped("TENANT_EXISTS", name);
+  const message = `there is a tenant called ${quote(name)}; choose another name, or give it a new password`;
+  const details = { salt: encodeBase64(scram.salt), iterations: scram.iterations };
+  return protocolError("TENANT_EXISTS", message, { details });
+}
+
+function beingDropped(code: "TENANT_EXISTS" | "TENANT_UNKNOWN", name: string): KvsError {
+  const message = `the tenant ${quote(name)} is being dropped; drop it again to wait for the end of that`;
+  return protocolError(code, message);
+}

@@ -1,0 +1,74 @@
+/**
+ * The tenants as keys of the cluster's own database. Every node has them in memory, beside the accounts.
+ *
+ *   ["tenants", name]       a `TenantRecord`
+ *   ["usage", name]         a `UsageRow`
+ *   ["usage-reports", node] a `ReportMark`: the last report of that node whose counts were added
+ *   "usage-time"            the time up to which stored bytes are billed, in milliseconds since 1970. It never goes back.
+ *
+ * Format: docs/formats/accounts.md.
+ */
+import { type Key } from "@kvs/codec";
+import { type TenantDescription } from "@kvs/protocol";
+import * as z from "zod/mini";
+
+export const USAGE_TIME_KEY = "usage-time";
+const HOUR_MS = 3_600_000;
+
+/** A tenant that has changed is another object. */
+export interface TenantRecord extends Omit<TenantDescription, "storageBytes" | "usage"> {
+  /** Commits up to this version were made before the tenant, maybe by an earlier one of this name. */
+  readonly afterVersion: number;
+}
+
+/** What a node counts. */
+export interface Counts {
+  readonly requests: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+}
+
+export interface UsageRow extends Counts {
+  /** As measured at `measuredAtMs`. */
+  readonly storageBytes: number;
+  readonly measuredAtMs: number;
+  /** Up to `measuredAtMs`. */
+  readonly storageByteHours: number;
+}
+
+/** Names one report of one process. */
+export interface ReportMark {
+  readonly process: string;
+  readonly sequence: number;
+}
+
+export function tenantKey(table: "tenants" | "usage" | "usage-reports", name: string): Key {
+  return [table, name];
+}
+
+/** The byte-hours up to a time, if the size has stayed as it was measured. */
+export function byteHoursAt(usage: UsageRow, atMs: number): number {
+  const hours = Math.max(0, atMs - usage.measuredAtMs) / HOUR_MS;
+  return usage.storageByteHours + usage.storageBytes * hours;
+}
+
+export const TENANT_ROW: z.ZodMiniType = z.object({
+  name: z.string(),
+  id: z.string(),
+  state: z.enum(["active", "readOnly", "suspended", "moved", "dropping"]),
+  movedTo: z.optional(z.string()),
+  quotas: z.record(z.string(), z.number()),
+  createdAtMs: z.number(),
+  afterVersion: z.number(),
+});
+
+export const USAGE_ROW: z.ZodMiniType = z.object({
+  requests: z.number(),
+  bytesIn: z.number(),
+  bytesOut: z.number(),
+  storageBytes: z.number(),
+  measuredAtMs: z.number(),
+  storageByteHours: z.number(),
+});
+
+export const REPORT_ROW: z.ZodMiniType = z.object({ process: z.string(), sequence: z.number() });

@@ -1,0 +1,251 @@
+/**
+ * The tenants of one node. A tenant is a database, the accounts that are bound to it, and a record (tenant-rows.ts).
+ *
+ * | what | where |
+ * |---|---|
+ * | isolation, and the states | the roles of its accounts, and tenancy.ts as a part of their rights |
+ * | quotas of rates, connections and memory | a share in the `Limiter` |
+ * | the quota of storage | storage-survey.ts measures, and tenant-guard.ts refuses |
+ * | fairness | a part of the `Admission`, tenant-guard.ts, turn-sharing.ts and the `TurnBudget` |
+ * | metering | meters.ts counts, and usage-reports.ts commits |
+ *
+ * This file answers the requests about tenants. A connection of an account that is not bound passes nothing else of this.
+ */
+import { TENANTS } from "@kvs/codec";
+import { type Environment, type HttpRequest, type HttpResponse, TurnBudget, quote } from "@kvs/env";
+import {
+  type Batches,
+  type DataRequest,
+  type DatabaseExecutor,
+  type NumberedWrite,
+  type Principal,
+  type RequestContext,
+  type RequestOf,
+  type TenantChange,
+  type TenantChanged,
+  type TenantDescription,
+  checkTenantChange,
+  protocolError,
+} from "@kvs/protocol";
+import { type Access } from "../access/access.ts";
+import { type Accounts } from "../access/account-view.ts";
+import { type Admission } from "../connection/admission.ts";
+import { type Caller } from "../connection/guard.ts";
+import { type OperationRegistry } from "../operations/operation-registry.ts";
+import { evaluateCreate, evaluateDrop, evaluateUpdate, requireRoom } from "./evaluate-tenant.ts";
+import { Meters } from "./meters.ts";
+import { StorageSurvey } from "./storage-survey.ts";
+import { TenantGuard } from "./tenant-guard.ts";
+import { type TenantRecord, byteHoursAt, tenantKey } from "./tenant-rows.ts";
+import { TurnSharing } from "./turn-sharing.ts";
+import { USAGE_PATH, UsageReports, type UsageReportsDependencies } from "./usage-reports.ts";
+
+/** Tenants in one step of a list. */
+const STEP_MAX = 256;
+/** How long a closing server waits for a leader to take its last counts. */
+const LAST_REPORT_MS = 1000;
+/** In whose name the operations of a halted tenant are killed. */
+const SERVER: Principal = { type: "node", name: "", method: "none", connection: 0, address: "" };
+
+export interface TenantServiceDependencies extends Omit<UsageReportsDependencies, "meters"> {
+  readonly access: Access;
+  readonly operations: OperationRegistry;
+  readonly admission: Admission;
+  readonly addresses: () => Pick<TenantChanged, "mongodbHosts" | "isEncrypted">;
+}
+
+export class TenantService {
+  readonly meters: Meters;
+  readonly #deps: TenantServiceDependencies;
+  readonly #environment: Environment;
+  readonly #accounts: Accounts;
+  readonly #reports: UsageReports;
+  readonly #survey: StorageSurvey;
+  readonly #turns: TurnSharing;
+  /** By the id of the tenant. Two removals at once could outlast the record, and the slower would remove a new tenant's data. */
+  readonly #removals = new Map<string, Promise<void>>();
+  /** The revision of the accounts for which operations were last killed. */
+  #revision = 0;
+
+  constructor(deps: TenantServiceDependencies) {
+    this.meters = new Meters(deps.admission);
+    this.#deps = deps;
+    this.#environment = deps.environment;
+    this.#accounts = deps.accounts;
+    this.#reports = new UsageReports({ ...deps, meters: this.meters });
+    this.#survey = new StorageSurvey(deps.environment.clock, deps.accounts, this.meters);
+    this.#turns = new TurnSharing(TurnBudget.of(deps.environment.clock));
+  }
+
+  /** Puts a `TenantGuard` before the database if the caller's account is bound to a tenant. */
+  guard(inner: DatabaseExecutor, caller: Caller): DatabaseExecutor {
+    const tenant = this.#accounts.tenantOf(caller.principal);
+    if (tenant === undefined) return inner;
+    return new TenantGuard(inner, {
+      accounts: this.#accounts,
+      survey: this.#survey,
+      turns: this.#turns,
+      tenant,
+      meter: this.meters.hold(tenant, caller),
+    });
+  }
+
+  /** Answers a request about tenants. It stands behind the check of rights. */
+  answer(
+    request: RequestOf<"tenants" | "changeTenant">,
+    { write }: RequestContext,
+    caller: Caller,
+  ): Promise<Batches<TenantDescription> | TenantChanged> {
+    if (request.type === "tenants") return this.#list(request, caller.principal);
+    return this.#change(request, write, caller);
+  }
+
+  /** Answers the report of another node; `undefined` for any other request. */
+  answerNode(request: HttpRequest): Promise<HttpResponse> | undefined {
+    const isReport = request.path === USAGE_PATH && request.method === "POST";
+    return isReport ? this.#reports.answer(request) : undefined;
+  }
+
+  /** Called a few times a second. */
+  sweep(nowMs: number): void {
+    this.#reports.sweep(nowMs);
+    this.#survey.sweep(nowMs);
+    this.#turns.sweep(nowMs);
+    this.#killHalted();
+  }
+
+  /** Reports the last counts. `undefined` if there are none. */
+  close(): Promise<unknown> | undefined {
+    if (!this.#reports.hasCounts) return undefined;
+    const { promise: late, resolve } = Promise.withResolvers<void>();
+    const timer = this.#environment.clock.schedule(LAST_REPORT_MS, resolve);
+    return Promise.race([this.#reports.flush(), late]).finally(() => timer.cancel());
+  }
+
+  async #list(
+    { isOwn, name }: RequestOf<"tenants">,
+    principal: Principal,
+  ): Promise<Batches<TenantDescription>> {
+    const accounts = this.#accounts;
+    // Only the leader can bring the figures up to date, so the others name it. A standby answers with what it has.
+    if (!isOwn && this.#deps.cluster().status().isStandby !== true) accounts.leaderEngine();
+    await accounts.catchUp();
+    const only = isOwn ? (accounts.tenantOf(principal)?.name ?? "") : name;
+    const names = only === undefined ? [...accounts.tenants.keys()].toSorted() : [only];
+    // A tenant's own question must not cost the leader a commit.
+    if (!isOwn && accounts.isLeading && accounts.tenants.size > 0) {
+      const tenant = accounts.tenants.get(only ?? "");
+      await this.#reports.flush();
+      await this.#survey.update(tenant === undefined ? [] : [tenant]);
+    }
+    return {
+      next: async (itemsMax) => {
+        const step = names.splice(0, Math.min(itemsMax, STEP_MAX));
+        return { items: step.flatMap((each) => this.#describe(each)), isEnd: names.length === 0 };
+      },
+      close: () => Promise.resolve(),
+    };
+  }
+
+  /** None if there is no such tenant. */
+  #describe(name: string): TenantDescription[] {
+    const { tenants, usage } = this.#accounts;
+    const [tenant, used] = [tenants.get(name), usage.ofTenants.get(name)];
+    if (tenant === undefined || used === undefined) return [];
+    const { id, state, movedTo, quotas, createdAtMs } = tenant;
+    const { storageBytes, requests, bytesIn, bytesOut } = used;
+    const storageByteHours = Math.floor(byteHoursAt(used, usage.timeMs));
+    const record = {
+      name,
+      id,
+      state,
+      ...(movedTo !== undefined && { movedTo }),
+      quotas,
+      createdAtMs,
+    };
+    return [{ ...record, storageBytes, usage: { requests, bytesIn, bytesOut, storageByteHours } }];
+  }
+
+  async #change(
+    request: RequestOf<"changeTenant">,
+    write: NumberedWrite | undefined,
+    caller: Caller,
+  ): Promise<TenantChanged> {
+    const change = checkTenantChange(request.change);
+    const { action, name, state = "active" } = change;
+    const { access, cluster, addresses } = this.#deps;
+    const accounts = this.#accounts;
+    let isChanged = await accounts.commit(async () => {
+      const operations = await this.#evaluate(change);
+      access.require(caller, request); // the caller may have lost its rights while earlier changes were made
+      return operations;
+    }, write);
+    this.#killHalted();
+    const isEnforced = await access.untilEnforced();
+    if (!isEnforced && (action === "drop" || state !== "active")) throw stillWriting(name);
+    const tenant = accounts.tenants.get(name);
+    if (action === "drop" && tenant?.state === "dropping") {
+      await this.#remove(tenant);
+      isChanged = true;
+    } else if (action === "change") this.#survey.noteWrite(name); // an administrator may have filled it meanwhile
+    const { members } = cluster().status();
+    const hosts = members.filter(({ role }) => role !== "witness").map(({ address }) => address);
+    return { isChanged, hosts, ...addresses() };
+  }
+
+  async #evaluate(change: TenantChange): Promise<ReturnType<typeof evaluateDrop>> {
+    const [{ action, name }, accounts] = [change, this.#accounts];
+    if (action === "drop") return evaluateDrop(accounts, name);
+    if (action === "change") return evaluateUpdate(this.#environment, accounts, change);
+    const engine = accounts.leaderEngine();
+    let storageBytes = 0;
+    if (!accounts.tenants.has(name)) {
+      requireRoom(accounts, name); // a change that is refused must not raise the format
+      await engine.enable(TENANTS);
+      storageBytes = await engine.storageBytes(name);
+    }
+    const found = { storageBytes, version: engine.replica.version };
+    return evaluateCreate(this.#environment, accounts, change, found);
+  }
+
+  /** The second step of a drop: the data go, and then the record. */
+  #remove({ name, id }: TenantRecord): Promise<void> {
+    const accounts = this.#accounts;
+    const remove = async (): Promise<void> => {
+      await accounts.leaderEngine().database(name).dropDatabase();
+      const keys = [tenantKey("tenants", name), tenantKey("usage", name)];
+      await accounts.commit(() =>
+        accounts.tenants.get(name)?.id === id ? keys.map((key) => ({ type: "delete", key })) : [],
+      );
+    };
+    const removal = this.#removals.get(id) ?? remove().finally(() => this.#removals.delete(id));
+    this.#removals.set(id, removal);
+    return removal;
+  }
+
+  /** A connection that is closed ends its reads and transactions, but a long write would go on. */
+  #killHalted(): void {
+    const { accounts, operations } = this.#deps;
+    if (this.#revision === accounts.revision) return;
+    this.#revision = accounts.revision;
+    if (this.meters.size === 0) return;
+    for (const operation of operations.snapshot().keys()) {
+      const { state: own } = accounts.tenantOf(operation.asker.principal) ?? {};
+      const { state } = accounts.tenants.get(operation.database ?? "") ?? {};
+      const isHalted = own === "suspended" || own === "moved" || state === "dropping";
+      if (isHalted) operations.kill(operation, SERVER);
+    }
+  }
+}
+
+/** Whether `TenantService.answer` takes a request. */
+export function isAboutTenants(
+  request: DataRequest,
+): request is RequestOf<"tenants" | "changeTenant"> {
+  return request.type === "tenants" || request.type === "changeTenant";
+}
+
+function stillWriting(name: string): Error {
+  const message = `the tenant ${quote(name)} takes no new writes, but an earlier one may still run; repeat the call`;
+  return protocolError("DEADLINE_EXCEEDED", message, { outcome: "applied" });
+}
