@@ -245,6 +245,9 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "time until a new write is acknowledged after the leader ",
   ),
   ...prefixed("cloud.", {
+    "quiet-tenant-p99-ratio": "a tenant's p99 beside one that floods and scans, by its p99 alone",
+    "idle-tenant-kb":
+      "the server's resident memory for each of 10,000 tenants that have been used once",
     "leader-cpu-100-by-5": "the leader's processor time for a put with 100 nodes, by that with 5",
     "leader-put-micros": "the leader's processor time for a put; the number counts the nodes",
     "replica-put-micros": "the processor time of each of 95 replicas for a put",
