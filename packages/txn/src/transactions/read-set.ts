@@ -156,15 +156,32 @@ function pointRange(lockKey: string): LockKeyRange {
   return { tree: treeOfLockKey(lockKey), from: lockKey, to: `${lockKey}\0` };
 }
 
-/** For each tree one range that spans all of its. */
+/** The most ranges that are kept apart by the numbers with which their keys begin. */
+const SPANS_MAX = 256;
+
+/**
+ * A few ranges that span all of these. Databases begin each key with a small number of four bytes, one for each collection and
+ * for each kind of the store's own rows. One range for a whole tree would include all those that lie in between.
+ */
 function spansOf(ranges: readonly LockKeyRange[]): LockKeyRange[] {
-  const spans = new Map<number, LockKeyRange>();
+  // A lock key has four characters for its tree.
+  const spans = spansBy(ranges, (from) => from.slice(0, from[4] === "\0" ? 8 : 4));
+  return spans.length <= SPANS_MAX ? spans : spansBy(spans, (from) => from.slice(0, 4));
+}
+
+/** For each group one range that spans all of its. */
+function spansBy(
+  ranges: readonly LockKeyRange[],
+  groupOf: (from: string) => string,
+): LockKeyRange[] {
+  const spans = new Map<string, LockKeyRange>();
   for (const { tree, from, to } of ranges) {
-    const span = spans.get(tree);
-    if (span === undefined) spans.set(tree, { tree, from, to });
+    const group = groupOf(from);
+    const span = spans.get(group);
+    if (span === undefined) spans.set(group, { tree, from, to });
     else {
       const start = from < span.from ? from : span.from;
-      spans.set(tree, { tree, from: start, to: laterEnd(span.to, to) });
+      spans.set(group, { tree, from: start, to: laterEnd(span.to, to) });
     }
   }
   return [...spans.values()];

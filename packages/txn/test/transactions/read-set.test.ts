@@ -75,3 +75,16 @@ test("a footprint is exact while its names fit, and else spans all that was read
   });
   expect(reads.footprint(nameBytes - 1)).toEqual({ points: [], ranges: [rangeOf("a", "x\0")] });
 });
+
+test("a footprint keeps the keys of different numbers apart, unless these are very many", () => {
+  const rangeCountOf = (numbers: number): number => {
+    const reads = new ReadSet();
+    for (let number = 0; number < numbers; number++) {
+      for (const last of [1, 2])
+        reads.addPoint(lockKeyOf(2, Uint8Array.of(0, 0, number >> 8, number, last)));
+    }
+    return reads.footprint(0).ranges.length;
+  };
+
+  expect([3, 256, 257].map(rangeCountOf)).toEqual([3, 256, 1]);
+});
