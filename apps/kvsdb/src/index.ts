@@ -17,6 +17,7 @@ import {
 } from "@kvs/codec";
 import { type KeyProvider, KvsError } from "@kvs/env";
 import { MongoMemoryReplSet, MongoMemoryServer } from "@kvs/memory-server-app";
+import type * as Protocol from "@kvs/protocol";
 import type * as Query from "@kvs/query";
 import { type EmbeddedDatabase, type KeySource, type OpenOptions } from "@kvs/query";
 import { recogniseAcrossCopies } from "./across-copies.ts";
@@ -86,6 +87,42 @@ function adviseOnBun(error: unknown): never {
   if (!(error instanceof KvsError) || error.details["reported"] !== "NET_REJECTED") throw error;
   const message = 'the Node.js client got no connection in Bun; import connect from "kvsdb/web"';
   throw new KvsError("CONNECTION_FAILED", message, { outcome: "none", cause: error });
+}
+
+/**
+ * Runs a body with a transaction in each database, and commits all of them or none. The databases may be any mix of embedded
+ * stores, servers and clusters. The body is repeated after a conflict, as that of `db.transaction` is.
+ *
+ * @throws {KvsError} as `db.transaction`; `TXN_IN_DOUBT` if a database stops answering during the commit.
+ *
+ * @example
+ * ```ts
+ * await transactionAcross([orders, stock], async ([order, parts]) => {
+ *   await order.put(["order", 7], "placed");
+ *   await parts.put("bolts", 93);
+ * });
+ * ```
+ */
+export async function transactionAcross<const Databases extends readonly Protocol.Database[], R>(
+  databases: Databases,
+  body: (transactions: Protocol.TransactionsOf<Databases>) => Promise<R>,
+  options?: Protocol.AcrossOptions,
+): Promise<R> {
+  return (await loadProtocol()).transactionAcross(databases, body, options);
+}
+
+/**
+ * Finishes what `transactionAcross` has left prepared in these databases when its process died. Call it when a program with
+ * an embedded participant starts, with all databases that its transactions span. It is safe at any time.
+ */
+export async function resolveAcross(
+  databases: readonly Protocol.Database[],
+): Promise<Protocol.AcrossResolution> {
+  return (await loadProtocol()).resolveAcross(databases);
+}
+
+function loadProtocol(): Promise<typeof Protocol> {
+  return import("@kvs/protocol");
 }
 
 /**
@@ -161,6 +198,8 @@ export {
   type OpenOptions,
 } from "@kvs/query";
 export {
+  type AcrossOptions,
+  type AcrossResolution,
   type ApiKeyChange,
   type ApiKeyDescription,
   type CallerLimits,
@@ -268,6 +307,7 @@ export {
   type Stored,
   type Transaction,
   type TransactionOptions,
+  type TransactionsOf,
   type TypedCollection,
   type Update,
   type UpdateOptions,

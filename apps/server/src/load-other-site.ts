@@ -65,18 +65,24 @@ async function loadCluster(
     throw mistake("standbyOf", `${shared} belongs to this site; name the nodes of the other one`);
   }
   const login = loginOf(user, password, await readSetting(config, "standbySecretFile"));
-  const authority = await readSetting(config, "standbyAuthorityFile");
-  // With one authority for both sites, the node's certificate also serves where clients need one.
-  const tls = (): ClientTls => {
-    if (authority !== undefined) return { authority };
-    if (own?.credentials.authority === undefined) return {};
-    const { certificate, key } = own.credentials;
-    return { certificate, key, authority: own.credentials.authority };
-  };
+  const tls = tlsToOtherCluster(own, await readSetting(config, "standbyAuthorityFile"));
   const options = { ...(login && { login }), ...(isEncrypted && { tls }) };
   return {
     name: `${isEncrypted ? "kvss" : "kvs"}://${addresses.join()}`,
     sources: () => addresses.map((address) => new NodeSource(environment, { ...options, address })),
+  };
+}
+
+/** With one authority for both clusters, the node's certificate also serves where clients need one. */
+export function tlsToOtherCluster(
+  own: NetworkTls | undefined,
+  authority: string | undefined,
+): () => ClientTls {
+  return () => {
+    if (authority !== undefined) return { authority };
+    if (own?.credentials.authority === undefined) return {};
+    const { certificate, key } = own.credentials;
+    return { certificate, key, authority: own.credentials.authority };
   };
 }
 

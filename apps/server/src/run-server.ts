@@ -15,6 +15,7 @@ import { openEngine } from "@kvs/query";
 import {
   type CheckStatus,
   type MetricFamily,
+  type NodeSource,
   ReadReplica,
   ReplicatedNode,
   type ResourceUsage,
@@ -29,6 +30,7 @@ import { isEverywhere } from "./contradictions.ts";
 import { RecentLog, describeProgram } from "./diagnostics.ts";
 import { consoleFilesOf, httpGatewayOf } from "./http-settings.ts";
 import { limitOptions } from "./limit-settings.ts";
+import { loadAcrossPeers } from "./load-across-peers.ts";
 import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
 import { type LoadedSite, loadOtherSite } from "./load-other-site.ts";
 import { loginOptionsOf } from "./login-settings.ts";
@@ -86,13 +88,16 @@ export async function runServer(
   const secure = await openTls(environment, config);
   const slowQueryMs = config.slowQuery === 0 ? undefined : config.slowQuery;
   let otherSite: LoadedSite | undefined;
+  let acrossPeers: readonly NodeSource[] = [];
   const closeTargets = (): void => {
+    for (const peer of acrossPeers) void peer.close();
     backup?.close();
     otherSite?.close?.();
   };
   try {
     await restoreAtStart(environment, config);
     otherSite = await loadOtherSite(environment, config, secure?.tls);
+    acrossPeers = await loadAcrossPeers(environment, config, secure?.tls);
     let served: ServedNode | undefined;
     const serve = async (node: RoleNode | ReadReplica): Promise<Server> => {
       // A port that the system has chosen stays the same in each role.
@@ -109,7 +114,7 @@ export async function runServer(
     const node = await nodeOptionsOf(environment, config, secure?.tls, backup?.start);
     const site = await (config.readReplica === true
       ? startReadReplica(ofData, config, node, serve)
-      : SiteNode.start(ofData, { node, standbyOf: otherSite, serve }));
+      : SiteNode.start(ofData, { node: { ...node, acrossPeers }, standbyOf: otherSite, serve }));
     const { server, mongodbPort } = served!;
     if (secure !== undefined) followFiles(secure);
     let closing: Promise<void> | undefined;

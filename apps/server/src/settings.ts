@@ -21,6 +21,7 @@ import { LOGIN_SETTINGS, type LoginConfig } from "./login-settings.ts";
 import { HTTP_SETTINGS, type HttpConfig } from "./http-settings.ts";
 import { MONGODB_SETTINGS, type MongodbConfig } from "./mongodb-settings.ts";
 import { RESTORE_SETTINGS, type RestoreConfig } from "./restore-settings.ts";
+import { ACROSS_SETTINGS, type AcrossConfig } from "./across-settings.ts";
 import { STANDBY_SETTINGS, type StandbyConfig } from "./standby-settings.ts";
 import { TLS_SETTINGS, type TlsConfig } from "./tls-settings.ts";
 
@@ -48,6 +49,7 @@ export interface ServerConfig
     BackupConfig,
     HttpConfig,
     StandbyConfig,
+    AcrossConfig,
     LimitConfig,
     LoginConfig,
     MongodbConfig,
@@ -488,6 +490,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
   ...BACKUP_SETTINGS,
   ...RESTORE_SETTINGS,
   ...STANDBY_SETTINGS,
+  ...ACROSS_SETTINGS,
   ...AUDIT_SETTINGS,
   logLevel: {
     path: "log.level",

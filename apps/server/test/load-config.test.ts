@@ -101,6 +101,8 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   standbyOf: ["kvs://db1:5000", "kvs://db1:5000", "{}"],
   standbySecretFile: ["secret", "secret", "{}"],
   standbyAuthorityFile: ["ca.pem", "ca.pem", "{}"],
+  acrossPeersFile: ["peers", "peers", "{}"],
+  acrossAuthorityFile: ["ca.pem", "ca.pem", "{}"],
   backupTo: ["s3://backups/shop", "s3://backups/shop", "{}"],
   backupSchedule: ["6h", "6h", "{}"],
   backupKeepFor: ["2d", 172_800_000, "30"],

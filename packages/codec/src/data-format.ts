@@ -72,6 +72,8 @@ export const INSERTION_ORDER: Feature = {
 export const TIME_SERIES: Feature = { name: "time series", format: 14 };
 /** An older program would ignore their quotas and states, and show their accounts what concerns other tenants. */
 export const TENANTS: Feature = { name: "tenants", format: 15 };
+/** An older leader would never ask the home about what it has prepared, nor answer as a home. */
+export const ACROSS: Feature = { name: "transactions across stores", format: 16 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -95,6 +97,7 @@ const FEATURES: readonly Feature[] = [
   INSERTION_ORDER,
   TIME_SERIES,
   TENANTS,
+  ACROSS,
 ];
 
 /** The newest format that this program knows. */

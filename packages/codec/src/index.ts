@@ -10,6 +10,7 @@ export { compareStrings } from "./compare-strings.ts";
 export { concatBytes } from "./concat-bytes.ts";
 export { crc32, crc32Range } from "./crc32.ts";
 export {
+  ACROSS,
   CHANGES,
   CLUSTER_BACKUPS,
   COLLECTIONS,

@@ -52,6 +52,8 @@ export interface Environment {
    * for garbage collection is not deterministic.
    */
   readonly whenLost?: (owner: object, release: () => void) => void;
+  /** One name for all paths of a folder. Default: a folder has only one path. */
+  readonly canonicalPath?: (path: string) => string;
 }
 
 export interface ProcessMemory {

@@ -402,6 +402,28 @@ export {
   checkGlobalId,
   checkPrepareOptions,
 } from "./api/prepared-transaction.ts";
+export {
+  type AcrossOptions,
+  type TransactionsOf,
+  transactionAcross,
+} from "./api/transaction-across.ts";
+export {
+  type AcrossParty,
+  type AcrossResolution,
+  deliverDecisions,
+  preparedParts,
+  resolveAcross,
+  resolveParts,
+} from "./api/resolve-across.ts";
+export {
+  type AcrossDecision,
+  type AcrossKey,
+  type AcrossOutcome,
+  type Enlistment,
+  PARTICIPANTS_MAX,
+  acrossGlobalId,
+  acrossPartOf,
+} from "./requests/across-requests.ts";
 export { type ProtocolErrorCode, protocolError } from "./protocol-error.ts";
 export {
   QUERY_LIMITS,

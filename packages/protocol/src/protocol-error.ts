@@ -85,6 +85,8 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  *   oldest one that is kept.
  * - `MOMENT_IN_FUTURE`: the moment is more than a second ahead of the database's clock.
  * - `CHANGES_OFF`: the change log is turned off; an administrator turns it on with `setChangeRetention`.
+ * - `TXN_IN_DOUBT`: a database of `transactionAcross` has not answered. With the outcome `applied`, the transaction is
+ *   committed, and that database applies it later. With `unknown`, read the data before you repeat it.
  * - `BAD_OPTION`: an argument or option is invalid; the message says what to write.
  */
 export type ProtocolErrorCode =
@@ -140,6 +142,7 @@ export type ProtocolErrorCode =
   | "MOMENT_TOO_OLD"
   | "MOMENT_IN_FUTURE"
   | "CHANGES_OFF"
+  | "TXN_IN_DOUBT"
   | "BAD_OPTION";
 
 const RETRYABLE: ReadonlySet<ProtocolErrorCode> = new Set([

@@ -16,7 +16,7 @@ import {
   openDatabase,
   readOpenOptions,
 } from "../src/engine/open-database.ts";
-import { type FileUrl, folderOf } from "./folder-path.ts";
+import { type FileUrl, canonicalPath, folderOf } from "./folder-path.ts";
 import { openHandle } from "./open-handle.ts";
 import { openInThread } from "./shared-store.ts";
 
@@ -53,6 +53,7 @@ export async function openWith(
     ...createNodeEnvironment(),
     sortMemory: SORT_MEMORY,
     whenLost,
+    canonicalPath,
   };
   const given = readOpenOptions(options);
   if (path !== IN_MEMORY) {

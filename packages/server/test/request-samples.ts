@@ -24,6 +24,7 @@ const query = { filter: { a: 1 } };
 const range = { from: key.bytes, to: undefined, isReverse: false, isKeysOnly: false, limit: 1 };
 const pipeline = { collection, pipeline: encoded, reads: [] };
 const watch = { from: undefined, waitMs: 0, itemsMax: 1, selection: undefined };
+const across = { id: "i", secret: "secret" };
 const changes = { changes: [{}] };
 const node = { token: "secret", name: "n9", address: "n9:1", attempt: "a" };
 const secret = new Uint8Array(32);
@@ -143,6 +144,14 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   commit: { "": [{}, 5] },
   rollback: { "": [{}] },
   inDoubt: { "": [{}] },
+  enlist: { "": [{}] },
+  recordDecision: { "": [{ ...across, participants: ["t"] }] },
+  askDecision: { "": [{ ...across, timeline: "t" }, "aborted"] },
+  applyDecision: {
+    "": [{ ...across, participant: 0, isCommit: true, timeline: undefined }, "committed"],
+  },
+  forgetDecision: { "": [across] },
+  listDecisions: { "": [{ after: undefined }, []] },
   decidePrepared: { "": [{ globalId: "g", isCommit: true }, 5] },
   stats: { "": [{}] },
   checkpoint: { "": [{}] },

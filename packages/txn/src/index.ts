@@ -58,7 +58,14 @@ export { type KeyInterval } from "./short-scan.ts";
 export { HISTORY_MS_MAX, type KeptHistory } from "./history.ts";
 export { type Snapshot } from "./snapshots.ts";
 export { Store, type StoreStats } from "./store.ts";
-export { findLogEnd, makeDirectory, removeTree, replaceFile, storePaths } from "./store-files.ts";
+export {
+  findLogEnd,
+  makeDirectory,
+  removeTree,
+  replaceFile,
+  storePaths,
+  timelinePath,
+} from "./store-files.ts";
 export {
   type CompressionOptions,
   type EncryptionOptions,

@@ -24,7 +24,7 @@ import {
 } from "./hot-copy-format.ts";
 import { decodeRing } from "./key-ring-format.ts";
 import { keyRingPath } from "./key-ring.ts";
-import { makeDirectory, replaceFile, storePaths } from "./store-files.ts";
+import { makeDirectory, removeTree, replaceFile, storePaths, timelinePath } from "./store-files.ts";
 import { type TxnErrorCode, txnError } from "./txn-error.ts";
 
 /** What a copy was restored to. */
@@ -101,6 +101,7 @@ async function clear(environment: Environment, path: string): Promise<void> {
   }
   for (const name of names) await disk.unlink(`${log}/${name}`);
   if (hasRing) await disk.unlink(keyRingPath(path));
+  await removeTree(disk, timelinePath(path));
 }
 
 /** Writes the frames of one copy to their places. */

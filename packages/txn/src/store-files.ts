@@ -6,6 +6,11 @@ export function storePaths(path: string): { lock: string; pages: string; log: st
   return { lock: `${path}/lock`, pages: `${path}/pages.kvs`, log: `${path}/log` };
 }
 
+/** The file that vouches that the store in this directory has lost no commit. A copy never holds it, and a restore removes it. */
+export function timelinePath(path: string): string {
+  return `${path}/timeline`;
+}
+
 /**
  * Makes a directory and the missing ones above it. When this resolves, no crash takes the directory away, nor
  * what is made durable in it.

@@ -41,6 +41,7 @@ test("exported names change only on purpose", () => {
       "smallestSegmentBytes",
       "storePaths",
       "takeHeadroom",
+      "timelinePath",
       "timestampFromMs",
       "timestampToMs",
       "wholeCopy",

@@ -38,6 +38,8 @@ type Sample<T extends RequestType> = readonly [
 const key = "k";
 const collection = "c";
 const query = {};
+const across = { id: "1".repeat(32), secret: "2".repeat(32) };
+const timeline = "3".repeat(32);
 const rules = new Encoded(encodeDocument({}));
 const range = { from: undefined, to: undefined, isReverse: false, isKeysOnly: false, limit: 1 };
 const WATCH = { from: undefined, waitMs: 0, itemsMax: 1, selection: undefined };
@@ -109,6 +111,12 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   databases: [{}, "nowhere"],
   stats: [{}, "part", "read stats"],
   prepare: [{ globalId: "g", coordinator: "c" }, "part", "write prepare"],
+  enlist: [{}, "part", "write prepare"],
+  recordDecision: [{ ...across, participants: [timeline] }, "part", "write prepare"],
+  askDecision: [{ ...across, timeline }, "part", "write prepare"],
+  applyDecision: [{ ...across, participant: 0, isCommit: true, timeline }, "part", "write prepare"],
+  forgetDecision: [across, "part", "write prepare"],
+  listDecisions: [{ after: undefined }, "server", "admin inDoubt"],
   inDoubt: [{}, "server", "admin inDoubt"],
   decidePrepared: [{ globalId: "g", isCommit: false }, "server", "admin decidePrepared"],
   checkpoint: [{}, "server", "admin checkpoint"],
@@ -352,7 +360,8 @@ test("a tenant is answered only about its own database, and no answer names anot
     const stats = await (await world.connect({ apiKey })).stats();
 
     const ofServer = TYPES.filter((type) => REQUESTS[type][1] === "server");
-    expect(refused.toSorted()).toEqual([...ofServer, "prepare"].toSorted());
+    const ofPrepare = TYPES.filter((type) => REQUESTS[type][2] === "write prepare");
+    expect(refused.toSorted()).toEqual([...ofServer, ...ofPrepare].toSorted());
     expect(new TextDecoder().decode(encodeDocument(seen))).not.toMatch(/secret|root/);
     expect(killed).toEqual({ code: "ok", fields: [false] });
     expect(Object.values(stats.transactions).filter((count) => count !== 0)).toEqual([]);

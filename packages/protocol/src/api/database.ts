@@ -241,6 +241,11 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     this.#calls = new CallerStackExecutor(deps.executor);
   }
 
+  /** For calls that span several databases, and so are no methods. */
+  get environment(): Pick<ExecutorDatabaseDependencies, "clock" | "random"> {
+    return this.#deps;
+  }
+
   /** The overloads of `HasCollections` differ only in their types. */
   collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
     return openCollection(this.executor, name, options);

@@ -8,15 +8,17 @@ const DEADLINE_MS_DEFAULT = 30_000;
 const PAUSE_MS_FIRST = 2;
 const PAUSE_MS_MAX = 500;
 
+/** What `runTransaction` needs of a transaction. */
+interface Attempt extends Pick<Transaction, "id" | "rollback"> {
+  commit(): Promise<unknown>;
+}
+
 /** The dependencies of `runTransaction`. */
-export interface TransactionRunner {
+export interface TransactionRunner<T extends Attempt = Transaction> {
   readonly clock: Clock;
   readonly random: Random;
   /** @param retryOf As `BeginOptions.retryOf`. */
-  readonly begin: (
-    options: Isolation | TransactionOptions,
-    retryOf?: string,
-  ) => Promise<Transaction>;
+  readonly begin: (options: Isolation | TransactionOptions, retryOf?: string) => Promise<T>;
 }
 
 /**
@@ -25,9 +27,9 @@ export interface TransactionRunner {
  * Pauses are drawn evenly from a range that doubles, so that conflicting transactions do not collide again. Source:
  * Brooker, "Exponential Backoff And Jitter" (AWS, 2015), full jitter.
  */
-export async function runTransaction<R>(
-  runner: TransactionRunner,
-  body: (tx: Transaction) => Promise<R>,
+export async function runTransaction<R, T extends Attempt = Transaction>(
+  runner: TransactionRunner<T>,
+  body: (tx: T) => Promise<R>,
   options: RetryOptions = {},
 ): Promise<R> {
   if (typeof body !== "function") {
@@ -37,7 +39,7 @@ export async function runTransaction<R>(
   const { deadlineMs = DEADLINE_MS_DEFAULT, attempts, begin } = checkRetryOptions(options);
   const endMs = runner.clock.monotonicMs() + deadlineMs;
   let pauseMs = PAUSE_MS_FIRST;
-  let tx: Transaction | undefined;
+  let tx: T | undefined;
   for (let tries = 1; ; tries++) {
     try {
       tx = await runner.begin(begin, tx?.id);
@@ -52,7 +54,7 @@ export async function runTransaction<R>(
   }
 }
 
-async function runOnce<R>(tx: Transaction, body: (tx: Transaction) => Promise<R>): Promise<R> {
+async function runOnce<R, T extends Attempt>(tx: T, body: (tx: T) => Promise<R>): Promise<R> {
   let result: R;
   try {
     result = await body(tx);
@@ -73,7 +75,7 @@ async function runOnce<R>(tx: Transaction, body: (tx: Transaction) => Promise<R>
  * transaction. Another attempt would do the same. The wait cannot be refused when it begins: a call that the body does not
  * await gets its lock after the commit.
  */
-function waitedForItself(error: unknown, { id }: Transaction): KvsError | undefined {
+function waitedForItself(error: unknown, { id }: Attempt): KvsError | undefined {
   if (!isKvsError(error)) return undefined;
   // A client repeats the call until its deadline, and then names the last refusal.
   const wait = error.code === "DEADLINE_EXCEEDED" ? error.cause : error;

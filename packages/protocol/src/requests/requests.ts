@@ -10,6 +10,7 @@
  */
 import { assert } from "@kvs/env";
 import { ACCOUNT_ROWS, type AccountAnswers, type AccountRequest } from "./account-requests.ts";
+import { ACROSS_ROWS, type AcrossAnswers, type AcrossRequest } from "./across-requests.ts";
 import {
   AGGREGATE_ROWS,
   type AggregateAnswers,
@@ -74,6 +75,7 @@ export type DataRequest =
   | ChangeRequest
   | LiveRequest
   | TransactionRequest
+  | AcrossRequest
   | FollowRequest
   | StoreRequest
   | OperationRequest
@@ -99,6 +101,7 @@ export interface Answers
     ChangeAnswers,
     LiveAnswers,
     TransactionAnswers,
+    AcrossAnswers,
     FollowAnswers,
     StoreAnswers,
     OperationAnswers,
@@ -121,6 +124,7 @@ type Rows = typeof KEY_ROWS &
   typeof CHANGE_ROWS &
   typeof LIVE_ROWS &
   typeof TRANSACTION_ROWS &
+  typeof ACROSS_ROWS &
   typeof FOLLOW_ROWS &
   typeof STORE_ROWS &
   typeof OPERATION_ROWS &
@@ -144,6 +148,7 @@ const ROWS: Rows = {
   ...CHANGE_ROWS,
   ...LIVE_ROWS,
   ...TRANSACTION_ROWS,
+  ...ACROSS_ROWS,
   ...FOLLOW_ROWS,
   ...STORE_ROWS,
   ...OPERATION_ROWS,

@@ -1,6 +1,7 @@
 import { type Feature } from "@kvs/codec";
-import { type Environment, type KvsError, MemoryBudget } from "@kvs/env";
+import { type Environment, type KvsError, ManyFields, MemoryBudget } from "@kvs/env";
 import {
+  type AcrossParty,
   type CompactionResult,
   type DatabaseProvider,
   type HostedDatabase,
@@ -12,6 +13,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type CommitLog, type StoreStats, type TemporaryFile, Transactions } from "@kvs/txn";
+import { AcrossDecisions } from "./across-decisions.ts";
 import { userCallSite } from "./call-site.ts";
 import { ChangeLog } from "./changes/change-log.ts";
 import { LogRetention } from "./changes/log-retention.ts";
@@ -27,6 +29,7 @@ import { Past } from "./past.ts";
 import { type RowSource, RowStore } from "../rows/row-store.ts";
 import { SpaceList } from "../indexes/space-list.ts";
 import { storageBytesOf } from "./storage-bytes.ts";
+import { type StoreTimeline } from "./store-timeline.ts";
 import { StoredAnswers } from "../rows/stored-answers.ts";
 
 /** What sorts may hold where the environment has no budget. */
@@ -38,6 +41,10 @@ export interface EngineDependencies {
   readonly log: CommitLog;
   /** The tree for prepared transactions; without it nothing is prepared. */
   readonly preparedTree?: number;
+  /** Without it the store takes no part in transactions across stores. */
+  readonly timeline?: StoreTimeline;
+  /** The other stores that it asks about such transactions. Default: none. */
+  readonly acrossPeers?: readonly AcrossParty[] | undefined;
   /** Nothing is written, not even to remove what has expired. Default: false. */
   readonly isReadOnly?: boolean;
   /** A database whose changes stay out of the change log. */
@@ -65,7 +72,7 @@ export interface EngineDependencies {
  * The databases of one store. It evaluates writes and sends them through the commit pipeline; it does
  * not own the store: close this first, then the store.
  */
-export class DatabaseEngine implements DatabaseProvider {
+export class DatabaseEngine extends ManyFields implements DatabaseProvider {
   readonly replica: LocalReplica;
   readonly past: Past;
   readonly #environment: Environment;
@@ -75,6 +82,7 @@ export class DatabaseEngine implements DatabaseProvider {
   readonly #spaces: SpaceList;
   readonly #expiry: Expiry;
   readonly #answers: StoredAnswers;
+  readonly #across: AcrossDecisions;
   readonly #indexes: IndexService;
   readonly #changes: ChangeLog;
   readonly #keeper: LogRetention;
@@ -87,6 +95,7 @@ export class DatabaseEngine implements DatabaseProvider {
     transactions: Transactions,
     { log, changes }: { readonly log: CommitLog; readonly changes: ChangeLog },
   ) {
+    super();
     const { clock, random } = environment;
     const { rows } = deps;
     this.#environment = environment;
@@ -116,6 +125,8 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#spaces = new SpaceList(this.#rows, deps.isReadOnly);
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);
+    const { timeline, acrossPeers: peers = [] } = deps;
+    this.#across = new AcrossDecisions({ rows: this.#rows, timeline, peers });
     this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks);
     this.#changes = changes;
     this.#keeper = new LogRetention(this.#rows, changes);
@@ -174,6 +185,7 @@ export class DatabaseEngine implements DatabaseProvider {
     try {
       for (const part of [engine.#keeper, engine.#expiry, engine.#answers, engine.#indexes])
         await part.start();
+      await engine.#across.start();
     } catch (error) {
       await engine.close();
       throw error;
@@ -204,6 +216,7 @@ export class DatabaseEngine implements DatabaseProvider {
       spaces: this.#spaces,
       expiry: this.#expiry,
       answers: this.#answers,
+      across: this.#across,
       indexes: this.#indexes,
       keeper: this.#keeper,
       watchers: this.#watchers,
@@ -280,7 +293,7 @@ export class DatabaseEngine implements DatabaseProvider {
     this.#indexes.stopPacking();
     await this.#transactions.inFlight.idle();
     await this.#changes.idle(); // a transaction is in flight only until it is in that queue
-    const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper];
+    const tasks = [this.#expiry, this.#answers, this.#indexes, this.#keeper, this.#across];
     await Promise.all(tasks.map((each) => each.stop()));
   }
 }

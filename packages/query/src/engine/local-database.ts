@@ -19,6 +19,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Transactions } from "@kvs/txn";
+import { type AcrossDecisions } from "./across-decisions.ts";
 import { AggregateInto } from "./aggregate-into.ts";
 import { type LogRetention } from "./changes/log-retention.ts";
 import { type Watchers } from "./changes/watchers.ts";
@@ -50,6 +51,7 @@ export interface LocalDatabaseDependencies {
   readonly spaces: SpaceList;
   readonly expiry: Expiry;
   readonly answers: StoredAnswers;
+  readonly across: AcrossDecisions;
   readonly indexes: IndexService;
   readonly keeper: LogRetention;
   readonly watchers: Watchers;
@@ -83,6 +85,10 @@ type OwnRequests =
   | "commit"
   | "inDoubt"
   | "decidePrepared"
+  | "askDecision"
+  | "applyDecision"
+  | "forgetDecision"
+  | "listDecisions"
   | "stats"
   | "slowQueries"
   | "setSlowQueryThreshold"
@@ -132,6 +138,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
       spaces,
       keys: this.keys,
       transaction,
+      across: this.#deps.across,
       prepared: () => transactions.prepared,
     });
   }
@@ -248,6 +255,22 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     const decided = await prepared.commit(globalId);
     assert(decided.outcome === "committed", "what cannot be committed is an error");
     return decided.version;
+  }
+
+  askDecision(request: RequestOf<"askDecision">): Promise<Answers["askDecision"]> {
+    return this.#deps.across.ask(request);
+  }
+
+  applyDecision(request: RequestOf<"applyDecision">): Promise<Answers["applyDecision"]> {
+    return this.#deps.across.apply(request);
+  }
+
+  forgetDecision(request: RequestOf<"forgetDecision">): Promise<undefined> {
+    return this.#deps.across.forget(request);
+  }
+
+  listDecisions({ after }: RequestOf<"listDecisions">): Promise<Answers["listDecisions"]> {
+    return this.#deps.across.list(after);
   }
 
   async checkpoint(): Promise<undefined> {

@@ -14,6 +14,7 @@ import {
 } from "@kvs/protocol";
 import { type PreparedTransactions, type Transaction, type WriteCall } from "@kvs/txn";
 import { type KeyRows } from "../execution/key-rows.ts";
+import { type AcrossDecisions } from "./across-decisions.ts";
 import { impliedCollection } from "./implied-collection.ts";
 import { NewCollections } from "./new-collections.ts";
 import { RowExecutor, type RowExecutorDependencies } from "./row-executor.ts";
@@ -28,6 +29,7 @@ export interface LocalTransactionDependencies {
   readonly keys: KeyRows;
   readonly answers: RowExecutorDependencies["answers"];
   readonly transaction: Transaction;
+  readonly across: AcrossDecisions;
   /** @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`. */
   readonly prepared: () => PreparedTransactions;
 }
@@ -38,6 +40,8 @@ const OWN_REQUESTS = [
   "createIndex",
   "savepoint",
   "rollbackTo",
+  "enlist",
+  "recordDecision",
   "prepare",
   "commit",
   "rollback",
@@ -58,6 +62,7 @@ export class LocalTransaction
   readonly #rows: TransactionRows;
   #created: NewCollections | undefined;
   readonly #prepared: () => PreparedTransactions;
+  readonly #across: AcrossDecisions;
   readonly #store: RowStore;
   readonly #deps: RowExecutorDependencies;
   readonly #calls = new CallQueue();
@@ -71,6 +76,7 @@ export class LocalTransaction
     this.#rows = rows;
     this.#transaction = deps.transaction;
     this.#prepared = deps.prepared;
+    this.#across = deps.across;
     this.#store = deps.rows;
   }
 
@@ -242,7 +248,17 @@ export class LocalTransaction
     }
   }
 
-  async prepare({ globalId, coordinator }: RequestOf<"prepare">): Promise<undefined> {
+  enlist(): Promise<Answers["enlist"]> {
+    return this.#across.enlist(this.#transaction);
+  }
+
+  recordDecision(request: RequestOf<"recordDecision">): Promise<undefined> {
+    return this.#across.record(this.#transaction, request);
+  }
+
+  async prepare(request: RequestOf<"prepare">): Promise<undefined> {
+    const { globalId, coordinator } = request;
+    this.#across.notePrepare(request);
     try {
       this.#created?.refusePrepare();
       await this.#prepared().prepare(this.#transaction, globalId, coordinator);

@@ -27,6 +27,7 @@ import {
 import { storeCompaction } from "./compaction.ts";
 import { DatabaseEngine, type EngineDependencies } from "./database-engine.ts";
 import { isServerFolder, noteProgramFork, takeOverFolder } from "./server-folder.ts";
+import { FolderTimeline } from "./store-timeline.ts";
 
 /** The name of the tree for prepared transactions. */
 const PREPARED_TREE = "prepared-transactions";
@@ -305,6 +306,7 @@ export async function engineDependenciesOf(
     log: store.commitLog,
     preparedTree: await store.openTree(PREPARED_TREE),
     enable: ({ format }) => store.raiseFormat(format),
+    timeline: new FolderTimeline(environment, path),
   };
 }
 

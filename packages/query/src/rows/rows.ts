@@ -22,6 +22,7 @@ import type { StoredDocument } from "../language/sort/sorted-runs.ts";
  *   space 3     answers of numbered writes: session (8) sequence (8), big-endian → document
  *   space 4     the last write of each session of a gateway: see session-rows.ts
  *   space 5     the change log: see changes/log-rows.ts
+ *   space 7     decisions of transactions across stores: see across-decisions.ts
  *   space 16…   one for the keys of each database, one for each collection, one for each index
  *
  *   a value     flags (1) [ expiresAtMs (8) if bit 0 ] document
@@ -37,6 +38,7 @@ export const SPACE_CATALOG = 2;
 export const SPACE_ANSWERS = 3;
 export const SPACE_SESSIONS = 4;
 export const SPACE_CHANGES = 5;
+export const SPACE_DECISIONS = 7;
 export const FIRST_SPACE = 16;
 export const SPACE_BYTES = 4;
 const EXPIRY_BYTES = 8;

@@ -1,6 +1,6 @@
 import { type Environment, Mutex, isKvsError } from "@kvs/env";
 import { notLeader } from "@kvs/protocol";
-import { type DatabaseEngine, takeProgramFork } from "@kvs/query/engine";
+import { type DatabaseEngine, type EngineDependencies, takeProgramFork } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
@@ -90,6 +90,20 @@ export class Timelines {
     } catch (error) {
       throw isKvsError(error) && error.outcome === "unknown" ? notLeader(undefined) : error;
     }
+  }
+
+  /** The newest timeline, for transactions across stores. @param leading The engine for writes, while this node has one. */
+  ofStore(leading: () => DatabaseEngine | undefined): NonNullable<EngineDependencies["timeline"]> {
+    return {
+      isServer: true,
+      begin: async () => {
+        const engine = leading();
+        if (engine === undefined) throw notLeader(undefined);
+        if (this.history.length === 0) await this.begin(engine);
+        return this.history.at(-1)!.id;
+      },
+      isOn: async (timeline) => timeline === this.history.at(-1)?.id,
+    };
   }
 
   /** Gives the cluster its first timeline unless it has one. @throws {KvsError} as any write. */

@@ -51,6 +51,7 @@ export interface ReplicaAccessDependencies {
   readonly fence: Fence;
   /** Compacts the node's files, not only those of its store. */
   readonly compact: NonNullable<EngineDependencies["compact"]>;
+  readonly acrossPeers?: EngineDependencies["acrossPeers"];
   /** Open once the node is a member: until then its empty store says nothing about the cluster's data. */
   readonly gate: Pick<PeerGate, "isOpen">;
 }
@@ -99,6 +100,8 @@ export class ReplicaAccess implements LocalReplica, Replica {
           ...(await partsOf(deps)),
           enable: (feature) => this.enable!(feature),
           unloggedDatabase: CLUSTER_DATABASE,
+          timeline: timelines.ofStore(() => this.leadership.engine),
+          acrossPeers: deps.acrossPeers,
         };
       },
       prepare: (engine) => timelines.commitNoted(engine),

@@ -7,6 +7,7 @@ import {
   isKvsError,
 } from "@kvs/env";
 import {
+  type AcrossParty,
   type ClusterStatus,
   type CompactionResult,
   type DatabaseProvider,
@@ -136,6 +137,8 @@ export interface ReplicatedNodeOptions {
   readonly backup?: StartBackup | undefined;
   /** The most log that a node keeps for followers. Default: 1 GiB. */
   readonly followerHoldBytes?: number | undefined;
+  /** The nodes of other clusters that the leader asks about transactions across stores, such as `NodeSource`s. Default: none. */
+  readonly acrossPeers?: readonly AcrossParty[] | undefined;
   /** Set by `SiteNode`. */
   readonly site?: {
     readonly start: (parts: PrimaryParts) => SiteControl;
@@ -565,7 +568,8 @@ async function openParts(
   hold = openHold({ ...own, diskSpace, holdBytes: options.followerHoldBytes }, rows);
   const deps = { ...own, hold };
   const compact = (): Promise<CompactionResult> => compactor.compact();
-  replica = await ReplicaAccess.open({ ...deps, diskSpace, gate, compact });
+  const { acrossPeers } = options;
+  replica = await ReplicaAccess.open({ ...deps, diskSpace, gate, compact, acrossPeers });
   accounts.serveBy(replica);
   replica.leadership.look();
   if (node.core.state.isSoleVoter) await replica.leadership.untilReady();

@@ -13,7 +13,7 @@ test("the row of every write says how to answer its repetition, unless repeating
     (type) => answersOf({ type } as DataRequest, () => 0).recall === undefined,
   );
 
-  expect(missing).toEqual(["decidePrepared"]);
+  expect(missing).toEqual(["decidePrepared", "askDecision", "applyDecision", "forgetDecision"]);
 });
 
 test.each([

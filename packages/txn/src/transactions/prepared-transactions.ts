@@ -211,18 +211,21 @@ export class PreparedTransactions {
   /**
    * Makes what was prepared take effect.
    *
+   * @param check Gets the coordinator if the transaction waits for its decision, and may refuse by throwing. It runs after a
+   *   `prepare` of the id that is under way.
    * @throws {KvsError} `TXN_UNKNOWN_PREPARED`, `TXN_PREPARED_DECIDED` (it was rolled back); errors of
    *   the commit log: it is still prepared, or nobody can tell.
    */
-  async commit(globalId: string): Promise<PreparedOutcome> {
-    const outcome = await this.#turns.run(globalId, () => this.#commit(globalId));
+  async commit(globalId: string, check?: (coordinator: string) => void): Promise<PreparedOutcome> {
+    const outcome = await this.#turns.run(globalId, () => this.#commit(globalId, check));
     await this.#forgetOld();
     return outcome;
   }
 
-  async #commit(globalId: string): Promise<PreparedOutcome> {
+  async #commit(globalId: string, check?: (coordinator: string) => void): Promise<PreparedOutcome> {
     const held = this.#held.get(globalId);
     if (held === undefined) return this.#memory.recall(globalId, "committed");
+    check?.(held.row.coordinator);
     const { tree, pipeline } = this.#deps;
     const key = encodeUtf8(globalId);
     const row = { tree, key, value: encodePreparedRow({ state: "committed" }) };
@@ -237,17 +240,25 @@ export class PreparedTransactions {
    * Takes back what was prepared. Of an id of which nothing is known, makes sure that nothing is prepared
    * under it from now on, and says that nothing more is known: it may have been committed long ago.
    *
+   * @param check As that of `commit`.
    * @throws {KvsError} `TXN_PREPARED_DECIDED` (it was committed); as `commit`.
    */
-  async rollback(globalId: string): Promise<PreparedOutcome> {
+  async rollback(
+    globalId: string,
+    check?: (coordinator: string) => void,
+  ): Promise<PreparedOutcome> {
     this.#checkId(globalId);
-    const outcome = await this.#turns.run(globalId, () => this.#rollback(globalId));
+    const outcome = await this.#turns.run(globalId, () => this.#rollback(globalId, check));
     await this.#forgetOld();
     return outcome;
   }
 
-  async #rollback(globalId: string): Promise<PreparedOutcome> {
+  async #rollback(
+    globalId: string,
+    check?: (coordinator: string) => void,
+  ): Promise<PreparedOutcome> {
     const held = this.#held.get(globalId);
+    if (held !== undefined) check?.(held.row.coordinator);
     const found = held === undefined ? await this.#memory.find(globalId) : undefined;
     if (found !== undefined) return this.#memory.recall(globalId, "rolled-back");
     const { tree, pipeline } = this.#deps;

@@ -1,0 +1,30 @@
+import { place } from "./setting-schemas.ts";
+import type { Setting } from "./settings.ts";
+
+/** Whom this server asks about transactions across stores. Texts are "" for none. Absent from a configuration that a program wrote before they existed. */
+export interface AcrossConfig {
+  readonly acrossPeersFile?: string;
+  readonly acrossAuthorityFile?: string;
+}
+
+export const ACROSS_SETTINGS: {
+  readonly [Name in keyof AcrossConfig]-?: Setting<string>;
+} = {
+  acrossPeersFile: {
+    path: "across.peers_file",
+    variable: "KVS_ACROSS_PEERS_FILE",
+    flag: "--across-peers-file <file>",
+    description:
+      "file with the URLs of the clusters that share transactions with this one, one on each line",
+    schema: place(0),
+    fallback: "",
+  },
+  acrossAuthorityFile: {
+    path: "across.authority_file",
+    variable: "KVS_ACROSS_AUTHORITY_FILE",
+    flag: "--across-authority-file <file>",
+    description: "the authorities that sign those clusters' nodes, if not that of this cluster",
+    schema: place(0),
+    fallback: "",
+  },
+};
