@@ -1,4 +1,5 @@
 import { type Scenario } from "./scenario.ts";
+import { acrossScenario } from "./scenarios/across.ts";
 import { backupScenario } from "./scenarios/backup.ts";
 import { clusterScenario } from "./scenarios/cluster.ts";
 import { documentsScenario } from "./scenarios/documents.ts";
@@ -37,6 +38,7 @@ export const scenarios: readonly Scenario[] = [
   backupScenario,
   regionsScenario,
   standbyScenario,
+  acrossScenario,
   nodesScenario,
   failoverScenario,
   trafficScenario,

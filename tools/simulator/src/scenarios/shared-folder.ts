@@ -276,7 +276,7 @@ class SharedRun {
 }
 
 /** On the slowest disks that a plan may have, every process would be killed before it has opened the store. */
-function withQuickDisk(plan: FaultPlan): FaultPlan {
+export function withQuickDisk(plan: FaultPlan): FaultPlan {
   const { calls } = plan.disk;
   const latencyMeanMicros = Math.min(calls.latencyMeanMicros ?? 0, 2000);
   return {

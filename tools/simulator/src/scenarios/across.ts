@@ -1,0 +1,10 @@
+import { allowedKinds } from "@kvs/sim";
+import { type Scenario } from "../scenario.ts";
+import { AcrossRun } from "./across/across-run.ts";
+
+export const acrossScenario: Scenario = {
+  name: "across",
+  description: "transactions over clusters and embedded stores, whose parties die at every step",
+  faultKinds: allowedKinds({}),
+  run: (seed, options) => new AcrossRun(seed, options).run(),
+};
