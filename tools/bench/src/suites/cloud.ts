@@ -1,3 +1,4 @@
+import { acrossMeasure } from "../measures/across.ts";
 import { manyNodes } from "../measures/many-nodes.ts";
 import { tenantMeasures } from "../measures/tenants.ts";
 import { type Suite } from "../suite.ts";
@@ -7,5 +8,5 @@ export const cloudSuite: Suite = {
   name: "cloud",
   description:
     "a service: what tenants cost, what a hundred nodes cost the leader, and reads on replicas",
-  measures: [...tenantMeasures(), ...manyNodes()],
+  measures: [...tenantMeasures(), acrossMeasure(), ...manyNodes()],
 };
