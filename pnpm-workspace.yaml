@@ -95,6 +95,7 @@ catalog:
   yaml: 2.9.1
   zod: 4.6.7
   "@peculiar/x509": 3.1.0
+  "@kubernetes/client-node": 2.0.2
   reflect-metadata: 0.2.2
   cli-table3: 0.6.5
   cli-progress: 3.12.0

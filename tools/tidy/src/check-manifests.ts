@@ -187,10 +187,13 @@ function checkBundled(
   }
 }
 
-/** Libraries that packages and apps need. The console's are bundled when it is built, so it has no `dependencies`. */
+/**
+ * Libraries that packages and apps need. The console's are bundled when it is built, so it has no `dependencies`. The operator
+ * has a bundle of its own.
+ */
 function listBundled(projects: readonly Project[]): string[] {
   const names = projects
-    .filter(({ kind }) => kind !== "tool")
+    .filter(({ kind, name }) => kind !== "tool" && name !== "operator")
     .flatMap(({ name, manifest }) =>
       name === "console" ? LAYERS[name]!.externals : Object.keys(manifest.dependencies ?? {}),
     );

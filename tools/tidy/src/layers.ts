@@ -174,6 +174,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   ],
   // mongodb is for its tests.
   "apps/memory-server": ["mongodb", "node:*"],
+  "apps/operator": ["@kubernetes/client-node", "node:*", "pino", "yaml", "zod"],
   // All but commander are for its tests.
   "tools/applications": [
     "@langchain/core",

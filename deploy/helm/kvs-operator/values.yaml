@@ -1,0 +1,17 @@
+# Built from apps/operator/Dockerfile.
+image: kvs-operator:0.1.0
+imagePullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The only namespace whose resources the operator manages, and in which it has rights. Empty: all namespaces.
+watchNamespace: ""
+
+resources:
+  requests:
+    cpu: 50m
+    memory: 256Mi
+  limits:
+    memory: 512Mi
+
+nodeSelector: {}
+tolerations: []
