@@ -1741,6 +1741,34 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
 
+  tools/kubernetes:
+    dependencies:
+      '@kubernetes/client-node':
+        specifier: 'catalog:'
+        version: 2.0.2(bare-buffer@3.7.4)(supports-color@8.1.1)
+      ws:
+        specifier: 'catalog:'
+        version: 8.23.0
+    devDependencies:
+      '@kvs/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@kvs/released-tool':
+        specifier: workspace:*
+        version: link:../released
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      '@types/ws':
+        specifier: 'catalog:'
+        version: 8.18.2
+      mongodb:
+        specifier: 'catalog:'
+        version: 7.10.1(socks@2.8.11)
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.1)(vite@8.3.8(@types/node@24.19.2)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
   tools/mutants:
     dependencies:
       '@kvs/env':

@@ -23,16 +23,32 @@ interface Program {
   readonly debian?: string;
 }
 
+/** One installation serves all programs of the rigs for Kubernetes. */
+const KUBERNETES = [
+  "kubernetes-server=1.34.3",
+  "kubernetes-client=1.34.3",
+  "kubernetes-helm=4.2.0",
+  "etcd",
+  "bubblewrap",
+] as const;
+
 /** By the names of their files. A new rig adds its programs here. */
 const PROGRAMS = {
   actionlint: { variable: "ACTIONLINT_PROGRAM", conda: ["actionlint"] },
   bash: { variable: "BASH_PROGRAM", debian: "bash" },
   bun: { variable: "BUN_PROGRAM", conda: ["bun"] },
+  bwrap: { variable: "BWRAP_PROGRAM", conda: KUBERNETES },
   chromium: { variable: "CHROMIUM_PROGRAM", debian: "chromium" },
   debootstrap: { variable: "DEBOOTSTRAP_PROGRAM", debian: "debootstrap" },
   deno: { variable: "DENO_PROGRAM", conda: ["deno"] },
   "docker-compose": { variable: "COMPOSE_PROGRAM", conda: ["docker-compose"] },
+  etcd: { variable: "ETCD_PROGRAM", conda: KUBERNETES },
+  helm: { variable: "HELM_PROGRAM", conda: KUBERNETES },
   java: { variable: "JAVA_PROGRAM", debian: "default-jdk-headless" },
+  "kube-apiserver": { variable: "KUBE_APISERVER_PROGRAM", conda: KUBERNETES },
+  "kube-controller-manager": { variable: "KUBE_CONTROLLER_MANAGER_PROGRAM", conda: KUBERNETES },
+  "kube-scheduler": { variable: "KUBE_SCHEDULER_PROGRAM", conda: KUBERNETES },
+  kubectl: { variable: "KUBECTL_PROGRAM", conda: KUBERNETES },
   minio: { variable: "MINIO_PROGRAM", conda: ["minio-server"] },
   mongod: { variable: "MONGOD_PROGRAM", conda: ["mongodb"] },
   mongodump: { variable: "MONGODUMP_PROGRAM", conda: ["mongo-tools"] },
@@ -78,7 +94,10 @@ export function findProgram(name: keyof typeof PROGRAMS): string {
     if (existsSync(named)) return resolve(named);
     throw new Error(`${variable} names ${named}, which does not exist.`);
   }
-  const found = findOnPath(name) ?? (conda && installFromConda(name, conda, platform));
+  const fromConda = (): string | undefined => conda && installFromConda(name, conda, platform);
+  // The programs of Kubernetes must be of one version, and many machines have some kubectl.
+  const found =
+    conda === KUBERNETES ? (fromConda() ?? findOnPath(name)) : (findOnPath(name) ?? fromConda());
   if (found !== undefined) return found;
   const ways = [`put it on the path, or name its file in ${variable}`];
   if (debian !== undefined) ways.push(`on Debian, run "apt-get install ${debian}"`);

@@ -200,6 +200,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "tools/conformance": ["commander", "kvsdb", "node:*", "zod", "zod/mini"],
   "tools/console": ["axe-core", "playwright-core", "node:*"],
   "tools/devtools": ["esbuild", "node:*", "playwright-core"],
+  "tools/kubernetes": ["@kubernetes/client-node", "mongodb", "node:*", "ws"],
   "tools/mutants": ["@stryker-mutator/instrumenter", "commander", "node:*", "vitest"],
   "tools/oracle": ["bson", "commander", "mongodb", "node:*"],
   "tools/released": ["msgpackr", "node:*"],
