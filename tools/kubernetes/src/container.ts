@@ -39,6 +39,10 @@ const SYSTEM = [
   "--ro-bind /usr /usr --tmpfs /usr/local --dev /dev --proc /proc --perms 1777 --dir /tmp",
   "--symlink usr/bin /bin --symlink usr/lib /lib --symlink usr/lib64 /lib64",
 ].flatMap((words) => words.split(" "));
+/** As much as a kubelet takes of the log of a container that has failed. */
+const LAST_OUTPUT_LENGTH = 2048;
+/** The exit code after SIGKILL. */
+export const KILLED = 137;
 /** Linux counts processor time in hundredths of a second, and memory in pages. */
 const TICK_MS = 10;
 const PAGE_BYTES = 4096;
@@ -48,7 +52,9 @@ export class Container {
   readonly startedAt: Date = new Date();
   readonly options: ContainerOptions;
   /** Set when the program has ended. */
-  exit: { readonly exitCode: number; readonly finishedAt: Date } | undefined;
+  exit:
+    | { readonly exitCode: number; readonly finishedAt: Date; readonly lastOutput: string }
+    | undefined;
   /** Among the processes of the cluster. */
   processId = 0;
 
@@ -71,10 +77,10 @@ export class Container {
       stdio: ["ignore", log, log, "pipe"],
     });
     closeSync(log);
-    child.on(
-      "exit",
-      (code) => (container.exit = { exitCode: code ?? 137, finishedAt: new Date() }),
-    );
+    child.on("exit", (code) => {
+      const lastOutput = readFileSync(options.logFile, "utf8").slice(-LAST_OUTPUT_LENGTH);
+      container.exit = { exitCode: code ?? KILLED, finishedAt: new Date(), lastOutput };
+    });
     const info = (await json(child.stdio[3] as Readable)) as { "child-pid": number };
     container.processId = info["child-pid"];
     return container;

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:https";
 import { join } from "node:path";
 import { type WebSocket, WebSocketServer } from "ws";
-import { type Container } from "./container.ts";
+import { type Container, KILLED } from "./container.ts";
 import { CERTIFICATE_FILE, KEY_FILE } from "./control-plane.ts";
 import { type Metrics } from "./metrics.ts";
 import { GATEWAY, KUBELET_PORT } from "./network.ts";
@@ -55,7 +55,7 @@ function execute(socket: WebSocket, container: Container, query: URLSearchParams
   child.stdout.on("data", (bytes: Buffer) => send(CHANNELS.output, bytes));
   child.stderr.on("data", (bytes: Buffer) => send(CHANNELS.error, bytes));
   child.on("close", (code) => {
-    const details = { causes: [{ reason: "ExitCode", message: String(code ?? 137) }] };
+    const details = { causes: [{ reason: "ExitCode", message: String(code ?? KILLED) }] };
     const status =
       code === 0
         ? { status: "Success" }

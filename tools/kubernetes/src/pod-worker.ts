@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type {
@@ -153,6 +153,7 @@ export class PodWorker {
 
   #imageOf(name: string): Image {
     const file = join(this.#machine.folder, "images", encodeURIComponent(name));
+    if (!existsSync(file)) throw new Error(`there is no image ${name}`);
     return JSON.parse(readFileSync(file, "utf8")) as Image;
   }
 
@@ -283,8 +284,10 @@ export class PodWorker {
       ready: current?.isReady === true,
       started: current?.hasStarted === true,
       restartCount,
-      state: isWaiting ? { waiting: waiting ?? { reason } } : stateOf(current.container),
-      lastState: stateOf(isWaiting ? current?.container : previous),
+      state: isWaiting
+        ? { waiting: waiting ?? { reason } }
+        : stateOf(current.container, specification),
+      lastState: stateOf(isWaiting ? current?.container : previous, specification),
     };
   }
 }
@@ -293,13 +296,18 @@ function exitCodeOf({ current }: Slot): number | undefined {
   return current?.container.exit?.exitCode;
 }
 
-function stateOf(container: Container | undefined): V1ContainerState {
+function stateOf(
+  container: Container | undefined,
+  { terminationMessagePolicy }: V1Container,
+): V1ContainerState {
   if (container === undefined) return {};
   const { startedAt, exit } = container;
   if (exit === undefined) return { running: { startedAt } };
-  return {
-    terminated: { startedAt, ...exit, reason: exit.exitCode === 0 ? "Completed" : "Error" },
-  };
+  const { exitCode, finishedAt, lastOutput } = exit;
+  if (exitCode === 0)
+    return { terminated: { startedAt, finishedAt, exitCode, reason: "Completed" } };
+  const message = terminationMessagePolicy === "FallbackToLogsOnError" ? lastOutput : "";
+  return { terminated: { startedAt, finishedAt, exitCode, reason: "Error", message } };
 }
 
 /** @throws {Error} if the pod must not run as root, and its user is root or a name, which a kubelet cannot check. */

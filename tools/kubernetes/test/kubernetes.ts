@@ -12,6 +12,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
+import type { V1Pod } from "@kubernetes/client-node";
 import { findProgram } from "../../../rigs.config.ts";
 import { type Image } from "../src/container.ts";
 
@@ -105,6 +106,12 @@ export class Kubernetes {
       "kubectl apply -f -",
       JSON.stringify({ apiVersion: "v1", kind: "List", items: objects }),
     );
+  }
+
+  /** The id of the process of a pod's first container, as the commands of `shell` see it. */
+  async processOf(words: string): Promise<string> {
+    const { status } = await this.get<V1Pod>(words);
+    return /^process:\/\/([1-9]\d*)$/.exec(status!.containerStatuses![0]!.containerID!)![1]!;
   }
 
   /** The result of `kubectl get WORDS`. */

@@ -48,7 +48,7 @@ export class ReleasedProgram {
   }
 
   /** @throws {Error} if a library that it needs is not installed in a version that fits. */
-  static async unpack({ commit }: Release): Promise<ReleasedProgram> {
+  static async unpack({ commit }: Pick<Release, "commit">): Promise<ReleasedProgram> {
     const folder = await mkdtemp(join(tmpdir(), "kvs-released-"));
     // An index of its own: that of the working tree stays as it is.
     const env = { ...process.env, GIT_INDEX_FILE: join(folder, "index") };
