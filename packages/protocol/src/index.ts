@@ -515,6 +515,14 @@ export {
   checkTenantChange,
 } from "./security/tenants.ts";
 export { type TenantUse } from "./requests/request-row.ts";
+export {
+  DUMP_KEYS_MAX,
+  type DumpItem,
+  type DumpRequest,
+  type DumpedCollection,
+  type MoveProgress,
+  type MoveStep,
+} from "./requests/move-requests.ts";
 export { type TenantChanged } from "./requests/tenant-requests.ts";
 export {
   ExecutorTenants,

@@ -22,6 +22,7 @@ test("the package exports these names", () => {
       "DEFAULT_DATABASE",
       "DEFAULT_PORT",
       "DELETE_OPTIONS",
+      "DUMP_KEYS_MAX",
       "Encoded",
       "EncodedKey",
       "ExecutorCollection",

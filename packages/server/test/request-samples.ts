@@ -210,6 +210,10 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
       { isChanged: true },
     ],
   },
+  dump: { "": [{ part: "documents", collection: "c" }] },
+  moveTenant: {
+    "": [{ step: { action: "receive", name: "acme", verifier } }, { attempt: 1 }],
+  },
   accounts: { "": [{ of: "users" }], "for one's own password": [{ of: "password" }] },
   changeAccounts: {
     "": [{ change: { action: "createUser", name: "bob", grant: ["read"], verifier } }],

@@ -152,6 +152,8 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   ],
   tenants: [{ isOwn: false }, "server", "admin tenants"],
   changeTenant: [{ change: { action: "drop", name: "acme" } }, "server", "admin changeTenant"],
+  dump: [{ part: "keys" }, "server", "admin dump"],
+  moveTenant: [{ step: { action: "begin", name: "acme" } }, "server", "admin moveTenant"],
   backups: [{}, "server", "admin backups"],
   diagnostics: [{}, "server", "admin diagnostics"],
   top: [{}, "server", "admin top"],

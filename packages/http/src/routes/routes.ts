@@ -49,6 +49,8 @@ export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   applyDecision: "transactionAcross, resolveAcross and servers send it",
   forgetDecision: "transactionAcross and resolveAcross send it",
   listDecisions: "resolveAcross sends it",
+  dump: "kvsctl tenant move copies a database with it",
+  moveTenant: "kvsctl tenant move takes its steps, in two clusters",
   joinCluster: "only a node asks it",
   follow: "only a node asks it",
   fence: "a standby asks it of its primary during a promotion",

@@ -49,6 +49,7 @@ import type { AuditRow, RequestRow } from "./request-row.ts";
 import { SCHEMA_ROWS, type SchemaAnswers, type SchemaRequest } from "./schema-requests.ts";
 import { STANDBY_ROWS, type StandbyAnswers, type StandbyRequest } from "./standby-requests.ts";
 import { STORE_ROWS, type StoreAnswers, type StoreRequest } from "./store-requests.ts";
+import { MOVE_ROWS, type MoveAnswers, type MoveRequest } from "./move-requests.ts";
 import { TENANT_ROWS, type TenantAnswers, type TenantRequest } from "./tenant-requests.ts";
 import { type Target, completeTarget } from "./targets.ts";
 import {
@@ -84,6 +85,7 @@ export type DataRequest =
   | StandbyRequest
   | AuditRequest
   | TenantRequest
+  | MoveRequest
   | AccountRequest;
 
 /** What each request is answered with. */
@@ -110,6 +112,7 @@ export interface Answers
     StandbyAnswers,
     AuditAnswers,
     TenantAnswers,
+    MoveAnswers,
     AccountAnswers {}
 
 type Rows = typeof KEY_ROWS &
@@ -133,6 +136,7 @@ type Rows = typeof KEY_ROWS &
   typeof STANDBY_ROWS &
   typeof AUDIT_ROWS &
   typeof TENANT_ROWS &
+  typeof MOVE_ROWS &
   typeof ACCOUNT_ROWS;
 
 const ROWS: Rows = {
@@ -158,6 +162,7 @@ const ROWS: Rows = {
   ...ACCOUNT_ROWS,
   ...AUDIT_ROWS,
   ...TENANT_ROWS,
+  ...MOVE_ROWS,
 };
 
 export type RequestType = DataRequest["type"];

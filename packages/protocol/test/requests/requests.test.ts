@@ -46,6 +46,7 @@ test("all that changes data is a write", () => {
     "aggregate-into",
     "change-accounts",
     "change-tenant",
+    "move-tenant",
     "create-collection",
     "rename-collection",
     "change-collection",

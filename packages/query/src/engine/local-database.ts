@@ -32,6 +32,7 @@ import { CollectionService } from "./collection-service.ts";
 import { CompactionSteps } from "./compaction.ts";
 import { type EngineDependencies } from "./database-engine.ts";
 import { DocumentRows } from "../execution/document-rows.ts";
+import { Dump } from "./dump.ts";
 import { type Expiry } from "../rows/expiry.ts";
 import { KeyRows } from "../execution/key-rows.ts";
 import { type LiveQueries } from "./live/live-queries.ts";
@@ -97,6 +98,7 @@ type OwnRequests =
   | "validate"
   | "checkpoint"
   | "compact"
+  | "dump"
   | "copy";
 
 /** Answers requests from the rows of a store in this process. */
@@ -288,6 +290,12 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   copy(): Answers["copy"] {
     const { clock, engine } = this.#deps;
     return new CopiedChunks(clock, engine.copy());
+  }
+
+  dump(request: RequestOf<"dump">, context: RequestContext): Answers["dump"] {
+    const { past, rows } = this.#deps;
+    const nowMs = (): number => rows.readMs();
+    return past.ofPresent(this.#name, (moment) => new Dump(moment, nowMs, request, context));
   }
 
   slowQueries(): Promise<Answers["slowQueries"]> {

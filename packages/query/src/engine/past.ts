@@ -65,6 +65,16 @@ export interface PastDependencies extends Omit<RowStoreDependencies, "log"> {
   readonly isFollowing: boolean;
 }
 
+/** One database, as one snapshot of the store has it. */
+export interface MomentOfDatabase {
+  readonly database: string;
+  readonly version: Timestamp;
+  readonly rows: RowStore;
+  readonly spaces: SpaceList;
+  readonly keys: KeyRows;
+  readonly executor: Executor;
+}
+
 export class Past {
   readonly #deps: PastDependencies;
   /** The one that was used last comes last. */
@@ -89,7 +99,7 @@ export class Past {
       throw badArgument("at", message);
     }
     const enter = (): Promise<Moment> => this.#enter(at);
-    const run = (moment: Moment): unknown => moment.executorOf(database).execute(request, context);
+    const run = (moment: Moment): unknown => moment.of(database).executor.execute(request, context);
     if (REQUEST_FORMATS[request.type].answer.type === "batches") return new PastBatches(enter, run);
     return enter().then(async (moment) => {
       try {
@@ -98,6 +108,17 @@ export class Past {
         moment.leave();
       }
     });
+  }
+
+  /** A long answer of several reads, which all see the moment of its first step. It needs no history. */
+  ofPresent<T>(database: string, open: (moment: MomentOfDatabase) => Batches<T>): Batches<T> {
+    const enter = async (): Promise<Moment> => {
+      const snapshot = this.#deps.rows.snapshot();
+      const moment = new Moment(this.#deps, snapshot.timestamp, snapshot);
+      moment.enter(snapshot);
+      return moment;
+    };
+    return new PastBatches(enter, (moment) => open(moment.of(database))) as Batches<T>;
   }
 
   /**
@@ -170,10 +191,12 @@ class Moment {
     if (--this.#readCount === 0) this.#snapshot.close();
   }
 
-  executorOf(database: string): Executor {
+  of(database: string): MomentOfDatabase {
     const [rows, spaces] = [this.#rows, this.#spaces];
     const keys = new KeyRows(database, rows, spaces, new Expiry(rows));
-    return new RowExecutor({ database, rows, spaces, keys, answers: new StoredAnswers(rows) });
+    const parts = { database, rows, spaces, keys };
+    const executor = new RowExecutor({ ...parts, answers: new StoredAnswers(rows) });
+    return { ...parts, version: this.#snapshot.timestamp, executor };
   }
 
   #sourceOver(store: RowSource): RowSource {

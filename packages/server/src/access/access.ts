@@ -238,9 +238,9 @@ export class Access {
     const own = principal && accounts?.tenantOf(principal);
     if (own !== undefined) return new Tenancy(own, true);
     const opened = accounts?.tenants.get(database);
-    return opened === undefined || opened.state === "active"
+    return opened === undefined || (opened.state === "active" && opened.move?.phase !== "paused")
       ? undefined
-      : new Tenancy(opened, false);
+      : new Tenancy(opened, false, principal?.type === "user" ? principal.name : undefined);
   }
 
   #forgetIfRedefined(): void {

@@ -104,7 +104,7 @@ const ACCOUNT = {
   tenant: z.optional(z.string()),
 };
 
-const USER = z.object({
+export const USER: z.ZodMiniType<UserAccount> = z.object({
   ...ACCOUNT,
   scram: z.optional(
     z.object({ salt: BYTES, iterations: z.number(), storedKey: BYTES, serverKey: BYTES }),
@@ -112,14 +112,14 @@ const USER = z.object({
   isDisabled: z.boolean(),
 });
 
-const KEY = z.object({
+export const KEY: z.ZodMiniType<KeyAccount> = z.object({
   ...ACCOUNT,
   id: z.string(),
   hash: BYTES,
   expiresAtMs: z.optional(z.number()),
 });
 
-const GRANTS = z.array(
+export const GRANTS: z.ZodMiniType<readonly Grant[]> = z.array(
   z.strictObject({
     access: z.enum(["read", "write", "admin"]),
     database: z.optional(z.string()),

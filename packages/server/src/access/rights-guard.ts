@@ -216,7 +216,8 @@ export class RightsGuard implements DatabaseExecutor {
     const context = this.#owned(given);
     if (request.type === "changeAccounts") return this.#changeAccounts(request, context);
     const done = executor.execute(request, context);
-    if (request.type === "changeTenant") return done; // it waits for the writes that are counted here
+    // These wait for the writes that are counted here.
+    if (request.type === "changeTenant" || request.type === "moveTenant") return done;
     if (request.type === "put" && !(done instanceof Promise)) return done; // noted in a transaction
     const answer = Promise.resolve<unknown>(done);
     const writes = this.#writes;

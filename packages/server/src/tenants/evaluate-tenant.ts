@@ -10,7 +10,7 @@ import {
 import { accountKey } from "../access/account-rows.ts";
 import { type Accounts, type UserAccount } from "../access/account-view.ts";
 import { newStamp } from "../access/evaluate-change.ts";
-import { type TenantRecord, type UsageRow, tenantKey } from "./tenant-rows.ts";
+import { type TenantRecord, type UsageRow, copyingUser, tenantKey } from "./tenant-rows.ts";
 
 /** As many as a server holds databases open. Every node has them in memory: some 100 MB at this bound. */
 const TENANTS_MAX = 50_000;
@@ -94,9 +94,13 @@ export function evaluateUpdate(
   const quotas = withQuotas(before.quotas, change.quotas);
   const operations: BatchOperation[] = [];
   const isSame = state === before.state && movedTo === before.movedTo;
-  if (!isSame || JSON.stringify(quotas) !== JSON.stringify(withQuotas(before.quotas, {}))) {
+  if (state !== before.state) refuseIfHandedOver(before);
+  // Whoever sets a state ends the pause of a move, whose command may have died.
+  const endsMove = change.state !== undefined && before.move?.phase === "paused";
+  const move = before.move !== undefined && !endsMove && { move: before.move };
+  if (!isSame || endsMove || JSON.stringify(quotas) !== JSON.stringify(withQuotas(before.quotas, {}))) {
     const moved = movedTo !== undefined && { movedTo };
-    const value: TenantRecord = { name, id, state, ...moved, quotas, createdAtMs, afterVersion };
+    const value: TenantRecord = { name, id, state, ...moved, quotas, createdAtMs, afterVersion, ...move };
     operations.push({ type: "put", key: tenantKey("tenants", name), value });
   }
   if (verifier !== undefined) {
@@ -106,14 +110,27 @@ export function evaluateUpdate(
   return operations;
 }
 
+/** Only its move lets such a tenant write, or two clusters would take its writes. */
+function refuseIfHandedOver({ name, move, movedTo: address = "" }: TenantRecord): void {
+  if (move?.phase === "arriving") {
+    const message = `the tenant ${quote(name)} is being moved here; repeat the move to finish it, or drop the tenant`;
+    throw protocolError("TENANT_SUSPENDED", message);
+  }
+  if (move?.phase !== "left") return;
+  const message = `the tenant ${quote(name)} has moved to ${address}; if that cluster is lost, use kvsctl tenant move --take-back`;
+  throw protocolError("TENANT_MOVED", message, { details: { address } });
+}
+
 /** The first step of a drop: the accounts go. The record stays until the data are gone, so that no new tenant gets them. */
 export function evaluateDrop({ tenants, users, keys }: Rows, name: string): BatchOperation[] {
   const tenant = tenants.get(name);
   if (tenant === undefined || tenant.state === "dropping") return [];
-  const { movedTo: _movedTo, ...kept } = tenant;
+  const { movedTo: _movedTo, move, ...kept } = tenant;
   const operations: BatchOperation[] = [
     { type: "put", key: tenantKey("tenants", name), value: { ...kept, state: "dropping" } },
   ];
+  if (move?.phase === "arriving")
+    operations.push({ type: "delete", key: accountKey("users", copyingUser(name)) });
   for (const [table, accounts] of [["users", users] as const, ["keys", keys] as const]) {
     for (const [id, account] of accounts) {
       if (account.tenant === name) operations.push({ type: "delete", key: accountKey(table, id) });

@@ -10,7 +10,7 @@ import {
   type TenantUse,
   protocolError,
 } from "@kvs/protocol";
-import { type TenantRecord } from "./tenant-rows.ts";
+import { type TenantRecord, copyingUser, stateOf } from "./tenant-rows.ts";
 
 export class Tenancy {
   /** Whether the caller's account is bound to the tenant. If not, it has only opened the tenant's database. */
@@ -18,11 +18,17 @@ export class Tenancy {
   /** Equal for two that decide alike. */
   readonly label: string;
   readonly #tenant: Pick<TenantRecord, "name" | "state" | "movedTo">;
+  /** Whether a move keeps the caller from writing, although an administrator may write a suspended tenant. */
+  readonly #isPaused: boolean;
 
-  constructor(tenant: TenantRecord, isBound: boolean) {
-    const { name, state, movedTo } = tenant;
+  /** @param user The caller's name, if it is a user. */
+  constructor(tenant: TenantRecord, isBound: boolean, user?: string) {
+    const { name, movedTo } = tenant;
+    const state = stateOf(tenant);
+    const phase = tenant.move?.phase;
+    this.#isPaused = phase === "paused" || (phase === "arriving" && user !== copyingUser(name));
     this.isBound = isBound;
-    this.label = `${isBound} ${name} ${state} ${movedTo}`;
+    this.label = `${isBound} ${name} ${state} ${movedTo} ${this.#isPaused}`;
     this.#tenant = { name, state, movedTo };
   }
 
@@ -38,7 +44,7 @@ export class Tenancy {
   /** Why the caller may not write the tenant's data; `undefined` if it may. */
   refusalOfWrites(): KvsError | undefined {
     const { name, state } = this.#tenant;
-    if (state === "active" || state === "suspended") return this.halt();
+    if (state === "active" || (state === "suspended" && !this.#isPaused)) return this.halt();
     if (state === "moved") return this.#moved();
     const why =
       state === "dropping" ? "is being dropped" : "takes no writes at present; try again later";

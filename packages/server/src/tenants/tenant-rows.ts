@@ -19,6 +19,28 @@ const HOUR_MS = 3_600_000;
 export interface TenantRecord extends Omit<TenantDescription, "storageBytes" | "usage"> {
   /** Commits up to this version were made before the tenant, maybe by an earlier one of this name. */
   readonly afterVersion: number;
+  /** Of its last move to or from this cluster. */
+  readonly move?: TenantMove | undefined;
+}
+
+/** tenant-moves.ts explains the phases. */
+export interface TenantMove {
+  readonly phase: "copying" | "paused" | "left" | "arriving" | "arrived";
+  readonly attempt: number;
+  /** The id of the tenant in the old cluster. */
+  readonly origin: string;
+  /** In the phase `left`: the state that the tenant had. */
+  readonly state?: "active" | "readOnly" | "suspended" | undefined;
+}
+
+/** The user who writes the data of a tenant that is arriving. No tenant has this name. */
+export function copyingUser(tenant: string): string {
+  return `${tenant}.move`;
+}
+
+/** The state that holds. A move that has paused an active tenant leaves its own state in the record. */
+export function stateOf({ state, move }: TenantRecord): TenantRecord["state"] {
+  return state === "active" && move?.phase === "paused" ? "readOnly" : state;
 }
 
 /** What a node counts. */
@@ -52,6 +74,13 @@ export function byteHoursAt(usage: UsageRow, atMs: number): number {
   return usage.storageByteHours + usage.storageBytes * hours;
 }
 
+export const MOVE: z.ZodMiniType<TenantMove> = z.object({
+  phase: z.enum(["copying", "paused", "left", "arriving", "arrived"]),
+  attempt: z.number(),
+  origin: z.string(),
+  state: z.optional(z.enum(["active", "readOnly", "suspended"])),
+});
+
 export const TENANT_ROW: z.ZodMiniType = z.object({
   name: z.string(),
   id: z.string(),
@@ -60,6 +89,7 @@ export const TENANT_ROW: z.ZodMiniType = z.object({
   quotas: z.record(z.string(), z.number()),
   createdAtMs: z.number(),
   afterVersion: z.number(),
+  move: z.optional(MOVE),
 });
 
 export const USAGE_ROW: z.ZodMiniType = z.object({

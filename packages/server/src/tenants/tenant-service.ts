@@ -7,6 +7,7 @@
  * | quotas of rates, connections and memory | a share in the `Limiter` |
  * | the quota of storage | storage-survey.ts measures, and tenant-guard.ts refuses |
  * | fairness | a part of the `Admission`, tenant-guard.ts, turn-sharing.ts and the `TurnBudget` |
+ * | moves between clusters | tenant-moves.ts |
  * | metering | meters.ts counts, and usage-reports.ts commits |
  *
  * This file answers the requests about tenants. A connection of an account that is not bound passes nothing else of this.
@@ -17,6 +18,7 @@ import {
   type Batches,
   type DataRequest,
   type DatabaseExecutor,
+  type MoveProgress,
   type NumberedWrite,
   type Principal,
   type RequestContext,
@@ -32,11 +34,12 @@ import { type Accounts } from "../access/account-view.ts";
 import { type Admission } from "../connection/admission.ts";
 import { type Caller } from "../connection/guard.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
-import { evaluateCreate, evaluateDrop, evaluateUpdate, requireRoom } from "./evaluate-tenant.ts";
+import { type FoundDatabase, evaluateCreate, evaluateDrop, evaluateUpdate, requireRoom } from "./evaluate-tenant.ts";
 import { Meters } from "./meters.ts";
 import { StorageSurvey } from "./storage-survey.ts";
 import { TenantGuard } from "./tenant-guard.ts";
-import { type TenantRecord, byteHoursAt, tenantKey } from "./tenant-rows.ts";
+import { evaluateMove, progressOf } from "./tenant-moves.ts";
+import { type TenantRecord, byteHoursAt, stateOf, tenantKey } from "./tenant-rows.ts";
 import { TurnSharing } from "./turn-sharing.ts";
 import { USAGE_PATH, UsageReports, type UsageReportsDependencies } from "./usage-reports.ts";
 
@@ -92,11 +95,12 @@ export class TenantService {
 
   /** Answers a request about tenants. It stands behind the check of rights. */
   answer(
-    request: RequestOf<"tenants" | "changeTenant">,
+    request: RequestOf<"tenants" | "changeTenant" | "moveTenant">,
     { write }: RequestContext,
     caller: Caller,
-  ): Promise<Batches<TenantDescription> | TenantChanged> {
+  ): Promise<Batches<TenantDescription> | TenantChanged | MoveProgress> {
     if (request.type === "tenants") return this.#list(request, caller.principal);
+    if (request.type === "moveTenant") return this.#move(request, write, caller);
     return this.#change(request, write, caller);
   }
 
@@ -152,13 +156,13 @@ export class TenantService {
     const { tenants, usage } = this.#accounts;
     const [tenant, used] = [tenants.get(name), usage.ofTenants.get(name)];
     if (tenant === undefined || used === undefined) return [];
-    const { id, state, movedTo, quotas, createdAtMs } = tenant;
+    const { id, movedTo, quotas, createdAtMs } = tenant;
     const { storageBytes, requests, bytesIn, bytesOut } = used;
     const storageByteHours = Math.floor(byteHoursAt(used, usage.timeMs));
     const record = {
       name,
       id,
-      state,
+      state: stateOf(tenant),
       ...(movedTo !== undefined && { movedTo }),
       quotas,
       createdAtMs,
@@ -197,15 +201,39 @@ export class TenantService {
     const [{ action, name }, accounts] = [change, this.#accounts];
     if (action === "drop") return evaluateDrop(accounts, name);
     if (action === "change") return evaluateUpdate(this.#environment, accounts, change);
+    return evaluateCreate(this.#environment, accounts, change, await this.#prepare(name, true));
+  }
+
+  /** Looks at the database of a tenant, and turns the feature on if the tenant is about to be made. */
+  async #prepare(name: string, mayBeNew: boolean): Promise<FoundDatabase> {
+    const accounts = this.#accounts;
     const engine = accounts.leaderEngine();
     let storageBytes = 0;
-    if (!accounts.tenants.has(name)) {
+    if (mayBeNew && !accounts.tenants.has(name)) {
       requireRoom(accounts, name); // a change that is refused must not raise the format
       await engine.enable(TENANTS);
       storageBytes = await engine.storageBytes(name);
     }
-    const found = { storageBytes, version: engine.replica.version };
-    return evaluateCreate(this.#environment, accounts, change, found);
+    return { storageBytes, version: engine.replica.version };
+  }
+
+  async #move(
+    request: RequestOf<"moveTenant">,
+    write: NumberedWrite | undefined,
+    caller: Caller,
+  ): Promise<MoveProgress> {
+    const [{ step }, { access }, accounts] = [request, this.#deps, this.#accounts];
+    const { name } = checkTenantChange({ action: "change", name: step.name });
+    await accounts.commit(async () => {
+      const found = await this.#prepare(name, step.action === "receive");
+      access.require(caller, request);
+      return evaluateMove(this.#environment, accounts, step, found);
+    }, write);
+    const progress = progressOf(accounts, step);
+    this.#killHalted();
+    if (step.action === "activate") this.#survey.noteWrite(name);
+    const forbidsWrites = step.action === "pause" || step.action === "receive";
+    return { ...progress, isEnforced: !forbidsWrites || (await access.untilEnforced()) };
   }
 
   /** The second step of a drop: the data go, and then the record. */
@@ -241,8 +269,9 @@ export class TenantService {
 /** Whether `TenantService.answer` takes a request. */
 export function isAboutTenants(
   request: DataRequest,
-): request is RequestOf<"tenants" | "changeTenant"> {
-  return request.type === "tenants" || request.type === "changeTenant";
+): request is RequestOf<"tenants" | "changeTenant" | "moveTenant"> {
+  const { type } = request;
+  return type === "tenants" || type === "changeTenant" || type === "moveTenant";
 }
 
 function stillWriting(name: string): Error {

@@ -1,0 +1,279 @@
+/**
+ * The steps by which a tenant goes from one cluster to another. `kvsctl tenant move` takes them, and copies the data in
+ * between. The two clusters never contact each other.
+ *
+ *     old cluster                              new cluster
+ *     begin     → copying
+ *                                              receive   → arriving: suspended, and one user writes the copy
+ *     pause     → paused: nobody writes
+ *     leave     → left: the state is `moved`
+ *                                              activate  → arrived: the state that it had, and that user is gone
+ *
+ * 1. The new cluster is activated only with a parcel that the old one has made after `leave`, and no change of the state
+ *    undoes `leave`. So the two never take writes at the same time.
+ * 2. Each `begin` starts an attempt with a higher number, and both clusters refuse the steps of an earlier one. `receive`
+ *    also replaces the password of the user who writes. A command that has hung, and wakes while its successor runs, can
+ *    therefore neither write old data into the copy nor hand a partial copy over.
+ * 3. `leave` needs the phase `paused`. Whoever has let the tenant write again meanwhile has made the move fail.
+ * 4. Every step can be repeated.
+ */
+import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
+import { type Environment, type KvsError, quote } from "@kvs/env";
+import {
+  type BatchOperation,
+  type Grant,
+  type MoveProgress,
+  type MoveStep,
+  type TenantChange,
+  badArgument,
+  checkTenantChange,
+  protocolError,
+  splitHeldRole,
+  unknownTenant,
+} from "@kvs/protocol";
+import * as z from "zod/mini";
+import { GRANTS, KEY, USER, accountKey } from "../access/account-rows.ts";
+import { type Accounts, type UserAccount } from "../access/account-view.ts";
+import { newStamp } from "../access/evaluate-change.ts";
+import { BUILT_IN_ROLES } from "../access/rights.ts";
+import { type FoundDatabase, evaluateCreate } from "./evaluate-tenant.ts";
+import {
+  MOVE,
+  type TenantMove,
+  type TenantRecord,
+  copyingUser,
+  tenantKey,
+} from "./tenant-rows.ts";
+
+type Rows = Pick<Accounts, "tenants" | "users" | "keys" | "roles">;
+
+/** What travels beside the data. */
+const PARCEL = z.object({
+  name: z.string(),
+  move: MOVE,
+  quotas: z.record(z.string(), z.number()),
+  users: z.array(USER),
+  keys: z.array(KEY),
+  /** The definitions of the roles that those hold. */
+  roles: z.array(z.object({ name: z.string(), grants: GRANTS })),
+});
+
+type Parcel = z.infer<typeof PARCEL>;
+
+/**
+ * The writes of a step.
+ *
+ * @throws {KvsError} `TENANT_UNKNOWN`, `TENANT_EXISTS`, `TENANT_MOVED`, `ACCOUNT_EXISTS`, `ACCOUNT_NEEDED`, `BAD_OPTION`;
+ *   `VERSION_MISMATCH` for a step that rule 2 or 3 refuses.
+ */
+export function evaluateMove(
+  environment: Environment,
+  rows: Rows,
+  step: MoveStep,
+  found: FoundDatabase,
+): BatchOperation[] {
+  const { action, name } = step;
+  if (action === "receive") return receive(environment, rows, step, found);
+  const tenant = rows.tenants.get(name);
+  if (tenant === undefined || tenant.state === "dropping") throw unknownTenant(name);
+  if (action === "activate") return activate(rows, tenant, readParcel(step), found);
+  const after = action === "begin" ? begin(tenant, found) : afterStep(tenant, step);
+  return after === tenant ? [] : [putTenant(after)];
+}
+
+/** The answer to a step that is committed. */
+export function progressOf(rows: Rows, { action, name }: MoveStep): Omit<MoveProgress, "isEnforced"> {
+  const tenant = rows.tenants.get(name);
+  if (action === "takeBack" || action === "unpause") return { attempt: 0 };
+  if (tenant?.move === undefined) throw overtaken(name);
+  const { move, movedTo } = tenant;
+  const { attempt } = move;
+  if (action === "receive" || action === "activate") return { attempt, user: copyingUser(name) };
+  return { attempt, parcel: parcelOf(rows, tenant), ...(movedTo !== undefined && { movedTo }) };
+}
+
+/** The version of the store is the number of the attempt: it is higher after each `begin`, whatever else the record has lost. */
+function begin(tenant: TenantRecord, { version }: FoundDatabase): TenantRecord {
+  const { name, id, state, move, movedTo: address = "" } = tenant;
+  if (move?.phase === "left") return tenant;
+  if (move?.phase === "arriving") {
+    const message = `the tenant ${quote(name)} has not arrived here yet; repeat the move that brings it`;
+    throw protocolError("TENANT_UNKNOWN", message);
+  }
+  if (state === "moved") {
+    const message = `the tenant ${quote(name)} has moved to ${address}; move it from there`;
+    throw protocolError("TENANT_MOVED", message, { details: { address } });
+  }
+  return { ...tenant, move: { phase: "copying", attempt: version, origin: id } };
+}
+
+function afterStep(tenant: TenantRecord, { action, attempt, movedTo }: MoveStep): TenantRecord {
+  const { move, movedTo: _movedTo, ...rest } = tenant;
+  const inPhase = (phase: TenantMove["phase"]): TenantRecord => ({
+    ...tenant,
+    move: { ...move!, phase },
+  });
+  const phase = move?.attempt === attempt ? move?.phase : undefined;
+  switch (action) {
+    case "takeBack":
+      if (move?.phase === "left") return { ...rest, state: move.state! };
+      throw badArgument("name", `no move has taken the tenant ${quote(tenant.name)} away`);
+    case "unpause":
+      return phase === "paused" ? inPhase("copying") : tenant;
+    case "pause":
+      if (phase === "copying" && tenant.state !== "moved") return inPhase("paused");
+      if (phase === "paused") return tenant;
+      throw overtaken(tenant.name);
+    case "leave": {
+      if (phase === "left") return tenant;
+      if (phase !== "paused") throw overtaken(tenant.name);
+      checkTenantChange({ action: "change", name: tenant.name, state: "moved", movedTo });
+      const state = tenant.state as TenantMove["state"];
+      return { ...tenant, state: "moved", movedTo, move: { ...move!, phase: "left", state } };
+    }
+    default:
+      throw badArgument("action", `${quote(action)} is no step of a move`);
+  }
+}
+
+function receive(
+  environment: Environment,
+  rows: Rows,
+  step: MoveStep,
+  found: FoundDatabase,
+): BatchOperation[] {
+  const parcel = readParcel(step);
+  const { name, quotas } = parcel;
+  const { attempt, origin } = parcel.move;
+  const change = checkTenantChange({ action: "create", name, verifier: step.verifier });
+  const before = rows.tenants.get(name);
+  const writer = copyingUser(name);
+  let created: BatchOperation[] = [];
+  if (before === undefined) {
+    if (rows.users.has(writer)) throw taken("a user", writer);
+    created = evaluateCreate(environment, rows, { ...change, state: "suspended" }, found);
+  } else if (!isArriving(before, origin)) {
+    const message = `the new cluster has a tenant called ${quote(name)} already; if that is an old copy, drop it there`;
+    throw protocolError("TENANT_EXISTS", message);
+  } else if (before.move!.attempt > attempt) throw overtaken(name);
+  const record = before ?? (created[0] as { readonly value: TenantRecord }).value;
+  const isNewAttempt = before?.move!.attempt !== attempt;
+  // Of several operations on one key, the last one counts.
+  return [
+    ...created,
+    ...replaceAccounts(rows, parcel),
+    ...(isNewAttempt ? [putCopyingUser(environment, change)] : []),
+    putTenant({ ...record, quotas, move: { phase: "arriving", attempt, origin } }),
+  ];
+}
+
+function putCopyingUser(environment: Environment, { name, verifier }: TenantChange): BatchOperation {
+  const value: UserAccount = {
+    name: copyingUser(name),
+    stamp: newStamp(environment),
+    scram: verifier,
+    roles: [`admin@${name}`],
+    isDisabled: false,
+    createdAtMs: Math.floor(environment.clock.wallMs()),
+  };
+  return { type: "put", key: accountKey("users", value.name), value };
+}
+
+/** The states through which the copy has passed are hidden from the tenant, as the past of an earlier tenant is. */
+function activate(
+  rows: Rows,
+  tenant: TenantRecord,
+  parcel: Parcel,
+  { version }: FoundDatabase,
+): BatchOperation[] {
+  const { name, move } = tenant;
+  const { phase, attempt, origin, state } = parcel.move;
+  if (phase !== "left" || state === undefined) throw overtaken(name);
+  if (move?.origin !== origin || move.attempt !== attempt) {
+    const message = `the tenant ${quote(name)} of this cluster is not the one that has moved`;
+    throw protocolError("TENANT_UNKNOWN", message);
+  }
+  if (move.phase === "arrived") return [];
+  if (move.phase !== "arriving") throw overtaken(name);
+  const arrived = { state, quotas: parcel.quotas, afterVersion: version };
+  return [
+    ...replaceAccounts(rows, parcel),
+    { type: "delete", key: accountKey("users", copyingUser(name)) },
+    putTenant({ ...tenant, ...arrived, move: { ...move, phase: "arrived" } }),
+  ];
+}
+
+/** Gives the tenant the accounts of the parcel and no others, and defines the roles that this cluster lacks. */
+function replaceAccounts(rows: Rows, { name, users, keys, roles }: Parcel): BatchOperation[] {
+  const operations: BatchOperation[] = [];
+  const [userNames, keyIds] = [users.map((each) => each.name), keys.map(({ id }) => id)];
+  for (const [table, wanted] of [["users", userNames] as const, ["keys", keyIds] as const]) {
+    const [ids, names] = [new Set(wanted), new Set({ users, keys }[table].map((each) => each.name))];
+    for (const [id, account] of rows[table]) {
+      if (account.tenant === name) operations.push({ type: "delete", key: accountKey(table, id) });
+      else if (ids.has(id) || names.has(account.name))
+        throw taken(table === "users" ? "a user" : "an API key", account.name);
+    }
+  }
+  for (const value of users)
+    operations.push({ type: "put", key: accountKey("users", value.name), value });
+  for (const value of keys)
+    operations.push({ type: "put", key: accountKey("keys", value.id), value });
+  for (const { name: role, grants } of roles) {
+    const own = grantsOfRole(rows, role);
+    if (own === undefined)
+      operations.push({ type: "put", key: accountKey("roles", role), value: grants });
+    else if (textOf(own) !== textOf(grants)) {
+      const message = `the two clusters define the role ${role} differently; make the definitions equal`;
+      throw protocolError("ACCOUNT_EXISTS", message);
+    }
+  }
+  return operations;
+}
+
+function parcelOf(rows: Rows, { name, move, quotas }: TenantRecord): Uint8Array {
+  const users = [...rows.users.values()].filter(({ tenant }) => tenant === name);
+  const keys = [...rows.keys.values()].filter(({ tenant }) => tenant === name);
+  const held = [...users, ...keys].flatMap(({ roles }) => roles);
+  const names = new Set(held.map((each) => splitHeldRole(each).role));
+  const roles = Array.from(names, (role) => ({ name: role, grants: grantsOfRole(rows, role) }));
+  return encodeDocument({ name, move, quotas, users, keys, roles } as unknown as DocumentValue);
+}
+
+/** A row that a node cannot read would stop it, and an account that is not bound would reach other databases. */
+function readParcel({ name, parcel: bytes }: MoveStep): Parcel {
+  const { data } = PARCEL.safeParse(bytes instanceof Uint8Array && decodeDocument(bytes));
+  const isBound = ({ tenant, roles }: Pick<UserAccount, "tenant" | "roles">): boolean =>
+    tenant === name && roles.every((held) => splitHeldRole(held).database === name);
+  const hasFirstUser = data?.users.some((user) => user.name === name) === true;
+  if (data?.name !== name || !hasFirstUser || ![...data.users, ...data.keys].every(isBound))
+    throw badArgument("parcel", `this is not the parcel of the tenant ${quote(name)}`);
+  checkTenantChange({ action: "change", name, quotas: data.quotas });
+  return data;
+}
+
+function isArriving({ state, move }: TenantRecord, origin: string): boolean {
+  return state !== "dropping" && move?.phase === "arriving" && move.origin === origin;
+}
+
+function grantsOfRole({ roles }: Rows, role: string): readonly Grant[] | undefined {
+  return roles.get(role) ?? BUILT_IN_ROLES.get(role);
+}
+
+function textOf(grants: readonly Grant[]): string {
+  return JSON.stringify(grants, ["access", "database", "collection", "operations"]);
+}
+
+function putTenant(value: TenantRecord): BatchOperation {
+  return { type: "put", key: tenantKey("tenants", value.name), value };
+}
+
+function taken(what: string, name: string): KvsError {
+  const message = `the new cluster has ${what} called ${quote(name)}, and the move needs that name; remove it there`;
+  return protocolError("ACCOUNT_EXISTS", message);
+}
+
+function overtaken(name: string): KvsError {
+  const message = `another move of the tenant ${quote(name)} has begun, or its state was set meanwhile; this move has ended`;
+  return protocolError("VERSION_MISMATCH", message);
+}
