@@ -4,7 +4,7 @@ import type { RestoreFlags } from "./commands/restore.ts";
 import type { Invocation } from "./invocation.ts";
 import { moment } from "./time-argument.ts";
 
-const FROM = "the backup target: a folder, s3://bucket/prefix or azblob://container/prefix";
+export const FROM = "the backup target: a folder, s3://bucket/prefix or azblob://container/prefix";
 
 /** What the commands share with the rest of the program. */
 interface Shared {

@@ -126,6 +126,16 @@ export function urlOfNode(url: string, address: string): string {
   return url.replace(/(?<=^kvss?:\/\/(?:[^/]*@)?)[^/@?]*(?=[/?]|$)/, () => address);
 }
 
+/** The URL of another database of the same server. */
+export function withUrlDatabase(url: string, database: string): string {
+  return url.replace(/^(kvss?:\/\/[^/?]*)[^?]*/, (_all, server) => `${server}/${database}`);
+}
+
+/** The same command, about another database than that of its URL. */
+export function inDatabase({ options, output }: Invocation, database: string): Invocation {
+  return { options: { ...options, url: withUrlDatabase(options.url, database) }, output };
+}
+
 /** Tells on standard error that there is no such collection, and which one may have been meant. */
 export async function noteIfMissing(database: Database, collection: string): Promise<void> {
   const message = await missingCollection(database, collection);

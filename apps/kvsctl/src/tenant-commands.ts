@@ -1,8 +1,15 @@
 /** The command `tenant`. */
-import { type Command, InvalidArgumentError } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { FROM } from "./backup-commands.ts";
+import type { MoveFlags } from "./commands/tenant-move.ts";
+import type { TenantRestoreFlags } from "./commands/tenant-restore.ts";
 import type * as Tenants from "./commands/tenants.ts";
 import type { Invocation } from "./invocation.ts";
-import { count } from "./options.ts";
+import { count, keyOptions } from "./options.ts";
+import { moment } from "./time-argument.ts";
+
+/** With the steps that follow the last round, a move then stops writes for less than two seconds. */
+const PAUSE_MS = 1500;
 
 type Action = (invocation: Invocation, name: string, flags: Tenants.TenantFlags) => Promise<void>;
 
@@ -47,6 +54,41 @@ export function addTenantCommands(
     "--yes",
     "do not ask",
   );
+  addRestore(tenant, invocationOf);
+  addMove(tenant, invocationOf);
+}
+
+function addRestore(tenant: Command, invocationOf: (command: Command) => Invocation): void {
+  const restore = tenant
+    .command("restore <name>")
+    .description("replace a tenant's data by those of a moment in the continuous backup")
+    .requiredOption("--from <url>", FROM)
+    .option(
+      "--at <moment>",
+      '2026-03-01T12:00Z, "10m ago", or the version of a commit; default: the newest',
+      moment,
+    )
+    .option("--timeline <number>", "default: the timeline that was current at that moment", count)
+    .option("--source <name>", "the tenant in the backup whose data it gets; default: itself")
+    .option("--scratch-dir <folder>", "where the backup is unpacked; default: this folder")
+    .option("--yes", "do not ask");
+  keyOptions(restore).action(async (name: string, flags: TenantRestoreFlags, command: Command) =>
+    (await import("./commands/tenant-restore.ts")).restore(invocationOf(command), name, flags),
+  );
+}
+
+function addMove(tenant: Command, invocationOf: (command: Command) => Invocation): void {
+  const takeBack = "use the old copy again, because the new cluster is lost";
+  tenant
+    .command("move <name>")
+    .description("move a tenant to another cluster while it works")
+    .option("--to <url>", "the new cluster; log in with KVS_TO_PASSWORD or KVS_TO_API_KEY")
+    .option("--address <url>", "what the tenant's clients are told; default: the hosts of --to")
+    .option("--max-pause <ms>", "how long writes may wait for the last changes", count, PAUSE_MS)
+    .addOption(new Option("--take-back", takeBack).conflicts(["to", "address"]))
+    .action(async (name: string, flags: MoveFlags, command: Command) =>
+      (await import("./commands/tenant-move.ts")).move(invocationOf(command), name, flags),
+    );
 }
 
 function withPassword(command: Command): Command {

@@ -46,7 +46,7 @@ const BATCH_BYTES: number = 1 << 20;
 const MEMORY_BYTES: number = 64 << 20;
 
 /** What the steps of one run share. */
-interface Job {
+export interface Job {
   readonly environment: Environment;
   readonly source: ReadOptions;
   readonly progress: Progress;
@@ -149,7 +149,7 @@ async function requireRights(live: Database, absent: string, into: string): Prom
 }
 
 /** The scratch folder stays only after a failure from which the same command can resume. */
-async function withScratch<T>({ scratch, progress }: Job, body: () => Promise<T>): Promise<T> {
+export async function withScratch<T>({ scratch, progress }: Job, body: () => Promise<T>): Promise<T> {
   await mkdir(scratch, { recursive: true, mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     throw new CommandFailure(
       `${scratch} cannot be made (${error.code}); name another folder with --scratch-dir`,
@@ -170,7 +170,7 @@ async function withScratch<T>({ scratch, progress }: Job, body: () => Promise<T>
   }
 }
 
-async function restoreStore({
+export async function restoreStore({
   environment,
   source,
   progress,
@@ -212,7 +212,7 @@ async function restoreStore({
 }
 
 /** Opens the restored store for reading. An engine that may write would remove the documents that have expired since. */
-async function withRestored<T>(
+export async function withRestored<T>(
   { environment, source: { keyProvider: provider }, scratch }: Job,
   { isEncrypted }: RestoredBackup,
   database: string,
@@ -372,6 +372,6 @@ async function copyIndexes(
   return indexes.map(({ name }) => name);
 }
 
-function shortHash(parts: readonly unknown[]): string {
+export function shortHash(parts: readonly unknown[]): string {
   return hash("sha256", JSON.stringify(parts)).slice(0, 10);
 }

@@ -1,0 +1,128 @@
+/**
+ * `kvsctl tenant restore` replaces the data of one tenant by those of a moment. Its accounts and quotas stay as they are.
+ *
+ * 1. The whole store is restored into a scratch folder, while the tenant works.
+ * 2. The tenant is suspended, so that it never sees a part of its data, and its database is replaced.
+ * 3. It gets its state back. After an interruption it stays suspended, and the scratch folder remembers that state.
+ */
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { RestoredBackup } from "@kvs/archive";
+import type { ConnectedDatabase } from "@kvs/client";
+import { createNodeEnvironment } from "@kvs/node";
+import { type Database, type TenantDescription, checkTenantChange } from "@kvs/protocol";
+import { askPerson } from "../ask-person.ts";
+import {
+  CommandFailure,
+  type Invocation,
+  callersPath,
+  inDatabase,
+  withDatabase,
+} from "../invocation.ts";
+import { DatabaseCopy } from "../tenants/database-copy.ts";
+import { withTarget } from "./backups.ts";
+import {
+  type Job,
+  restoreStore,
+  shortHash,
+  withRestored,
+  withScratch,
+} from "./restore-collection.ts";
+import { type RestoreFlags, asOf, noteDoubts } from "./restore.ts";
+
+export interface TenantRestoreFlags extends RestoreFlags {
+  readonly source?: string;
+  readonly yes?: boolean;
+}
+
+/** What a restore reads of a tenant's record: docs/formats/accounts.md. */
+interface StoredTenant extends Pick<TenantDescription, "id" | "state"> {
+  readonly move?: { readonly phase: string };
+}
+
+export function restore(
+  invocation: Invocation,
+  name: string,
+  flags: TenantRestoreFlags,
+): Promise<void> {
+  const { output } = invocation;
+  const original = flags.source ?? name;
+  for (const each of [name, original]) checkTenantChange({ action: "change", name: each });
+  return withTarget(output, flags, (source, progress) => withDatabase(inDatabase(invocation, name), async (live) => {
+    const { id } = requireHere(await live.tenants().get(name));
+    await confirm(name, flags);
+    const folder = `kvs-restore-${shortHash([source.target.url, name, id])}`;
+    const scratch = join(callersPath(flags.scratchDir ?? "."), folder);
+    const job = { environment: createNodeEnvironment(), source, progress, flags, scratch };
+    const { restored, collections } = await withScratch(job, async () => {
+      const store = await restoreStore(job);
+      noteDoubts(progress, store);
+      const record = await withRestored(job, store, "_cluster", (cluster) =>
+        cluster.kv.get<StoredTenant>(["tenants", original]),
+      );
+      requireSame(original, record, flags.source === undefined ? id : undefined, store);
+      const names = await withRestored(job, store, original, (old) => replace(job, old, live));
+      return { restored: store, collections: names };
+    });
+    progress.clear();
+    const { version, timeMs, timeline } = restored;
+    if (output.isJson) return output.value({ name, collections, version, timeMs, timeline });
+    await output.say(`the tenant ${name} holds the data of ${original} ${asOf(restored)}`);
+  }));
+}
+
+function requireHere(tenant: TenantDescription): TenantDescription {
+  const { name, state, movedTo } = tenant;
+  if (state === "moved")
+    throw new CommandFailure(`the tenant ${name} has moved to ${movedTo}; restore it there`);
+  if (state !== "dropping") return tenant;
+  throw new CommandFailure(`the tenant ${name} is being dropped; drop it again, and create it`);
+}
+
+async function confirm(name: string, { yes }: TenantRestoreFlags): Promise<void> {
+  if (yes === true) return;
+  const question = `This replaces all data of the tenant ${name}. Type its name to go on: `;
+  if ((await askPerson(question, "add --yes to replace the tenant's data", false)) !== name)
+    throw new CommandFailure("that is another name; nothing was restored");
+}
+
+/** An earlier tenant of the same name may have been another customer. @param id `undefined` if any tenant will do. */
+function requireSame(
+  name: string,
+  record: StoredTenant | undefined,
+  id: string | undefined,
+  restored: RestoredBackup,
+): void {
+  if (record === undefined || record.state === "dropping" || record.move?.phase === "arriving") {
+    const advice = "give --at another moment, or name another tenant with --source";
+    throw new CommandFailure(`the backup has no tenant ${name} ${asOf(restored)}; ${advice}`);
+  }
+  if (id === undefined || record.id === id) return;
+  throw new CommandFailure(
+    `the tenant ${name} of the backup is an earlier one of that name, or that of another cluster; if this tenant may have its data, add --source ${name}`,
+  );
+}
+
+/** @returns The names of the collections. */
+async function replace(
+  { scratch, progress }: Job,
+  old: Database,
+  live: ConnectedDatabase,
+): Promise<string[]> {
+  const [tenants, { name }, notePath] = [live.tenants(), live, join(scratch, "state")];
+  const { state: present } = requireHere(await tenants.get(name));
+  const noted = await readFile(notePath, "utf8").catch(() => "");
+  const state = (present === "suspended" && noted !== "" ? noted : present) as "active";
+  await writeFile(notePath, state, { flush: true });
+  await tenants.suspend(name);
+  try {
+    const copy = new DatabaseCopy(old, live, (text) => progress.show(text));
+    await copy.catchUp();
+    await copy.finish();
+    await tenants.setState(name, state);
+    return copy.collections;
+  } catch (error) {
+    progress.note(`kvsctl: the tenant ${name} stays suspended, and may have only a part of its data`);
+    throw error;
+  }
+}

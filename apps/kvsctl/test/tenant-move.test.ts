@@ -1,0 +1,384 @@
+/** Moves and restores of tenants, between two real servers. */
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type ConnectedDatabase, connect } from "@kvs/client";
+import { isKvsError } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import {
+  type DataRequest,
+  type Database,
+  ExecutorDatabase,
+  type HostedDatabase,
+  type RequestContext,
+  hostedExecutor,
+} from "@kvs/protocol";
+import { ServerProcess } from "@kvs/server-app/testing";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { type Moved, moveTenant } from "../src/tenants/move-tenant.ts";
+import { readPage } from "./page-shells.ts";
+import { WRITES, contentsOf, fillDatabase } from "./tenant-data.ts";
+import { WarmKvsctl } from "./warm-kvsctl.ts";
+
+const PATIENT = { timeoutMs: 120_000, connectTimeoutMs: 120_000 };
+const ROOT = { user: "root", password: "first" };
+const folder = mkdtempSync(join(tmpdir(), "kvsctl-moves-"));
+
+type Side = "old" | "new";
+/** Runs before each request of a move. */
+type Hook = (request: DataRequest) => unknown;
+
+const servers = {} as Record<Side, ServerProcess>;
+const roots = {} as Record<Side, ConnectedDatabase>;
+let kvsctl: WarmKvsctl;
+
+beforeAll(async () => {
+  kvsctl = new WarmKvsctl();
+  const start = async (side: Side): Promise<void> => {
+    const variables = side === "old" ? { KVS_BACKUP_TO: join(folder, "backups") } : {};
+    servers[side] = await ServerProcess.start({ dataDir: join(folder, side), variables });
+    await using first = await connect(servers[side].url, PATIENT);
+    await first.users().create(ROOT.user, { password: ROOT.password, roles: ["admin"] });
+    roots[side] = await connect(servers[side].url, { ...PATIENT, ...ROOT });
+  };
+  await Promise.all([start("old"), start("new")]);
+});
+
+afterAll(async () => {
+  await Promise.all([roots.old.close(), roots.new.close()]);
+  await Promise.all([servers.old.stop(), servers.new.stop(), kvsctl.stop()]);
+  rmSync(folder, { recursive: true, force: true });
+});
+
+function hostOf(side: Side): string {
+  return new URL(servers[side].url).host;
+}
+
+async function open(side: Side, database: string, login: object = ROOT): Promise<ConnectedDatabase> {
+  const db = await connect(`kvs://${hostOf(side)}/${database}`, { ...PATIENT, ...login });
+  onTestFinished(() => db.close());
+  return db;
+}
+
+/** What a command prints, or its exit code and message. */
+async function run(line: string, more: object = {}): Promise<string> {
+  const login = { KVS_USER: ROOT.user, KVS_PASSWORD: ROOT.password, KVS_TO_PASSWORD: ROOT.password };
+  const variables = { KVS_URL: servers.old.url, ...login, ...more };
+  const words = [...line.split(" "), "--timeout", "120000"];
+  const { exitCode, stdout, stderr } = await kvsctl.run(words, { cwd: folder, variables });
+  return exitCode === 0 ? stdout.trim() : `${exitCode} ${stderr}`;
+}
+
+async function lineOfPage(command: string): Promise<string> {
+  const page = await readPage("docs/operating/tenants.md");
+  return new RegExp(`^kvsctl (tenant ${command} shop .*)$`, "m").exec(page)![1]!;
+}
+
+async function createTenant(name: string): Promise<{ user: string; password: string }> {
+  await roots.old.tenants().create(name, { password: name });
+  return { user: name, password: name };
+}
+
+function codeOf(work: Promise<unknown>): Promise<string> {
+  return work.then(
+    () => "ok",
+    (error: unknown) => (isKvsError(error) ? error.code : String(error)),
+  );
+}
+
+function hooked(database: Database, hook: Hook): Database {
+  const inner = hostedExecutor(database as HostedDatabase);
+  const execute = async (request: DataRequest, context: RequestContext): Promise<unknown> => {
+    await hook(request);
+    return inner.execute(request, context);
+  };
+  const executor = { execute: execute as never, begin: inner.begin.bind(inner) };
+  const { clock, random } = createNodeEnvironment();
+  return new ExecutorDatabase(database.name, { clock, random, executor, close: async () => {} });
+}
+
+/** A move in this process. */
+async function move(name: string, hook: Hook = () => {}, pauseMsMax = 120_000): Promise<Moved> {
+  return moveTenant({
+    name,
+    source: hooked(await open("old", name), hook),
+    target: hooked(roots.new, hook),
+    connectAs: async (user, password) => hooked(await open("new", name, { user, password }), hook),
+    address: `kvs://${hostOf("new")}`,
+    pauseMsMax,
+    show: () => {},
+  });
+}
+
+function stepOf(request: DataRequest): string {
+  return request.type === "moveTenant" ? request.step.action : request.type;
+}
+
+test("the page's move takes all of a tenant along, and loses no write of sixteen writers", async () => {
+  const login = await createTenant("shop");
+  const [users, db] = [roots.old.users(), await open("old", "shop", login)];
+  await fillDatabase(db);
+  await users.setRole("clerk", [{ access: "read", collection: "orders" }]);
+  const apiKey = await users.createApiKey("reports", { tenant: "shop", roles: ["clerk"] });
+  const quotas = { storageBytes: 2 ** 30, connections: 50 };
+  await roots.old.tenants().setQuotas("shop", quotas);
+  await (await open("old", "neighbour")).kv.put("k", 1);
+  const acknowledged: string[] = [];
+  let isOver = false;
+  const write = async (writer: number): Promise<void> => {
+    for (let n = 0; ; n++) {
+      if (isOver) return;
+      const _id = `${writer}-${n}`;
+      const insert = (): Promise<unknown> =>
+        n % 2 === 0
+          ? db.collection("acknowledged").insert({ _id })
+          : db.transaction((transaction) => transaction.collection("acknowledged").insert({ _id }));
+      const code = await codeOf(WRITES[writer]?.(db, n) ?? insert());
+      if (code === "ok" && writer >= WRITES.length) acknowledged.push(_id);
+      await sleep(10);
+    }
+  };
+  const writers = Array.from({ length: 16 }, (_, writer) => write(writer));
+  await vi.waitUntil(() => acknowledged.length > 20, 120_000);
+
+  const line = (await lineOfPage("move")).replace(/@.*/, `@${hostOf("new")}`);
+  const printed = await run(`${line} --max-pause 120000`);
+  isOver = true;
+  await Promise.all(writers);
+
+  expect(printed).toContain(`the tenant shop has moved to kvs://${hostOf("new")}/shop; its writes`);
+  const arrived = await open("new", "shop", login);
+  const contents = await contentsOf(await open("new", "shop"));
+  expect(contents).toEqual(await contentsOf(await open("old", "shop")));
+  expect(contents["keys"]).toContainEqual(["expiring", 1, 1]);
+  const ids = await arrived.collection("acknowledged").distinct("_id");
+  expect(ids).toEqual(expect.arrayContaining(acknowledged));
+  expect(await arrived.collection("orders").insert({ n: "text" }).catch(String)).toMatch(/SCHEMA|VALID/);
+  await arrived.kv.put("later", 1);
+  await expect(open("old", "shop", login)).rejects.toMatchObject({
+    code: "TENANT_MOVED",
+    details: { address: `kvs://${hostOf("new")}/shop` },
+  });
+  const clerk = await open("new", "shop", { apiKey });
+  expect(await clerk.collection("orders").countDocuments({ n: 1 })).toBe(1);
+  expect(await codeOf(clerk.kv.get("later"))).toBe("FORBIDDEN");
+  expect(await roots.new.tenants().get("shop")).toMatchObject({ state: "active", quotas });
+  expect((await roots.new.users().list()).map(({ name }) => name)).toEqual(["root", "shop"]);
+  expect(await roots.new.databases()).toEqual(["shop"]);
+  expect(await run(line)).toMatch(/^the tenant shop has moved to \S+\n/);
+  expect(await arrived.kv.get("later")).toBe(1);
+  expect(await run("tenant resume shop")).toMatch(/^1 .*has moved to .*--take-back/);
+});
+
+test.each(
+  ["begin", "receive", "dropDatabase", "insert", "pause", "changeCollection", "leave", "activate"].map(
+    (step) => [step],
+  ),
+)("a move that hangs before %s can be repeated, and does no harm when it wakes", async (step) => {
+  const name = `before-${step}`;
+  const login = await createTenant(name);
+  const admin = await open("old", name);
+  await admin.createCollection("c", { validator: { n: { $exists: true } } });
+  await admin.collection("c").insert({ _id: "first", n: 0 });
+  const [hangs, wakes] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const hang: Hook = (request) => {
+    if (stepOf(request) !== step) return undefined;
+    hangs.resolve();
+    return wakes.promise;
+  };
+  const writeTo = (side: Side, _id: string): Promise<string> =>
+    codeOf(open(side, name, login).then((db) => db.collection("c").insert({ _id, n: 1 })));
+
+  const first = codeOf(move(name, hang));
+  await hangs.promise;
+  const meanwhile = [await writeTo("old", "meanwhile"), await writeTo("new", "early")];
+  await move(name);
+  const after = [await writeTo("old", "late"), await writeTo("new", "then")];
+  wakes.resolve();
+  await first;
+
+  const refusal = { changeCollection: "TENANT_READ_ONLY", leave: "TENANT_READ_ONLY", activate: "TENANT_MOVED" }[step];
+  expect(meanwhile).toEqual([refusal ?? "ok", expect.stringMatching(/UNAUTHENTICATED|SUSPENDED/)]);
+  expect([...after, await writeTo("old", "last")]).toEqual(["TENANT_MOVED", "ok", "TENANT_MOVED"]);
+  expect(await (await open("new", name, login)).collection("c").distinct("_id")).toEqual(
+    refusal ? ["first", "then"] : ["first", "meanwhile", "then"],
+  );
+});
+
+test.each([["insert"], ["leave"]])(
+  "a move that wakes before %s while its successor runs is refused",
+  async (step) => {
+    const name = `woken-${step}`;
+    await createTenant(name);
+    const orders = (await open("old", name)).collection("c");
+    await orders.insert({ _id: "old" });
+    const [hangs, wakes] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const first = codeOf(
+      move(name, (request) => {
+        if (stepOf(request) === step) hangs.resolve();
+        return stepOf(request) === step && wakes.promise;
+      }),
+    );
+    await hangs.promise;
+
+    await move(name, async (request) => {
+      if (request.type === "dropDatabase") await orders.updateMany({}, { $set: { n: 1 } });
+      if (stepOf(request) !== "leave") return;
+      wakes.resolve();
+      await first;
+    });
+
+    expect(await first).toBe(step === "leave" ? "VERSION_MISMATCH" : "UNAUTHENTICATED");
+    const copied = await (await open("new", name)).collection("c").find().toArray();
+    expect(copied).toEqual([{ _id: "old", n: 1 }]);
+  },
+);
+
+test("what changes in the catalog and the accounts just before the pause is moved too", async () => {
+  await createTenant("busy");
+  const db = await open("old", "busy");
+  await db.createCollection("ordered", { insertionOrder: true });
+  for (const name of ["renamed", "dropped", "loosened", "ordered"]) {
+    await db.collection(name).insertMany([{ _id: "b", n: 1 }, { _id: "a", n: 2 }]);
+    await db.collection(name).createIndex({ n: 1 }, { unique: true });
+  }
+  let isChanged = false;
+
+  await move("busy", async (request) => {
+    if (stepOf(request) === "leave") await roots.old.tenants().newPassword("busy", "the latest");
+    if (stepOf(request) !== "pause" || isChanged) return;
+    isChanged = true;
+    await db.renameCollection("renamed", "other");
+    await db.collection("dropped").drop();
+    await db.collection("dropped").insert({ _id: "new" });
+    await db.collection("loosened").dropIndex("n_1");
+    await db.collection("loosened").insert({ n: 1 });
+    await db.collection("loosened").createIndex({ m: -1 });
+    for (const [_id, n] of [["a", 3], ["b", 2], ["a", 1]] as const)
+      await db.collection("ordered").updateOne({ _id }, { $set: { n } });
+    await db.createCollection("late", { capped: true, size: 1000 });
+  });
+
+  expect(await contentsOf(await open("new", "busy"))).toEqual(await contentsOf(db));
+  await open("new", "busy", { user: "busy", password: "the latest" });
+});
+
+test("a move waits for a prepared transaction, and a suspended tenant stays suspended", async () => {
+  await createTenant("prepared");
+  const db = await open("old", "prepared");
+  const transaction = await db.begin();
+  await transaction.put("k", "prepared");
+  await transaction.prepare("undecided");
+  await roots.old.tenants().suspend("prepared");
+  const refused: string[] = [];
+
+  await move("prepared", async ({ type }) => {
+    if (type !== "inDoubt" || refused.length > 2) return;
+    refused.push(await codeOf(db.kv.put("old", 1)));
+    if (refused.length < 2) return;
+    refused.push(await codeOf((await open("new", "prepared")).kv.put("new", 1)));
+    await db.commitPrepared("undecided");
+  });
+
+  expect(refused).toEqual(["TENANT_READ_ONLY", "TENANT_READ_ONLY", "TENANT_READ_ONLY"]);
+  expect(await contentsOf(await open("new", "prepared"))).toEqual({
+    keys: [["k", "prepared", undefined]],
+  });
+  expect((await roots.new.tenants().get("prepared")).state).toBe("suspended");
+});
+
+test("a pause that takes too long ends, and so does one in which the tenant is resumed", async () => {
+  const login = await createTenant("slow");
+  const db = await open("old", "slow", login);
+  const unpaused = Promise.withResolvers<void>();
+  const steps: string[] = [];
+
+  // The first round in a pause hangs until the move has given that pause up.
+  const moving = move(
+    "slow",
+    async (request) => {
+      if (request.type === "moveTenant") steps.push(request.step.action);
+      if (stepOf(request) === "unpause") unpaused.resolve();
+      if (request.type === "inDoubt") await unpaused.promise;
+    },
+    300,
+  );
+  await codeOf(moving);
+  const resumed = await createTenant("resumed");
+  const failing = move("resumed", async (request) => {
+    if (stepOf(request) === "leave") await roots.old.tenants().resume("resumed");
+  });
+
+  // On a slow machine, no round may be short enough for a pause.
+  expect(steps.join(" ")).toMatch(/^begin( receive)+($| unpause$| pause unpause)/);
+  expect(await codeOf(db.kv.put("k", 1))).toBe(steps.includes("leave") ? "TENANT_MOVED" : "ok");
+  expect(await codeOf(failing)).toBe("VERSION_MISMATCH");
+  expect(await codeOf((await open("old", "resumed", resumed)).kv.put("k", 1))).toBe("ok");
+  expect(await codeOf(roots.new.tenants().resume("resumed"))).toBe("TENANT_SUSPENDED");
+  await roots.new.tenants().drop("resumed");
+  expect((await roots.new.users().list()).map(({ name }) => name)).not.toContain("resumed.move");
+});
+
+test("a move that cannot work says why, and one that was made can be taken back", async () => {
+  const login = await createTenant("twice");
+  const to = `--to kvs://root@${hostOf("new")} --max-pause 120000`;
+  await roots.old.users().create("ann", { tenant: "twice", password: "ann", roles: ["read"] });
+  await roots.new.users().create("ann", { password: "another", roles: ["admin"] });
+
+  expect(await run("tenant move twice")).toMatch(/^1 .*name the new cluster/);
+  expect(await run(`tenant move nobody ${to}`)).toMatch(/^1 .*there is no tenant called "nobody"/);
+  expect(await run(`tenant move twice ${to}`, { KVS_TO_PASSWORD: "" })).toMatch(/KVS_TO_PASSWORD/);
+  expect(await run(`tenant move twice --to kvs://root@${hostOf("old")}`)).toMatch(
+    /^1 .*has a tenant called "twice" already/,
+  );
+  expect(await run(`tenant move twice ${to}`)).toMatch(/^1 .*has a user called "ann"/);
+  expect(await run("tenant move twice --take-back")).toMatch(/^1 .*no move has taken/);
+  await roots.new.users().remove("ann");
+  expect(await run(`tenant move twice ${to} --address kvss://front/twice`)).toContain(
+    "has moved to kvss://front/twice",
+  );
+  await roots.new.tenants().drop("twice");
+  expect(await run(`tenant move twice ${to}`)).toMatch(/^1 .*could not be activated/);
+  expect(await run("tenant move twice --take-back")).toContain("is back");
+  await (await open("old", "twice", login)).kv.put("k", 1);
+});
+
+test("the page's restore brings one tenant back to a moment, and leaves the others alone", async () => {
+  const login = await createTenant("careless");
+  const [db, other] = [await open("old", "careless"), await open("old", "careful")];
+  await fillDatabase(db);
+  const before = await contentsOf(db);
+  const { version } = await other.kv.put("k", "before");
+  await db.collection("orders").drop();
+  await db.collection("later").insert({});
+  await db.kv.put("expiring", 2);
+  await other.kv.put("k", "after");
+  await createTenant("look");
+  const line = (await lineOfPage("restore"))
+    .replace(/\S+ --at ".*"/, `backups --at ${version}`)
+    .replace("shop", "careless");
+  const newest = async (): Promise<number> => {
+    const { ranges } = JSON.parse(await run("backups list --from backups --json")) as {
+      ranges: { toVersion: number }[];
+    };
+    return ranges.at(-1)!.toVersion;
+  };
+  await vi.waitFor(async () => expect(await newest()).toBeGreaterThan(version), { timeout: 120_000, interval: 300 });
+
+  expect(await run(line.replace(" --yes", ""))).toMatch(/^1 .*add --yes/);
+  expect(await run(line)).toContain("the tenant careless holds the data of careless as of");
+  expect(await run(line.replace("careless", "look"))).toMatch(/^1 .*has no tenant look/s);
+
+  expect(await contentsOf(db)).toEqual(before);
+  expect(await other.kv.get("k")).toBe("after");
+  await (await open("old", "careless", login)).kv.put("k", 1);
+  await roots.old.tenants().drop("careless");
+  await createTenant("careless");
+  expect(await run(line)).toMatch(/^1 .*an earlier one of that name.*add --source careless/s);
+  await roots.old.tenants().setState("look", "readOnly");
+  await run(`${line.replace("careless", "look")} --source careless`);
+  expect(await contentsOf(await open("old", "look"))).toEqual(before);
+  expect((await roots.old.tenants().get("look")).state).toBe("readOnly");
+  expect(readdirSync(folder).filter((name) => name.startsWith("kvs-restore"))).toEqual([]);
+});
