@@ -82,6 +82,12 @@ const ACCESS: readonly PageEntry[] = [
     load: async () => (await import("../pages/access/keys-page.tsx")).KeysPage,
   },
   {
+    name: "tenants",
+    title: "Tenants",
+    icon: "table",
+    load: async () => (await import("../pages/access/tenants-page.tsx")).TenantsPage,
+  },
+  {
     name: "audit",
     title: "Audit log",
     icon: "list",

@@ -1,0 +1,74 @@
+/** Tenants as the HTTP API has them, and what the form makes of their quotas. */
+export interface Tenant {
+  readonly name: string;
+  readonly state: "active" | "readOnly" | "suspended" | "moved" | "dropping";
+  readonly movedTo?: string;
+  readonly quotas: Quotas;
+  readonly storageBytes: number;
+  readonly usage: {
+    readonly requests: number;
+    readonly bytesIn: number;
+    readonly bytesOut: number;
+  };
+}
+
+export interface Credentials {
+  readonly user: string;
+  readonly password: string;
+  readonly url: string;
+  readonly mongodbUrl?: string;
+}
+
+export const QUOTA_FIELDS = {
+  storageBytes: { title: "Storage", example: "1 GB" },
+  requestsPerSecond: { title: "Requests a second", example: "1000" },
+  bytesPerSecond: { title: "Bytes a second", example: "10 MB" },
+  connections: { title: "Connections", example: "100" },
+  queryMemoryBytes: { title: "Memory for a query", example: "64 MB" },
+} as const;
+
+export type QuotaName = keyof typeof QUOTA_FIELDS;
+export type Quotas = Partial<Record<QuotaName, number>>;
+/** An empty text means no quota. */
+export type QuotaDraft = Readonly<Record<QuotaName, string>>;
+
+export const QUOTA_NAMES = Object.keys(QUOTA_FIELDS) as readonly QuotaName[];
+const UNITS = ["", "k", "m", "g", "t"];
+
+/** A size is written in the largest unit that keeps it exact. */
+export function draftOfQuotas(quotas: Quotas): QuotaDraft {
+  const textOf = (name: QuotaName): string => {
+    const max = quotas[name];
+    if (max === undefined) return "";
+    const power = isSize(name) ? UNITS.findLastIndex((_, at) => max % 1024 ** at === 0) : 0;
+    return power === 0 ? String(max) : `${max / 1024 ** power} ${UNITS[power]!.toUpperCase()}iB`;
+  };
+  return Object.fromEntries(QUOTA_NAMES.map((name) => [name, textOf(name)])) as QuotaDraft;
+}
+
+/**
+ * The quotas that differ, so that another administrator's change stays. 0 removes one.
+ *
+ * @throws {Error} for a text that is no size or number.
+ */
+export function changedQuotas(before: Quotas, draft: QuotaDraft): Quotas {
+  const all = QUOTA_NAMES.map((name) => [name, quotaOf(name, draft[name])] as const);
+  return Object.fromEntries(all.filter(([name, max]) => max !== (before[name] ?? 0)));
+}
+
+/** As in `kvsctl`, the units are powers of 1024. */
+function quotaOf(name: QuotaName, typed: string): number {
+  const text = typed.trim().toLowerCase().replaceAll(/(?<=\d)[, _](?=\d{3}\b)/g, "");
+  if (text === "") return 0;
+  const form = isSize(name) ? /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/ : /^(\d+)$/;
+  const [, amount, unit = ""] = form.exec(text) ?? [];
+  const max = Math.ceil(Number(amount) * 1024 ** UNITS.indexOf(unit));
+  if (Number.isSafeInteger(max)) return max;
+  const { title, example } = QUOTA_FIELDS[name];
+  const kind = isSize(name) ? "size" : "whole number";
+  throw new Error(`the quota "${title}" is a ${kind} such as ${example}, not "${typed}"`);
+}
+
+function isSize(name: QuotaName): boolean {
+  return /bytes/i.test(name);
+}
