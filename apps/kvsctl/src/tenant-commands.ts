@@ -102,7 +102,7 @@ function withQuotas(command: Command): Command {
     .option("--requests <number>", "requests a second on each node", count)
     .option("--bandwidth <size>", "bytes of requests and answers a second on each node", size)
     .option("--connections <number>", "connections to each node", count)
-    .option("--memory <size>", "memory of one query, at least 1MB", size);
+    .option("--memory <size>", "memory of its queries on each node, at least 1MB", size);
 }
 
 /** As in the settings of the server, the units are powers of 1024. */

@@ -93,7 +93,7 @@ test("the commands of the page take a tenant from its creation to its end", asyn
     /^mongodb +mongodb:\/\/acme:\w{40}@127\.0\.0\.1:\d+\/acme$/m,
   );
   expect(printed.get("tenant show")).toMatch(
-    /^storage +2 KB of 5 GB\nlimits +1000 requests a second, 100 connections, 64 MB for a query$/m,
+    /^storage +2 KB of 5 GB\nlimits +1000 requests a second, 100 connections, 64 MB for queries$/m,
   );
   expect(printed.get("tenant drop")).toBe("the tenant acme is dropped");
   expect(await run("tenant show acme")).toMatch(/^1 .*there is no tenant called "acme"/);

@@ -106,6 +106,8 @@ export {
   OpenBatches,
   type ReadConsistency,
   type ObservedQuery,
+  type MemoryLimits,
+  type MemoryQuota,
   type QueryObserver,
   type RequestContext,
   type RequestMethods,

@@ -70,7 +70,7 @@ export async function show(invocation: Invocation, name: string): Promise<void> 
     requests && `${requests} requests a second`,
     bytesPerSecond && `${showSize(bytesPerSecond)} a second`,
     connections && `${connections} connections`,
-    queryMemoryBytes && `${showSize(queryMemoryBytes)} for a query`,
+    queryMemoryBytes && `${showSize(queryMemoryBytes)} for queries`,
   ];
   return printPairs(invocation, {
     name: tenant.name,

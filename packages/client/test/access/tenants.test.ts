@@ -259,6 +259,63 @@ test("a query of a tenant gets no more memory than its quota", () =>
     expect([before, await run()]).toEqual(["ok", "TXN_TOO_LARGE"]);
   }));
 
+/** A tenant with 1 MB for its queries, and 300 KB of documents. */
+async function smallTenant(world: AccessWorld, name: string): Promise<ConnectedDatabase> {
+  const db = await tenant(world, name, { quotas: { queryMemoryBytes: 1 << 20 } });
+  const items = Array.from({ length: 300 }, (_, n) => ({ n, text: `${n} ${KILOBYTE}` }));
+  await db.collection("items").insertMany(items);
+  return db;
+}
+
+/** Starts work until one is refused. @returns How many were not, and the refusal. */
+async function untilRefused(start: (at: number) => Promise<unknown>): Promise<[number, string]> {
+  for (let count = 0; count < 50; count++) {
+    const code = await codeOf(start(count));
+    if (code !== "ok") return [count, code];
+  }
+  return [50, "ok"];
+}
+
+test.each([
+  ["sorts", (db: ConnectedDatabase) => db.collection("items").find({}, { sort: { text: -1 } })],
+  ["groups", (db: ConnectedDatabase) => db.collection("items").aggregate([{ $group: { _id: "$text" } }])],
+])("the open %s of a tenant share its quota of memory over all its connections", (_, query) =>
+  withAccess({}, async (world) => {
+    const [acme, other] = [await smallTenant(world, "acme"), await smallTenant(world, "other")];
+    const both = [acme, await logIn(world, "acme")];
+    const cursors: AsyncIterator<unknown>[] = [];
+
+    const [count, code] = await untilRefused((at) => {
+      cursors.push(query(both[at % 2]!)[Symbol.asyncIterator]());
+      return cursors.at(-1)!.next();
+    });
+
+    expect([count > 1 && count < 9, code]).toEqual([true, "MEMORY_LIMIT"]);
+    expect(await query(other).toArray()).toHaveLength(300);
+    expect(await acme.collection("items").findOne({ n: 7 })).toMatchObject({ n: 7 });
+    for (const cursor of cursors) await cursor.return?.();
+    for (let left = 10; left > 0; left--) expect(await query(acme).toArray()).toHaveLength(300);
+  }),
+);
+
+test("the live queries and the updates of a tenant share its quota of memory", () =>
+  withAccess({}, async (world) => {
+    const items = (await smallTenant(world, "acme")).collection("items");
+    const update = (): Promise<string> => codeOf(items.updateMany({}, { $set: { n: 1000 } }));
+    const readers: AsyncIterator<unknown>[] = [];
+
+    const [count, code] = await untilRefused((at) => {
+      readers.push(items.live({ n: { $gte: at } })[Symbol.asyncIterator]());
+      return readers.at(-1)!.next();
+    });
+
+    expect([count > 0 && count < 4, code]).toEqual([true, "MEMORY_LIMIT"]);
+    expect(await update()).toBe("MEMORY_LIMIT");
+    for (const reader of readers) await reader.return?.();
+    await world.sleep(120_000);
+    expect(await untilRefused(() => items.updateMany({}, { $inc: { n: 1 } }))).toEqual([50, "ok"]);
+  }));
+
 test("usage counts each request once on any node, through a restart and a new leader", () =>
   withAccess({ nodes: THREE }, async (world) => {
     const tenants = world.root.tenants();

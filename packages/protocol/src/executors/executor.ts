@@ -45,6 +45,8 @@ export interface RequestContext {
   readonly executedAt?: number | undefined;
   /** The most memory that a query may take. A sort goes on in a file; what cannot is refused. */
   readonly memoryBytes?: number | undefined;
+  /** The memory that the query shares with others of its caller. It has no form on the wire. */
+  readonly memoryQuota?: MemoryQuota | undefined;
   /** Cancels a read whose answer is no longer awaited. */
   readonly signal?: CancelSignal | undefined;
   /**
@@ -70,6 +72,19 @@ export interface RequestContext {
    */
   readonly hold?: (() => () => void) | undefined;
 }
+
+/** Bounds what some queries hold together. Nobody waits for room, since a query that asks holds some already. */
+export interface MemoryQuota {
+  /** Whether so many more bytes fit, with a part left over for the queries that cannot go on in a file. */
+  hasSpare(bytes: number): boolean;
+  /** @throws {KvsError} `MEMORY_LIMIT` unless so many more bytes fit. */
+  require(bytes: number): void;
+  /** Counts bytes whether they fit or not. A negative number gives them back. */
+  add(bytes: number): void;
+}
+
+/** The members of a context that bound the memory of a query. */
+export type MemoryLimits = Pick<RequestContext, "memoryBytes" | "memoryQuota">;
 
 export interface QueryObserver {
   /** A query has chosen its plan. */

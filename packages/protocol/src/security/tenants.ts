@@ -17,7 +17,7 @@ export interface TenantQuotas {
   readonly bytesPerSecond?: number | undefined;
   /** On each node. */
   readonly connections?: number | undefined;
-  /** Memory of each of its queries, at least 1 MiB. A sort that needs more goes on in a temporary file. */
+  /** Of its queries together on each node, at least 1 MiB. A sort that needs more goes on in a temporary file. */
   readonly queryMemoryBytes?: number | undefined;
 }
 

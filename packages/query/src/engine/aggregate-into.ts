@@ -209,9 +209,9 @@ export class AggregateInto {
 
   /** Runs the pipeline on these documents for as long as its caller waits. */
   async #withResults<T>(sources: DocumentRows, use: (results: Results) => Promise<T>): Promise<T> {
-    const { signal: lost, kill, memoryBytes } = this.#context;
+    const { signal: lost, kill } = this.#context;
     const signal = kill === undefined ? lost : eitherSignal(kill, lost);
-    const run = new PipelineRun(sources, memoryBytes, this.#context);
+    const run = new PipelineRun(sources, this.#context, this.#context);
     const cancel = (): void => run.cancel();
     if (signal?.aborted === true) cancel();
     signal?.addEventListener("abort", cancel);

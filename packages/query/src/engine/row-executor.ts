@@ -98,8 +98,8 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
       methods[request.type];
     if (method !== undefined) return method.call(this, request as never, context) as AnswerTo<R>;
     if (!("query" in request) || request.type === "live") throw misplaced(request.type);
-    const { memoryBytes, queries, span } = context;
-    const source = this.#documents.source(request.collection, { memoryBytes, queries, span });
+    const { memoryBytes, memoryQuota, queries, span } = context;
+    const source = this.#documents.source(request.collection, { memoryBytes, memoryQuota, queries, span });
     return QUERIES[request.type](request as never, source, context) as AnswerTo<R>;
   }
 

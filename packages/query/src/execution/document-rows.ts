@@ -389,10 +389,10 @@ export class DocumentRows {
    */
   source(
     collection: string,
-    context: Pick<RequestContext, "memoryBytes" | "kill" | "queries" | "span"> = {},
+    context: Pick<RequestContext, "memoryBytes" | "memoryQuota" | "kill" | "queries" | "span"> = {},
   ): DocumentSource {
     checkCollectionName(collection);
-    const { memoryBytes, kill, queries: observer, span } = context;
+    const { kill, queries: observer, span } = context;
     const { budget: turns, sortSpace, clock, slowQueries } = this.rows;
     return {
       database: this.#database,
@@ -404,7 +404,7 @@ export class DocumentRows {
       kill,
       clock,
       turns,
-      sortSpace: limitedSpace(sortSpace, memoryBytes),
+      sortSpace: limitedSpace(sortSpace, context),
       expressionScope: () => ({
         nowMs: (this.rows.valueSource ?? this.rows).nowMs(),
         random: this.rows.random,

@@ -193,6 +193,7 @@ export class ModifyDocuments {
     try {
       return await body();
     } finally {
+      this.#giveHeld();
       rows.end(call);
     }
   }
@@ -358,7 +359,7 @@ export class ModifyDocuments {
       return await this.#documents.rows.atomically(scope, this.#context, async (rows) => {
         // After a rename, a further try would keep other writers out of the wrong space.
         this.#documents.target(this.#request.collection, scope.space).requireNamed!();
-        this.#heldBytes = 0;
+        this.#giveHeld();
         if (this.#session !== undefined) await this.#session.lock(rows);
         const within = this.#documents.within(rows);
         const answer = await body(scope.isPart === true ? within.asPart() : within);
@@ -457,11 +458,20 @@ export class ModifyDocuments {
     return documents.source(this.#request.collection, this.#context);
   }
 
-  /** @throws {KvsError} `TXN_TOO_LARGE` beyond the memory of a query, which makes a write in parts halve its part. */
+  #giveHeld(): void {
+    this.#context.memoryQuota?.add(-this.#heldBytes);
+    this.#heldBytes = 0;
+  }
+
+  /**
+   * @throws {KvsError} `TXN_TOO_LARGE` beyond the memory of a query, which makes a write in parts halve its part;
+   *   `MEMORY_LIMIT` beyond the quota.
+   */
   #hold(bytes: number, bytesMax = Infinity): void {
     const memoryBytes = Math.min(this.#context.memoryBytes ?? Infinity, bytesMax);
     this.#heldBytes += bytes;
-    if (this.#heldBytes <= memoryBytes) return;
+    this.#context.memoryQuota?.add(bytes);
+    if (this.#heldBytes <= memoryBytes) return this.#context.memoryQuota?.require(0);
     const message =
       `the changes take more than the ${memoryBytes} bytes of memory that a query may, and nothing was changed; ` +
       "narrow the filter, or allow several commits with {atomic: false} outside a transaction";

@@ -1,4 +1,6 @@
-import { KvsError, type MemoryBudget, Mutex } from "@kvs/env";
+import { KvsError, Mutex } from "@kvs/env";
+import { type MemoryQuota } from "@kvs/protocol";
+import { CountedMemory, type QueryMemory } from "./query-memory.ts";
 
 /** Smaller values are bounded by the number of requests. */
 const FREE_BYTES: number = 1 << 20;
@@ -19,29 +21,32 @@ const RESULT_COPIES = 8;
 export class DecodingMemory {
   /** What one decoding may take. */
   readonly maxBytes: number;
-  readonly #memory: MemoryBudget;
+  readonly #memory: QueryMemory;
   readonly #mutex: Mutex;
+  readonly #quota: MemoryQuota | undefined;
 
-  constructor(memory: MemoryBudget, maxBytes: number = Infinity, mutex: Mutex = new Mutex()) {
-    this.#memory = memory;
+  constructor(memory: QueryMemory, maxBytes: number = Infinity, mutex: Mutex = new Mutex(), quota?: MemoryQuota) {
+    this.#memory = quota === undefined ? memory : new CountedMemory(memory, quota);
+    this.#quota = quota;
     this.#mutex = mutex;
     this.maxBytes = Math.min(maxBytes, Math.floor(memory.limitBytes * SHARE));
   }
 
   /** The same memory, for a query that may take only so much of it. */
-  within(maxBytes: number): DecodingMemory {
-    return new DecodingMemory(this.#memory, maxBytes, this.#mutex);
+  within(maxBytes: number, quota?: MemoryQuota): DecodingMemory {
+    return new DecodingMemory(this.#memory, maxBytes, this.#mutex, quota);
   }
 
   /**
    * Runs `body`, which holds so many bytes until it ends, and waits for nothing but turns.
    *
-   * @throws {KvsError} `MEMORY_LIMIT` beyond `maxBytes`.
+   * @throws {KvsError} `MEMORY_LIMIT` beyond `maxBytes` or the quota.
    */
   async run<T>(bytes: number, body: () => Promise<T>): Promise<T> {
     if (bytes <= FREE_BYTES) return body();
     if (bytes > this.maxBytes) throw tooLarge(bytes, this.maxBytes);
     return this.#mutex.run(async () => {
+      this.#quota?.require(bytes);
       this.#memory.charge(bytes);
       try {
         return await body();
@@ -70,6 +75,7 @@ export class DecodingMemory {
     const bytes = RESULT_COPIES * grownBytes;
     const { usedBytes, limitBytes } = this.#memory;
     if (usedBytes + bytes > limitBytes) throw noRoom(bytes, limitBytes);
+    this.#quota?.require(bytes);
     this.#memory.charge(bytes);
     return bytes;
   }

@@ -49,6 +49,7 @@ export class SeenIds {
   #takeMore(): void {
     const [space, taken] = [this.#space, this.#taken];
     if (taken.bytes === 0) space.whenLost?.(this, () => giveBack(space, taken));
+    space.quota?.require(STEP_BYTES);
     space.memory.charge(STEP_BYTES);
     taken.bytes += STEP_BYTES;
   }

@@ -1,6 +1,7 @@
 import { type TransactionExecutor } from "@kvs/protocol";
 import { type Admission } from "../connection/admission.ts";
 import { type Caller } from "../connection/guard.ts";
+import { TenantMemory } from "./tenant-memory.ts";
 import { type Counts, type TenantRecord } from "./tenant-rows.ts";
 
 /** One tenant may have this part of the requests, and of their bytes, that a server accepts at once. */
@@ -25,10 +26,12 @@ export class Meter {
   holders = 0;
   readonly name: string;
   readonly admission: Admission;
+  readonly memory: TenantMemory;
 
   constructor(name: string, admission: Admission) {
     this.name = name;
     this.admission = admission;
+    this.memory = new TenantMemory(name);
   }
 
   forgetEndedTransactions(): void {
@@ -84,7 +87,8 @@ export class Meters {
       [meter.requests, meter.bytesIn, meter.bytesOut] = [0, 0, 0];
       meter.forgetEndedTransactions();
       this.#meters.delete(id);
-      if (meter.holders > 0) this.#meters.set(id, meter);
+      // A live query outlasts the connection of its last reader.
+      if (meter.holders > 0 || meter.memory.usedBytes > 0) this.#meters.set(id, meter);
     }
     return taken;
   }

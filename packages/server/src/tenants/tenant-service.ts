@@ -4,7 +4,8 @@
  * | what | where |
  * |---|---|
  * | isolation, and the states | the roles of its accounts, and tenancy.ts as a part of their rights |
- * | quotas of rates, connections and memory | a share in the `Limiter` |
+ * | quotas of rates and connections | a share in the `Limiter` |
+ * | the quota of memory | tenant-memory.ts, which queries ask |
  * | the quota of storage | storage-survey.ts measures, and tenant-guard.ts refuses |
  * | fairness | a part of the `Admission`, tenant-guard.ts, turn-sharing.ts and the `TurnBudget` |
  * | moves between clusters | tenant-moves.ts |

@@ -24,7 +24,7 @@ export const QUOTA_FIELDS = {
   requestsPerSecond: { title: "Requests a second", example: "1000" },
   bytesPerSecond: { title: "Bytes a second", example: "10 MB" },
   connections: { title: "Connections", example: "100" },
-  queryMemoryBytes: { title: "Memory for a query", example: "64 MB" },
+  queryMemoryBytes: { title: "Memory for queries", example: "64 MB" },
 } as const;
 
 export type QuotaName = keyof typeof QUOTA_FIELDS;

@@ -88,7 +88,7 @@ export class Watchers {
       throw new KvsError("TXN_CLOSED", "the store is closed", { outcome: "none" });
     const documentsOf = (name: string): DocumentRows =>
       new DocumentRows({ database: name, rows: this.#rows, spaces: this.#spaces });
-    const run = new PipelineRun(documentsOf(database), context.memoryBytes);
+    const run = new PipelineRun(documentsOf(database), context);
     try {
       const encoder = await encoderOf(request, run, documentsOf);
       encoder.afterVersion = context.afterVersion ?? 0;

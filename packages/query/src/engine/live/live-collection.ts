@@ -1,5 +1,5 @@
 import { isKvsError, quote, throwIfCanceled } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { type MemoryLimits, protocolError } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { DocumentRows } from "../../execution/document-rows.ts";
 import {
@@ -72,8 +72,8 @@ export class LiveCollection implements Subscriber {
   }
 
   /** For what tests documents and reads none. */
-  source(memoryBytes: number | undefined): DocumentSource {
-    return this.#documents.source(this.#name, { memoryBytes });
+  source(limits: MemoryLimits): DocumentSource {
+    return this.#documents.source(this.#name, limits);
   }
 
   /**

@@ -32,6 +32,7 @@ import {
   checkCollectionName,
   protocolError,
   queryDocument,
+  type MemoryLimits,
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { type SpaceList } from "../../indexes/space-list.ts";
@@ -98,7 +99,7 @@ export class LiveQueries {
     const { signal, kill, deadlineMs = Infinity } = context;
     const [startMs, askedTs] = [clock.monotonicMs(), rows.publishedTs];
     const endMs = startMs + Math.min(request.waitMs, LIVE_WAIT_MS, (deadlineMs - startMs) / 2);
-    const query = this.#queryOf(database, request, context.memoryBytes);
+    const query = this.#queryOf(database, request, context);
     const ended = signal === undefined ? kill : eitherSignal(signal, kill);
     query.polledAtMs = startMs;
     for (;;) {
@@ -129,18 +130,18 @@ export class LiveQueries {
   }
 
   /** Callers with different limits of memory share no query, so that each is held to its own. */
-  #queryOf(database: string, request: LiveRequest, memoryBytes: number | undefined): LiveQuery {
+  #queryOf(database: string, request: LiveRequest, { memoryBytes, memoryQuota }: MemoryLimits): LiveQuery {
     if (this.#closedFor !== undefined) throw this.#closedFor;
     checkCollectionName(request.collection);
     const encoded = encodedQuery(request.query);
     const name = JSON.stringify([database, request.collection]);
-    const key = `${name}${memoryBytes ?? ""}:${textOfBytes(encoded)}`;
+    const key = `${name}${memoryBytes ?? ""}${memoryQuota === undefined ? ":" : ";"}${textOfBytes(encoded)}`;
     const known = this.#queries.get(key);
     if (known !== undefined) return known;
     const collection =
       this.#collections.get(name) ?? this.#addCollection(name, database, request.collection);
     const token = [0, 1, 2].map(() => this.#random.nextUint32().toString(36)).join("-");
-    const options = { key, token, collection, encoded: encoded.slice(), memoryBytes };
+    const options = { key, token, collection, encoded: encoded.slice(), limits: { memoryBytes, memoryQuota } };
     const query = new LiveQuery(this.#deps, options);
     this.#queries.set(key, query);
     collection.queries.add(query);

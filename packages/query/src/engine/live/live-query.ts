@@ -28,6 +28,7 @@ import {
   type LivePosition,
   decodeQueryInTurns,
   protocolError,
+  type MemoryLimits,
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { QueryExecution } from "../../execution/query-execution.ts";
@@ -76,8 +77,7 @@ export interface LiveQueryOptions {
   readonly token: string;
   readonly collection: LiveCollection;
   readonly encoded: Uint8Array;
-  /** As `RequestContext.memoryBytes`. */
-  readonly memoryBytes: number | undefined;
+  readonly limits: MemoryLimits;
 }
 
 export class LiveQuery extends ManyFields {
@@ -116,8 +116,8 @@ export class LiveQuery extends ManyFields {
     this.#token = options.token;
     this.collection = options.collection;
     this.#encoded = options.encoded;
-    this.#source = { ...options.collection.source(options.memoryBytes), kill: this.closed };
-    this.#resultBytesMax = Math.min(deps.memory.resultBytesMax, options.memoryBytes ?? Infinity);
+    this.#source = { ...options.collection.source(options.limits), kill: this.closed };
+    this.#resultBytesMax = Math.min(deps.memory.resultBytesMax, options.limits.memoryBytes ?? Infinity);
   }
 
   /** Its reason is what readers are told. */
@@ -141,7 +141,7 @@ export class LiveQuery extends ManyFields {
     this.#leave("closed");
     this.#closing.cancel(reason);
     this.#history = undefined;
-    this.#deps.memory.give(this.#chargedBytes);
+    this.#give(this.#chargedBytes);
     this.#deps.onClosed(this);
     this.#wake();
   }
@@ -189,8 +189,7 @@ export class LiveQuery extends ManyFields {
     const before = this.#history?.bytes ?? 0;
     this.#history?.forgetUntil(version);
     const freed = Math.min(before - (this.#history?.bytes ?? 0), this.#chargedBytes);
-    this.#chargedBytes -= freed;
-    this.#deps.memory.give(freed);
+    this.#give(freed);
   }
 
   /** Keeps a commit that is delivered while the query runs. */
@@ -381,12 +380,22 @@ export class LiveQuery extends ManyFields {
       this.#formerBytes +
       (this.#history?.bytes ?? 0) -
       this.#chargedBytes;
+    const { quota } = this.#source.sortSpace;
+    if (quota?.hasSpare(missing()) === false) this.forgetSteps(this.#version);
     if (!memory.hasRoom(missing())) memory.reclaim();
     throwIfCanceled(this.closed);
     const bytes = missing();
-    if (bytes > 0) memory.take(bytes);
-    else memory.give(-bytes);
+    if (bytes <= 0) return this.#give(-bytes);
+    quota?.require(bytes);
+    memory.take(bytes);
+    quota?.add(bytes);
     this.#chargedBytes += bytes;
+  }
+
+  #give(bytes: number): void {
+    this.#deps.memory.give(bytes);
+    this.#source.sortSpace.quota?.add(-bytes);
+    this.#chargedBytes -= bytes;
   }
 
   #fail(error: unknown): void {

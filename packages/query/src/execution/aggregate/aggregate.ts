@@ -41,7 +41,7 @@ export class PipelineResults implements Batches<FoundDocument> {
     context: RequestContext,
     resultsOf: (run: PipelineRun) => Results,
   ) {
-    this.#run = new PipelineRun(documents, context.memoryBytes, context);
+    this.#run = new PipelineRun(documents, context, context);
     this.#steps = thenClosing(resultsOf(this.#run), this.#run);
     this.#decodes = context.decodes === true;
     documents.rows.sortSpace.whenLost?.(this, closerOf(this.#run));

@@ -1,4 +1,6 @@
-import { KvsError, type MemoryBudget } from "@kvs/env";
+import { KvsError } from "@kvs/env";
+import { type MemoryQuota } from "@kvs/protocol";
+import { type QueryMemory } from "../../language/query-memory.ts";
 import { type SortSpace } from "../../language/sort/external-sorter.ts";
 
 /** What a pipeline may hold when there is no room, too: the batches between a few stages. */
@@ -13,13 +15,15 @@ const SHARE_OF_ALL = 0.75;
  * could wait for each other. A stage goes to disk where `tryAdd` fails, or the pipeline ends with `MEMORY_LIMIT`.
  */
 export class PipelineMemory {
-  readonly #budget: MemoryBudget;
+  readonly #budget: QueryMemory;
+  readonly #quota: MemoryQuota | undefined;
   readonly #maxBytes: number;
   readonly #isShared: boolean;
   #heldBytes = 0;
   #isClosed = false;
 
-  constructor({ memory, decoding }: SortSpace) {
+  constructor({ memory, decoding, quota }: SortSpace) {
+    this.#quota = quota;
     this.#budget = memory;
     this.#maxBytes = decoding?.maxBytes ?? UNLIMITED_BYTES;
     this.#isShared = decoding !== undefined;
@@ -30,6 +34,7 @@ export class PipelineMemory {
     let bytes = 0;
     const tryAdd = (more: number, isNeeded: boolean): boolean => {
       if (more > 0 && !this.#hasRoom(more, isNeeded)) return false;
+      if (more > 0 && isNeeded) this.#quota?.require(more);
       bytes += more;
       this.#change(more);
       return true;
@@ -52,6 +57,7 @@ export class PipelineMemory {
   #hasRoom(bytes: number, isNeeded: boolean): boolean {
     const { usedBytes, limitBytes } = this.#budget;
     const held = this.#heldBytes + bytes;
+    if (!isNeeded && this.#quota?.hasSpare(bytes) === false) return false;
     if (held <= (isNeeded ? FLOOR_BYTES : FLOOR_BYTES / 2)) return true;
     if (isNeeded)
       return held <= this.#maxBytes && (!this.#isShared || usedBytes + bytes <= limitBytes);

@@ -15,7 +15,7 @@ import {
   encodeDocument,
 } from "@kvs/codec";
 import { KvsError, ManyFields, isKvsError } from "@kvs/env";
-import { type RequestContext, protocolError } from "@kvs/protocol";
+import { type MemoryLimits, type RequestContext, protocolError } from "@kvs/protocol";
 import { CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
 import { type DocumentRows, notById } from "../document-rows.ts";
@@ -63,7 +63,7 @@ export class PipelineRun extends ManyFields implements Turns {
   /** The own collation of the first collection that `open` was given. */
   firstCollation: object | undefined;
   readonly #documents: DocumentRows;
-  readonly #context: Pick<RequestContext, "memoryBytes" | "queries" | "span">;
+  readonly #context: Pick<RequestContext, keyof MemoryLimits | "queries" | "span">;
   readonly #space: SortSpace;
   readonly #sources = new Map<string, DocumentSource>();
   readonly #sorters = new Set<ExternalSorter>();
@@ -72,18 +72,17 @@ export class PipelineRun extends ManyFields implements Turns {
   #view: RowView | undefined;
   #isClosed = false;
 
-  /** @param memoryBytes As `RequestContext.memoryBytes`. */
   constructor(
     documents: DocumentRows,
-    memoryBytes: number | undefined,
+    { memoryBytes, memoryQuota }: MemoryLimits,
     { queries, span }: Pick<RequestContext, "queries" | "span"> = {},
   ) {
     super();
     const { rows } = documents;
     const { random, timeZones } = rows;
     this.#documents = documents;
-    this.#context = { memoryBytes, queries, span };
-    this.#space = limitedSpace(rows.sortSpace, memoryBytes);
+    this.#context = { memoryBytes, memoryQuota, queries, span };
+    this.#space = limitedSpace(rows.sortSpace, this.#context);
     this.memory = new PipelineMemory(this.#space);
     this.meter = new QueryMeter(rows.clock);
     const nowMs = Math.floor((rows.valueSource ?? rows).nowMs());

@@ -315,6 +315,7 @@ export class NearReader extends ManyFields implements DocumentReader {
       throw tooLarge(`order more than ${QUEUE_ITEMS_MAX} locations at once`);
     const [space, charged] = [this.#deps.sortSpace, this.#charged];
     if (charged.bytes === 0) space.whenLost?.(this, () => giveBack(space, charged));
+    space.quota?.require(CHARGED_ITEMS * ITEM_BYTES);
     space.memory.charge(CHARGED_ITEMS * ITEM_BYTES);
     charged.bytes += CHARGED_ITEMS * ITEM_BYTES;
     return count;

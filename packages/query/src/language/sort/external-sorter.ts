@@ -1,8 +1,10 @@
 import { ByteSlabs, type DocumentValue, ListedObject, type Turns, chunksOf } from "@kvs/codec";
-import { type Environment, type KvsError, type MemoryBudget } from "@kvs/env";
+import { type Environment, type KvsError } from "@kvs/env";
+import { type MemoryLimits, type MemoryQuota } from "@kvs/protocol";
 import { type TemporaryFile } from "@kvs/txn";
 import { DecodingMemory } from "../decoding-memory.ts";
 import { queryError } from "../query-error.ts";
+import { CountedMemory, type QueryMemory } from "../query-memory.ts";
 import { type SortPlace, placeComparator } from "./document-sorter.ts";
 import { RUN_ITEMS, sortInTurns } from "./sort-in-turns.ts";
 import { type SortKey } from "./sort-key.ts";
@@ -21,7 +23,7 @@ import { metaOf, withMeta } from "../document-meta.ts";
 /** What sorts may use. */
 export interface SortSpace {
   /** What all requests of the process share. */
-  readonly memory: MemoryBudget;
+  readonly memory: QueryMemory;
   /** Bounds decoded values; absent where the process has no limit of memory. */
   readonly decoding?: DecodingMemory | undefined;
   /** Where what has no room in memory goes; without it, a larger sort is refused. */
@@ -30,13 +32,17 @@ export interface SortSpace {
   readonly whenLost?: Environment["whenLost"];
   /** The limit of this query, if its caller has one. */
   readonly queryBytes?: number | undefined;
+  /** What the query shares with others of its caller. `memory` and `decoding` count in it. */
+  readonly quota?: MemoryQuota | undefined;
 }
 
-/** The space of a query that may take only `queryBytes` of memory. */
-export function limitedSpace(space: SortSpace, queryBytes: number | undefined): SortSpace {
-  if (queryBytes === undefined) return space;
-  const decoding = (space.decoding ?? new DecodingMemory(space.memory)).within(queryBytes);
-  return { ...space, decoding, queryBytes };
+/** The space of a query whose caller has limits of memory. */
+export function limitedSpace(space: SortSpace, limits: MemoryLimits): SortSpace {
+  const { memoryBytes: queryBytes, memoryQuota: quota } = limits;
+  if (queryBytes === undefined && quota === undefined) return space;
+  const decoding = (space.decoding ?? new DecodingMemory(space.memory)).within(queryBytes ?? Infinity, quota);
+  const memory = quota === undefined ? space.memory : new CountedMemory(space.memory, quota);
+  return { ...space, memory, decoding, queryBytes, quota };
 }
 
 /** What one sort may put on the disk: who has more than that wants an order that is kept. */
@@ -46,9 +52,10 @@ const SORT_DISK_BYTES_MAX: number = 16 * 2 ** 30;
 const SHARE = 0.5;
 /** All sorts together leave the rest to values that are read and written meanwhile, which would wait for it. */
 const SHARE_OF_ALL = 0.75;
+/** A sort takes memory in steps. It takes the first when there is no room, too: each document would be a run of its own. */
 const STEP_BYTES: number = 1 << 20;
-/** What a sort takes when there is no room, too: without it, each document would be a run of its own. */
-const FLOOR_BYTES: number = 1 << 20;
+/** The same under a quota, which refuses a sort if the first step does not fit. Most sorts are small. */
+const QUOTA_STEP_BYTES: number = 128 << 10;
 /** Runs that are merged at once: each has 32 KiB in memory. */
 const RUNS_MAX = 128;
 /**
@@ -94,6 +101,7 @@ export class ExternalSorter {
   readonly #compare: Comparator<SortPlace>;
   readonly #countMax: number;
   readonly #shareBytes: number;
+  readonly #stepBytes: number;
   readonly #slabs = new ByteSlabs();
   #first: TopK<HeldEntry> | undefined;
   #all: HeldEntry[] = [];
@@ -106,8 +114,9 @@ export class ExternalSorter {
   #keyBytes = 0;
   #runKeyBytes: number[] = [];
   /** Taken of the budget. */
-  #takenBytes = FLOOR_BYTES;
+  #takenBytes: number;
 
+  /** @throws {KvsError} `MEMORY_LIMIT` if the quota has no room for another sort. */
   constructor(options: ExternalSorterOptions) {
     const { sort, skip, limit, space } = options;
     this.#options = options;
@@ -116,7 +125,10 @@ export class ExternalSorter {
     this.#countMax = Number.isSafeInteger(skip + limit) ? skip + limit : Infinity;
     this.#shareBytes = Math.min(space.memory.limitBytes * SHARE, space.queryBytes ?? Infinity);
     this.#first = this.#newFirst();
-    space.memory.charge(FLOOR_BYTES);
+    this.#stepBytes = space.quota === undefined ? STEP_BYTES : QUOTA_STEP_BYTES;
+    space.quota?.require(this.#stepBytes);
+    space.memory.charge(this.#stepBytes);
+    this.#takenBytes = this.#stepBytes;
   }
 
   /**
@@ -203,7 +215,7 @@ export class ExternalSorter {
     const neededBytes = this.#heldBytes - this.#takenBytes;
     if (neededBytes <= 0) return true;
     if (this.#takenBytes + neededBytes > this.#shareBytes) return false;
-    const bytes = Math.ceil(neededBytes / STEP_BYTES) * STEP_BYTES;
+    const bytes = Math.ceil(neededBytes / this.#stepBytes) * this.#stepBytes;
     const { memory } = this.#options.space;
     if (memory.usedBytes + bytes > memory.limitBytes * SHARE_OF_ALL) return false;
     if (!memory.tryTake(bytes)) return false;
@@ -223,8 +235,8 @@ export class ExternalSorter {
     if (this.#runs.sizeBytes > SORT_DISK_BYTES_MAX) throw tooLarge(SORT_DISK_BYTES_MAX, "disk");
     if (entries.length === this.#countMax) this.#cutoff = entries.at(-1);
     this.#heldBytes = 0;
-    space.memory.give(this.#takenBytes - FLOOR_BYTES);
-    this.#takenBytes = FLOOR_BYTES;
+    space.memory.give(this.#takenBytes - this.#stepBytes);
+    this.#takenBytes = this.#stepBytes;
   }
 
   /** @throws {KvsError} `QUERY_SORT_TOO_LARGE` if the runs could not be merged with one more. */
