@@ -7,7 +7,7 @@ import {
   hostedExecutor,
 } from "@kvs/protocol";
 
-export const HOUR_MS = 3_600_000;
+const HOUR_MS = 3_600_000;
 const SEATS = ["a", "b", "c"];
 
 type Any = Record<string, unknown>;
@@ -20,8 +20,20 @@ export async function fillDatabase(db: Database): Promise<void> {
   await db.kv.put("expiring", 1, { ttlMs: HOUR_MS });
   await at("orders").insertMany(Array.from({ length: 1200 }, (_, n) => ({ _id: n, n })));
   // A Map keeps a numeric name in its place, and the document breaks the rules that follow.
-  await at("orders").insert(new Map<string, unknown>([["_id", { a: 1n }], ["b", 1], ["2", 2]]) as never);
-  await at("orders").createIndex([["n", 1], ["2", -1]], { unique: true, name: "mixed" });
+  await at("orders").insert(
+    new Map<string, unknown>([
+      ["_id", { a: 1n }],
+      ["b", 1],
+      ["2", 2],
+    ]) as never,
+  );
+  await at("orders").createIndex(
+    [
+      ["n", 1],
+      ["2", -1],
+    ],
+    { unique: true, name: "mixed" },
+  );
   await at("orders").createIndex({ paid: 1 }, { expireAfterSeconds: 86_400, hidden: true });
   await db.changeCollection("orders", { validator: { n: { $type: "number" } } });
   await at("orders").setSchema({ required: ["n"] });
@@ -100,7 +112,8 @@ async function keysOf(db: Database): Promise<unknown[]> {
   for (let isEnd = false; !isEnd;) {
     const step = await steps.next(1000, 1 << 20);
     for (const { key, value, number } of step.items)
-      if (key) keys.push([decodeKey(key), decodeExact(value!), number && Math.ceil(number / HOUR_MS)]);
+      if (key)
+        keys.push([decodeKey(key), decodeExact(value!), number && Math.ceil(number / HOUR_MS)]);
     isEnd = step.isEnd;
   }
   return keys;

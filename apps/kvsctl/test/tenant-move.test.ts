@@ -55,7 +55,11 @@ function hostOf(side: Side): string {
   return new URL(servers[side].url).host;
 }
 
-async function open(side: Side, database: string, login: object = ROOT): Promise<ConnectedDatabase> {
+async function open(
+  side: Side,
+  database: string,
+  login: object = ROOT,
+): Promise<ConnectedDatabase> {
   const db = await connect(`kvs://${hostOf(side)}/${database}`, { ...PATIENT, ...login });
   onTestFinished(() => db.close());
   return db;
@@ -63,7 +67,11 @@ async function open(side: Side, database: string, login: object = ROOT): Promise
 
 /** What a command prints, or its exit code and message. */
 async function run(line: string, more: object = {}): Promise<string> {
-  const login = { KVS_USER: ROOT.user, KVS_PASSWORD: ROOT.password, KVS_TO_PASSWORD: ROOT.password };
+  const login = {
+    KVS_USER: ROOT.user,
+    KVS_PASSWORD: ROOT.password,
+    KVS_TO_PASSWORD: ROOT.password,
+  };
   const variables = { KVS_URL: servers.old.url, ...login, ...more };
   const words = [...line.split(" "), "--timeout", "120000"];
   const { exitCode, stdout, stderr } = await kvsctl.run(words, { cwd: folder, variables });
@@ -154,7 +162,9 @@ test("the page's move takes all of a tenant along, and loses no write of sixteen
   expect(contents["keys"]).toContainEqual(["expiring", 1, 1]);
   const ids = await arrived.collection("acknowledged").distinct("_id");
   expect(ids).toEqual(expect.arrayContaining(acknowledged));
-  expect(await arrived.collection("orders").insert({ n: "text" }).catch(String)).toMatch(/SCHEMA|VALID/);
+  expect(await arrived.collection("orders").insert({ n: "text" }).catch(String)).toMatch(
+    /SCHEMA|VALID/,
+  );
   await arrived.kv.put("later", 1);
   await expect(open("old", "shop", login)).rejects.toMatchObject({
     code: "TENANT_MOVED",
@@ -172,9 +182,16 @@ test("the page's move takes all of a tenant along, and loses no write of sixteen
 });
 
 test.each(
-  ["begin", "receive", "dropDatabase", "insert", "pause", "changeCollection", "leave", "activate"].map(
-    (step) => [step],
-  ),
+  [
+    "begin",
+    "receive",
+    "dropDatabase",
+    "insert",
+    "pause",
+    "changeCollection",
+    "leave",
+    "activate",
+  ].map((step) => [step]),
 )("a move that hangs before %s can be repeated, and does no harm when it wakes", async (step) => {
   const name = `before-${step}`;
   const login = await createTenant(name);
@@ -198,7 +215,11 @@ test.each(
   wakes.resolve();
   await first;
 
-  const refusal = { changeCollection: "TENANT_READ_ONLY", leave: "TENANT_READ_ONLY", activate: "TENANT_MOVED" }[step];
+  const refusal = {
+    changeCollection: "TENANT_READ_ONLY",
+    leave: "TENANT_READ_ONLY",
+    activate: "TENANT_MOVED",
+  }[step];
   expect(meanwhile).toEqual([refusal ?? "ok", expect.stringMatching(/UNAUTHENTICATED|SUSPENDED/)]);
   expect([...after, await writeTo("old", "last")]).toEqual(["TENANT_MOVED", "ok", "TENANT_MOVED"]);
   expect(await (await open("new", name, login)).collection("c").distinct("_id")).toEqual(
@@ -240,7 +261,10 @@ test("what changes in the catalog and the accounts just before the pause is move
   const db = await open("old", "busy");
   await db.createCollection("ordered", { insertionOrder: true });
   for (const name of ["renamed", "dropped", "loosened", "ordered"]) {
-    await db.collection(name).insertMany([{ _id: "b", n: 1 }, { _id: "a", n: 2 }]);
+    await db.collection(name).insertMany([
+      { _id: "b", n: 1 },
+      { _id: "a", n: 2 },
+    ]);
     await db.collection(name).createIndex({ n: 1 }, { unique: true });
   }
   let isChanged = false;
@@ -255,7 +279,11 @@ test("what changes in the catalog and the accounts just before the pause is move
     await db.collection("loosened").dropIndex("n_1");
     await db.collection("loosened").insert({ n: 1 });
     await db.collection("loosened").createIndex({ m: -1 });
-    for (const [_id, n] of [["a", 3], ["b", 2], ["a", 1]] as const)
+    for (const [_id, n] of [
+      ["a", 3],
+      ["b", 2],
+      ["a", 1],
+    ] as const)
       await db.collection("ordered").updateOne({ _id }, { $set: { n } });
     await db.createCollection("late", { capped: true, size: 1000 });
   });
@@ -320,6 +348,19 @@ test("a pause that takes too long ends, and so does one in which the tenant is r
   expect((await roots.new.users().list()).map(({ name }) => name)).not.toContain("resumed.move");
 });
 
+test("a move ends if its copy is dropped, and does not hand over an empty tenant", async () => {
+  const login = await createTenant("given-up");
+  const db = await open("old", "given-up", login);
+  await db.kv.put("k", 1);
+
+  const moving = move("given-up", async (request) => {
+    if (stepOf(request) === "pause") await roots.new.tenants().drop("given-up");
+  });
+
+  expect(await codeOf(moving)).toBe("TENANT_UNKNOWN");
+  expect(await codeOf(db.kv.put("k", 2))).toBe("ok");
+});
+
 test("a move that cannot work says why, and one that was made can be taken back", async () => {
   const login = await createTenant("twice");
   const to = `--to kvs://root@${hostOf("new")} --max-pause 120000`;
@@ -364,11 +405,14 @@ test("the page's restore brings one tenant back to a moment, and leaves the othe
     };
     return ranges.at(-1)!.toVersion;
   };
-  await vi.waitFor(async () => expect(await newest()).toBeGreaterThan(version), { timeout: 120_000, interval: 300 });
+  await vi.waitFor(async () => expect(await newest()).toBeGreaterThan(version), {
+    timeout: 120_000,
+    interval: 300,
+  });
 
   expect(await run(line.replace(" --yes", ""))).toMatch(/^1 .*add --yes/);
   expect(await run(line)).toContain("the tenant careless holds the data of careless as of");
-  expect(await run(line.replace("careless", "look"))).toMatch(/^1 .*has no tenant look/s);
+  expect(await run(line.replace("careless", "look"))).toMatch(/^1 .*has no complete tenant look/s);
 
   expect(await contentsOf(db)).toEqual(before);
   expect(await other.kv.get("k")).toBe("after");

@@ -11,24 +11,20 @@ import { hash } from "node:crypto";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type ReadOptions, type RestoredBackup, restoreBackup } from "@kvs/archive";
-import { encodeDocument } from "@kvs/codec";
 import { type Environment, closestName, isKvsError } from "@kvs/env";
 import { createNodeEnvironment, renameFile } from "@kvs/node";
-import {
-  type Collection,
-  type CollectionChanges,
-  type CollectionDescription,
-  type CreateCollectionOptions,
-  type Database,
-  type HostedDatabase,
-  type IndexFields,
-  checkCollectionName,
-  checkDatabaseName,
-  encodeCatalogOptions,
-  hostedExecutor,
-} from "@kvs/protocol";
-import { DatabaseEngine, engineDependenciesOf, readStoredCatalog } from "@kvs/query/engine";
+import { type Database, checkCollectionName, checkDatabaseName } from "@kvs/protocol";
+import { DatabaseEngine, engineDependenciesOf } from "@kvs/query/engine";
 import { Store, storePaths } from "@kvs/txn";
+import {
+  type Described,
+  copyIndex,
+  copyRules,
+  createEmpty,
+  dump,
+  insertEncoded,
+  readCatalog,
+} from "../collection-copy.ts";
 import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
 import type { Moment } from "../time-argument.ts";
 import { type Progress, withTarget } from "./backups.ts";
@@ -40,9 +36,6 @@ import {
   restoringStore,
 } from "./restore.ts";
 
-/** A batch ends at either limit. Small commits leave the server free for its programs. */
-const BATCH_DOCUMENTS = 1000;
-const BATCH_BYTES: number = 1 << 20;
 const MEMORY_BYTES: number = 64 << 20;
 
 /** What the steps of one run share. */
@@ -54,12 +47,12 @@ export interface Job {
   readonly scratch: string;
 }
 
-/** The collection in the restored store. */
-interface Original {
-  readonly collection: Collection<object>;
-  readonly options: CollectionDescription["options"];
-  /** By the name of the index. In a description the fields are an object, which moves numeric names to the front. */
-  readonly indexKeys: ReadonlyMap<string, IndexFields>;
+/** A collection of the restored store, and where it goes. */
+interface Copy {
+  readonly old: Database;
+  readonly described: Described;
+  readonly live: Database;
+  readonly staging: string;
 }
 
 /** The file `restore.json` in the scratch folder. It fixes the moment, so that "10m ago" does not move when the command is repeated. */
@@ -92,15 +85,14 @@ export function restoreCollection(
         const restored = await restoreStore(job);
         noteDoubts(progress, restored);
         const staging = `restoring-${shortHash([id, restored.timeline, restored.version])}`;
-        const copied = await withRestored(job, restored, database, async (old, store) => {
-          const { id: space, options } = await describe(old, name, restored);
-          const { indexKeys, options: exact } = await readStoredCatalog(store, space);
-          if (options.viewOn !== undefined) {
-            await createView(live, into, exact);
-            return { documents: 0, indexes: [], viewOn: options.viewOn };
+        const copied = await withRestored(job, restored, database, async (old) => {
+          const described = await describe(old, name, restored);
+          const { viewOn } = described.options;
+          if (viewOn !== undefined) {
+            if (!(await createEmpty(live, into, described))) await requireFreeName(live, into);
+            return { documents: 0, indexes: [], viewOn };
           }
-          const from = { collection: old.collection<object>(name), options, indexKeys };
-          const result = await copyCollection(progress, from, { live, staging });
+          const result = await copyCollection(progress, { old, described, live, staging });
           await requireFreeName(live, into, staging);
           await live.renameCollection(staging, into);
           return { ...result, viewOn: undefined };
@@ -149,7 +141,10 @@ async function requireRights(live: Database, absent: string, into: string): Prom
 }
 
 /** The scratch folder stays only after a failure from which the same command can resume. */
-export async function withScratch<T>({ scratch, progress }: Job, body: () => Promise<T>): Promise<T> {
+export async function withScratch<T>(
+  { scratch, progress }: Job,
+  body: () => Promise<T>,
+): Promise<T> {
   await mkdir(scratch, { recursive: true, mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     throw new CommandFailure(
       `${scratch} cannot be made (${error.code}); name another folder with --scratch-dir`,
@@ -216,7 +211,7 @@ export async function withRestored<T>(
   { environment, source: { keyProvider: provider }, scratch }: Job,
   { isEncrypted }: RestoredBackup,
   database: string,
-  body: (old: Database, store: Store) => Promise<T>,
+  body: (old: Database) => Promise<T>,
 ): Promise<T> {
   const path = join(scratch, "store");
   const encryption = isEncrypted && provider !== undefined ? { encryption: { provider } } : {};
@@ -224,18 +219,14 @@ export async function withRestored<T>(
   try {
     const dependencies = await engineDependenciesOf(environment, store, path);
     const engine = await DatabaseEngine.open(environment, { ...dependencies, isReadOnly: true });
-    return await body(engine.database(database), store).finally(() => engine.close());
+    return await body(engine.database(database)).finally(() => engine.close());
   } finally {
     await store.close();
   }
 }
 
-async function describe(
-  old: Database,
-  name: string,
-  restored: RestoredBackup,
-): Promise<CollectionDescription> {
-  const all = await old.collections();
+async function describe(old: Database, name: string, restored: RestoredBackup): Promise<Described> {
+  const all = await readCatalog(old);
   const found = all.find((each) => each.name === name);
   if (found !== undefined) return found;
   const closest = closestName(
@@ -261,115 +252,50 @@ async function describe(
   );
 }
 
-/** Only MongoDB's drivers make views, so `createCollection` has no option for that. Its request has. */
-async function createView(live: Database, collection: string, definition: object): Promise<void> {
-  const options = encodeCatalogOptions(definition);
-  const executor = hostedExecutor(live as HostedDatabase);
-  const made = await executor.execute({ type: "createCollection", collection, options }, {});
-  if (made === "different") await requireFreeName(live, collection);
-}
-
-/** The highest `size` of a capped collection. */
-const CAPPED_BYTES_MAX: number = 2 ** 50;
-
 async function copyCollection(
   progress: Progress,
-  original: Original,
-  { live, staging }: { readonly live: Database; readonly staging: string },
+  copy: Copy,
 ): Promise<{ readonly documents: number; readonly indexes: string[] }> {
-  const { collection: from, options } = original;
-  const { collation, validator, validationLevel, validationAction } = options;
-  const { insertionOrder, capped, timeseries, expireAfterSeconds } = options;
-  if ((await live.collections(staging)).length === 0) {
-    // A capped collection may be above its limits until its next insert, so it gets them when it is full.
-    const size = capped && CAPPED_BYTES_MAX;
-    await live.createCollection(staging, {
-      collation,
-      insertionOrder,
-      capped,
-      size,
-      timeseries,
-    } as CreateCollectionOptions);
-  }
-  const to = live.collection<object>(staging);
-  const documents = await from.count();
+  const { old, described, live, staging } = copy;
+  if ((await live.collections(staging)).length === 0) await createEmpty(live, staging, described);
+  const to = live.collection(staging);
+  const documents = await old.collection(described.name).count();
   // An index or a retention shows that all documents were copied, although it may have let some of them expire since.
   const [staged] = await live.collections(staging);
   const isCopied =
     (await to.indexes()).length > 1 || staged!.options.expireAfterSeconds !== undefined;
-  if (!isCopied) await copyDocuments(progress, from, to, documents);
-  if (expireAfterSeconds !== undefined)
+  if (!isCopied) await copyDocuments(progress, copy, documents);
+  if (described.options.expireAfterSeconds !== undefined)
     progress.note("kvsctl: the time series removes the restored points that have expired by now");
-  const rules = {
-    validator,
-    validationLevel,
-    validationAction,
-    size: options.size,
-    max: options.max,
-    expireAfterSeconds,
-  };
-  if (Object.values(rules).some((each) => each !== undefined)) {
-    await live.changeCollection(staging, rules as CollectionChanges);
+  await copyRules(live, staging, described);
+  for (const index of described.indexes) {
+    const { name, expireAfterSeconds } = index;
+    progress.show(`building the index ${name}`);
+    await copyIndex(live, staging, described, index);
+    if (expireAfterSeconds === undefined) continue;
+    progress.note(
+      `kvsctl: the index ${name} removes the restored documents that have expired by now`,
+    );
   }
-  const stored = await from.schema();
-  if (stored !== undefined) {
-    const { schema, ...strictness } = stored;
-    await to.setSchema(schema, strictness);
-  }
-  return { documents, indexes: await copyIndexes(progress, original, to) };
+  return { documents, indexes: (await to.indexes()).map(({ name }) => name) };
 }
 
+/** Skips the documents that an interrupted run has stored. */
 async function copyDocuments(
   progress: Progress,
-  from: Collection<object>,
-  to: Collection<object>,
+  { old, described, live, staging }: Copy,
   total: number,
 ): Promise<void> {
-  let copied = await to.count();
-  let [batch, bytes]: [object[], number] = [[], 0];
-  let writing: Promise<unknown> = Promise.resolve();
-  // The next batch is read while one is on its way, and sent only when that one is stored.
-  const send = async (): Promise<void> => {
-    await writing;
-    progress.show(`documents: ${copied} of ${total}`);
-    writing = to.insertMany(batch);
-    writing.catch(() => undefined); // it is reported when it is awaited
-    copied += batch.length;
-    [batch, bytes] = [[], 0];
-  };
-  for await (const document of from.find({ skip: copied }, { exact: true })) {
-    batch.push(document);
-    bytes += encodeDocument(document).length;
-    if (batch.length === BATCH_DOCUMENTS || bytes >= BATCH_BYTES) await send();
-  }
-  if (batch.length > 0) await send();
-  await writing;
-  if ((await to.count()) === total) return;
-  throw new CommandFailure(`somebody else has changed ${to.name}; drop it, and repeat the command`);
-}
-
-/** An index whose build had not ended is left out: nobody was told that it exists, and a unique one may fail. */
-async function copyIndexes(
-  progress: Progress,
-  { collection: from, options: { collation }, indexKeys }: Original,
-  to: Collection<object>,
-): Promise<string[]> {
-  const indexes = (await from.indexes()).filter(({ state }) => state === "ready");
-  for (const { key: _key, state: _state, ...options } of indexes.slice(1)) {
-    const { name, expireAfterSeconds } = options;
-    progress.show(`building the index ${name}`);
-    // Without a collation of its own, a new index would take that of the collection.
-    await to.createIndex(indexKeys.get(name)!, {
-      ...(collation !== undefined && { collation: { locale: "simple" } }),
-      ...options,
-    });
-    if (expireAfterSeconds !== undefined) {
-      progress.note(
-        `kvsctl: the index ${name} removes the restored documents that have expired by now`,
-      );
-    }
-  }
-  return indexes.map(({ name }) => name);
+  const stored = await live.collection(staging).count();
+  let read = 0;
+  await dump(old, { part: "documents", collection: described.name }, (items) => {
+    progress.show(`documents: ${Math.max(stored, read)} of ${total}`);
+    const documents = items.slice(Math.max(0, stored - read)).map(({ value }) => value!);
+    read += items.length;
+    return insertEncoded(live, staging, documents);
+  });
+  if ((await live.collection(staging).count()) === total) return;
+  throw new CommandFailure(`somebody else has changed ${staging}; drop it, and repeat the command`);
 }
 
 export function shortHash(parts: readonly unknown[]): string {

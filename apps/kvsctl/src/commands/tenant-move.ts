@@ -2,7 +2,14 @@
 import type { CredentialOptions } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import { type Database, checkTenantChange } from "@kvs/protocol";
-import { CommandFailure, type Invocation, connectTo, inDatabase, withDatabase, withUrlDatabase } from "../invocation.ts";
+import {
+  CommandFailure,
+  type Invocation,
+  connectTo,
+  inDatabase,
+  withDatabase,
+  withUrlDatabase,
+} from "../invocation.ts";
 import { type Moved, moveTenant, takeBackTenant } from "../tenants/move-tenant.ts";
 import { Progress } from "./backups.ts";
 
@@ -30,19 +37,17 @@ export async function move(invocation: Invocation, name: string, flags: MoveFlag
   if (flags.takeBack === true) return takeBack(invocation, name);
   if (!/^kvss?:\/\/./.test(to))
     throw new CommandFailure("name the new cluster, as in --to kvs://admin@host:5000");
-  const newUrl = withUrlDatabase(to.replace(LOGIN, ""), name);
+  const newUrl = withUrlDatabase(withoutLogin(to), name);
   const address = flags.address ?? newUrl.replace(/\?.*/, "");
   checkTenantChange({ action: "change", name, state: "moved", movedTo: address });
-  const connect = (url: string, credentials: CredentialOptions): ReturnType<typeof connectTo> =>
-    connectTo({ ...options, url, credentials: () => Promise.resolve(credentials) }, {});
   const progress = new Progress(!output.isJson);
   const run = async (source: Database): Promise<Moved> => {
-    const target = await connect(to, credentialsFor(to, flags)).catch(explainLogin);
+    const target = await connectAs(options, to, credentialsFor(to, flags)).catch(explainLogin);
     return moveTenant({
       name,
       source,
       target,
-      connectAs: (user, password) => connect(newUrl, { user, password }),
+      connectAs: (user, password) => connectAs(options, newUrl, { user, password }),
       address,
       pauseMsMax,
       show: (text) => progress.show(text),
@@ -55,6 +60,19 @@ export async function move(invocation: Invocation, name: string, flags: MoveFlag
   const pause = moved.pausedMs === undefined ? "" : `; its writes paused for ${moved.pausedMs} ms`;
   await output.say(`the tenant ${name} has moved to ${moved.address}${pause}`);
   await output.say(`the old cluster keeps a copy until you run kvsctl tenant drop ${name} there`);
+}
+
+export function withoutLogin(url: string): string {
+  return url.replace(LOGIN, "");
+}
+
+/** Connects with other credentials than those of the command. */
+export function connectAs(
+  options: Invocation["options"],
+  url: string,
+  credentials: CredentialOptions,
+): ReturnType<typeof connectTo> {
+  return connectTo({ ...options, url, credentials: () => Promise.resolve(credentials) }, {});
 }
 
 async function takeBack(invocation: Invocation, name: string): Promise<void> {

@@ -3,14 +3,17 @@
  *
  * 1. The whole store is restored into a scratch folder, while the tenant works.
  * 2. The tenant is suspended, so that it never sees a part of its data, and its database is replaced.
- * 3. It gets its state back. After an interruption it stays suspended, and the scratch folder remembers that state.
+ * 3. It gets its state back. After an interruption it stays suspended until a restore succeeds.
  */
-import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { RestoredBackup } from "@kvs/archive";
-import type { ConnectedDatabase } from "@kvs/client";
 import { createNodeEnvironment } from "@kvs/node";
-import { type Database, type TenantDescription, checkTenantChange } from "@kvs/protocol";
+import {
+  type Database,
+  type MoveProgress,
+  type TenantDescription,
+  checkTenantChange,
+} from "@kvs/protocol";
 import { askPerson } from "../ask-person.ts";
 import {
   CommandFailure,
@@ -18,8 +21,10 @@ import {
   callersPath,
   inDatabase,
   withDatabase,
+  withUrlDatabase,
 } from "../invocation.ts";
 import { DatabaseCopy } from "../tenants/database-copy.ts";
+import { newLogin, takeStep } from "../tenants/move-tenant.ts";
 import { withTarget } from "./backups.ts";
 import {
   type Job,
@@ -29,6 +34,7 @@ import {
   withScratch,
 } from "./restore-collection.ts";
 import { type RestoreFlags, asOf, noteDoubts } from "./restore.ts";
+import { connectAs, withoutLogin } from "./tenant-move.ts";
 
 export interface TenantRestoreFlags extends RestoreFlags {
   readonly source?: string;
@@ -48,27 +54,31 @@ export function restore(
   const { output } = invocation;
   const original = flags.source ?? name;
   for (const each of [name, original]) checkTenantChange({ action: "change", name: each });
-  return withTarget(output, flags, (source, progress) => withDatabase(inDatabase(invocation, name), async (live) => {
-    const { id } = requireHere(await live.tenants().get(name));
-    await confirm(name, flags);
-    const folder = `kvs-restore-${shortHash([source.target.url, name, id])}`;
-    const scratch = join(callersPath(flags.scratchDir ?? "."), folder);
-    const job = { environment: createNodeEnvironment(), source, progress, flags, scratch };
-    const { restored, collections } = await withScratch(job, async () => {
-      const store = await restoreStore(job);
-      noteDoubts(progress, store);
-      const record = await withRestored(job, store, "_cluster", (cluster) =>
-        cluster.kv.get<StoredTenant>(["tenants", original]),
-      );
-      requireSame(original, record, flags.source === undefined ? id : undefined, store);
-      const names = await withRestored(job, store, original, (old) => replace(job, old, live));
-      return { restored: store, collections: names };
-    });
-    progress.clear();
-    const { version, timeMs, timeline } = restored;
-    if (output.isJson) return output.value({ name, collections, version, timeMs, timeline });
-    await output.say(`the tenant ${name} holds the data of ${original} ${asOf(restored)}`);
-  }));
+  return withTarget(output, flags, (source, progress) =>
+    withDatabase(inDatabase(invocation, name), async (live) => {
+      const { id } = requireHere(await live.tenants().get(name));
+      await confirm(name, flags);
+      const folder = `kvs-restore-${shortHash([source.target.url, name, id])}`;
+      const scratch = join(callersPath(flags.scratchDir ?? "."), folder);
+      const job = { environment: createNodeEnvironment(), source, progress, flags, scratch };
+      const { restored, collections } = await withScratch(job, async () => {
+        const store = await restoreStore(job);
+        noteDoubts(progress, store);
+        const record = await withRestored(job, store, "_cluster", (cluster) =>
+          cluster.kv.get<StoredTenant>(["tenants", original]),
+        );
+        requireSame(original, record, flags.source === undefined ? id : undefined, store);
+        const names = await withRestored(job, store, original, (old) =>
+          replace(invocation, job, old, live),
+        );
+        return { restored: store, collections: names };
+      });
+      progress.clear();
+      const { version, timeMs, timeline } = restored;
+      if (output.isJson) return output.value({ name, collections, version, timeMs, timeline });
+      await output.say(`the tenant ${name} holds the data of ${original} ${asOf(restored)}`);
+    }),
+  );
 }
 
 function requireHere(tenant: TenantDescription): TenantDescription {
@@ -93,9 +103,12 @@ function requireSame(
   id: string | undefined,
   restored: RestoredBackup,
 ): void {
-  if (record === undefined || record.state === "dropping" || record.move?.phase === "arriving") {
+  const isPartial = record?.move?.phase === "arriving" || record?.move?.phase === "restoring";
+  if (record === undefined || record.state === "dropping" || isPartial) {
     const advice = "give --at another moment, or name another tenant with --source";
-    throw new CommandFailure(`the backup has no tenant ${name} ${asOf(restored)}; ${advice}`);
+    throw new CommandFailure(
+      `the backup has no complete tenant ${name} ${asOf(restored)}; ${advice}`,
+    );
   }
   if (id === undefined || record.id === id) return;
   throw new CommandFailure(
@@ -105,24 +118,27 @@ function requireSame(
 
 /** @returns The names of the collections. */
 async function replace(
-  { scratch, progress }: Job,
+  { options }: Invocation,
+  { progress }: Job,
   old: Database,
-  live: ConnectedDatabase,
+  live: Database,
 ): Promise<string[]> {
-  const [tenants, { name }, notePath] = [live.tenants(), live, join(scratch, "state")];
-  const { state: present } = requireHere(await tenants.get(name));
-  const noted = await readFile(notePath, "utf8").catch(() => "");
-  const state = (present === "suspended" && noted !== "" ? noted : present) as "active";
-  await writeFile(notePath, state, { flush: true });
-  await tenants.suspend(name);
+  const { name } = live;
+  const { password, verifier } = await newLogin();
+  const begin = (): Promise<MoveProgress> =>
+    takeStep(live, { action: "beginRestore", name, verifier });
+  let begun = await begin();
   try {
-    const copy = new DatabaseCopy(old, live, (text) => progress.show(text));
+    while (!begun.isEnforced) begun = await begin(); // an earlier write still runs
+    const url = withUrlDatabase(withoutLogin(options.url), name);
+    await using written = await connectAs(options, url, { user: begun.user!, password });
+    const copy = new DatabaseCopy(old, written, (text) => progress.show(text));
     await copy.catchUp();
     await copy.finish();
-    await tenants.setState(name, state);
+    await takeStep(live, { action: "endRestore", name, attempt: begun.attempt });
     return copy.collections;
   } catch (error) {
-    progress.note(`kvsctl: the tenant ${name} stays suspended, and may have only a part of its data`);
+    progress.note(`kvsctl: the tenant ${name} stays suspended until a restore of it succeeds`);
     throw error;
   }
 }

@@ -7,42 +7,37 @@
  * 4. Until `finish`, the copy has no validator, schema, cap or expiry of documents. Stored documents may break rules that
  *    were set later, and only the original may decide which documents go.
  */
-import { type DocumentValue, decodeExact, encodeDocument, toHex } from "@kvs/codec";
+import { type DocumentValue, encodeDocument, toHex } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import {
   type BatchOperation,
-  CURSOR_BATCH_BYTES,
-  type CollectionChanges,
-  type CreateCollectionOptions,
   DUMP_KEYS_MAX,
   type Database,
   type DumpItem,
-  type DumpRequest,
-  type DumpedCollection,
   Encoded,
-  type Executor,
-  type HostedDatabase,
-  type IndexDefinition,
   type RawChange,
   type RawChanges,
   TTL_MS_MAX,
-  encodeCatalogOptions,
-  hostedExecutor,
   readChanges,
 } from "@kvs/protocol";
-import { chunksOf, insertEncoded, replayChanges } from "./replay-changes.ts";
+import {
+  CATALOG_LIMITS,
+  type Described,
+  type NamedIndex,
+  STEP_ITEMS,
+  copyIndex,
+  copyRules,
+  createEmpty,
+  dump,
+  executorOf,
+  fixedOptionsOf,
+  insertEncoded,
+  readCatalog,
+} from "../collection-copy.ts";
+import { chunksOf, replayChanges } from "./replay-changes.ts";
 
-/** Items of one step of a dump, and changes of one answer. Small commits leave both servers free for their programs. */
-const STEP_ITEMS = 1000;
-/** The highest `size` of a capped collection, and the highest `expireAfterSeconds` of an index. */
-const CAPPED_BYTES_MAX: number = 2 ** 50;
+/** The highest `expireAfterSeconds` of an index. */
 const EXPIRY_SECONDS_MAX: number = 2 ** 31 - 1;
-const CATALOG_LIMITS = { depthMax: 400 };
-
-interface Described extends DumpedCollection {
-  readonly options: CreateCollectionOptions & { readonly viewOn?: string };
-  readonly indexes: readonly (IndexDefinition & { readonly name: string })[];
-}
 
 /** A collection of the copy. */
 interface Copied {
@@ -55,9 +50,8 @@ interface Copied {
 }
 
 export class DatabaseCopy {
-  readonly #source: Executor;
+  readonly #source: Database;
   readonly #target: Database;
-  readonly #writer: Executor;
   readonly #show: (text: string) => void;
   readonly #copied = new Map<string, Copied>();
   /** The collections that the copy has, also those that are outdated. */
@@ -69,9 +63,8 @@ export class DatabaseCopy {
   #token: string | undefined;
 
   constructor(source: Database, target: Database, show: (text: string) => void) {
-    this.#source = hostedExecutor(source as HostedDatabase);
+    this.#source = source;
     this.#target = target;
-    this.#writer = hostedExecutor(target as HostedDatabase);
     this.#show = show;
   }
 
@@ -93,7 +86,7 @@ export class DatabaseCopy {
    */
   async catchUp(): Promise<boolean> {
     if (this.#keysVersion === undefined) await this.#startOver();
-    this.#catalog = await this.#readCatalog();
+    this.#catalog = await readCatalog(this.#source);
     // A unique index can be built only on documents that are at least as new as the index.
     await this.#replayLog();
     const wanted = new Map(this.#catalog.map((each) => [each.name, identityOf(each)]));
@@ -124,19 +117,11 @@ export class DatabaseCopy {
   }
 
   async #startOver(): Promise<void> {
-    await this.#target.dropDatabase();
+    const empty = (): Promise<unknown> => this.#target.dropDatabase();
+    await empty();
     this.#copied.clear();
     this.#made.clear();
-    this.#keysVersion = await this.#dump({ part: "keys" }, (items) => this.#writeKeys(items));
-  }
-
-  async #readCatalog(): Promise<Described[]> {
-    const catalog: Described[] = [];
-    await this.#dump({ part: "catalog" }, async (items) => {
-      for (const { value } of items)
-        catalog.push(decodeExact(value!.slice(), CATALOG_LIMITS) as unknown as Described);
-    });
-    return catalog;
+    this.#keysVersion = await dump(this.#source, { part: "keys" }, this.#writeKeys, empty);
   }
 
   async #drop(collection: string): Promise<void> {
@@ -147,23 +132,29 @@ export class DatabaseCopy {
 
   async #copyCollection(described: Described): Promise<void> {
     const { name: collection } = described;
-    const fixed = fixedOptionsOf(described);
-    const options = Object.keys(fixed).length > 0 ? encodeCatalogOptions(fixed) : undefined;
-    await this.#writer.execute({ type: "createCollection", collection, options }, {});
-    this.#made.add(collection);
     let count = 0;
+    const create = async (): Promise<void> => {
+      await createEmpty(this.#target, collection, described);
+      this.#made.add(collection);
+      count = 0;
+    };
     const insert = (items: readonly DumpItem[]): Promise<void> => {
       this.#show(`${collection}: ${(count += items.length)} documents`);
       const documents = items.map(({ value }) => value!);
       return insertEncoded(this.#target, collection, documents);
     };
-    const isView = described.options.viewOn !== undefined;
-    const version = isView ? Infinity : await this.#dump({ part: "documents", collection }, insert);
+    const undo = (): Promise<void> => this.#drop(collection).then(create);
+    await create();
+    const version =
+      described.options.viewOn === undefined
+        ? await dump(this.#source, { part: "documents", collection }, insert, undo)
+        : Infinity;
     this.#copied.set(collection, { described, version, indexes: new Map() });
   }
 
   /** @returns Whether the copy has the indexes that are described. */
-  async #copyIndexes({ name: collection, id, options, indexes }: Described): Promise<boolean> {
+  async #copyIndexes(described: Described): Promise<boolean> {
+    const { name: collection, id, indexes } = described;
     const copied = this.#copied.get(collection)?.indexes;
     if (copied === undefined) return false;
     const to = this.#target.collection(collection);
@@ -175,14 +166,11 @@ export class DatabaseCopy {
     }
     for (const index of indexes.filter(({ name }) => !copied.has(name))) {
       this.#show(`${collection}: building the index ${index.name}`);
-      const { key, ...own } = unexpiring(index);
-      // Without a collation of its own, a new index would take that of the collection.
-      const simple = options.collation !== undefined && { collation: { locale: "simple" } };
       try {
-        await to.createIndex(key, { ...simple, ...own });
+        await copyIndex(this.#target, collection, described, unexpiring(index));
       } catch (error) {
         // The documents may be newer than the catalog, and break an index that has been dropped since.
-        const now = (await this.#readCatalog()).find((each) => each.id === id)?.indexes ?? [];
+        const now = (await readCatalog(this.#source)).find((each) => each.id === id)?.indexes ?? [];
         if (now.some((each) => fingerprintOf(each) === fingerprintOf(index))) throw error;
         this.#copied.delete(collection);
         return false;
@@ -192,18 +180,12 @@ export class DatabaseCopy {
     return true;
   }
 
-  async #copyRules({ name: collection, options, indexes, schema }: Described): Promise<void> {
-    const { validator, validationLevel, validationAction, size, max, expireAfterSeconds } = options;
-    const rules = { validator, validationLevel, validationAction, size, max, expireAfterSeconds };
-    if (Object.values(rules).some((each) => each !== undefined))
-      await this.#target.changeCollection(collection, rules as CollectionChanges);
-    for (const { name, expireAfterSeconds: seconds } of indexes) {
-      if (seconds === undefined) continue;
-      const index = { name, expireAfterSeconds: seconds };
-      await this.#target.changeCollection(collection, { index });
+  async #copyRules(described: Described): Promise<void> {
+    await copyRules(this.#target, described.name, described);
+    for (const { name, expireAfterSeconds } of described.indexes) {
+      if (expireAfterSeconds === undefined) continue;
+      await this.#target.changeCollection(described.name, { index: { name, expireAfterSeconds } });
     }
-    if (schema !== undefined)
-      await this.#writer.execute({ type: "setSchema", collection, rules: new Encoded(schema) }, {});
   }
 
   /** Replays all commits that were made before the call. */
@@ -225,7 +207,7 @@ export class DatabaseCopy {
   #changesAfter(from: string | undefined): Promise<RawChanges> {
     const all = { collection: undefined, withKeys: true, selection: undefined };
     const request = { type: "watch", ...all, from, waitMs: 0, itemsMax: STEP_ITEMS } as const;
-    return readChanges(this.#source, request, undefined);
+    return readChanges(executorOf(this.#source), request, undefined);
   }
 
   async #replay(changes: readonly RawChange[]): Promise<void> {
@@ -260,49 +242,18 @@ export class DatabaseCopy {
   async #copyKeys(changed: readonly Uint8Array[]): Promise<void> {
     const distinct = [...new Map(changed.map((key) => [toHex(key), key])).values()];
     for (const keys of chunksOf(distinct, DUMP_KEYS_MAX))
-      await this.#dump({ part: "keys", keys }, (items) => this.#writeKeys(items));
+      await dump(this.#source, { part: "keys", keys }, this.#writeKeys, () => Promise.resolve());
   }
 
-  async #writeKeys(items: readonly DumpItem[]): Promise<void> {
+  readonly #writeKeys = async (items: readonly DumpItem[]): Promise<void> => {
     const operations = items.map(({ key: bytes, value, number }): BatchOperation => {
       const key = new Encoded(bytes!);
       if (value === undefined) return { type: "delete", key };
       const ttlMs = number && Math.min(number, TTL_MS_MAX);
       return { type: "put", key, value: new Encoded(value), ttlMs };
     });
-    await this.#writer.execute({ type: "batch", operations }, {});
-  }
-
-  /** Reads the next step while `take` works on the last one. @returns The version of the snapshot. */
-  async #dump(
-    request: Omit<DumpRequest, "type">,
-    take: (items: readonly DumpItem[]) => Promise<void>,
-  ): Promise<number> {
-    const context = { consistency: { consistency: "linearizable" } } as const;
-    const steps = await this.#source.execute({ type: "dump", ...request }, context);
-    let version: number | undefined;
-    try {
-      for (let step = await steps.next(STEP_ITEMS, CURSOR_BATCH_BYTES); ;) {
-        const items = version === undefined ? step.items.slice(1) : step.items;
-        version ??= step.items[0]?.number;
-        const [next] = await Promise.all([
-          step.isEnd ? undefined : steps.next(STEP_ITEMS, CURSOR_BATCH_BYTES),
-          items.length > 0 ? take(items) : undefined,
-        ]);
-        if (next === undefined) return version!;
-        step = next;
-      }
-    } finally {
-      await steps.close();
-    }
-  }
-}
-
-/** The options with which a collection is made. Rule 4 leaves the others for later. */
-function fixedOptionsOf({ options }: Described): object {
-  const later = /^(?:validat|size$|max$|expireAfterSeconds$)/;
-  const fixed = Object.fromEntries(Object.entries(options).filter(([name]) => !later.test(name)));
-  return options.capped === true ? { ...fixed, size: CAPPED_BYTES_MAX } : fixed;
+    await executorOf(this.#target).execute({ type: "batch", operations }, {});
+  };
 }
 
 /** Differs if the name has come to mean another collection. */
@@ -310,7 +261,7 @@ function identityOf(described: Described): string {
   return fingerprintOf([described.id, fixedOptionsOf(described)]);
 }
 
-function unexpiring<T extends IndexDefinition>(index: T): T {
+function unexpiring(index: NamedIndex): NamedIndex {
   if (index.expireAfterSeconds === undefined) return index;
   return { ...index, expireAfterSeconds: EXPIRY_SECONDS_MAX };
 }

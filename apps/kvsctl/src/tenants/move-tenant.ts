@@ -14,12 +14,13 @@ import { hashesOf } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import {
   type Database,
-  type HostedDatabase,
   type MoveProgress,
   type MoveStep,
-  hostedExecutor,
+  SCRAM_ITERATIONS_MIN,
+  type ScramVerifier,
   scramVerifier,
 } from "@kvs/protocol";
+import { executorOf } from "../collection-copy.ts";
 import { CommandFailure } from "../invocation.ts";
 import { DatabaseCopy } from "./database-copy.ts";
 
@@ -56,9 +57,7 @@ export async function moveTenant(move: Move): Promise<Moved> {
     await activate(move, begun);
     return { address: begun.movedTo };
   }
-  const environment = createNodeEnvironment();
-  const password = randomBytes(20).toString("hex");
-  const verifier = await scramVerifier(hashesOf(environment), environment.random, password);
+  const { password, verifier } = await newLogin();
   const receive = ({ parcel }: MoveProgress): Promise<MoveProgress> =>
     takeStep(target, { action: "receive", name, parcel, verifier });
   let received = await receive(begun);
@@ -92,8 +91,16 @@ async function activate({ name, target }: Move, { parcel, movedTo }: MoveProgres
   });
 }
 
-async function takeStep(database: Database, step: MoveStep): Promise<MoveProgress> {
-  return hostedExecutor(database as HostedDatabase).execute({ type: "moveTenant", step }, {});
+/** For the user who writes a copy. Its password is random, so the fewest iterations protect it well enough. */
+export async function newLogin(): Promise<{ password: string; verifier: ScramVerifier }> {
+  const environment = createNodeEnvironment();
+  const [hashes, password] = [hashesOf(environment), randomBytes(20).toString("hex")];
+  const verifier = await scramVerifier(hashes, environment.random, password, SCRAM_ITERATIONS_MIN);
+  return { password, verifier };
+}
+
+export async function takeStep(database: Database, step: MoveStep): Promise<MoveProgress> {
+  return executorOf(database).execute({ type: "moveTenant", step }, {});
 }
 
 class Attempt {

@@ -10,14 +10,10 @@ import {
   type CreateCollectionOptions,
   type Database,
   Encoded,
-  type HostedDatabase,
   type RawChange,
-  hostedExecutor,
 } from "@kvs/protocol";
+import { STEP_ITEMS, executorOf, insertEncoded } from "../collection-copy.ts";
 
-/** A request ends at either limit. */
-const CHUNK_ITEMS = 1000;
-const CHUNK_BYTES: number = 1 << 20;
 const ID = new MemberNames(new Set(["_id"]));
 
 /** What some commits have done to one document. */
@@ -44,13 +40,13 @@ export async function replayChanges(
     return replayPoints(database, collection, timeseries.timeField, changes);
   const effects = effectsOf(changes, (insertionOrder ?? capped) === true);
   const ids = effects.filter(({ isDeleted }) => isDeleted).map(({ id }) => id);
-  for (const some of chunksOf(ids, CHUNK_ITEMS))
-    await database.collection(collection).deleteMany({ _id: { $in: some } } as never);
+  for (const some of chunksOf(ids, STEP_ITEMS))
+    await database.collection(collection).deleteMany({ _id: { $in: some } });
   const replaced = effects.filter(({ value, isInserted }) => value !== undefined && !isInserted);
-  const executor = hostedExecutor(database as HostedDatabase);
+  const executor = executorOf(database);
   const replace = async ({ id, value }: Effect): Promise<boolean> =>
     executor.execute({ type: "update", collection, id, replacement: new Encoded(value!) }, {});
-  for (const some of chunksOf(replaced, CHUNK_ITEMS)) {
+  for (const some of chunksOf(replaced, STEP_ITEMS)) {
     // No write may be under way when the caller learns of a failure.
     for (const result of await Promise.allSettled(some.map(replace))) {
       if (result.status === "rejected") throw result.reason;
@@ -96,32 +92,15 @@ async function replayPoints(
     if (value) inserted.set(textOf(value), [...(inserted.get(textOf(value)) ?? []), value]);
   }
   const names = new MemberNames(new Set(["_id", timeField]));
-  for (const some of chunksOf(deleted, CHUNK_ITEMS)) {
+  for (const some of chunksOf(deleted, STEP_ITEMS)) {
     const points = some.map((point) => decodeExactMembers(point, names));
     const among = (name: string): object => ({ $in: points.map((point) => point[name]) });
     const filter = { _id: among("_id"), [timeField]: among(timeField) };
-    const { deletedCount } = await database.collection(collection).deleteMany(filter as never);
+    const { deletedCount } = await database.collection(collection).deleteMany(filter);
     if (deletedCount !== some.length) return false;
   }
   await insertEncoded(database, collection, [...inserted.values()].flat());
   return true;
-}
-
-/** Inserts documents in their order, as they are encoded. */
-export async function insertEncoded(
-  database: Database,
-  collection: string,
-  all: readonly Uint8Array[],
-): Promise<void> {
-  const executor = hostedExecutor(database as HostedDatabase);
-  for (let at = 0; at < all.length;) {
-    const documents: Encoded[] = [];
-    for (let bytes = 0; at < all.length && documents.length < CHUNK_ITEMS && bytes < CHUNK_BYTES;) {
-      bytes += all[at]!.length;
-      documents.push(new Encoded(all[at++]!));
-    }
-    await executor.execute({ type: "insert", collection, documents }, {});
-  }
 }
 
 export function* chunksOf<T>(items: readonly T[], length: number): Generator<T[]> {

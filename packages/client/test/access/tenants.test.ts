@@ -1,12 +1,17 @@
 /** Tenants on real nodes in a simulation. every-request.test.ts walks the table of requests as a tenant. */
 
 import { TENANTS, encodeDocument, encodeKey } from "@kvs/codec";
+import { hashesOf } from "@kvs/env";
 import {
   Encoded,
   type Executor,
+  type MoveProgress,
+  type MoveStep,
   type NewTenant,
   RequestCode,
   type TenantUsage,
+  hostedExecutor,
+  scramVerifier,
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { type ConnectedDatabase, connectWith } from "../../src/connect-with.ts";
@@ -259,10 +264,10 @@ test("a query of a tenant gets no more memory than its quota", () =>
     expect([before, await run()]).toEqual(["ok", "TXN_TOO_LARGE"]);
   }));
 
-/** A tenant with 1 MB for its queries, and 300 KB of documents. */
+/** A tenant with 1 MB for its queries, and more documents than one step of a cursor has. */
 async function smallTenant(world: AccessWorld, name: string): Promise<ConnectedDatabase> {
   const db = await tenant(world, name, { quotas: { queryMemoryBytes: 1 << 20 } });
-  const items = Array.from({ length: 300 }, (_, n) => ({ n, text: `${n} ${KILOBYTE}` }));
+  const items = Array.from({ length: 1600 }, (_, n) => ({ n, text: `${n} ${"x".repeat(100)}` }));
   await db.collection("items").insertMany(items);
   return db;
 }
@@ -277,8 +282,11 @@ async function untilRefused(start: (at: number) => Promise<unknown>): Promise<[n
 }
 
 test.each([
-  ["sorts", (db: ConnectedDatabase) => db.collection("items").find({}, { sort: { text: -1 } })],
-  ["groups", (db: ConnectedDatabase) => db.collection("items").aggregate([{ $group: { _id: "$text" } }])],
+  ["sorts", (db: ConnectedDatabase) => db.collection("items").find({ sort: { text: -1 } })],
+  [
+    "groups",
+    (db: ConnectedDatabase) => db.collection("items").aggregate([{ $group: { _id: "$text" } }]),
+  ],
 ])("the open %s of a tenant share its quota of memory over all its connections", (_, query) =>
   withAccess({}, async (world) => {
     const [acme, other] = [await smallTenant(world, "acme"), await smallTenant(world, "other")];
@@ -290,30 +298,31 @@ test.each([
       return cursors.at(-1)!.next();
     });
 
-    expect([count > 1 && count < 9, code]).toEqual([true, "MEMORY_LIMIT"]);
-    expect(await query(other).toArray()).toHaveLength(300);
+    expect(`${count} ${code}`).toMatch(/^[2-8] MEMORY_LIMIT$/);
+    expect(await query(other).toArray()).toHaveLength(1600);
     expect(await acme.collection("items").findOne({ n: 7 })).toMatchObject({ n: 7 });
     for (const cursor of cursors) await cursor.return?.();
-    for (let left = 10; left > 0; left--) expect(await query(acme).toArray()).toHaveLength(300);
+    for (let left = count + 1; left > 0; left--)
+      expect(await query(acme).toArray()).toHaveLength(1600);
   }),
 );
 
 test("the live queries and the updates of a tenant share its quota of memory", () =>
   withAccess({}, async (world) => {
     const items = (await smallTenant(world, "acme")).collection("items");
-    const update = (): Promise<string> => codeOf(items.updateMany({}, { $set: { n: 1000 } }));
+    const update = (): Promise<string> => codeOf(items.updateMany({}, { $inc: { n: 1 } }));
     const readers: AsyncIterator<unknown>[] = [];
 
     const [count, code] = await untilRefused((at) => {
-      readers.push(items.live({ n: { $gte: at } })[Symbol.asyncIterator]());
+      readers.push(items.find({ filter: { n: { $gte: at } } }).live());
       return readers.at(-1)!.next();
     });
 
-    expect([count > 0 && count < 4, code]).toEqual([true, "MEMORY_LIMIT"]);
+    expect(`${count} ${code}`).toMatch(/^[1-4] MEMORY_LIMIT$/);
     expect(await update()).toBe("MEMORY_LIMIT");
     for (const reader of readers) await reader.return?.();
     await world.sleep(120_000);
-    expect(await untilRefused(() => items.updateMany({}, { $inc: { n: 1 } }))).toEqual([50, "ok"]);
+    expect([await update(), await update(), await update()]).toEqual(["ok", "ok", "ok"]);
   }));
 
 test("usage counts each request once on any node, through a restart and a new leader", () =>
@@ -396,4 +405,86 @@ test("a tenant has at most a thousand open transactions over all its connections
     expect(await codeOf(other.begin())).toBe("ok");
     await first!.rollback();
     expect(await codeOf(second.begin())).toBe("ok");
+  }));
+
+test("a drop that loses its leader at any moment is finished, and leaves nothing for a later tenant", () =>
+  withAccess({ nodes: THREE }, async (world) => {
+    const tenants = world.root.tenants();
+    for (const afterMs of [2, 6, 12, 20, 30]) {
+      const name = `cut-${afterMs}`;
+      const db = await tenant(world, name);
+      for (const each of ["a", "b", "c"]) await db.collection(each).insertOne({});
+      await db.close();
+
+      const dropping = codeOf(tenants.drop(name));
+      await world.sleep(afterMs);
+      await world.restart(await world.leader());
+
+      expect(await dropping).toBe("ok");
+      expect(await codeOf(tenants.get(name))).toBe("TENANT_UNKNOWN");
+      expect(await (await tenant(world, name)).collections()).toEqual([]);
+    }
+  }));
+
+test("a report of usage whose answer is lost is counted once", () =>
+  withAccess({ nodes: THREE }, async (world) => {
+    await tenant(world, "acme");
+    const [leader, follower] = [await world.leader(), await world.follower()];
+    const options = {
+      user: "acme",
+      password: "acme",
+      allowPlainCredentials: true,
+      directConnection: true,
+    };
+    await using db = await connectWith(world.environment, `kvs://${follower}/acme`, options);
+    const counted = (): number => world.node(leader).accounts.usage.ofTenants.get("acme")!.requests;
+
+    await db.kv.get("k", { consistency: "local" });
+    await world.until(() => counted() > 0);
+    const heal = world.isolate(follower);
+    await world.sleep(8000);
+    heal();
+    await db.kv.get("k", { consistency: "local" });
+    await world.sleep(20_000);
+
+    expect((await world.root.tenants().get("acme")).usage.requests).toBe(2);
+  }));
+
+test("only the latest restore of a tenant writes it and ends, and a suspension outlasts it", () =>
+  withAccess({}, async (world) => {
+    const [tenants, name] = [world.root.tenants(), "acme"];
+    await tenant(world, name);
+    const { environment } = world;
+    const take = async (step: Omit<MoveStep, "name">): Promise<MoveProgress> =>
+      hostedExecutor(world.root as never).execute(
+        { type: "moveTenant", step: { ...step, name } },
+        {},
+      );
+    const begin = async (password: string): Promise<[number, ConnectedDatabase]> => {
+      const verifier = await scramVerifier(hashesOf(environment), environment.random, password);
+      const { attempt, user } = await take({ action: "beginRestore", verifier });
+      return [attempt, await world.connect({ user: user!, password }, name)];
+    };
+    const [first, early] = await begin("first");
+    const [second, late] = await begin("second");
+
+    const codes = [
+      await codeOf(early.kv.put("k", 1)),
+      await codeOf(take({ action: "endRestore", attempt: first })),
+      await codeOf((await world.connect(ROOT, name)).kv.put("k", 1)),
+      await codeOf(tenants.resume(name)),
+      await codeOf(take({ action: "begin" })),
+      await codeOf(late.kv.put("k", 2)),
+      await codeOf(take({ action: "endRestore", attempt: second })),
+    ];
+
+    expect(codes.join(" ")).toBe(
+      "UNAUTHENTICATED VERSION_MISMATCH TENANT_READ_ONLY TENANT_SUSPENDED TENANT_SUSPENDED ok ok",
+    );
+    expect(await codeOf(late.kv.put("k", 3))).not.toBe("ok");
+    expect(await (await logIn(world, name)).kv.get("k")).toBe(2);
+    const [third] = await begin("third");
+    await tenants.suspend(name);
+    await take({ action: "endRestore", attempt: third });
+    expect((await tenants.get(name)).state).toBe("suspended");
   }));

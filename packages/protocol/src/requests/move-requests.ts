@@ -45,17 +45,26 @@ export interface DumpedCollection {
   readonly schema?: Uint8Array;
 }
 
-/** One step of a move. The server's tenant-moves.ts explains them. */
+/** One step of a move or a restore. The server's tenant-moves.ts explains them. */
 export interface MoveStep {
-  readonly action: "begin" | "pause" | "unpause" | "leave" | "takeBack" | "receive" | "activate";
+  readonly action:
+    | "begin"
+    | "pause"
+    | "unpause"
+    | "leave"
+    | "takeBack"
+    | "receive"
+    | "activate"
+    | "beginRestore"
+    | "endRestore";
   readonly name: string;
-  /** What `begin` has answered. The other steps of the old cluster need it, except for `takeBack`. */
+  /** What `begin` or `beginRestore` has answered. The later steps in that cluster need it, except for `takeBack`. */
   readonly attempt?: number | undefined;
   /** Of `leave`: the address that the tenant's clients are told. */
   readonly movedTo?: string | undefined;
   /** Of `receive` and `activate`: what the old cluster has answered last. */
   readonly parcel?: Uint8Array | undefined;
-  /** Of `receive`: for the user who writes the copy. */
+  /** Of `receive` and `beginRestore`: for the user who writes the copy. */
   readonly verifier?: ScramVerifier | undefined;
 }
 
@@ -65,7 +74,7 @@ export interface MoveProgress {
   readonly movedTo?: string | undefined;
   /** From the old cluster: the tenant's record and accounts, which only servers read. */
   readonly parcel?: Uint8Array | undefined;
-  /** From the new cluster: the user who writes the copy. */
+  /** The user who writes the copy. */
   readonly user?: string | undefined;
   /** False if a write may still run that this step has forbidden. */
   readonly isEnforced: boolean;

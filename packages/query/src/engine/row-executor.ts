@@ -99,7 +99,12 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     if (method !== undefined) return method.call(this, request as never, context) as AnswerTo<R>;
     if (!("query" in request) || request.type === "live") throw misplaced(request.type);
     const { memoryBytes, memoryQuota, queries, span } = context;
-    const source = this.#documents.source(request.collection, { memoryBytes, memoryQuota, queries, span });
+    const source = this.#documents.source(request.collection, {
+      memoryBytes,
+      memoryQuota,
+      queries,
+      span,
+    });
     return QUERIES[request.type](request as never, source, context) as AnswerTo<R>;
   }
 

@@ -25,7 +25,12 @@ export class DecodingMemory {
   readonly #mutex: Mutex;
   readonly #quota: MemoryQuota | undefined;
 
-  constructor(memory: QueryMemory, maxBytes: number = Infinity, mutex: Mutex = new Mutex(), quota?: MemoryQuota) {
+  constructor(
+    memory: QueryMemory,
+    maxBytes: number = Infinity,
+    mutex: Mutex = new Mutex(),
+    quota?: MemoryQuota,
+  ) {
     this.#memory = quota === undefined ? memory : new CountedMemory(memory, quota);
     this.#quota = quota;
     this.#mutex = mutex;

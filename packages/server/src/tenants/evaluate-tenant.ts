@@ -10,7 +10,13 @@ import {
 import { accountKey } from "../access/account-rows.ts";
 import { type Accounts, type UserAccount } from "../access/account-view.ts";
 import { newStamp } from "../access/evaluate-change.ts";
-import { type TenantRecord, type UsageRow, copyingUser, tenantKey } from "./tenant-rows.ts";
+import {
+  type TenantRecord,
+  type UsageRow,
+  copyingUser,
+  isBeingFilled,
+  tenantKey,
+} from "./tenant-rows.ts";
 
 /** As many as a server holds databases open. Every node has them in memory: some 100 MB at this bound. */
 const TENANTS_MAX = 50_000;
@@ -89,20 +95,14 @@ export function evaluateUpdate(
   const before = rows.tenants.get(name);
   if (before === undefined) throw unknownTenant(name);
   if (before.state === "dropping") throw beingDropped("TENANT_UNKNOWN", name);
-  const { state = before.state, movedTo } = change.state === undefined ? before : change;
-  const { id, createdAtMs, afterVersion } = before;
-  const quotas = withQuotas(before.quotas, change.quotas);
+  const stated =
+    change.state === undefined ? before : withState(before, change.state, change.movedTo);
+  const after: TenantRecord = { ...stated, quotas: withQuotas(before.quotas, change.quotas) };
+  const textOf = ({ state, movedTo, move, quotas }: TenantRecord): string =>
+    JSON.stringify([state, movedTo, move?.phase, move?.state, withQuotas(quotas, {})]);
   const operations: BatchOperation[] = [];
-  const isSame = state === before.state && movedTo === before.movedTo;
-  if (state !== before.state) refuseIfHandedOver(before);
-  // Whoever sets a state ends the pause of a move, whose command may have died.
-  const endsMove = change.state !== undefined && before.move?.phase === "paused";
-  const move = before.move !== undefined && !endsMove && { move: before.move };
-  if (!isSame || endsMove || JSON.stringify(quotas) !== JSON.stringify(withQuotas(before.quotas, {}))) {
-    const moved = movedTo !== undefined && { movedTo };
-    const value: TenantRecord = { name, id, state, ...moved, quotas, createdAtMs, afterVersion, ...move };
-    operations.push({ type: "put", key: tenantKey("tenants", name), value });
-  }
+  if (textOf(after) !== textOf(before))
+    operations.push({ type: "put", key: tenantKey("tenants", name), value: after });
   if (verifier !== undefined) {
     const value = { ...rows.users.get(name)!, scram: verifier, stamp: newStamp(environment) };
     operations.push({ type: "put", key: accountKey("users", name), value });
@@ -110,12 +110,26 @@ export function evaluateUpdate(
   return operations;
 }
 
-/** Only its move lets such a tenant write, or two clusters would take its writes. */
+/** Whoever sets a state ends the pause of a move, whose command may have died. A suspension outlasts a restore. */
+function withState(
+  before: TenantRecord,
+  state: TenantRecord["state"],
+  movedTo: string | undefined,
+): TenantRecord {
+  if (state !== before.state) refuseIfHandedOver(before);
+  const { move, movedTo: _movedTo, ...kept } = before;
+  const after = { ...kept, state, ...(movedTo !== undefined && { movedTo }) };
+  if (move === undefined || move.phase === "paused") return after;
+  return { ...after, move: move.phase === "restoring" ? { ...move, state: "suspended" } : move };
+}
+
+/** Only its move or restore lets such a tenant write, or it would see a part of its data, or two clusters would take its writes. */
 function refuseIfHandedOver({ name, move, movedTo: address = "" }: TenantRecord): void {
   if (move?.phase === "arriving") {
     const message = `the tenant ${quote(name)} is being moved here; repeat the move to finish it, or drop the tenant`;
     throw protocolError("TENANT_SUSPENDED", message);
   }
+  if (move?.phase === "restoring") throw beingRestored(name);
   if (move?.phase !== "left") return;
   const message = `the tenant ${quote(name)} has moved to ${address}; if that cluster is lost, use kvsctl tenant move --take-back`;
   throw protocolError("TENANT_MOVED", message, { details: { address } });
@@ -125,11 +139,11 @@ function refuseIfHandedOver({ name, move, movedTo: address = "" }: TenantRecord)
 export function evaluateDrop({ tenants, users, keys }: Rows, name: string): BatchOperation[] {
   const tenant = tenants.get(name);
   if (tenant === undefined || tenant.state === "dropping") return [];
-  const { movedTo: _movedTo, move, ...kept } = tenant;
+  const { movedTo: _movedTo, move: _move, ...kept } = tenant;
   const operations: BatchOperation[] = [
     { type: "put", key: tenantKey("tenants", name), value: { ...kept, state: "dropping" } },
   ];
-  if (move?.phase === "arriving")
+  if (isBeingFilled(tenant))
     operations.push({ type: "delete", key: accountKey("users", copyingUser(name)) });
   for (const [table, accounts] of [["users", users] as const, ["keys", keys] as const]) {
     for (const [id, account] of accounts) {
@@ -167,6 +181,11 @@ function tenantExists(name: string, scram: UserAccount["scram"]): KvsError {
   const message = `there is a tenant called ${quote(name)}; choose another name, or give it a new password`;
   const details = { salt: encodeBase64(scram.salt), iterations: scram.iterations };
   return protocolError("TENANT_EXISTS", message, { details });
+}
+
+export function beingRestored(name: string): KvsError {
+  const message = `the tenant ${quote(name)} is being restored, and may have only a part of its data; if the restore was interrupted, repeat it`;
+  return protocolError("TENANT_SUSPENDED", message);
 }
 
 function beingDropped(code: "TENANT_EXISTS" | "TENANT_UNKNOWN", name: string): KvsError {

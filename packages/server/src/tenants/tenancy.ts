@@ -10,7 +10,7 @@ import {
   type TenantUse,
   protocolError,
 } from "@kvs/protocol";
-import { type TenantRecord, copyingUser, stateOf } from "./tenant-rows.ts";
+import { type TenantRecord, copyingUser, isBeingFilled, stateOf } from "./tenant-rows.ts";
 
 export class Tenancy {
   /** Whether the caller's account is bound to the tenant. If not, it has only opened the tenant's database. */
@@ -18,15 +18,15 @@ export class Tenancy {
   /** Equal for two that decide alike. */
   readonly label: string;
   readonly #tenant: Pick<TenantRecord, "name" | "state" | "movedTo">;
-  /** Whether a move keeps the caller from writing, although an administrator may write a suspended tenant. */
+  /** Whether a move or a restore keeps the caller from writing, although an administrator may write a suspended tenant. */
   readonly #isPaused: boolean;
 
   /** @param user The caller's name, if it is a user. */
   constructor(tenant: TenantRecord, isBound: boolean, user?: string) {
     const { name, movedTo } = tenant;
     const state = stateOf(tenant);
-    const phase = tenant.move?.phase;
-    this.#isPaused = phase === "paused" || (phase === "arriving" && user !== copyingUser(name));
+    this.#isPaused =
+      tenant.move?.phase === "paused" || (isBeingFilled(tenant) && user !== copyingUser(name));
     this.isBound = isBound;
     this.label = `${isBound} ${name} ${state} ${movedTo} ${this.#isPaused}`;
     this.#tenant = { name, state, movedTo };

@@ -16,6 +16,11 @@
  *    therefore neither write old data into the copy nor hand a partial copy over.
  * 3. `leave` needs the phase `paused`. Whoever has let the tenant write again meanwhile has made the move fail.
  * 4. Every step can be repeated.
+ * 5. Only the first `receive` of an attempt makes the tenant. If somebody drops the copy, the move must not go on with an
+ *    empty one.
+ *
+ * A restore fills a tenant as a move does, within one cluster. `beginRestore` suspends it, and makes the user who writes.
+ * `endRestore` gives it its state back. Rule 2 holds for it too, and nobody can resume a tenant that has a part of its data.
  */
 import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
 import { type Environment, type KvsError, quote } from "@kvs/env";
@@ -36,14 +41,8 @@ import { GRANTS, KEY, USER, accountKey } from "../access/account-rows.ts";
 import { type Accounts, type UserAccount } from "../access/account-view.ts";
 import { newStamp } from "../access/evaluate-change.ts";
 import { BUILT_IN_ROLES } from "../access/rights.ts";
-import { type FoundDatabase, evaluateCreate } from "./evaluate-tenant.ts";
-import {
-  MOVE,
-  type TenantMove,
-  type TenantRecord,
-  copyingUser,
-  tenantKey,
-} from "./tenant-rows.ts";
+import { type FoundDatabase, beingRestored, evaluateCreate } from "./evaluate-tenant.ts";
+import { MOVE, type TenantMove, type TenantRecord, copyingUser, tenantKey } from "./tenant-rows.ts";
 
 type Rows = Pick<Accounts, "tenants" | "users" | "keys" | "roles">;
 
@@ -77,63 +76,80 @@ export function evaluateMove(
   const tenant = rows.tenants.get(name);
   if (tenant === undefined || tenant.state === "dropping") throw unknownTenant(name);
   if (action === "activate") return activate(rows, tenant, readParcel(step), found);
+  if (action === "beginRestore") return beginRestore(environment, rows, step, found);
+  if (action === "endRestore") return endRestore(tenant, step);
   const after = action === "begin" ? begin(tenant, found) : afterStep(tenant, step);
   return after === tenant ? [] : [putTenant(after)];
 }
 
 /** The answer to a step that is committed. */
-export function progressOf(rows: Rows, { action, name }: MoveStep): Omit<MoveProgress, "isEnforced"> {
+export function progressOf(
+  rows: Rows,
+  { action, name }: MoveStep,
+): Omit<MoveProgress, "isEnforced"> {
   const tenant = rows.tenants.get(name);
-  if (action === "takeBack" || action === "unpause") return { attempt: 0 };
+  if (action === "takeBack" || action === "unpause" || action === "endRestore")
+    return { attempt: 0 };
   if (tenant?.move === undefined) throw overtaken(name);
   const { move, movedTo } = tenant;
   const { attempt } = move;
-  if (action === "receive" || action === "activate") return { attempt, user: copyingUser(name) };
+  if (action === "receive" || action === "activate" || action === "beginRestore")
+    return { attempt, user: copyingUser(name) };
   return { attempt, parcel: parcelOf(rows, tenant), ...(movedTo !== undefined && { movedTo }) };
 }
 
 /** The version of the store is the number of the attempt: it is higher after each `begin`, whatever else the record has lost. */
 function begin(tenant: TenantRecord, { version }: FoundDatabase): TenantRecord {
-  const { name, id, state, move, movedTo: address = "" } = tenant;
+  const { name, id, move } = tenant;
   if (move?.phase === "left") return tenant;
+  if (move?.phase === "restoring") throw beingRestored(name);
+  requireHere(tenant);
+  return { ...tenant, move: { phase: "copying", attempt: version, origin: id } };
+}
+
+/** @throws {KvsError} unless the tenant has its data in this cluster, or had them before a restore. */
+function requireHere({ name, state, move, movedTo: address = "" }: TenantRecord): void {
   if (move?.phase === "arriving") {
     const message = `the tenant ${quote(name)} has not arrived here yet; repeat the move that brings it`;
     throw protocolError("TENANT_UNKNOWN", message);
   }
-  if (state === "moved") {
-    const message = `the tenant ${quote(name)} has moved to ${address}; move it from there`;
-    throw protocolError("TENANT_MOVED", message, { details: { address } });
-  }
-  return { ...tenant, move: { phase: "copying", attempt: version, origin: id } };
+  if (state !== "moved") return;
+  const message = `the tenant ${quote(name)} has moved to ${address}; run the command there`;
+  throw protocolError("TENANT_MOVED", message, { details: { address } });
 }
 
+/** The steps of the old cluster that follow `begin`. */
 function afterStep(tenant: TenantRecord, { action, attempt, movedTo }: MoveStep): TenantRecord {
-  const { move, movedTo: _movedTo, ...rest } = tenant;
-  const inPhase = (phase: TenantMove["phase"]): TenantRecord => ({
-    ...tenant,
-    move: { ...move!, phase },
-  });
-  const phase = move?.attempt === attempt ? move?.phase : undefined;
-  switch (action) {
-    case "takeBack":
-      if (move?.phase === "left") return { ...rest, state: move.state! };
-      throw badArgument("name", `no move has taken the tenant ${quote(tenant.name)} away`);
-    case "unpause":
-      return phase === "paused" ? inPhase("copying") : tenant;
-    case "pause":
-      if (phase === "copying" && tenant.state !== "moved") return inPhase("paused");
-      if (phase === "paused") return tenant;
-      throw overtaken(tenant.name);
-    case "leave": {
-      if (phase === "left") return tenant;
-      if (phase !== "paused") throw overtaken(tenant.name);
-      checkTenantChange({ action: "change", name: tenant.name, state: "moved", movedTo });
-      const state = tenant.state as TenantMove["state"];
-      return { ...tenant, state: "moved", movedTo, move: { ...move!, phase: "left", state } };
-    }
-    default:
-      throw badArgument("action", `${quote(action)} is no step of a move`);
-  }
+  const phase = tenant.move?.attempt === attempt ? tenant.move?.phase : undefined;
+  if (action === "takeBack") return takeBack(tenant);
+  if (action === "unpause") return phase === "paused" ? inPhase(tenant, "copying") : tenant;
+  if (action === "leave") return leave(tenant, phase, movedTo);
+  if (action !== "pause") throw badArgument("action", `${quote(action)} is no step of a move`);
+  if (phase === "copying" && tenant.state !== "moved") return inPhase(tenant, "paused");
+  if (phase === "paused") return tenant;
+  throw overtaken(tenant.name);
+}
+
+function inPhase(tenant: TenantRecord, phase: TenantMove["phase"]): TenantRecord {
+  return { ...tenant, move: { ...tenant.move!, phase } };
+}
+
+/** @param phase `undefined` if another attempt has begun. */
+function leave(
+  tenant: TenantRecord,
+  phase: TenantMove["phase"] | undefined,
+  movedTo: string | undefined,
+): TenantRecord {
+  if (phase === "left") return tenant;
+  if (phase !== "paused") throw overtaken(tenant.name);
+  checkTenantChange({ action: "change", name: tenant.name, state: "moved", movedTo });
+  const state = tenant.state as TenantMove["state"];
+  return { ...tenant, state: "moved", movedTo, move: { ...tenant.move!, phase: "left", state } };
+}
+
+function takeBack({ move, movedTo: _movedTo, ...tenant }: TenantRecord): TenantRecord {
+  if (move?.phase === "left") return { ...tenant, state: move.state! };
+  throw badArgument("name", `no move has taken the tenant ${quote(tenant.name)} away`);
 }
 
 function receive(
@@ -150,6 +166,10 @@ function receive(
   const writer = copyingUser(name);
   let created: BatchOperation[] = [];
   if (before === undefined) {
+    if (parcel.move.phase !== "copying") {
+      const message = `the copy of the tenant ${quote(name)} was dropped in the new cluster; this move has ended`;
+      throw protocolError("TENANT_UNKNOWN", message);
+    }
     if (rows.users.has(writer)) throw taken("a user", writer);
     created = evaluateCreate(environment, rows, { ...change, state: "suspended" }, found);
   } else if (!isArriving(before, origin)) {
@@ -167,7 +187,10 @@ function receive(
   ];
 }
 
-function putCopyingUser(environment: Environment, { name, verifier }: TenantChange): BatchOperation {
+function putCopyingUser(
+  environment: Environment,
+  { name, verifier }: TenantChange,
+): BatchOperation {
   const value: UserAccount = {
     name: copyingUser(name),
     stamp: newStamp(environment),
@@ -203,12 +226,42 @@ function activate(
   ];
 }
 
+function beginRestore(
+  environment: Environment,
+  rows: Rows,
+  { name, verifier }: MoveStep,
+  { version }: FoundDatabase,
+): BatchOperation[] {
+  const change = checkTenantChange({ action: "create", name, verifier });
+  const tenant = rows.tenants.get(name)!;
+  requireHere(tenant);
+  const isRepeated = tenant.move?.phase === "restoring";
+  if (!isRepeated && rows.users.has(copyingUser(name))) {
+    const message = `a restore needs the name of the user ${quote(copyingUser(name))}; remove that user`;
+    throw protocolError("ACCOUNT_EXISTS", message);
+  }
+  const state = isRepeated ? tenant.move.state : (tenant.state as TenantMove["state"]);
+  const move = { phase: "restoring", attempt: version, origin: tenant.id, state } as const;
+  return [putCopyingUser(environment, change), putTenant({ ...tenant, state: "suspended", move })];
+}
+
+function endRestore({ move, ...tenant }: TenantRecord, { attempt }: MoveStep): BatchOperation[] {
+  if (move?.phase !== "restoring" || move.attempt !== attempt) throw overtaken(tenant.name);
+  return [
+    { type: "delete", key: accountKey("users", copyingUser(tenant.name)) },
+    putTenant({ ...tenant, state: move.state! }),
+  ];
+}
+
 /** Gives the tenant the accounts of the parcel and no others, and defines the roles that this cluster lacks. */
 function replaceAccounts(rows: Rows, { name, users, keys, roles }: Parcel): BatchOperation[] {
   const operations: BatchOperation[] = [];
   const [userNames, keyIds] = [users.map((each) => each.name), keys.map(({ id }) => id)];
   for (const [table, wanted] of [["users", userNames] as const, ["keys", keyIds] as const]) {
-    const [ids, names] = [new Set(wanted), new Set({ users, keys }[table].map((each) => each.name))];
+    const [ids, names] = [
+      new Set(wanted),
+      new Set({ users, keys }[table].map((each) => each.name)),
+    ];
     for (const [id, account] of rows[table]) {
       if (account.tenant === name) operations.push({ type: "delete", key: accountKey(table, id) });
       else if (ids.has(id) || names.has(account.name))
@@ -274,6 +327,6 @@ function taken(what: string, name: string): KvsError {
 }
 
 function overtaken(name: string): KvsError {
-  const message = `another move of the tenant ${quote(name)} has begun, or its state was set meanwhile; this move has ended`;
+  const message = `another move or restore of the tenant ${quote(name)} has begun, or its state was set meanwhile; this one has ended`;
   return protocolError("VERSION_MISMATCH", message);
 }

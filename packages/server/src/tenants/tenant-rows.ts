@@ -19,21 +19,26 @@ const HOUR_MS = 3_600_000;
 export interface TenantRecord extends Omit<TenantDescription, "storageBytes" | "usage"> {
   /** Commits up to this version were made before the tenant, maybe by an earlier one of this name. */
   readonly afterVersion: number;
-  /** Of its last move to or from this cluster. */
+  /** Of its last move to or from this cluster, or of a restore that has not ended. */
   readonly move?: TenantMove | undefined;
 }
 
 /** tenant-moves.ts explains the phases. */
 export interface TenantMove {
-  readonly phase: "copying" | "paused" | "left" | "arriving" | "arrived";
+  readonly phase: "copying" | "paused" | "left" | "arriving" | "arrived" | "restoring";
   readonly attempt: number;
   /** The id of the tenant in the old cluster. */
   readonly origin: string;
-  /** In the phase `left`: the state that the tenant had. */
+  /** In the phases `left` and `restoring`: the state that the tenant had. */
   readonly state?: "active" | "readOnly" | "suspended" | undefined;
 }
 
-/** The user who writes the data of a tenant that is arriving. No tenant has this name. */
+/** Whether the tenant may have only a part of its data. It is suspended, and only `copyingUser` writes. */
+export function isBeingFilled({ move }: TenantRecord): boolean {
+  return move?.phase === "arriving" || move?.phase === "restoring";
+}
+
+/** No tenant has this name. */
 export function copyingUser(tenant: string): string {
   return `${tenant}.move`;
 }
@@ -75,7 +80,7 @@ export function byteHoursAt(usage: UsageRow, atMs: number): number {
 }
 
 export const MOVE: z.ZodMiniType<TenantMove> = z.object({
-  phase: z.enum(["copying", "paused", "left", "arriving", "arrived"]),
+  phase: z.enum(["copying", "paused", "left", "arriving", "arrived", "restoring"]),
   attempt: z.number(),
   origin: z.string(),
   state: z.optional(z.enum(["active", "readOnly", "suspended"])),

@@ -8,7 +8,7 @@
  * | the quota of memory | tenant-memory.ts, which queries ask |
  * | the quota of storage | storage-survey.ts measures, and tenant-guard.ts refuses |
  * | fairness | a part of the `Admission`, tenant-guard.ts, turn-sharing.ts and the `TurnBudget` |
- * | moves between clusters | tenant-moves.ts |
+ * | moves and restores | tenant-moves.ts |
  * | metering | meters.ts counts, and usage-reports.ts commits |
  *
  * This file answers the requests about tenants. A connection of an account that is not bound passes nothing else of this.
@@ -35,7 +35,13 @@ import { type Accounts } from "../access/account-view.ts";
 import { type Admission } from "../connection/admission.ts";
 import { type Caller } from "../connection/guard.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
-import { type FoundDatabase, evaluateCreate, evaluateDrop, evaluateUpdate, requireRoom } from "./evaluate-tenant.ts";
+import {
+  type FoundDatabase,
+  evaluateCreate,
+  evaluateDrop,
+  evaluateUpdate,
+  requireRoom,
+} from "./evaluate-tenant.ts";
 import { Meters } from "./meters.ts";
 import { StorageSurvey } from "./storage-survey.ts";
 import { TenantGuard } from "./tenant-guard.ts";
@@ -232,8 +238,8 @@ export class TenantService {
     }, write);
     const progress = progressOf(accounts, step);
     this.#killHalted();
-    if (step.action === "activate") this.#survey.noteWrite(name);
-    const forbidsWrites = step.action === "pause" || step.action === "receive";
+    if (step.action === "activate" || step.action === "endRestore") this.#survey.noteWrite(name);
+    const forbidsWrites = ["pause", "receive", "beginRestore"].includes(step.action);
     return { ...progress, isEnforced: !forbidsWrites || (await access.untilEnforced()) };
   }
 

@@ -58,7 +58,10 @@ export function changedQuotas(before: Quotas, draft: QuotaDraft): Quotas {
 
 /** As in `kvsctl`, the units are powers of 1024. */
 function quotaOf(name: QuotaName, typed: string): number {
-  const text = typed.trim().toLowerCase().replaceAll(/(?<=\d)[, _](?=\d{3}\b)/g, "");
+  const text = typed
+    .trim()
+    .toLowerCase()
+    .replaceAll(/(?<=\d)[, _](?=\d{3}\b)/g, "");
   if (text === "") return 0;
   const form = isSize(name) ? /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/ : /^(\d+)$/;
   const [, amount, unit = ""] = form.exec(text) ?? [];

@@ -130,7 +130,11 @@ export class LiveQueries {
   }
 
   /** Callers with different limits of memory share no query, so that each is held to its own. */
-  #queryOf(database: string, request: LiveRequest, { memoryBytes, memoryQuota }: MemoryLimits): LiveQuery {
+  #queryOf(
+    database: string,
+    request: LiveRequest,
+    { memoryBytes, memoryQuota }: MemoryLimits,
+  ): LiveQuery {
     if (this.#closedFor !== undefined) throw this.#closedFor;
     checkCollectionName(request.collection);
     const encoded = encodedQuery(request.query);
@@ -141,7 +145,13 @@ export class LiveQueries {
     const collection =
       this.#collections.get(name) ?? this.#addCollection(name, database, request.collection);
     const token = [0, 1, 2].map(() => this.#random.nextUint32().toString(36)).join("-");
-    const options = { key, token, collection, encoded: encoded.slice(), limits: { memoryBytes, memoryQuota } };
+    const options = {
+      key,
+      token,
+      collection,
+      encoded: encoded.slice(),
+      limits: { memoryBytes, memoryQuota },
+    };
     const query = new LiveQuery(this.#deps, options);
     this.#queries.set(key, query);
     collection.queries.add(query);

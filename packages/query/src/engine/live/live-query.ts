@@ -117,7 +117,10 @@ export class LiveQuery extends ManyFields {
     this.collection = options.collection;
     this.#encoded = options.encoded;
     this.#source = { ...options.collection.source(options.limits), kill: this.closed };
-    this.#resultBytesMax = Math.min(deps.memory.resultBytesMax, options.limits.memoryBytes ?? Infinity);
+    this.#resultBytesMax = Math.min(
+      deps.memory.resultBytesMax,
+      options.limits.memoryBytes ?? Infinity,
+    );
   }
 
   /** Its reason is what readers are told. */

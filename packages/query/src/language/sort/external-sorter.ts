@@ -1,5 +1,5 @@
 import { ByteSlabs, type DocumentValue, ListedObject, type Turns, chunksOf } from "@kvs/codec";
-import { type Environment, type KvsError } from "@kvs/env";
+import { type Environment, type KvsError, ManyFields } from "@kvs/env";
 import { type MemoryLimits, type MemoryQuota } from "@kvs/protocol";
 import { type TemporaryFile } from "@kvs/txn";
 import { DecodingMemory } from "../decoding-memory.ts";
@@ -40,7 +40,10 @@ export interface SortSpace {
 export function limitedSpace(space: SortSpace, limits: MemoryLimits): SortSpace {
   const { memoryBytes: queryBytes, memoryQuota: quota } = limits;
   if (queryBytes === undefined && quota === undefined) return space;
-  const decoding = (space.decoding ?? new DecodingMemory(space.memory)).within(queryBytes ?? Infinity, quota);
+  const decoding = (space.decoding ?? new DecodingMemory(space.memory)).within(
+    queryBytes ?? Infinity,
+    quota,
+  );
   const memory = quota === undefined ? space.memory : new CountedMemory(space.memory, quota);
   return { ...space, memory, decoding, queryBytes, quota };
 }
@@ -96,7 +99,7 @@ export interface ExternalSorterOptions {
  *
  * Source: Knuth, The Art of Computer Programming, volume 3, 5.4.
  */
-export class ExternalSorter {
+export class ExternalSorter extends ManyFields {
   readonly #options: ExternalSorterOptions;
   readonly #compare: Comparator<SortPlace>;
   readonly #countMax: number;
@@ -118,6 +121,7 @@ export class ExternalSorter {
 
   /** @throws {KvsError} `MEMORY_LIMIT` if the quota has no room for another sort. */
   constructor(options: ExternalSorterOptions) {
+    super();
     const { sort, skip, limit, space } = options;
     this.#options = options;
     this.#compare = placeComparator(sort);
