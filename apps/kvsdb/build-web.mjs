@@ -5,10 +5,11 @@
  * 1. src/web/ has small substitutes for zod and msgpackr, and for some of our own classes and functions.
  * 2. The table of requests loses the rows of administration, and the members of each row that only a server reads. The
  *    formats of answers lose their `write`.
- * 3. Inner classes lose the methods that nothing calls, and asserts lose their texts.
+ * 3. Inner classes lose the methods that nothing calls, and asserts lose their texts. Those that check a table at the start go.
  * 4. Members of enumerations, such as `Token.MAP`, become their numbers.
  * 5. Constants that nothing uses are dropped even if a call makes them, since our modules do nothing when they are loaded.
- * 6. The stack that a call records in Bun is left out: see caller-stack.ts of @kvs/protocol.
+ * 6. The stack that a call records in Bun is left out: see caller-stack.ts of @kvs/protocol. So is the hook for
+ *    `util.inspect` of Node.js.
  *
  * The minifier also shortens the properties that web-inner-names.mjs lists.
  *
@@ -38,8 +39,7 @@ const DATA_TABLES =
   /^(?:KEY|DOCUMENT|QUERY|MODIFY|AGGREGATE|SEARCH|INDEX|SCHEMA|CATALOG|CHANGE|LIVE|TRANSACTION|STORE)_ROWS$/;
 
 /** Classes that no program sees, or only through an interface that has none of their methods. */
-const INNER_CLASSES =
-  /^(?:ByteSlabs|ByteWriter|CheckedDecoder|Channel|Frame(?:Reader|Writer)|RawView)$/;
+const INNER_CLASSES = /^(?:ByteSlabs|ByteWriter|CheckedDecoder|Channel|Frame(?:Reader|Writer))$/;
 
 /** Returns the file's `code`, and the `moduleIds` that went into it. */
 export async function bundleWeb() {
@@ -89,6 +89,9 @@ function trim(code, file, { isCalled, numbers }) {
   const { program } = parseSync(file, code);
   const edits = program.body.flatMap((statement) => trimStatement(statement, isCalled));
   const visitor = new Visitor({
+    StaticBlock(block) {
+      if (code.slice(block.start, block.end).includes("nodejs.util.inspect")) edits.push(block);
+    },
     ObjectExpression: (object) => edits.push(...trimAnswerFormat(object)),
     VariableDeclarator: (declarator) => noteNumbers(declarator, numbers),
     MemberExpression({ object, property, computed, start, end }) {
@@ -109,6 +112,7 @@ function trimStatement(statement, isCalled) {
     const text = `export { ${id.name} } from ${JSON.stringify(PLAIN_VERSIONS)};`;
     return [{ start: statement.start, end: statement.end, text }];
   }
+  if (statement.expression?.callee?.name === "assert") return [statement];
   if (type === "ClassDeclaration" && INNER_CLASSES.test(id.name))
     return body.body.filter((member) => isNamedMethod(member) && !isCalled(member.key.name));
   return declarations.flatMap(({ id: { name = "" }, init }) =>
@@ -143,8 +147,7 @@ function trimTable(name, table) {
         ? member.argument.callee?.name === "inSteps"
         : !CLIENT_MEMBERS.has(member.key.name),
     );
-    const noTargets = { start: value.start + 1, end: value.start + 1, text: "targets: []," };
-    return [noTargets, ...unused.map((member) => cut(value, member))];
+    return unused.map((member) => cut(value, member));
   });
 }
 

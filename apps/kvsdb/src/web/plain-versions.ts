@@ -55,6 +55,15 @@ export class CompressedConnection {
   }
 }
 
+/** Only the engine's databases need its deprecated methods. */
+export class RawView {
+  readonly executor: unknown;
+
+  constructor(executor: unknown) {
+    this.executor = executor;
+  }
+}
+
 export const requestRanges = (): readonly never[] => [];
 
 export class SeriesDecoder {
@@ -79,9 +88,9 @@ export function tlsSource(isEncrypted: boolean): () => object | undefined {
   return () => (isEncrypted ? {} : undefined);
 }
 
-/** Only servers check rights. */
-export function completeTarget(): undefined {
-  return undefined;
+/** Only servers read the members of a row that have defaults. */
+export function completeRow<Row>(type: string, rows: Readonly<Record<string, Row>>): Row {
+  return rows[type]!;
 }
 
 /** The advice for calls of other libraries, such as `findById`. The compiler refuses those calls anyway. */

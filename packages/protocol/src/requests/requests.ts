@@ -51,7 +51,8 @@ import { STANDBY_ROWS, type StandbyAnswers, type StandbyRequest } from "./standb
 import { STORE_ROWS, type StoreAnswers, type StoreRequest } from "./store-requests.ts";
 import { MOVE_ROWS, type MoveAnswers, type MoveRequest } from "./move-requests.ts";
 import { TENANT_ROWS, type TenantAnswers, type TenantRequest } from "./tenant-requests.ts";
-import { type Target, completeTarget } from "./targets.ts";
+import { completeRow } from "./complete-row.ts";
+import type { Target } from "./targets.ts";
 import {
   TRANSACTION_ROWS,
   type TransactionAnswers,
@@ -182,40 +183,21 @@ export interface RequestFormat<T extends RequestType = RequestType> extends Omit
 type Formats = { readonly [T in RequestType]: RequestFormat<T> };
 
 export const REQUEST_FORMATS: Formats = Object.fromEntries(
-  (Object.keys(ROWS) as RequestType[]).map((type) => [type, completeRow(type)]),
+  (Object.keys(ROWS) as RequestType[]).map((type) => [
+    type,
+    { kind: kindOfRow(type), ...completeRow(type, ROWS as never) },
+  ]),
 ) as unknown as Formats;
 
-/** All rows get the same members in the same order, so that the code that reads them sees one shape of object. */
-function completeRow(type: RequestType): RequestFormat {
+function kindOfRow(type: RequestType): RequestKind {
   const row = ROWS[type] as unknown as RequestRow;
-  const { code, access, scope, fields, write, read, readInSteps, answer, audit = {} } = row;
-  const { onRepeat, endsTransaction, isOfNode, seesAllKeys, isOneValue, isLong } = row;
   const name = row.name ?? type.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-  const kind = { code, name, isWrite: row.isWrite === true, isBound: scope === "transaction" };
-  const targets = row.targets.map((target) => {
-    const { operation = type } = target;
-    const granted = operation in ROWS ? ROWS[operation as RequestType].access : "admin";
-    return completeTarget(target, { operation, access: granted });
-  });
   return {
-    kind,
-    access,
-    scope,
-    targets,
-    forTenants: row.forTenants,
-    audit,
-    onRepeat,
-    endsTransaction,
-    isOfNode,
-    seesAllKeys,
-    isOneValue,
-    isLong,
-    fields,
-    write,
-    read,
-    readInSteps,
-    answer,
-  } as RequestFormat;
+    code: row.code as RequestKind["code"],
+    name,
+    isWrite: row.isWrite === true,
+    isBound: row.scope === "transaction",
+  };
 }
 
 const FORMATS = Object.values(REQUEST_FORMATS) as unknown as readonly RequestFormat[];
