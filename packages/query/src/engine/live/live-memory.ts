@@ -4,6 +4,8 @@ import { KvsError, type MemoryBudget } from "@kvs/env";
 const SHARE = 1 / 4;
 /** Where the environment has no budget, as after `open()`. */
 const LIMIT_BYTES: number = 256 << 20;
+/** Open queries may grow beyond the limit, so that new ones which fill it do not end them. */
+const GROWTH_FACTOR = 1.5;
 /** The whole result travels in one frame, and is written into it within one turn. */
 const RESULT_BYTES_MAX: number = 16 << 20;
 
@@ -28,13 +30,14 @@ export class LiveMemory {
     return this.#usedBytes;
   }
 
-  hasRoom(bytes: number): boolean {
-    return this.#usedBytes + bytes <= this.#limitBytes;
+  /** @param isNew Whether the query has given no result yet. */
+  hasRoom(bytes: number, isNew: boolean): boolean {
+    return this.#usedBytes + bytes <= this.#limitBytes * (isNew ? 1 : GROWTH_FACTOR);
   }
 
   /** @throws {KvsError} `MEMORY_LIMIT` unless it `hasRoom`. */
-  take(bytes: number): void {
-    if (!this.hasRoom(bytes)) {
+  take(bytes: number, isNew: boolean): void {
+    if (!this.hasRoom(bytes, isNew)) {
       const limitBytes = this.#limitBytes;
       const message =
         `the results of all live queries together may hold ${limitBytes} bytes of memory, and have no room for this one; ` +

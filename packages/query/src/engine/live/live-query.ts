@@ -8,7 +8,7 @@
  * 1. The history always holds the result of a fresh query at some version, which never goes back.
  * 2. A run reads one snapshot. The commits that are delivered meanwhile wait, and are applied afterwards.
  * 3. Each commit that changes the result is one step of the history. A later run is one step for all that it has passed.
- * 4. A document for which the query throws only leads to a run, which fails as a fresh query does. Then the query is closed.
+ * 4. A document for which the filter throws only leads to a run, which fails as a fresh query does. Then the query is closed.
  */
 import { type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
 import {
@@ -248,13 +248,13 @@ export class LiveQuery extends ManyFields {
     this.#isChanged = false;
     const precedes = (old: HeldDocument, next: HeldDocument): boolean =>
       comparePlaces(old, next, result.order!) <= 0;
-    const hasStep = this.#history!.advance(result.visible(), commit.timestamp, precedes);
     try {
+      const hasStep = this.#history!.advance(result.visible(), commit.timestamp, precedes);
       this.#charge();
+      if (hasStep) this.#wake();
     } catch (error) {
       this.#fail(error);
     }
-    if (hasStep) this.#wake();
   }
 
   #runAgain({ beforeTs }: CollectionCommit): void {
@@ -385,12 +385,13 @@ export class LiveQuery extends ManyFields {
       this.#chargedBytes;
     const { quota } = this.#source.sortSpace;
     if (quota?.hasSpare(missing()) === false) this.forgetSteps(this.#version);
-    if (!memory.hasRoom(missing())) memory.reclaim();
+    const isNew = this.#history === undefined;
+    if (!memory.hasRoom(missing(), isNew)) memory.reclaim();
     throwIfCanceled(this.closed);
     const bytes = missing();
     if (bytes <= 0) return this.#give(-bytes);
     quota?.require(bytes);
-    memory.take(bytes);
+    memory.take(bytes, isNew);
     quota?.add(bytes);
     this.#chargedBytes += bytes;
   }

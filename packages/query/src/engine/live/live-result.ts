@@ -9,15 +9,23 @@
  */
 import {
   ByteWriter,
+  Decimal128,
   type DocumentValue,
+  Double,
+  Long,
   MemberNames,
+  ObjectId,
   SHORT_DOCUMENT_BYTES,
+  Timestamp,
+  UUID,
   decodeExactMembers,
   decodeExactMembersInTurns,
   prependMember,
 } from "@kvs/codec";
+import { type KvsError, isKvsError } from "@kvs/env";
 import { type LiveDocument } from "@kvs/protocol";
 import { QueryExecution } from "../../execution/query-execution.ts";
+import { isDate } from "../../language/filter/value-kind.ts";
 import { projectStored } from "../../language/projection/project-in-turns.ts";
 import { type SortKey, sortKeyInTurns, sortKeyOf } from "../../language/sort/sort-key.ts";
 import { type StoredDocument, headOf } from "../../language/sort/sorted-runs.ts";
@@ -40,9 +48,12 @@ const HELD_BYTES = 400;
 /** A longer document is tested in a way that can pause. */
 const BYTE_TEST_BYTES_MAX = 1024;
 const NO_KEY: SortKey = [];
+const FIXED_SIZE_CLASSES = [ObjectId, Long, Double, Decimal128, Timestamp, UUID] as const;
 
 export interface HeldDocument extends LiveDocument, Place {
   readonly bytes: number;
+  /** Of its projection. A fresh query fails only if the document is visible. */
+  readonly failure: KvsError | undefined;
 }
 
 /** A document as a commit or a run of the query has it. */
@@ -116,12 +127,14 @@ export class LiveResult {
     return !this.isCut || this.#held.length >= this.plan.skip + this.plan.limit;
   }
 
-  /** What readers see, as a list that never changes. */
+  /** What readers see, as a list that never changes. @throws {KvsError} the errors of projections. */
   visible(): readonly HeldDocument[] {
-    return this.#held.slice(this.plan.skip, this.plan.skip + this.plan.limit);
+    const documents = this.#held.slice(this.plan.skip, this.plan.skip + this.plan.limit);
+    for (const { failure } of documents) if (failure !== undefined) throw failure;
+    return documents;
   }
 
-  /** Takes the next document of a run, unless it `isCut`. @throws {KvsError} the errors of projections. */
+  /** Takes the next document of a run, unless it `isCut`. */
   async append(document: RowDocument): Promise<void> {
     const place = this.#order && (await this.#placeOf(document, this.#order));
     const last = this.#held.at(-1);
@@ -233,14 +246,22 @@ export class LiveResult {
 
   async #heldOf({ stored }: RowDocument, place: Place): Promise<HeldDocument> {
     const { projection } = this.plan;
-    const data =
-      projection === undefined
-        ? withId(stored)
-        : await projectStored(projection, stored, this.#execution);
+    let data: Uint8Array = new Uint8Array(0);
+    let failure: KvsError | undefined;
+    try {
+      data =
+        projection === undefined
+          ? withId(stored)
+          : await projectStored(projection, stored, this.#execution);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      failure = error;
+    }
     await this.#execution.wait(); // a closed result takes no document
     const { sortKey, tieKey, sequence, key } = place;
     const keyBytes = sizeOfKey(sortKey, stored) + sizeOfKey(tieKey, stored) + key.length;
-    return { key, data, sortKey, tieKey, sequence, bytes: HELD_BYTES + data.length + keyBytes };
+    const bytes = HELD_BYTES + data.length + keyBytes;
+    return { key, data, sortKey, tieKey, sequence, bytes, failure };
   }
 }
 
@@ -258,8 +279,9 @@ function sizeOfKey(key: SortKey, { data }: StoredDocument): number {
   return bytes;
 }
 
-/** Bytes, objects and arrays may be as long as their document. */
+/** Other objects than those of a fixed size may be as long as their document. */
 function sizeOfValue(value: DocumentValue | undefined, documentBytes: number): number {
   if (typeof value === "string") return 2 * value.length;
-  return typeof value === "object" && value !== null ? documentBytes : 0;
+  if (typeof value !== "object" || value === null || isDate(value)) return 0;
+  return FIXED_SIZE_CLASSES.some((each) => value instanceof each) ? 0 : documentBytes;
 }

@@ -36,12 +36,18 @@ export interface Place {
  * @returns `undefined` if the place of a document does not follow from the document alone.
  */
 export function orderOf(
-  { sort, indexSearch }: QueryPlan,
+  { sort, indexSearch, hint }: QueryPlan,
   plans: Plans | undefined,
 ): ResultOrder | undefined {
   if (indexSearch !== undefined) return undefined;
   const byId = { sort, ties: [], isByInsertion: false, isReverse: false };
   if (plans === undefined) return byId;
+  // A hint limits the result to the documents that its index has.
+  if (
+    hint !== undefined &&
+    plans.some(({ index }) => index.isSparse || index.partial !== undefined)
+  )
+    return undefined;
   const hasNoTies = sort.some(({ path, collation }) => path.text === "_id" && !collation);
   if (hasNoTies) return byId;
   if (plans.length > 1) return undefined;
