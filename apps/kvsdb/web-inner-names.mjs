@@ -19,7 +19,7 @@ export const INNER_NAMES = [
   `channel greet welcomed renewal renewed salting isSignedBy clientKey roundTripMs rangesOf abandon cutsLongFrames
    distanceMs isAlive isBlocked isProven isBroken onDraining hasCursors prove silentMs isBusy muteMs unseenFrameMs
    clientName mayCompress answeredOwn noteTrace sweep noteHeld answered goodbye lost settings isWeb dial dialer ask
-   failed refused`,
+   failed refused explainFailure`,
   // The nodes of a cluster.
   `topology addresses isOfStandby readNodes otherSeeds isReplaced isUsable meet isRight isDeposed doubt learn opening timer
    pick misled leaderMoved retire notify opened watchDial sinceMs dueSinceMs deposed begun restsUntilMs avoid
@@ -31,4 +31,6 @@ export const INNER_NAMES = [
    takeAll sendElsewhere submit stalenessMs pinned seenVersion submitIn beginIn isHolding sendLater sendInOrder flushSoon
    awaitWrites isOrdered readsAs arm beginOn beginAdmittedOn traceOn abortOn cutOn submitOn
    pending forget hold holds expire hasPoll pollMs backOff`,
+  // Live queries.
+  `readers polls reply difference`,
 ].flatMap((names) => names.split(/\s+/));

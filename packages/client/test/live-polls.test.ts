@@ -1,4 +1,5 @@
 /** What the polls of live queries count as on a server. */
+import { CancelSource } from "@kvs/env";
 import { type Database, type LiveAnswer, type LivePosition, hostedExecutor } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { withServer } from "./world.ts";
@@ -64,4 +65,53 @@ test("a wait is no slow query, and no time of its collection", () =>
       '"c"',
     );
     expect(JSON.stringify(await executor.execute({ type: "top" }, {}))).not.toContain('"c"');
+  }));
+
+test("equal queries of one connection share a poll, and go on when its sender ends", () =>
+  withServer({ isOnDisk: true }, async ({ connect, server, sleep }) => {
+    const database = await connect();
+    await database.collection("c").insertOne({ _id: "a" });
+    const stops = [new CancelSource(), new CancelSource(), undefined];
+    const readers = stops.map((stop) =>
+      database.collection("c").find().live({ signal: stop?.signal }),
+    );
+    const firsts = await Promise.all(readers.map((reader) => reader.next()));
+    const nexts = readers.map((reader) => reader.next());
+    await sleep(100);
+    const metrics = server().metrics();
+
+    stops[0]!.cancel();
+    await sleep(100);
+    await database.collection("c").insertOne({ _id: "b" });
+    const [ended, ...others] = await Promise.all(nexts);
+
+    expect(metrics).toContain("kvs_live_readers_waiting 1\n");
+    expect(ended!.done).toBe(true);
+    for (const [at, { value }] of others.entries()) {
+      expect(value!.changes).toMatchObject([{ type: "entered", index: 1, document: { _id: "b" } }]);
+      expect(value!.documents[0]).toBe(firsts[at + 1]!.value!.documents[0]);
+    }
+    expect(others[0]!.value!.documents[1]).not.toBe(others[1]!.value!.documents[1]);
+  }));
+
+test("a slow reader of a shared poll holds up nobody, and misses no step", () =>
+  withServer({ isOnDisk: true }, async ({ connect, sleep }) => {
+    const database = await connect();
+    const things = database.collection("c");
+    await things.insertOne({ _id: "a" });
+    const [fast, slow] = [things.find().live(), things.find().live()];
+    await Promise.all([fast.next(), slow.next()]);
+    const sizes = async (reader: typeof fast, count: number): Promise<number[]> => {
+      const seen = [];
+      while (seen.length < count) seen.push((await reader.next()).value!.documents.length);
+      return seen;
+    };
+
+    for (const _id of ["b", "c", "d"]) await things.insertOne({ _id });
+    const [ofFast, ofSlow] = [sizes(fast, 4), sizes(slow, 1)];
+    await sleep(100);
+    await things.insertOne({ _id: "e" });
+
+    expect(await ofFast).toEqual([2, 3, 4, 5]);
+    expect([...(await ofSlow), ...(await sizes(slow, 3))]).toEqual([2, 3, 4, 5]);
   }));

@@ -7,6 +7,7 @@ import { withEncodedQuery } from "./collection-writes.ts";
 import { type Executor, PLAIN, type RequestContext } from "../executors/executor.ts";
 import { type IndexDefinition, type IndexDescription, indexDefinition } from "./index-options.ts";
 import { COLLECTION_OPTIONS } from "./known-options.ts";
+import type { LiveReaders } from "./live-query.ts";
 import { checkCollectionName } from "./names.ts";
 import type { AnswerTo, DataRequest } from "../requests/requests.ts";
 import { checkAgainst, encodeRules, withOutcome } from "../requests/schema-rules.ts";
@@ -17,11 +18,12 @@ export function openCollection<T extends object, Id>(
   executor: Executor,
   collection: string,
   options: CollectionOptions<T, Id> | undefined,
+  readers?: LiveReaders,
 ): Collection<T, Id> {
   const given = COLLECTION_OPTIONS.read(options as CollectionOptions<object> | undefined);
   checkCollectionName(collection);
   checkFlag("strictTypes", given.strictTypes);
-  const plain = new ExecutorCollection<T, Id>(executor, collection);
+  const plain = new ExecutorCollection<T, Id>(executor, collection, false, readers);
   const [rules, indexes] = [rulesOf(given), indexesOf(given)];
   if (rules === undefined && indexes.length === 0) return plain;
   const { onSchemaChange } = given;
@@ -46,7 +48,12 @@ export function openCollection<T extends object, Id>(
       if (!existing.some((each) => isSameIndex(each, index))) await plain.createIndex(key, rest);
     }
   };
-  return new ExecutorCollection<T, Id>(new SetupExecutor(executor, setUp), collection);
+  return new ExecutorCollection<T, Id>(
+    new SetupExecutor(executor, setUp),
+    collection,
+    false,
+    readers,
+  );
 }
 
 function rulesOf(options: CollectionOptions<object>): Encoded | undefined {

@@ -1,5 +1,6 @@
 import { type DocumentObject, type DocumentValue, encodeDocument, toPlain } from "@kvs/codec";
 import { exactReads } from "../executors/exact-reads.ts";
+import type { LiveReaders } from "./live-query.ts";
 import { type Executor, OpenBatches, PLAIN, type RequestContext } from "../executors/executor.ts";
 import { protocolError } from "../protocol-error.ts";
 import type { Aggregation } from "../requests/aggregate.ts";
@@ -354,6 +355,7 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   readonly name: string;
   readonly #executor: Executor;
   readonly #isInTransaction: boolean;
+  readonly #readers: LiveReaders | undefined;
   readonly #writes: CollectionWrites<T, Id>;
 
   static {
@@ -361,7 +363,8 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   }
 
   /** @param name One that `checkCollectionName` accepts. */
-  constructor(executor: Executor, name: string, isInTransaction = false) {
+  constructor(executor: Executor, name: string, isInTransaction = false, readers?: LiveReaders) {
+    this.#readers = readers;
     this.#executor = new CallerStackExecutor(executor);
     this.name = name;
     this.#isInTransaction = isInTransaction;
@@ -446,7 +449,8 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
 
   /** @throws {KvsError} `BAD_OPTION`. */
   find(query: FindQuery = {}, options?: DocumentReadOptions): Cursor<Stored<T, Id>> {
-    return new ExecutorCursor(this.#reader(options), this.name, query, reading(options));
+    const source = { collection: this.name, readers: this.#readers };
+    return new ExecutorCursor(this.#reader(options), source, query, reading(options));
   }
 
   async findOne(

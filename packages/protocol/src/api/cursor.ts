@@ -12,7 +12,7 @@ import {
 import type { Explanation } from "./explanation.ts";
 import { FIND_QUERY } from "./known-options.ts";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
-import { type LiveOptions, type LiveResult, liveResults } from "./live-query.ts";
+import { type LiveOptions, type LiveReaders, type LiveResult, liveResults } from "./live-query.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { protocolError } from "../protocol-error.ts";
 import { TAIL_WAIT_MS } from "../requests/query-requests.ts";
@@ -128,11 +128,17 @@ const RESTARTS_MAX = 5;
 /** The errors of a lost cursor. Older servers answer `SHUTTING_DOWN` instead of letting cursors finish. */
 const IS_CURSOR_GONE: ReadonlySet<string> = new Set(["CONNECTION_LOST", "SHUTTING_DOWN"]);
 
+interface CursorSource {
+  readonly collection: string;
+  readonly readers: LiveReaders | undefined;
+}
+
 /** Implements `Cursor` over an executor. */
 export class ExecutorCursor<T> implements Cursor<T> {
   readonly #executor: Executor;
   readonly #collection: string;
   readonly #context: RequestContext;
+  readonly #readers: LiveReaders | undefined;
   #query: FindQuery;
   #isUsed = false;
 
@@ -140,8 +146,14 @@ export class ExecutorCursor<T> implements Cursor<T> {
     adviseOnMisnamedCalls(this.prototype, "cursor");
   }
 
-  constructor(executor: Executor, collection: string, query: FindQuery, context: RequestContext) {
+  constructor(
+    executor: Executor,
+    { collection, readers }: CursorSource,
+    query: FindQuery,
+    context: RequestContext,
+  ) {
     this.#executor = executor;
+    this.#readers = readers;
     this.#collection = collection;
     this.#query = query;
     this.#context = context;
@@ -211,7 +223,8 @@ export class ExecutorCursor<T> implements Cursor<T> {
   live(options?: LiveOptions): AsyncGenerator<LiveResult<T>, void, undefined> {
     this.#use();
     const fields = { collection: this.#collection, query: this.#query };
-    return liveResults(this.#executor, fields, this.#context, options) as never;
+    const [executor, context, readers] = [this.#executor, this.#context, this.#readers];
+    return liveResults({ executor, fields, context, readers }, options) as never;
   }
 
   filter(filter: object): this {

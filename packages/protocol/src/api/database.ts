@@ -24,6 +24,7 @@ import {
 import { openCollection } from "./collection-setup.ts";
 import type { Collection } from "./collection.ts";
 import { type CompactionResult, compactStore } from "../requests/store-requests.ts";
+import type { LiveReaders } from "./live-query.ts";
 import type { HasCollections } from "./typed-collection.ts";
 import {
   type BeginOptions,
@@ -227,6 +228,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   readonly name: string;
   readonly kv: KeyValue;
   readonly #deps: ExecutorDatabaseDependencies;
+  readonly #readers: LiveReaders;
   readonly #calls: Executor;
 
   static {
@@ -238,6 +240,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     this.name = name;
     this.kv = new ExecutorKeyValue(deps.executor);
     this.#deps = deps;
+    this.#readers = { clock: deps.clock, polls: new Map() };
     this.#calls = new CallerStackExecutor(deps.executor);
   }
 
@@ -248,7 +251,7 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   /** The overloads of `HasCollections` differ only in their types. */
   collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
-    return openCollection(this.executor, name, options);
+    return openCollection(this.executor, name, options, this.#readers);
   }
 
   async createCollection(collection: string, given?: CreateCollectionOptions): Promise<boolean> {

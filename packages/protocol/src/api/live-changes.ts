@@ -7,23 +7,22 @@
  * 2. As few documents move as possible: all but a longest subsequence whose order is the same in both results. If two
  *    documents swap places, the one that has changed is the one that moves.
  */
-import type { DocumentObject } from "@kvs/codec";
 import type { LiveChange } from "./live-query.ts";
 
 /** A document of a result. Two results share the `document` if it has not changed. */
-export interface LiveEntry {
+export interface LiveEntry<T> {
   readonly key: string;
-  readonly document: DocumentObject;
+  readonly document: T;
 }
 
 /** The changes that turn one result into the other. */
-export function changesBetween(
-  before: readonly LiveEntry[],
-  after: readonly LiveEntry[],
-): LiveChange<DocumentObject>[] {
+export function changesBetween<T>(
+  before: readonly LiveEntry<T>[],
+  after: readonly LiveEntry<T>[],
+): LiveChange<T>[] {
   const gone = new Map(before.map(({ key }, index) => [key, index]));
-  const kept: Kept[] = [];
-  const updates: LiveChange<DocumentObject>[] = [];
+  const kept: Kept<T>[] = [];
+  const updates: LiveChange<T>[] = [];
   const runs = new PrefixTotals(before.length, Math.max);
   for (const [index, { key, document }] of after.entries()) {
     const oldIndex = gone.get(key);
@@ -45,9 +44,9 @@ export function changesBetween(
 }
 
 /** A document that is in both results. */
-interface Kept {
+interface Kept<T> {
   readonly oldIndex: number;
-  readonly document: DocumentObject;
+  readonly document: T;
   /** Of the heaviest run of ascending old indexes that ends with this document. */
   readonly weight: number;
   /** Of the same run without this document. */
@@ -55,8 +54,8 @@ interface Kept {
 }
 
 /** Of several runs with one weight, the last one ends at the lowest old index, so it fits before the document found before it. */
-function heaviestRun(kept: readonly Kept[], weight: number): Set<Kept> {
-  const run = new Set<Kept>();
+function heaviestRun<T>(kept: readonly Kept<T>[], weight: number): Set<Kept<T>> {
+  const run = new Set<Kept<T>>();
   for (const each of kept.toReversed()) {
     if (each.weight !== weight) continue;
     run.add(each);
@@ -66,12 +65,12 @@ function heaviestRun(kept: readonly Kept[], weight: number): Set<Kept> {
 }
 
 /** The documents that leave, and then those that move. Each moves behind the document that precedes it in `kept`. */
-function* departures(
-  before: readonly LiveEntry[],
+function* departures<T>(
+  before: readonly LiveEntry<T>[],
   gone: Iterable<number>,
-  kept: readonly Kept[],
-  staying: ReadonlySet<Kept>,
-): Generator<LiveChange<DocumentObject>> {
+  kept: readonly Kept<T>[],
+  staying: ReadonlySet<Kept<T>>,
+): Generator<LiveChange<T>> {
   // How far the changes so far have shifted each old index.
   const shifts = new PrefixTotals(before.length, (sum, shift) => sum + shift);
   const remove = (oldIndex: number): number => {

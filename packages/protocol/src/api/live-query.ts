@@ -1,6 +1,6 @@
 /** The reader of a live query. It keeps the result, and polls for what follows it (live-requests.ts). */
-import { type DocumentObject, compareBytes } from "@kvs/codec";
-import { type CancelSignal, isKvsError } from "@kvs/env";
+import type { DocumentObject } from "@kvs/codec";
+import { type CancelSignal, CancelSource, type Clock, isKvsError } from "@kvs/env";
 import { exact } from "../executors/exact-reads.ts";
 import type { Executor, RequestContext } from "../executors/executor.ts";
 import { objectOf } from "../requests/encoded.ts";
@@ -9,12 +9,12 @@ import {
   type LiveAnswer,
   type LiveDocument,
   type LivePosition,
-  type LiveRequest,
   type LiveStep,
 } from "../requests/live-requests.ts";
 import type { QueryFields } from "../requests/query-requests.ts";
+import { withEncodedQuery } from "./collection-writes.ts";
 import { KnownOptions } from "./known-options.ts";
-import { type LiveEntry, changesBetween } from "./live-changes.ts";
+import { type Difference, differenceOf, resultOf } from "./live-difference.ts";
 
 /** The result of a live query at one version. Later results share its documents, so do not change them. */
 export interface LiveResult<T> {
@@ -39,83 +39,150 @@ export interface LiveOptions {
 
 const LIVE_OPTIONS: KnownOptions<LiveOptions> = new KnownOptions("live", { signal: true });
 
-/** Implements `Cursor.live`. Documents have exact values unless the context `decodes` them to plain ones. */
-export async function* liveResults(
-  executor: Executor,
-  fields: QueryFields,
-  context: RequestContext,
+/** A reader that takes longer over the steps of one answer gets the remaining ones as one, unless they are few. */
+const SLOW_MS = 250;
+const FEW_STEPS = 8;
+
+/** What the readers of one database handle have in common. */
+export interface LiveReaders {
+  readonly clock: Clock;
+  /**
+   * The polls under way, by their position and consistency. Readers at one position have the same query and the same result,
+   * so they share a poll. A first poll is never shared, because its answer must not be older than the call.
+   */
+  readonly polls: Map<string, Poll>;
+}
+
+interface Poll {
+  /** `undefined` if the database is closed, or if `signal` has ended the poll. A server is not told of that signal. */
+  readonly reply: Promise<LiveAnswer | undefined>;
+  /** Of the reader that has sent it. */
+  readonly signal: CancelSignal;
+  /** Only the latest is kept, so a reader that is slower than the others compares for itself. */
+  difference?: Difference;
+}
+
+/** What `liveResults` follows. Documents have exact values unless the context `decodes` them to plain ones. */
+interface LiveSource {
+  readonly executor: Executor;
+  readonly fields: QueryFields;
+  readonly context: RequestContext;
+  readonly readers: LiveReaders | undefined;
+}
+
+type Result = LiveResult<DocumentObject>;
+type LiveResults = AsyncGenerator<Result, void, undefined>;
+
+/** Implements `Cursor.live`. Unlike that of a plain generator, its `return` also ends a `next` that waits. */
+export function liveResults(source: LiveSource, options: LiveOptions | undefined): LiveResults {
+  const ending = new CancelSource();
+  const results = follow(source, options, ending);
+  const leave = results.return.bind(results);
+  results.return = (value) => {
+    ending.cancel();
+    return leave(value);
+  };
+  return results;
+}
+
+async function* follow(
+  source: LiveSource,
   options: LiveOptions | undefined,
-): AsyncGenerator<LiveResult<DocumentObject>, void, undefined> {
+  ending: CancelSource,
+): LiveResults {
   const { signal } = LIVE_OPTIONS.read(options);
-  const isAborted = (): boolean | undefined => signal?.aborted;
-  const polling = { ...context, signal };
-  const copy = new LiveCopy(context.decodes !== true);
-  let since: LivePosition | undefined;
-  while (isAborted() !== true) {
-    const request = { type: "live", ...fields, since, waitMs: LIVE_WAIT_MS } as const;
-    const answer = await poll(executor, request, polling);
-    if (answer === undefined) return;
-    for (const step of answer.steps) {
-      const result = copy.apply(step, answer.isWhole);
-      if (isAborted() === true) return;
-      if (since === undefined || result.changes.length > 0) yield result;
-    }
-    since = { version: answer.version, token: answer.token };
-  }
-}
-
-/** Gives `undefined` if the query ends. A server is not told of the signal: its answer comes later, and is dropped. */
-async function poll(
-  executor: Executor,
-  request: LiveRequest,
-  context: RequestContext,
-): Promise<LiveAnswer | undefined> {
-  const { promise: aborted, resolve } = Promise.withResolvers<undefined>();
-  const abort = (): void => resolve(undefined);
-  context.signal?.addEventListener("abort", abort);
+  if (signal?.aborted === true) return;
+  const reader = new LiveReader(source, ending.signal);
+  const end = (): void => ending.cancel();
+  signal?.addEventListener("abort", end);
   try {
-    return await Promise.race([aborted, executor.execute(request, context)]);
-  } catch (error) {
-    const isClosed = isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED");
-    if (isClosed && request.since !== undefined) return undefined;
-    throw error;
+    for (let results; (results = await reader.next());) for (const result of results) yield result;
   } finally {
-    context.signal?.removeEventListener("abort", abort);
+    signal?.removeEventListener("abort", end);
   }
 }
 
-/** A reader's copy of a result. */
-class LiveCopy {
-  readonly #isExact: boolean;
-  #entries: readonly (LiveEntry & LiveDocument)[] = [];
+/** One reader's position, and its copy of the result. */
+class LiveReader {
+  readonly #source: LiveSource;
+  readonly #signal: CancelSignal;
+  readonly #consistency: string;
+  #since: LivePosition | undefined;
+  #stored: readonly LiveDocument[] = [];
+  #documents: readonly DocumentObject[] = [];
+  /** Ends the latest wait. */
+  #resolve: ((ended: undefined) => void) | undefined;
 
-  /** @param isExact As `DocumentReadOptions.exact`. */
-  constructor(isExact: boolean) {
-    this.#isExact = isExact;
+  constructor(source: LiveSource, signal: CancelSignal) {
+    this.#source = { ...source, fields: withEncodedQuery(source.fields) };
+    this.#signal = signal;
+    this.#consistency = JSON.stringify(source.context.consistency);
+    signal.addEventListener("abort", () => this.#resolve?.(undefined));
   }
 
-  /** @param isWhole As in the answer that has the step. */
-  apply({ version, edits }: LiveStep, isWhole: boolean): LiveResult<DocumentObject> {
-    const before = this.#entries;
-    const after = isWhole ? [] : [...before];
-    const known = new Map(before.map((entry) => [entry.key, entry]));
-    for (const { index, document } of edits) {
-      if (document === undefined) {
-        after.splice(index, 1);
-        continue;
+  /** The results of the next answer, which may be none. Gives `undefined` if the query has ended. */
+  next(): Promise<Iterable<Result> | undefined> | undefined {
+    if (this.#signal.aborted) return undefined;
+    const poll = this.#poll();
+    return new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      poll.reply.then((answer) => {
+        if (answer !== undefined) resolve(this.#resultsOf(poll, answer));
+        // If only the sender of the poll has ended, this reader asks again.
+        else resolve(poll.signal.aborted ? [] : undefined);
+      }, reject);
+    });
+  }
+
+  #poll(): Poll {
+    const [since, signal] = [this.#since, this.#signal];
+    const { executor, fields, context, readers } = this.#source;
+    const key = since === undefined ? "" : `${since.token} ${since.version} ${this.#consistency}`;
+    const known = readers?.polls.get(key);
+    if (known !== undefined) return known;
+    const ask = async (): Promise<LiveAnswer | undefined> => {
+      try {
+        const request = { type: "live", ...fields, since, waitMs: LIVE_WAIT_MS } as const;
+        return await executor.execute(request, { ...context, signal });
+      } catch (error) {
+        const isClosed = isKvsError(error, "TXN_CLOSED", "CLIENT_CLOSED") && since !== undefined;
+        if (isClosed || signal.aborted) return undefined;
+        throw error;
       }
-      const old = known.get(document.key);
-      const isSame = old !== undefined && compareBytes(old.data, document.data) === 0;
-      after.splice(index, 0, isSame ? old : this.#decoded(document));
-    }
-    this.#entries = after;
-    const documents = after.map(({ document }) => document);
-    return { documents, changes: changesBetween(before, after), version };
+    };
+    const poll = { reply: ask().finally(() => readers?.polls.delete(key)), signal };
+    if (since !== undefined) readers?.polls.set(key, poll);
+    return poll;
   }
 
-  /** Copies the bytes, because a view would keep their whole frame in memory. */
-  #decoded({ key, data }: LiveDocument): LiveEntry & LiveDocument {
-    const found = { data: data.slice() };
-    return { key, ...found, document: objectOf(this.#isExact ? exact(found) : found) };
+  *#resultsOf(poll: Poll, { steps, isWhole, version, token }: LiveAnswer): Generator<Result> {
+    const clock = steps.length > FEW_STEPS ? this.#source.readers?.clock : undefined;
+    const startMs = clock?.monotonicMs();
+    for (let at = 0; at < steps.length && !this.#signal.aborted;) {
+      const isSlow =
+        clock && steps.length - at > FEW_STEPS && clock.monotonicMs() - startMs! > SLOW_MS;
+      const taken = steps.slice(at, isSlow === true ? undefined : at + 1);
+      at += taken.length;
+      const result = this.#apply(poll, merged(taken), isWhole);
+      if (this.#since === undefined || result.changes.length > 0) yield result;
+    }
+    this.#since = { version, token };
   }
+
+  #apply(poll: Poll, step: LiveStep, isWhole: boolean): Result {
+    if (poll.difference?.step !== step) poll.difference = differenceOf(this.#stored, step, isWhole);
+    const { difference } = poll;
+    const isExact = this.#source.context.decodes !== true;
+    // Each reader decodes for itself, so that none sees what another does to a document.
+    const added = difference.added.map((data) => objectOf(isExact ? exact({ data }) : { data }));
+    const result = resultOf([...this.#documents, ...added], difference);
+    this.#stored = difference.stored;
+    this.#documents = [...result.documents];
+    return result;
+  }
+}
+
+function merged(steps: readonly LiveStep[]): LiveStep {
+  const last = steps.at(-1)!;
+  return steps.length === 1 ? last : { ...last, edits: steps.flatMap(({ edits }) => edits) };
 }

@@ -1,6 +1,8 @@
 import { expect, expectTypeOf, test } from "vitest";
-import { type LiveEntry, changesBetween } from "../../src/api/live-changes.ts";
+import { type LiveEntry as Entry, changesBetween } from "../../src/api/live-changes.ts";
 import type { LiveResult, TypedCollection } from "../../src/index.ts";
+
+type LiveEntry = Entry<{ key: string }>;
 
 const entryOf = (key: string): LiveEntry => ({ key, document: { key } });
 
@@ -8,7 +10,7 @@ const entryOf = (key: string): LiveEntry => ({ key, document: { key } });
 function checkedChanges(
   before: readonly LiveEntry[],
   after: readonly LiveEntry[],
-): ReturnType<typeof changesBetween> {
+): ReturnType<typeof changesBetween<{ key: string }>> {
   const changes = changesBetween(before, after);
   const list = before.map(({ document }) => document);
   for (const change of changes) {

@@ -182,6 +182,25 @@ export const LIVE_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a live query keeps the filter with which it began, and ends with `return` while it waits",
+    async run(database) {
+      const scores = await fourScores(database);
+      const filter = { n: 10 };
+      const results = scores.find({ filter }).live();
+      await results.next();
+
+      filter.n = 20;
+      await scores.delete("a");
+      const { value } = await results.next();
+      const waiting = results.next();
+      await scores.count();
+      await results.return();
+
+      assert.deepEqual(value?.documents, []);
+      assert.equal((await waiting).done, true);
+    },
+  },
+  {
     name: "a live query ends when its database is closed",
     async run(database) {
       const scores = await fourScores(database);

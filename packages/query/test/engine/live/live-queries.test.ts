@@ -193,6 +193,76 @@ test("a document for which the query fails gives the error of a fresh query", ()
     expect(engine.liveFigures()).toMatchObject({ queries: 0, memoryBytes: 0 });
   }));
 
+test("a document whose projection fails ends the query only when it becomes visible", () =>
+  withWorld(async ({ c, follow }) => {
+    await c.insertOne({ _id: 1, n: 1 });
+    const reader = await follow({
+      sort: { n: -1 },
+      limit: 1,
+      projection: { r: { $divide: [1, "$n"] } },
+    });
+
+    await c.insertOne({ _id: 0, n: 0 });
+    await reader.catchUp();
+    await c.deleteOne({ _id: 1 });
+
+    expect(reader.ids).toEqual([1]);
+    await expect(reader.catchUp()).rejects.toMatchObject({ code: "QUERY_EXPRESSION_FAILED" });
+  }));
+
+test("the hint of a sparse index keeps out the documents that it lacks", () =>
+  withWorld(async ({ c, follow }) => {
+    await c.createIndex({ a: 1 }, { sparse: true });
+    const reader = await follow({ hint: { a: 1 }, sort: { _id: 1 } });
+
+    await c.insertMany([{ _id: 1, a: 1 }, { _id: 2 }]);
+    await reader.catchUp();
+
+    expect(reader.ids).toEqual([1]);
+  }));
+
+test("a date in the sort does not count as its whole document", () =>
+  withWorld(async ({ c, engine, follow }) => {
+    await c.insertMany(numbered(5, { at: new Date(0), pad: "x".repeat(100_000) }));
+
+    await follow({ sort: { at: -1 }, projection: { n: 1 } });
+
+    expect(engine.liveFigures().memoryBytes).toBeLessThan(20_000);
+  }));
+
+test("an open query may grow while new ones are refused", () =>
+  withWorld(
+    async ({ c, follow }) => {
+      const pad = "x".repeat(100_000);
+      await c.insertMany(numbered(10, { pad }));
+      const reader = await follow({ filter: { n: -1 } });
+      for (const n of [9, 8, 7]) await follow({ filter: { n: { $gte: 0, $lte: n } } });
+
+      for (let count = 0; count < 5; count++) await c.insertOne({ n: -1, pad });
+      await reader.catchUp();
+
+      expect(reader.ids).toHaveLength(5);
+      await expect(follow({ limit: 1 })).rejects.toMatchObject({ code: "MEMORY_LIMIT" });
+    },
+    new MemoryBudget(12 << 20),
+  ));
+
+test("a slow reader gets the remaining steps of an answer as one result", () =>
+  withWorld(async ({ database, c, environment }) => {
+    const results = database.collection("c").find().live();
+    await results.next();
+    for (const document of numbered(30)) await c.insertOne(document);
+    await sleep(environment.clock, 1);
+
+    const sizes = [];
+    for await (const { documents } of results) {
+      if (sizes.push(documents.length) > 30 || documents.length === 30) break;
+      await sleep(environment.clock, 100);
+    }
+
+    expect(sizes).toEqual([1, 2, 3, 30]);
+  }));
+
 test.for<[FindQuery, string]>([
   [{ filter: { $or: [{ a: 1 }, { $expr: { $lt: ["$at", "$$NOW"] } }] } }, "cannot use $$NOW"],
   [{ filter: { $sampleRate: 0.5 } }, "cannot use $rand"],
