@@ -223,8 +223,11 @@ async function readChunk(
   }
 }
 
-/** Reads what a snapshot is; whether its bytes are those, their checksum tells. */
-/** @param reads Gets each read of the snapshot while it is under way. */
+/**
+ * Reads what a snapshot is; whether its bytes are those, their checksum tells.
+ *
+ * @param reads Gets each read of the snapshot while it is under way.
+ */
 async function openSnapshot(
   environment: Environment,
   path: string,
