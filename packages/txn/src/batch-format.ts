@@ -245,24 +245,42 @@ export class BatchReader {
 export function checkBatch(bytes: Uint8Array, isTree: (tree: number) => boolean): void {
   if (bytes.length > BATCH_BYTES_MAX) throw batchTooLarge();
   const reader = openBatch(bytes);
-  const seen = reader.remaining > 1 ? new Set<string>() : undefined;
+  let isInOrder = true;
+  let tree = -1;
+  let keyFrom = 0;
+  let keyTo = 0;
   while (stepBatch(reader)) {
     checkSizes(reader.keyTo - reader.keyFrom, reader.valueTo - reader.valueFrom);
-    if (!isTree(reader.tree)) {
+    if (reader.tree !== tree && !isTree(reader.tree)) {
       throw txnError("TXN_UNKNOWN_TREE", `there is no tree ${reader.tree} to write to`);
     }
     const isKnown = reader.type === MUTATION_PUT || reader.type === MUTATION_DELETE;
     if (!isKnown) throw damagedBatch(`mutation type ${reader.type}`);
-    if (seen !== undefined) noteOnce(seen, reader);
+    isInOrder &&= reader.tree === tree ? isBehind(reader, keyFrom, keyTo) : reader.tree > tree;
+    ({ tree, keyFrom, keyTo } = reader);
   }
   if (reader.position !== bytes.length) throw damagedBatch("bytes behind its end");
+  if (!isInOrder) requireDistinct(reader.reset(bytes));
+}
+
+/** Whether the reader's key comes after the one in [from, to) of its batch. */
+function isBehind({ bytes, keyFrom, keyTo }: BatchReader, from: number, to: number): boolean {
+  const common = Math.min(to - from, keyTo - keyFrom);
+  for (let at = 0; at < common; at++) {
+    const difference = bytes[keyFrom + at]! - bytes[from + at]!;
+    if (difference !== 0) return difference > 0;
+  }
+  return keyTo - keyFrom > to - from;
 }
 
 /** Undo of a batch relies on it that no key comes twice. */
-function noteOnce(seen: Set<string>, reader: BatchReader): void {
-  const name = nameOf(reader.tree, reader.bytes.subarray(reader.keyFrom, reader.keyTo));
-  if (seen.has(name)) throw damagedBatch("two mutations of one key");
-  seen.add(name);
+function requireDistinct(reader: BatchReader): void {
+  const seen = new Set<string>();
+  while (reader.next()) {
+    const name = nameOf(reader.tree, reader.bytes.subarray(reader.keyFrom, reader.keyTo));
+    if (seen.has(name)) throw damagedBatch("two mutations of one key");
+    seen.add(name);
+  }
 }
 
 function openBatch(bytes: Uint8Array): BatchReader {

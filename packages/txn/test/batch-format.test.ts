@@ -14,6 +14,7 @@ import {
   encodeBatch,
   encodeBatchInTurns,
   takeHeadroom,
+  writeMutation,
 } from "../src/batch-format.ts";
 import { bytes, codeIs, del, put, text } from "./fixture.ts";
 
@@ -222,4 +223,22 @@ test("the headroom of a long batch is given out once, and other views have none"
   expect(whole.buffer === batch.buffer).toBe(true);
   expect(compareBytes(whole.subarray(10), encode(mutations))).toBe(0);
   expect(takeHeadroom(batch, 10)).toBeUndefined();
+});
+
+test("a batch is refused exactly if it names a key of a tree twice, in whatever order", () => {
+  const rows = [2, 3].flatMap((tree) => ["", "a", "aa", "b"].map((key) => ({ tree, key })));
+  const triples = rows.flatMap((a) => rows.flatMap((b) => rows.map((c) => [a, b, c])));
+  const isRefused = (triple: typeof rows): boolean => {
+    const writer = new ByteWriter();
+    writer.varint(triple.length);
+    for (const { tree, key } of triple) writeMutation(writer, tree, del(key).key, undefined);
+    try {
+      checkBatch(writer.view(), () => true);
+      return false;
+    } catch (error) {
+      return isKvsError(error, "TXN_DAMAGED_BATCH");
+    }
+  };
+
+  expect(triples.map(isRefused)).toEqual(triples.map((triple) => new Set(triple).size < 3));
 });
