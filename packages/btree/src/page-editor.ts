@@ -241,6 +241,7 @@ export class PageEditor {
   appendFrom(page: PageView, source: PageView, from: number, to: number): void {
     assert(pageLevel(page) === pageLevel(source), "entries stay on their level");
     const prefix = prefixLength(page);
+    if (prefix === prefixLength(source)) return appendUnchanged(page, source, from, to);
     for (let slot = from; slot < to; slot++) {
       const keyBytes = copyKey(source, slot, this.#key);
       assert(keyBytes >= prefix, "every key of a page has the page's prefix");
@@ -323,6 +324,39 @@ export class PageEditor {
     u16[(base + HEAP_START_OFFSET) >>> 1] = start;
     u16[(base + COUNT_OFFSET) >>> 1] = count + 1;
   }
+}
+
+/**
+ * As `appendFrom`, between pages with the same prefix: entries and cells stay as they are. Cells that lie side by side in
+ * both pages, as those of keys that came in order do, are copied together.
+ */
+function appendUnchanged(page: PageView, source: PageView, from: number, to: number): void {
+  const { u8, u16, u32, base } = page;
+  const count = entryCount(page) + to - from;
+  const entriesEnd = entriesOffset(prefixLength(page)) + ENTRY_BYTES * count;
+  let word = entryWord(page, entryCount(page));
+  let start = heapStart(page);
+  // The cells that belong at `start` and are not copied yet.
+  let waitingAt = 0;
+  let waitingBytes = 0;
+  for (let slot = from; slot < to; slot++, word += ENTRY_BYTES >>> 2) {
+    const cell = cellAt(source, slot);
+    const length = cellLength(source, slot);
+    if (cell + length !== waitingAt) {
+      copyBytes(u8, base + start, source.u8, waitingAt, waitingBytes);
+      waitingBytes = 0;
+    }
+    waitingAt = cell;
+    waitingBytes += length;
+    start -= length;
+    assert(start >= entriesEnd, "entries are appended only where they fit");
+    u32[word] = source.u32[entryWord(source, slot)]!;
+    u16[2 * word + 2] = start;
+    u16[2 * word + 3] = entryInfo(source, slot);
+  }
+  copyBytes(u8, base + start, source.u8, waitingAt, waitingBytes);
+  u16[(base + HEAP_START_OFFSET) >>> 1] = start;
+  u16[(base + COUNT_OFFSET) >>> 1] = count;
 }
 
 /** Up to so many words a loop is faster than `copyWithin`, which leaves compiled code. */
