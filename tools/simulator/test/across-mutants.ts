@@ -9,6 +9,7 @@ export const mutants = [
     find: "await this.#rows.write([key], async ()",
     replace: "await this.#rows.write([], async ()",
     tests: { [TESTS]: "the client is only slow" },
+    seeds: { across: 3 },
   },
   {
     id: "protocol.across-unknown-is-abort",
@@ -17,5 +18,6 @@ export const mutants = [
     find: 'if (error.outcome !== "none") await this.#requireCommitted(error);',
     replace: "if (false) await this.#requireCommitted(error);",
     tests: { [TESTS]: "after a lost" },
+    seeds: { across: 1 },
   },
 ];

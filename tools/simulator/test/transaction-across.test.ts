@@ -173,6 +173,23 @@ test.each([
     }),
 );
 
+test("a connection that breaks while the decision is recorded makes the body run again", () =>
+  withClusters({ hasPeers: false }, async (world) => {
+    const [a, b] = [await world.connect("a"), await world.connect("b")];
+    const breaking = once(a, "recordDecision", (send) => {
+      const answer = send();
+      world.simulation.network.resetConnections("client", "a");
+      return answer;
+    });
+
+    await transactionAcross([breaking, b], async (transactions) => {
+      await world.sleep(100);
+      for (const tx of transactions) await tx.put("n", 1);
+    });
+
+    expect(await counts(a, b)).toEqual([1, 1]);
+  }));
+
 test("a client that asks after the home has removed the decision does not repeat the body", () =>
   withClusters({}, async (world) => {
     const [a, b] = [await world.connect("a"), await world.connect("b")];

@@ -104,7 +104,7 @@ export async function transactionAcross<const Databases extends readonly Databas
     }
     return (previous = new Attempt({ clock, random }, await enlistAll(all, given)));
   };
-  return runTransaction({ clock, random, begin }, (attempt) => run(attempt.transactions), options);
+  return runTransaction({ clock, random, begin }, (attempt) => attempt.run(run), options);
 }
 
 function checkArguments(all: readonly Database[], body: unknown, options?: RetryOptions): void {
@@ -176,7 +176,7 @@ class Attempt {
   /** That of the home's transaction. */
   readonly id: string;
   /** What the body gets. */
-  readonly transactions: Transaction[];
+  readonly #transactions: Transaction[];
   readonly #clock: Clock;
   readonly #key: AcrossKey;
   readonly #home: Participant;
@@ -193,13 +193,13 @@ class Attempt {
     const digits = toHex(random.fill(new Uint8Array(32)));
     const views = distinct.map(({ transaction }) => withoutCommit(transaction));
     this.id = home.transaction.id;
-    this.transactions = participants.map((each) => views[distinct.indexOf(each)]!);
+    this.#transactions = participants.map((each) => views[distinct.indexOf(each)]!);
     this.#clock = clock;
     this.#key = { id: digits.slice(0, 32), secret: digits.slice(32) };
     this.#home = home;
     this.#others = distinct.filter((each) => each !== home);
     this.#recorded = this.#record();
-    this.#recorded.catch(() => undefined); // `commit` reports it
+    this.#recorded.catch(() => undefined); // `run` or `commit` reports it
   }
 
   /**
@@ -210,6 +210,16 @@ class Attempt {
     const participants = this.#others.map(({ timeline }) => timeline);
     const request = { type: "recordDecision", ...this.#key, participants } as const;
     await this.#home.transaction.executor.execute(request, PLAIN);
+  }
+
+  /** A failure of step 2 may end the home's transaction. The body learns only that it has ended, which is not retried. */
+  async run<R>(body: (transactions: Transaction[]) => Promise<R>): Promise<R> {
+    try {
+      return await body(this.#transactions);
+    } catch (error) {
+      if (!isKvsError(error, "TXN_ENDED")) throw error;
+      throw await this.#recorded.then(() => error, beforeDecision);
+    }
   }
 
   /** Ends an attempt that has prepared nothing. */
