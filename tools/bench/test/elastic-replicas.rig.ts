@@ -25,6 +25,7 @@ test("clients of both protocols find new replicas, and leave draining and dead o
   const driver = new MongoClient(fleet.node("n1").mongodbUrl, {
     readPreference: "secondary",
     monitorCommands: true,
+    localThresholdMS: 60_000, // on a busy machine, the driver would pass over most nodes for their round trips
   });
   onTestFinished(() => driver.close());
   const items = driver.db("default").collection("items");
@@ -56,6 +57,7 @@ test("clients of both protocols find new replicas, and leave draining and dead o
     await untilUsed(name);
     await fleet.end(name, "stop");
   }
+  await untilUsed("r2");
   await cursors.stop(); // a cursor dies with its node
   await fleet.end("r2", "kill");
   await fleet.untilListed();

@@ -239,6 +239,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
   /** Call it before shutting down: the leader stops telling clients of this replica, and chooses another relay. */
   async handOver(): Promise<void> {
     this.#isLeaving = true;
+    this.#node.follower.setSources([]); // its source would refuse it, which the log would show as a fault
     await this.#link.end();
     await this.#node.handOver();
   }

@@ -260,9 +260,8 @@ export class ReplicaService {
     const { replica, state } = report;
     const key = keyOf(replica);
     const isOwn = (entry: ReplicaEntry): boolean => keyOf(entry) === key;
-    if (state === "leaving") {
-      return this.#register.update((entries) => entries.filter((each) => !isOwn(each)));
-    }
+    if (state === "leaving")
+      return this.#change((entries) => entries.filter((each) => !isOwn(each)));
     const entry = this.list.replicas.find(isOwn);
     this.#note(report, entry?.source);
     const isListed = entry !== undefined && textOf(entry) === textOf(replica);
@@ -365,10 +364,7 @@ export class ReplicaService {
   }
 
   async #update(): Promise<void> {
-    const before = this.list.replicas;
-    await this.#register.update((entries) => this.#plan(entries));
-    const after = this.list.replicas;
-    if (after !== before) this.#logChanges(before, after);
+    await this.#change((entries) => this.#plan(entries));
     for (const [key, { atMs }] of this.#heard) {
       if (this.#lookedMs - atMs > 2 * EXPIRY_MS) this.#heard.delete(key);
     }
@@ -436,15 +432,17 @@ export class ReplicaService {
     return isReady && state === "connecting" && lagMs <= LAG_MS_MAX;
   }
 
-  #logChanges(before: readonly ReplicaEntry[], after: readonly ReplicaEntry[]): void {
+  /** Several changes may wait for their turn, so each logs what its own edit has done. */
+  async #change(edit: Parameters<ReplicaRegister["update"]>[0]): Promise<void> {
+    let before: readonly ReplicaEntry[] = [];
+    let after = before;
+    await this.#register.update((entries) => (after = edit((before = entries))));
     const { trace } = this.#deps.environment;
-    for (const { name, source, isReady } of after) {
-      const earlier = before.find((each) => each.name === name);
-      if (earlier?.source === source && earlier.isReady === isReady) continue;
+    for (const { name, source, isReady } of after.filter((entry) => !before.includes(entry))) {
       const message = isReady ? "a read replica is ready" : "a read replica is not ready";
       trace.event("info", "server.replicas", message, { name, source });
     }
-    for (const { name } of before) {
+    for (const { name } of before.filter((entry) => !after.includes(entry))) {
       if (after.some((each) => each.name === name)) continue;
       trace.event("info", "server.replicas", "a read replica has left the list", { name });
     }

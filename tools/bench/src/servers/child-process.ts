@@ -9,6 +9,7 @@ export function startChild(
 ): ChildProcess {
   const child = spawn(program, parameters, options);
   const reap = (): void => void child.kill("SIGKILL");
+  process.setMaxListeners(0); // a cluster may have a hundred nodes
   process.on("exit", reap);
   child.once("exit", () => process.off("exit", reap));
   return child;
