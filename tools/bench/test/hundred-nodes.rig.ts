@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { runCallersUntil } from "../src/load.ts";
 import { KvsFleet, until } from "../src/servers/kvs-fleet.ts";
@@ -10,6 +11,8 @@ const REPLICAS = Number(process.env["TEST_REPLICAS"] ?? 95);
 const REGIONS = 5;
 /** Writes that must be acknowledged between two failures. */
 const WRITES = 500;
+/** Between a caller's writes. A hundred nodes apply each on this machine's cores, and must have time left for their reports. */
+const PAUSE_MS = 500;
 
 test("five voters and replicas behind relays take writes, lose their leader and a relay, and catch up", async () => {
   const folder = await mkdtemp(join(tmpdir(), "kvs-hundred-"));
@@ -24,11 +27,12 @@ test("five voters and replicas behind relays take writes, lose their leader and 
   await fleet.growTo(REPLICAS, (at) => `region-${at % REGIONS}`);
   const load = { written: 0, isOver: false };
   const writing = runCallersUntil(
-    16,
+    64,
     () => load.isOver,
     async (at) => {
       await fleet.database.kv.put(["row", at], at);
       load.written++;
+      await sleep(PAUSE_MS);
     },
   );
   const untilWritten = (): Promise<unknown> => {

@@ -13,6 +13,7 @@ const SETTINGS = Object.entries({
   "--wal-segment-size": "4MB",
   "--network-thread": "off",
   "--election-timeout": "3s",
+  "--heartbeat-interval": "500ms",
 }).flat();
 /** More nodes than this start no sooner together, and would keep the others from the processor. */
 const STARTING_MAX = 4;
@@ -84,7 +85,11 @@ export class KvsFleet implements AsyncDisposable {
         await this.#add(`r${at}`, port, flags);
       }
     };
-    await Promise.all(Array.from({ length: STARTING_MAX }, startEach));
+    const starting = Array.from({ length: STARTING_MAX }, startEach);
+    await Promise.all(starting).finally(() => {
+      ports.length = 0; // after a failure, no node may start behind the one that kills them all
+      return Promise.allSettled(starting);
+    });
     await this.untilListed();
   }
 
