@@ -548,7 +548,7 @@ async function openParts(
   const greeted: MemberService["greeted"] = (from, address) => members?.greeted(from, address);
   let replica: ReplicaAccess | undefined;
   const peers = { file, roster, greeted, tls, compression: compressionOf(options, () => replica) };
-  const { transport, gate } = makeTransport(environment, peers);
+  const { transport, gate } = makeTransport(environment, peers, options);
   const onRole = (): void => replica?.leadership.look();
   const later = { store: () => state.store, node: () => node, handOver: () => members?.handOver() };
   const diskSpace = await DiskSpace.open({ environment, path, log, ...later });
@@ -656,6 +656,7 @@ function makeTransport(
     readonly tls: NetworkTls | undefined;
     readonly compression: PeerCompression | undefined;
   },
+  { timing }: ReplicatedNodeOptions,
 ): { readonly transport: NetworkTransport; readonly gate: PeerGate } {
   const { self, clusterId: cluster } = roster;
   const transport = new NetworkTransport(environment, {
@@ -666,7 +667,7 @@ function makeTransport(
     origin: () => originOf(file.founders),
     greeted,
     compression,
-    ...transportOptionsAt(roster.location),
+    ...transportOptionsAt(roster.location, timing),
     ...(tls && { isPeer: (id, connection) => tls.isMember(connection, roster.peer(id)?.name) }),
   });
   return { transport, gate: new PeerGate(transport, !file.isFounding) };

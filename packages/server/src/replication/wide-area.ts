@@ -28,7 +28,15 @@ export function raftSettingsAt({ region }: NodeLocation = {}): Partial<RaftSetti
   return region ? SETTINGS : {};
 }
 
-/** What differs from the transport's defaults. */
-export function transportOptionsAt({ region }: NodeLocation): { readonly silenceMs?: number } {
-  return region ? { silenceMs: PEER_SILENCE_MS } : {};
+/**
+ * What differs from the transport's defaults. A long election timeout stands for slow links or machines, as a region does.
+ * If a connection takes longer to open than a peer may be silent, the nodes keep closing each other's, and none ever leads.
+ */
+export function transportOptionsAt(
+  { region }: NodeLocation,
+  { electionTicksMin = 0 }: Partial<RaftSettings> = {},
+): { readonly silenceMs?: number } {
+  const timeoutMs = electionTicksMin * TICK_MS;
+  const isSlow = Boolean(region) || timeoutMs >= WIDE_AREA_ELECTION_TIMEOUT_MS;
+  return isSlow ? { silenceMs: Math.max(PEER_SILENCE_MS, timeoutMs) } : {};
 }

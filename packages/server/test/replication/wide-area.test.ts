@@ -111,3 +111,18 @@ test("a node in another region joins, and gets megabytes of its snapshot in each
     },
   );
 });
+
+test("nodes with a long election timeout elect a leader, though a connection takes over a second to open", async () => {
+  const timing = { electionTicksMin: 400, electionTicksMax: 800 };
+  await withNodes({ timing }, async ({ simulation, leader, crash, restart }) => {
+    const first = await leader();
+    const [one, other] = NAMES.filter((name) => name !== first);
+
+    simulation.network.configure({ delayMinMs: 600 });
+    crash(first);
+    crash(one!);
+    await restart(one!);
+
+    expect([one, other]).toContain(await leader(first));
+  });
+});
