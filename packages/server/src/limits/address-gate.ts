@@ -187,7 +187,8 @@ export class AddressGate {
     const nodes: NodeAddress[] = [];
     for (const member of this.#members()) {
       const { name, address } = member;
-      if (isAddress(address) || rules?.resolve === undefined) {
+      // A node that has just joined lacks the addresses of some members.
+      if (address === "" || isAddress(address) || rules?.resolve === undefined) {
         nodes.push(member);
         continue;
       }

@@ -126,6 +126,16 @@ test("a node that a list refuses later, or under a name, is an error in the log 
   ]);
 });
 
+test("a member without an address is not looked up", async () => {
+  const resolve = vi.fn<(name: string) => Promise<string[]>>(async () => []);
+  const fixture = gateOf({ rules: { resolve } }, { n2: "", n3: "db3:5000" });
+
+  fixture.gate.sweep(0);
+
+  await expect.poll(() => resolve.mock.calls.at(-1)).toEqual(["db3"]);
+  expect(resolve).not.toHaveBeenCalledWith("");
+});
+
 test("a server refuses connections and HTTP of an address that it does not allow", async () => {
   await withServer({ server: { networks: { allow: ["10.0.0.0/8"] } } }, async (world) => {
     const refused = { code: "NET_REFUSED" };
