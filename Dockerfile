@@ -5,7 +5,7 @@ WORKDIR /source
 COPY . .
 RUN node tools/toolchain/prepare.mjs
 RUN npm pack --pack-destination /tmp
-RUN npm install --omit=dev --no-audit --no-fund --prefix /opt/kvs /tmp/kvsdb-*.tgz
+RUN npm install --omit=dev --no-audit --no-fund --prefix /opt/kvs /tmp/kvsdb-*.tgz @aws-sdk/client-s3@3
 
 FROM node:24-slim
 COPY --from=build /opt/kvs /opt/kvs
