@@ -3,7 +3,11 @@
  *
  *   finalizer ──▶ Secret with a new password ──▶ tenant with that password ──▶ its id in the status ──▶ quotas, state, password
  *
- * The operator changes or drops only the tenant whose id the status has. Before that, the password proves whose tenant it is.
+ * 1. The operator changes or drops only the tenant whose id the status has. Before that, the password proves whose tenant it
+ *    is, as it does when `spec.cluster` follows a move.
+ * 2. A resource creates a tenant only once. If that tenant is moved away and its old copy is dropped, an empty one in its
+ *    place would take the writes of every program that still has the old address.
+ * 3. The operator ends only a suspension that it has begun. Moves, restores and administrators suspend tenants too.
  */
 import type { TenantDescription, TenantQuotas } from "@kvs/protocol";
 import { type Finding, conditionsOf, statusChange } from "./conditions.ts";
@@ -152,8 +156,14 @@ export class DatabaseReconciler implements Reconciler<KvsDatabase> {
   async #keepTenant(database: KvsDatabase, site: Site): Promise<Outcome> {
     const { spec, status = {} } = database;
     const path = pathOf(database);
-    const login = await this.#keepSecret(database, site);
     let tenant = await findTenant(database, site);
+    if (tenant === undefined && status.tenantId !== undefined) {
+      const advice =
+        "if it has moved, name its cluster in spec.cluster; for an empty one, create this resource anew";
+      const message = `${spec.cluster} does not have the tenant ${tenantName(database)}; ${advice}`;
+      return { isTrue: false, reason: "TenantGone", message };
+    }
+    const login = await this.#keepSecret(database, site);
     let loginId = status.login;
     const isOther = tenant?.id !== status.tenantId;
     if (tenant === undefined || (isOther && !spec.adopt)) {
@@ -171,13 +181,28 @@ export class DatabaseReconciler implements Reconciler<KvsDatabase> {
       return {
         isTrue: false,
         reason: "Moved",
-        message: `the tenant has moved to ${tenant.movedTo}`,
+        message: `the tenant has moved to ${tenant.movedTo}; name that cluster in spec.cluster, or delete this resource`,
       };
     if (loginId !== login.id)
       await site.node.call("POST", `${path}/password`, { password: login.password });
-    const change = statusChange(status, { tenantId: tenant.id, login: login.id });
+    return this.#recordAndConfigure(database, tenant, login.id, site);
+  }
+
+  /** The status has a suspension from before it begins until after it has ended. */
+  async #recordAndConfigure(
+    database: KvsDatabase,
+    tenant: TenantDescription,
+    login: string,
+    site: Site,
+  ): Promise<Outcome> {
+    const { spec, status = {} } = database;
+    const suspended = spec.suspended || status.suspended === true;
+    const change = statusChange(status, { tenantId: tenant.id, login, suspended });
     if (change !== undefined) await this.#kubernetes.patchStatus(database, change);
-    return configure(database, tenant, site);
+    const outcome = await configure(database, tenant, site);
+    if (suspended && !spec.suspended)
+      await this.#kubernetes.patchStatus(database, { suspended: false });
+    return outcome;
   }
 
   async #keepSecret(
@@ -223,13 +248,13 @@ export class DatabaseReconciler implements Reconciler<KvsDatabase> {
   }
 }
 
-/** Sets the quotas and the state. The state `readOnly` belongs to a move or to an administrator, and stays. */
+/** Sets the quotas and the state. A state that a move, a restore or an administrator has set stays. */
 async function configure(
   database: KvsDatabase,
   tenant: TenantDescription,
   { node }: Site,
 ): Promise<Outcome> {
-  const { spec } = database;
+  const { spec, status } = database;
   const quotas = quotasOf(spec);
   if (
     Object.entries(quotas).some(
@@ -238,8 +263,12 @@ async function configure(
   ) {
     await node.call("PATCH", `${pathOf(database)}/quotas`, quotas);
   }
-  if (tenant.state === "readOnly" || tenant.state === "dropping")
-    return { isTrue: false, reason: "NotActive", message: `the tenant is ${tenant.state}` };
+  const isOwnSuspension =
+    tenant.state === "suspended" && (spec.suspended || status?.suspended === true);
+  if (tenant.state !== "active" && !isOwnSuspension) {
+    const message = `a move, a restore or an administrator has set the tenant's state to ${tenant.state}`;
+    return { isTrue: false, reason: "NotActive", message };
+  }
   const state = spec.suspended ? "suspended" : "active";
   if (tenant.state !== state) await node.call("PUT", `${pathOf(database)}/state`, { state });
   if (spec.suspended)

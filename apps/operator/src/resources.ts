@@ -120,6 +120,7 @@ export interface DatabaseSpec {
 
 export interface DatabaseState {
   readonly tenantId?: string;
+  readonly suspended?: boolean;
   readonly login?: string;
   readonly conditions?: readonly Condition[];
 }
@@ -419,7 +420,10 @@ export const CLUSTER_RULES: object = rules([
 
 export const DATABASE_SPEC: z.ZodType = z
   .object({
-    cluster: text("The KvsCluster, in the same namespace.", 40),
+    cluster: text(
+      "The KvsCluster, in the same namespace. Change it after kvsctl has moved the tenant.",
+      40,
+    ),
     name: text(
       "The name of the tenant, its database and its user. Default: that of the resource.",
       63,
@@ -429,7 +433,7 @@ export const DATABASE_SPEC: z.ZodType = z
         storage: size("Above this size the tenant can only read and delete."),
         requestsPerSecond: count("On each node."),
         connections: count("On each node."),
-        memory: size("For each of its queries."),
+        memory: size("For its queries together, on each node."),
       })
       .partial()
       .prefault({}),
@@ -447,14 +451,11 @@ export const DATABASE_SPEC: z.ZodType = z
       .describe("Whether deleting the resource drops the tenant and its data."),
   })
   .meta(
-    rules(
-      ["self.cluster == oldSelf.cluster", "cannot change", ".cluster"],
-      [
-        "has(self.name) ? has(oldSelf.name) && self.name == oldSelf.name : !has(oldSelf.name)",
-        "cannot change",
-        ".name",
-      ],
-    ),
+    rules([
+      "has(self.name) ? has(oldSelf.name) && self.name == oldSelf.name : !has(oldSelf.name)",
+      "cannot change",
+      ".name",
+    ]),
   );
 
 export const DATABASE_STATE: z.ZodType = z
@@ -462,6 +463,7 @@ export const DATABASE_STATE: z.ZodType = z
     tenantId: z
       .string()
       .describe("Tells the tenant of this resource from another one of its name."),
+    suspended: z.boolean().describe("Whether the operator has suspended the tenant."),
     login: LOGIN,
     conditions: CONDITIONS,
   })

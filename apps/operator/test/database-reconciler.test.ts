@@ -145,6 +145,49 @@ test("another tenant of the same name is neither changed nor dropped", async () 
   ]);
 });
 
+test.for([false, true])(
+  "a tenant that has moved away is not made again when its old copy is dropped: adopt %s",
+  async (adopt) => {
+    const service = new Service({ adopt });
+    await service.pass();
+
+    service.tenant!.state = "moved";
+    await service.pass();
+    const before = service.reason;
+    service.tenant = undefined;
+    await service.pass();
+
+    expect([before, service.reason, service.tenant]).toEqual(["Moved", "TenantGone", undefined]);
+  },
+);
+
+test("a resource knows its moved tenant by the password", async () => {
+  const service = new Service({});
+  await service.pass();
+  const { password } = service.tenant!;
+
+  service.tenant = { ...service.tenant!, id: "arrived" };
+  await service.pass();
+
+  expect([service.reason, service.database.status!.tenantId]).toEqual(["Active", "arrived"]);
+  expect(atob(service.secret!.data!["password"]!)).toBe(password);
+});
+
+test("the operator ends its own suspension, and not that of a restore", async () => {
+  const service = new Service({});
+  async function stateAfter(suspended: boolean): Promise<string> {
+    service.change({}, { suspended });
+    await service.pass();
+    return service.tenant!.state;
+  }
+
+  const own = [await stateAfter(false), await stateAfter(true), await stateAfter(false)];
+  service.tenant!.state = "suspended";
+
+  expect(own).toEqual(["active", "suspended", "active"]);
+  expect([await stateAfter(false), service.reason]).toEqual(["suspended", "NotActive"]);
+});
+
 test("an adopted tenant gets the resource's password, quotas and state", async () => {
   const service = new Service({ adopt: true, suspended: true, quotas: { connections: 5 } });
   service.tenant = stranger();

@@ -42,7 +42,7 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 40
-                  description: The KvsCluster, in the same namespace.
+                  description: The KvsCluster, in the same namespace. Change it after kvsctl has moved the tenant.
                 name:
                   type: string
                   minLength: 1
@@ -72,7 +72,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 20
-                      description: For each of its queries.
+                      description: For its queries together, on each node.
                       x-kubernetes-validations:
                         - rule: self.matches('^[1-9][0-9]*(Ki|Mi|Gi|Ti|k|M|G|T)$')
                           message: must be a whole size such as 10Gi or 512Mi
@@ -94,9 +94,6 @@ spec:
               required:
                 - cluster
               x-kubernetes-validations:
-                - rule: self.cluster == oldSelf.cluster
-                  message: cannot change
-                  fieldPath: .cluster
                 - rule: "has(self.name) ? has(oldSelf.name) && self.name == oldSelf.name : !has(oldSelf.name)"
                   message: cannot change
                   fieldPath: .name
@@ -106,6 +103,9 @@ spec:
                 tenantId:
                   type: string
                   description: Tells the tenant of this resource from another one of its name.
+                suspended:
+                  type: boolean
+                  description: Whether the operator has suspended the tenant.
                 login:
                   type: string
                   description: Identifies the password that was last set.
