@@ -3,10 +3,11 @@ import {
   CoreV1Api,
   CustomObjectsApi,
   type Informer,
-  type KubeConfig,
+  KubeConfig,
   type KubernetesObject,
   KubernetesObjectApi,
   PatchStrategy,
+  type RequestContext,
   type V1Node,
   type V1Secret,
   makeInformer,
@@ -25,6 +26,8 @@ import { API_VERSION, GROUP, type Resource, VERSION } from "./resources.ts";
 
 /** All clusters share one list of the machines for so long. A new machine needs longer to pull an image. */
 const ZONES_MS = 15_000;
+/** Requests share their connections for so long. The next ones use the authority that the pod has by then. */
+const POOL_MS = 60_000;
 /** The API server refuses longer messages in events. */
 const MESSAGE_LENGTH_MAX = 1000;
 
@@ -38,17 +41,17 @@ type AnyResource = Resource<object, object>;
 
 /** The requests that the operator makes of Kubernetes. Reads come from the API server, never from a cache that may be behind. */
 export class Kubernetes {
-  readonly #config: KubeConfig;
+  readonly #config: KubeConfig = new PodConfig();
   readonly #objects: KubernetesObjectApi;
   readonly #core: CoreV1Api;
   readonly #custom: CustomObjectsApi;
   #zones: { readonly atMs: number; readonly byMachine: Record<string, string> } | undefined;
 
-  constructor(config: KubeConfig) {
-    this.#config = config;
-    this.#objects = KubernetesObjectApi.makeApiClient(config);
-    this.#core = config.makeApiClient(CoreV1Api);
-    this.#custom = config.makeApiClient(CustomObjectsApi);
+  constructor() {
+    this.#config.loadFromCluster();
+    this.#objects = KubernetesObjectApi.makeApiClient(this.#config);
+    this.#core = this.#config.makeApiClient(CoreV1Api);
+    this.#custom = this.#config.makeApiClient(CustomObjectsApi);
   }
 
   /** `undefined` if there is no such object. */
@@ -182,6 +185,19 @@ export class Kubernetes {
         ? this.#custom.listClusterCustomObject(of)
         : this.#custom.listNamespacedCustomObject({ ...of, namespace }),
     );
+  }
+}
+
+/** By itself, the library makes a TLS connection for each request, and a pass has about twenty requests. */
+class PodConfig extends KubeConfig {
+  #pool: ReturnType<RequestContext["getDispatcher"]>;
+  #poolUntilMs = 0;
+
+  override async applySecurityAuthentication(context: RequestContext): Promise<void> {
+    await super.applySecurityAuthentication(context);
+    if (Date.now() >= this.#poolUntilMs)
+      [this.#pool, this.#poolUntilMs] = [context.getDispatcher(), Date.now() + POOL_MS];
+    if (this.#pool !== undefined) context.setDispatcher(this.#pool);
   }
 }
 

@@ -1,6 +1,5 @@
 /** The operator's process. It keeps no state, so a signal ends it at once. */
 import { createServer } from "node:http";
-import { KubeConfig } from "@kubernetes/client-node";
 import { pino } from "pino";
 import { ClusterReconciler } from "./cluster-reconciler.ts";
 import { Controller } from "./controller.ts";
@@ -16,9 +15,7 @@ if (process.env["KUBERNETES_SERVICE_HOST"] === undefined) {
   );
   process.exit(2);
 }
-const config = new KubeConfig();
-config.loadFromCluster();
-const kubernetes = new Kubernetes(config);
+const kubernetes = new Kubernetes();
 const log = pino({
   base: null,
   timestamp: pino.stdTimeFunctions.isoTime,
