@@ -439,7 +439,10 @@ function settingsOf(
   const isUsed = (name: string): boolean =>
     role === "member" &&
     (backup !== undefined || (readsTarget && name.startsWith("KVS_BACKUP_KEY_")));
+  // Kubernetes would replace `$(NAME)` and `$$` in a value.
   return Object.fromEntries(
-    Object.entries(settings).filter(([name]) => !name.startsWith("KVS_BACKUP_") || isUsed(name)),
+    Object.entries(settings)
+      .filter(([name]) => !name.startsWith("KVS_BACKUP_") || isUsed(name))
+      .map(([name, value]) => [name, value.replaceAll("$", () => "$$")]),
   );
 }

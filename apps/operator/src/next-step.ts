@@ -302,7 +302,18 @@ function sizeWanted(situation: Situation): number {
   if (quorum.leader?.site !== "primary" || !isPastFounding(situation)) return size;
   const isLeaving = [...members.claims.values()].some((claim) => claim.isLeaving);
   if (!isLeaving) return Math.max(size, cluster.spec.nodes);
-  return members.claims.get(size - 1)?.isLeaving === true && needed < size ? size - 1 : size;
+  const hasLeft = members.claims.get(size - 1)?.isLeaving === true && needed < size;
+  return hasLeft && canStopLast(situation) ? size - 1 : size;
+}
+
+/**
+ * Whether the last pod, which the leader does not list, may go. If it has never joined, it may do so in this very moment, and
+ * get a vote that is free. A cluster of one cannot wait until it could spare that vote, and gets the pod back instead.
+ */
+function canStopLast({ cluster, quorum, size }: Situation): boolean {
+  const { voterCount } = quorum;
+  if (voterCount === 1 || voterCount >= cluster.spec.voters) return true;
+  return quorum.canSpare(memberName(cluster, size - 1));
 }
 
 function* keepMembers(situation: Situation): Iterable<Step> {
@@ -475,6 +486,8 @@ function* finishRemoval(situation: Situation): Iterable<Step> {
   if (quorum.isMember(name)) {
     const [via, message] = [quorum.leader.leaderName!, `removing the member ${name}`];
     yield whyNeeded(situation, ordinal) ?? { type: "remove-member", via, name, reason, message };
+  } else if (ordinal < size && !canStopLast(situation)) {
+    yield wait(reason, `${name} keeps its pod for now; ${describeAiling(situation)}`);
   } else if (ordinal < size || members.pods.has(ordinal) || claim.isTerminating) {
     yield wait(reason, `waiting for Kubernetes to delete ${name} and its claim`);
   } else {
@@ -583,8 +596,7 @@ function* awaitHealth(situation: Situation): Iterable<Step> {
       `spec.nodes: the cluster has ${size} nodes, and only a primary can change that number`,
     );
   }
-  const voters = quorum.leader?.members.filter(({ role }) => role === "voter").length ?? Infinity;
-  if (voters < Math.min(size, cluster.spec.voters))
+  if (quorum.voterCount < Math.min(size, cluster.spec.voters))
     yield wait("WaitingForNodes", "waiting for learners to become voters");
 }
 

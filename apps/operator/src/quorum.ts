@@ -38,6 +38,10 @@ export class Quorum {
     return this.#names.filter((name) => !this.healthy.has(name));
   }
 
+  get voterCount(): number {
+    return this.#voters.length;
+  }
+
   /** Whether the leader lists this node. */
   isMember(name: string): boolean {
     return this.leader?.members.some((member) => member.name === name) === true;

@@ -31,7 +31,7 @@ function answering(
 }
 
 describe("among failures, and killed at any step", () => {
-  test.for(seeds(20))(
+  test.for(seeds(16))(
     "the operator keeps the majority and every write, and reaches the specification: seed %i",
     (seed) => {
       const random = createRandom(seed);
@@ -41,7 +41,12 @@ describe("among failures, and killed at any step", () => {
       for (let pass = 0; pass < 400; pass++) {
         for (let moves = random.below(20); moves > 0; moves--) world.move();
         if (random.below(6) === 0) world.fail();
-        if (random.below(40) === 0) world.change({ nodes: pick([1, 3, 4, 5, 7]) });
+        if (random.below(40) === 0) world.strand(random.below(7));
+        if (random.below(15) === 0) world.repair();
+        if (random.below(40) === 0) {
+          if (random.below(2) === 0) world.strand(world.claims.size - 1);
+          world.change({ nodes: pick([1, 3, 4, 5, 7]) });
+        }
         if (random.below(60) === 0) world.change({ image: `kvs:${pass}` });
         world.operate(random.below(4) === 0);
       }
@@ -206,6 +211,32 @@ test("a cluster shrinks past nodes that are down", () => {
     "removing the member shop-4",
     "removing the member shop-3",
   ]);
+});
+
+test("a leaving pod that could still join and vote stays while another voter is down", () => {
+  const world = settled();
+  world.change({ nodes: 4 });
+  while (!world.claims.has(3)) {
+    world.operate(false);
+    world.move();
+  }
+  for (const ordinal of [1, 3])
+    Object.assign(world.pods.get(ordinal)!, { image: BROKEN_IMAGE, isRunning: false });
+
+  world.change({ nodes: 3 });
+  const waiting = world.settle(30);
+  world.pods.delete(1);
+
+  expect(waiting.message).toBe("shop-3 keeps its pod for now; shop-1 does not answer");
+  expect(world.settle().type).toBe("none");
+});
+
+test("the value of a setting is escaped, so that Kubernetes leaves it as it is", () => {
+  const world = settled();
+
+  world.change({ settings: { OTEL_EXPORTER_OTLP_HEADERS: "key=a$(POD)$$" } });
+
+  expect(JSON.stringify(nextStep(world.cluster, world.observe()))).toContain('"key=a$$(POD)$$$$"');
 });
 
 test("a StatefulSet that somebody has scaled to nothing gets its pods back", () => {

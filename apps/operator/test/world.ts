@@ -67,6 +67,8 @@ interface Claim {
   data: { readonly id: number; log: number } | undefined;
   bytes: number;
   isLost: boolean;
+  /** Whether the machine with the volume is down, so that no pod runs there. */
+  isStranded: boolean;
   isTerminating: boolean;
   isLeaving: boolean;
 }
@@ -74,6 +76,8 @@ interface Claim {
 interface Member {
   readonly id: number;
   readonly ordinal: number;
+  /** Whether it has joined when its pod was about to go. A cluster of one is then down until that pod is back. */
+  readonly isLate: boolean;
   isVoter: boolean;
   isLeaving: boolean;
 }
@@ -113,6 +117,7 @@ export class World {
   settle(passes = 400): Step {
     for (let left = passes; ; left--) {
       for (let moves = 0; moves < 12; moves++) this.move();
+      this.repair();
       const step = this.operate(false);
       if (step.type === "none" || left === 0) return step;
     }
@@ -168,6 +173,21 @@ export class World {
       pod.isRunning = false;
       failures[choice - harmless.length]!();
     }
+  }
+
+  /** Takes the machine of a node down, if the cluster can bear it. */
+  strand(ordinal: number): void {
+    const [pod, claim] = [this.pods.get(ordinal), this.claims.get(ordinal)];
+    if (pod === undefined || claim === undefined || !this.#canBear(ordinal)) return;
+    pod.isRunning = false;
+    claim.isStranded = true;
+  }
+
+  /** Brings the machines back that are down. Nobody repairs that of the last node if the specification has no use for it. */
+  repair(): void {
+    const last = Math.max(...this.claims.keys());
+    for (const [ordinal, claim] of this.claims)
+      claim.isStranded &&= ordinal === last && ordinal >= this.cluster.spec.nodes;
   }
 
   observe(): Observed {
@@ -320,6 +340,7 @@ export class World {
         data: undefined,
         bytes: GIB,
         isLost: false,
+        isStranded: false,
         isTerminating: false,
         isLeaving: false,
       };
@@ -349,7 +370,8 @@ export class World {
     }
     const isRemoved = claim.data !== undefined && this.#memberAt(ordinal) === undefined;
     const hasCertificate = this.#certificates!.holders.includes(`shop-${ordinal}`);
-    pod.isRunning = pod.image !== BROKEN_IMAGE && !claim.isLost && !isRemoved && hasCertificate;
+    const hasVolume = !claim.isLost && !claim.isStranded;
+    pod.isRunning = pod.image !== BROKEN_IMAGE && hasVolume && !isRemoved && hasCertificate;
     if (pod.isRunning && claim.data === undefined) this.#startEmpty(ordinal, pod, claim);
   }
 
@@ -357,6 +379,7 @@ export class World {
     const member = {
       id: ++this.#lastId,
       ordinal,
+      isLate: claim.isLeaving,
       isVoter: pod.start === "found",
       isLeaving: false,
     };
@@ -430,7 +453,7 @@ export class World {
       "a member has every acknowledged write",
     );
     assert(
-      this.members.length === 1 || this.#hasMajority(voters),
+      this.members.filter(({ isLate }) => !isLate).length === 1 || this.#hasMajority(voters),
       "a majority of the voters is up",
     );
   }
