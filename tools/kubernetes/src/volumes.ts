@@ -108,7 +108,7 @@ export class Volumes {
 }
 
 /** Of a quantity such as `512Mi` or `1G`. */
-export function bytesOf(quantity: string): number {
+function bytesOf(quantity: string): number {
   const [, digits, unit = "", binary] = /^([\d.]+)([kKMGT])?(i)?$/.exec(quantity) ?? [];
   if (digits === undefined) throw new Error(`${quantity} is no quantity of bytes`);
   const power = UNITS.indexOf(unit.replace("K", "k")) + 1;

@@ -4,6 +4,7 @@ import { chmodSync, copyFileSync, mkdirSync, readFileSync, symlinkSync } from "n
 import { join } from "node:path";
 import { ReleasedProgram } from "@kvs/released-tool/released-program";
 import { onTestFinished } from "vitest";
+import { findLibrary } from "../../../rigs.config.ts";
 import { type Image } from "../src/container.ts";
 import { run } from "../src/run.ts";
 import { ROOT } from "./kubernetes.ts";
@@ -31,7 +32,10 @@ export async function buildServerImage(folder: string): Promise<Image> {
     chmodSync(join(installed, `dist/${name}.js`), 0o755);
     symlinkSync(`../kvsdb/dist/${name}.js`, join(folder, "node_modules/.bin", name));
   }
-  return imageOf("Dockerfile", { "/opt/kvs": folder });
+  const dockerfile = readFileSync(join(ROOT, "Dockerfile"), "utf8");
+  const [, sdk, version] = /^RUN npm install .* (@\S+)@(\S+)$/m.exec(dockerfile)!;
+  const libraries = join(findLibrary(sdk!, version!), "node_modules");
+  return imageOf("Dockerfile", { "/opt/kvs": folder, "/opt/node_modules": libraries });
 }
 
 export async function buildOperatorImage(folder: string): Promise<Image> {

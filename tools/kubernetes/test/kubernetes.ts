@@ -101,11 +101,8 @@ export class Kubernetes {
     return output.trim();
   }
 
-  async apply(...objects: object[]): Promise<void> {
-    await this.shell(
-      "kubectl apply -f -",
-      JSON.stringify({ apiVersion: "v1", kind: "List", items: objects }),
-    );
+  async apply(object: object): Promise<void> {
+    await this.shell("kubectl apply -f -", JSON.stringify(object));
   }
 
   /** The id of the process of a pod's first container, as the commands of `shell` see it. */

@@ -23,8 +23,6 @@ export type Protocol = "kvs" | "mongodb";
 export interface Progress {
   /** The ids of the acknowledged writes. */
   readonly written: Record<Protocol, string[]>;
-  /** The addresses of the nodes that each client has used. */
-  readonly nodes: Record<Protocol, string[]>;
   readonly errors: string[];
 }
 
@@ -32,22 +30,13 @@ const PAUSE_MS = 200;
 /** A machine that is busy must cause no error. */
 const TIMEOUT_MS = 120_000;
 
-const progress: Progress = {
-  written: { kvs: [], mongodb: [] },
-  nodes: { kvs: [], mongodb: [] },
-  errors: [],
-};
+const progress: Progress = { written: { kvs: [], mongodb: [] }, errors: [] };
 const { url, mongodbUrl, authority } = JSON.parse(process.argv[2]!) as Access;
-const database = await connect(url, {
-  tls: { authority },
-  timeoutMs: TIMEOUT_MS,
-  onEvent: ({ type, address }) => type === "connected" && noteNode("kvs", address),
-});
+const database = await connect(url, { tls: { authority }, timeoutMs: TIMEOUT_MS });
 const driver = await MongoClient.connect(mongodbUrl, {
   ca: authority,
   serverSelectionTimeoutMS: TIMEOUT_MS,
 });
-driver.on("connectionCheckedOut", ({ address }) => noteNode("mongodb", address));
 const own = database.collection<{ _id: string }>("orders");
 const theirs = driver.db().collection<{ _id: string }>("orders");
 
@@ -78,10 +67,6 @@ for await (const line of createInterface({ input: process.stdin })) {
   console.log(JSON.stringify((await COMMANDS[line]!()) ?? {}));
 }
 process.exit(0);
-
-function noteNode(protocol: Protocol, address: string): void {
-  if (!progress.nodes[protocol].includes(address)) progress.nodes[protocol].push(address);
-}
 
 async function write(protocol: Protocol, insert: (id: string) => Promise<unknown>): Promise<void> {
   const id = crypto.randomUUID();

@@ -18,7 +18,7 @@ export class Load {
     this.#process.stdin.on("error", () => {}); // The next answer is missing then, with the cause.
     this.#answers = createInterface({ input: this.#process.stdout })[Symbol.asyncIterator]();
     this.#messages = text(this.#process.stderr);
-    onTestFinished(() => void this.#process.stdin.end());
+    onTestFinished(() => this.close());
   }
 
   async start(): Promise<this> {
@@ -53,6 +53,11 @@ export class Load {
   async finish(): Promise<{ lost: string[]; errors: string[] }> {
     const { written, errors } = await this.stop();
     return { lost: await this.missing(written), errors };
+  }
+
+  /** Ends the application without waiting for its requests. */
+  close(): void {
+    this.#process.stdin.end();
   }
 
   /** The ids that one of the protocols does not find. */

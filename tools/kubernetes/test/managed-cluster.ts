@@ -110,6 +110,12 @@ export class ManagedCluster {
     return this.#list("pvc", role);
   }
 
+  /** The field `standby` of a cluster that follows this one. */
+  get asPrimary(): object {
+    const nodes = [0, 1, 2].map((at) => `${this.name}-${at}.${this.name}-nodes.default.svc:5000`);
+    return { of: `kvss://${nodes.join()}`, secret: `${this.name}-connection` };
+  }
+
   /** The folder of a member's volume, as commands of the rig see it. */
   async volumeOf(pod: string): Promise<string> {
     const { spec } = await this.#kubernetes.get<V1PersistentVolumeClaim>(`pvc data-${pod}`);
@@ -121,6 +127,16 @@ export class ManagedCluster {
     const { url } = await this.access();
     const flags = `--url '${url}' --tls-authority /etc/kvs/nodes/ca.crt`;
     return this.#kubernetes.shell(`kubectl exec ${this.name}-0 -- kvsctl ${words} ${flags}`);
+  }
+
+  async metricsOf(replica: string): Promise<string> {
+    const { url, authority } = await this.access();
+    const { username, password } = new URL(url);
+    const script = `
+      const options = { ca: fs.readFileSync(0), auth: "${username}:${password}" };
+      https.get(process.argv[1], options, (answer) => answer.pipe(process.stdout));`;
+    const address = `https://${replica}.${this.name}-replicas.default.svc:5000/metrics`;
+    return this.#kubernetes.shell(`node -e '${script}' ${address}`, authority);
   }
 
   /** As the database lists them, by name. */
