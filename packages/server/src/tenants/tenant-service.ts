@@ -52,8 +52,6 @@ import { USAGE_PATH, UsageReports, type UsageReportsDependencies } from "./usage
 
 /** Tenants in one step of a list. */
 const STEP_MAX = 256;
-/** How long a closing server waits for a leader to take its last counts. */
-const LAST_REPORT_MS = 1000;
 /** In whose name the operations of a halted tenant are killed. */
 const SERVER: Principal = { type: "node", name: "", method: "none", connection: 0, address: "" };
 
@@ -127,10 +125,7 @@ export class TenantService {
 
   /** Reports the last counts. `undefined` if there are none. */
   close(): Promise<unknown> | undefined {
-    if (!this.#reports.hasCounts) return undefined;
-    const { promise: late, resolve } = Promise.withResolvers<void>();
-    const timer = this.#environment.clock.schedule(LAST_REPORT_MS, resolve);
-    return Promise.race([this.#reports.flush(), late]).finally(() => timer.cancel());
+    return this.#reports.hasCounts ? this.#reports.close() : undefined;
   }
 
   async #list(

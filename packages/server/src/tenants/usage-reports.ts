@@ -16,6 +16,7 @@ import {
   type HttpResponse,
   hashesOf,
   isKvsError,
+  sleep,
 } from "@kvs/env";
 import { type BatchOperation } from "@kvs/protocol";
 import { type Accounts } from "../access/account-view.ts";
@@ -27,6 +28,9 @@ export const USAGE_PATH = "/cluster/usage";
 
 const REPORT_MS = 5000;
 const TIMEOUT_MS = 3000;
+/** How long a closing server tries to deliver its last counts, and its pause between two tries. */
+const LAST_REPORT_MS = 2000;
+const RETRY_MS = 50;
 /** Their commit takes the leader some milliseconds. */
 const REPORT_TENANTS_MAX = 500;
 const SIGNATURE_BYTES = 32;
@@ -54,6 +58,7 @@ export class UsageReports {
   /** The last call of `flush`. Each waits for the one before it. */
   #flushing: Promise<void> = Promise.resolve();
   #dueMs = 0;
+  #isClosing = false;
 
   constructor(deps: UsageReportsDependencies) {
     this.#deps = deps;
@@ -75,6 +80,18 @@ export class UsageReports {
   flush(): Promise<void> {
     this.#flushing = this.#flushing.then(() => this.#flush());
     return this.#flushing;
+  }
+
+  /** Reports the last counts. The node's successor as the leader may need a moment until it takes them. */
+  async close(): Promise<void> {
+    const { clock } = this.#deps.environment;
+    const { promise: late, resolve } = Promise.withResolvers<boolean>();
+    const timer = clock.schedule(LAST_REPORT_MS, () => resolve(true));
+    const isDelivered = (): Promise<boolean> =>
+      this.flush().then(() => this.#unacknowledged === undefined);
+    this.#isClosing = true;
+    while (!(await Promise.race([late, isDelivered()]))) await sleep(clock, RETRY_MS);
+    timer.cancel();
   }
 
   /** Answers the report of another node. */
@@ -113,19 +130,28 @@ export class UsageReports {
 
   /** @returns Whether a leader has acknowledged it. */
   async #deliver(report: Report): Promise<boolean> {
-    const { accounts, cluster, amongNodes } = this.#deps;
+    const { accounts, cluster } = this.#deps;
     if (accounts.isLeading) return this.#add(report);
     const { members } = cluster().status();
-    const leader = members.find(({ isLeader, name }) => isLeader && name !== report.node);
-    if (leader === undefined) return false;
+    const others = members.filter(({ name, role }) => name !== report.node && role !== "witness");
+    const leader = others.find(({ isLeader }) => isLeader);
+    if (leader !== undefined) return this.#send(report, leader.address);
+    // A node that shuts down has given up its leadership, or its link to the leader, and may not learn who leads.
+    if (!this.#isClosing) return false;
+    return (await Promise.all(others.map(({ address }) => this.#send(report, address)))).includes(
+      true,
+    );
+  }
+
+  async #send(report: Report, address: string): Promise<boolean> {
     const encoded = encodeDocument(report as unknown as DocumentValue);
     const body = new Uint8Array(SIGNATURE_BYTES + encoded.length);
     body.set(this.#sign(encoded));
     body.set(encoded, SIGNATURE_BYTES);
     try {
       const options = { method: "POST", body, timeoutMs: TIMEOUT_MS };
-      const url = `http://${leader.address}${USAGE_PATH}`;
-      return (await amongNodes.network.request(url, options)).status === 204;
+      const url = `http://${address}${USAGE_PATH}`;
+      return (await this.#deps.amongNodes.network.request(url, options)).status === 204;
     } catch (error) {
       if (isKvsError(error)) return false;
       throw error;
