@@ -23,7 +23,7 @@ export function addLoginCommands(
     .description("create the first administrator; asks for name and password")
     .option("--code <code>", "the one-time code in the server's log, if it needs a login already")
     .action(({ code = "" }: { code?: string }, command: Command) =>
-      setUp(invocationOf(command), flagsOf(command), code),
+      setUp(invocationOf(command), loginFlagsOf(command), code),
     );
   program
     .command("whoami")
@@ -52,7 +52,7 @@ export function addLoginOptions(command: Command): void {
 /** Gives the client's credentials for a URL. It asks for a password when a command first connects, and only then. */
 export function credentialsOf(command: Command): (url: string) => Promise<CredentialOptions> {
   let found: Promise<CredentialOptions> | undefined;
-  return (url) => (found ??= findCredentials(url, flagsOf(command)));
+  return (url) => (found ??= findCredentials(url, loginFlagsOf(command)));
 }
 
 /** A user on the command line or in the URL wins over variables. */
@@ -74,9 +74,9 @@ async function passwordOf(): Promise<string> {
 }
 
 /** Behind the command wins over before it. */
-function flagsOf(command: Command): LoginFlags {
+export function loginFlagsOf(command: Command): LoginFlags {
   const { user } = command.opts<Partial<LoginFlags>>();
-  const above = command.parent === null ? undefined : flagsOf(command.parent);
+  const above = command.parent === null ? undefined : loginFlagsOf(command.parent);
   const isAllowed =
     above?.allowPlainCredentials ?? variable("KVS_ALLOW_PLAIN_CREDENTIALS") === "true";
   return {

@@ -5,6 +5,7 @@ import type { MoveFlags } from "./commands/tenant-move.ts";
 import type { TenantRestoreFlags } from "./commands/tenant-restore.ts";
 import type * as Tenants from "./commands/tenants.ts";
 import type { Invocation } from "./invocation.ts";
+import { loginFlagsOf } from "./login-commands.ts";
 import { count, keyOptions } from "./options.ts";
 import { moment } from "./time-argument.ts";
 
@@ -86,9 +87,10 @@ function addMove(tenant: Command, invocationOf: (command: Command) => Invocation
     .option("--address <url>", "what the tenant's clients are told; default: the hosts of --to")
     .option("--max-pause <ms>", "how long writes may wait for the last changes", count, PAUSE_MS)
     .addOption(new Option("--take-back", takeBack).conflicts(["to", "address"]))
-    .action(async (name: string, flags: MoveFlags, command: Command) =>
-      (await import("./commands/tenant-move.ts")).move(invocationOf(command), name, flags),
-    );
+    .action(async (name: string, own: MoveFlags, command: Command) => {
+      const flags = { ...own, allowPlainCredentials: loginFlagsOf(command).allowPlainCredentials };
+      await (await import("./commands/tenant-move.ts")).move(invocationOf(command), name, flags);
+    });
 }
 
 function withPassword(command: Command): Command {

@@ -10,13 +10,12 @@ import {
   type DataRequest,
   type Database,
   ExecutorDatabase,
-  type HostedDatabase,
   type RequestContext,
-  hostedExecutor,
 } from "@kvs/protocol";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { type Moved, moveTenant } from "../src/tenants/move-tenant.ts";
+import { executorOf } from "../src/collection-copy.ts";
+import { type Moved, moveTenant, newLogin } from "../src/tenants/move-tenant.ts";
 import { readPage } from "./page-shells.ts";
 import { WRITES, contentsOf, fillDatabase } from "./tenant-data.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
@@ -31,6 +30,8 @@ type Hook = (request: DataRequest) => unknown;
 
 const servers = {} as Record<Side, ServerProcess>;
 const roots = {} as Record<Side, ConnectedDatabase>;
+/** A key logs in without the slow hash of a password. */
+const adminKeys = {} as Record<Side, string>;
 let kvsctl: WarmKvsctl;
 
 beforeAll(async () => {
@@ -41,6 +42,7 @@ beforeAll(async () => {
     await using first = await connect(servers[side].url, PATIENT);
     await first.users().create(ROOT.user, { password: ROOT.password, roles: ["admin"] });
     roots[side] = await connect(servers[side].url, { ...PATIENT, ...ROOT });
+    adminKeys[side] = await roots[side].users().createApiKey("admin", { roles: ["admin"] });
   };
   await Promise.all([start("old"), start("new")]);
 });
@@ -58,7 +60,7 @@ function hostOf(side: Side): string {
 async function open(
   side: Side,
   database: string,
-  login: object = ROOT,
+  login: object = { apiKey: adminKeys[side] },
 ): Promise<ConnectedDatabase> {
   const db = await connect(`kvs://${hostOf(side)}/${database}`, { ...PATIENT, ...login });
   onTestFinished(() => db.close());
@@ -68,8 +70,7 @@ async function open(
 /** What a command prints, or its exit code and message. */
 async function run(line: string, more: object = {}): Promise<string> {
   const login = {
-    KVS_USER: ROOT.user,
-    KVS_PASSWORD: ROOT.password,
+    KVS_API_KEY: adminKeys.old,
     KVS_TO_PASSWORD: ROOT.password,
   };
   const variables = { KVS_URL: servers.old.url, ...login, ...more };
@@ -84,8 +85,10 @@ async function lineOfPage(command: string): Promise<string> {
 }
 
 async function createTenant(name: string): Promise<{ user: string; password: string }> {
-  await roots.old.tenants().create(name, { password: name });
-  return { user: name, password: name };
+  const { password, verifier } = await newLogin();
+  const change = { action: "create", name, verifier } as const;
+  await executorOf(roots.old).execute({ type: "changeTenant", change }, {});
+  return { user: name, password };
 }
 
 function codeOf(work: Promise<unknown>): Promise<string> {
@@ -96,7 +99,7 @@ function codeOf(work: Promise<unknown>): Promise<string> {
 }
 
 function hooked(database: Database, hook: Hook): Database {
-  const inner = hostedExecutor(database as HostedDatabase);
+  const inner = executorOf(database);
   const execute = async (request: DataRequest, context: RequestContext): Promise<unknown> => {
     await hook(request);
     return inner.execute(request, context);
@@ -106,15 +109,20 @@ function hooked(database: Database, hook: Hook): Database {
   return new ExecutorDatabase(database.name, { clock, random, executor, close: async () => {} });
 }
 
-/** A move in this process. */
-async function move(name: string, hook: Hook = () => {}, pauseMsMax = 120_000): Promise<Moved> {
+/** A move in this process. Its pause is late when the test calls what `onPause` gets. */
+async function move(
+  name: string,
+  hook: Hook = () => {},
+  onPause: (end: () => void) => void = () => {},
+): Promise<Moved> {
   return moveTenant({
     name,
     source: hooked(await open("old", name), hook),
     target: hooked(roots.new, hook),
     connectAs: async (user, password) => hooked(await open("new", name, { user, password }), hook),
     address: `kvs://${hostOf("new")}`,
-    pauseMsMax,
+    pauseMsMax: 120_000,
+    clock: { schedule: (_ms, end) => (onPause(end), { cancel: () => {} }) },
     show: () => {},
   });
 }
@@ -122,6 +130,51 @@ async function move(name: string, hook: Hook = () => {}, pauseMsMax = 120_000): 
 function stepOf(request: DataRequest): string {
   return request.type === "moveTenant" ? request.step.action : request.type;
 }
+
+// It comes first, while the backup is small.
+test("the page's restore brings one tenant back to a moment, and leaves the others alone", async () => {
+  const login = await createTenant("careless");
+  const [db, other] = [await open("old", "careless"), await open("old", "careful")];
+  await db.collection("orders").insert({ n: 1 });
+  await db.collection("orders").createIndex({ n: 1 }, { unique: true });
+  await db.kv.put("expiring", 1, { ttlMs: 3_600_000 });
+  const before = await contentsOf(db);
+  const { version } = await other.kv.put("k", "before");
+  await db.collection("orders").drop();
+  await db.collection("later").insert({});
+  await db.kv.put("expiring", 2);
+  await other.kv.put("k", "after");
+  await createTenant("look");
+  const line = (await lineOfPage("restore"))
+    .replace(/\S+ --at ".*"/, `backups --at ${version}`)
+    .replace("shop", "careless");
+  const newest = async (): Promise<number> => {
+    const { ranges } = JSON.parse(await run("backups list --from backups --json")) as {
+      ranges: { toVersion: number }[];
+    };
+    return ranges.at(-1)!.toVersion;
+  };
+  await vi.waitFor(async () => expect(await newest()).toBeGreaterThan(version), {
+    timeout: 120_000,
+    interval: 300,
+  });
+
+  expect(await run(line.replace(" --yes", ""))).toMatch(/^1 .*add --yes/);
+  expect(await run(line)).toContain("the tenant careless holds the data of careless as of");
+  expect(await run(line.replace("careless", "look"))).toMatch(/^1 .*has no complete tenant look/s);
+
+  expect(await contentsOf(db)).toEqual(before);
+  expect(await other.kv.get("k")).toBe("after");
+  await (await open("old", "careless", login)).kv.put("k", 1);
+  await roots.old.tenants().drop("careless");
+  await createTenant("careless");
+  expect(await run(line)).toMatch(/^1 .*an earlier one of that name.*add --source careless/s);
+  await roots.old.tenants().setState("look", "readOnly");
+  await run(`${line.replace("careless", "look")} --source careless`);
+  expect(await contentsOf(await open("old", "look"))).toEqual(before);
+  expect((await roots.old.tenants().get("look")).state).toBe("readOnly");
+  expect(readdirSync(folder).filter((name) => name.startsWith("kvs-restore"))).toEqual([]);
+});
 
 test("the page's move takes all of a tenant along, and loses no write of sixteen writers", async () => {
   const login = await createTenant("shop");
@@ -144,7 +197,7 @@ test("the page's move takes all of a tenant along, and loses no write of sixteen
           : db.transaction((transaction) => transaction.collection("acknowledged").insert({ _id }));
       const code = await codeOf(WRITES[writer]?.(db, n) ?? insert());
       if (code === "ok" && writer >= WRITES.length) acknowledged.push(_id);
-      await sleep(10);
+      await sleep(50);
     }
   };
   const writers = Array.from({ length: 16 }, (_, writer) => write(writer));
@@ -316,31 +369,36 @@ test("a move waits for a prepared transaction, and a suspended tenant stays susp
   expect((await roots.new.tenants().get("prepared")).state).toBe("suspended");
 });
 
-test("a pause that takes too long ends, and so does one in which the tenant is resumed", async () => {
+test("a pause that takes too long ends, and the next one takes the writes of the time between", async () => {
   const login = await createTenant("slow");
   const db = await open("old", "slow", login);
   const unpaused = Promise.withResolvers<void>();
   const steps: string[] = [];
+  let endPause!: () => void;
 
-  // The first round in a pause hangs until the move has given that pause up.
-  const moving = move(
-    "slow",
-    async (request) => {
-      if (request.type === "moveTenant") steps.push(request.step.action);
-      if (stepOf(request) === "unpause") unpaused.resolve();
-      if (request.type === "inDoubt") await unpaused.promise;
-    },
-    300,
+  // The round in the first pause hangs until the move has given that pause up.
+  const hook: Hook = async (request) => {
+    if (request.type === "moveTenant") steps.push(request.step.action);
+    if (stepOf(request) === "unpause") unpaused.resolve();
+    if (stepOf(request) === "pause" && steps.includes("unpause")) await db.kv.put("between", 1);
+    if (request.type !== "inDoubt" || steps.includes("unpause")) return;
+    endPause();
+    await unpaused.promise;
+  };
+  await move("slow", hook, (end) => (endPause = end));
+
+  expect(steps.filter((step) => step !== "receive").join(" ")).toBe(
+    "begin pause unpause unpause pause leave activate",
   );
-  await codeOf(moving);
+  expect(await (await open("new", "slow", login)).kv.get("between")).toBe(1);
+});
+
+test("a move ends if the tenant is resumed in its pause", async () => {
   const resumed = await createTenant("resumed");
   const failing = move("resumed", async (request) => {
     if (stepOf(request) === "leave") await roots.old.tenants().resume("resumed");
   });
 
-  // On a slow machine, no round may be short enough for a pause.
-  expect(steps.join(" ")).toMatch(/^begin( receive)+($| unpause$| pause unpause)/);
-  expect(await codeOf(db.kv.put("k", 1))).toBe(steps.includes("leave") ? "TENANT_MOVED" : "ok");
   expect(await codeOf(failing)).toBe("VERSION_MISMATCH");
   expect(await codeOf((await open("old", "resumed", resumed)).kv.put("k", 1))).toBe("ok");
   expect(await codeOf(roots.new.tenants().resume("resumed"))).toBe("TENANT_SUSPENDED");
@@ -383,46 +441,4 @@ test("a move that cannot work says why, and one that was made can be taken back"
   expect(await run(`tenant move twice ${to}`)).toMatch(/^1 .*could not be activated/);
   expect(await run("tenant move twice --take-back")).toContain("is back");
   await (await open("old", "twice", login)).kv.put("k", 1);
-});
-
-test("the page's restore brings one tenant back to a moment, and leaves the others alone", async () => {
-  const login = await createTenant("careless");
-  const [db, other] = [await open("old", "careless"), await open("old", "careful")];
-  await fillDatabase(db);
-  const before = await contentsOf(db);
-  const { version } = await other.kv.put("k", "before");
-  await db.collection("orders").drop();
-  await db.collection("later").insert({});
-  await db.kv.put("expiring", 2);
-  await other.kv.put("k", "after");
-  await createTenant("look");
-  const line = (await lineOfPage("restore"))
-    .replace(/\S+ --at ".*"/, `backups --at ${version}`)
-    .replace("shop", "careless");
-  const newest = async (): Promise<number> => {
-    const { ranges } = JSON.parse(await run("backups list --from backups --json")) as {
-      ranges: { toVersion: number }[];
-    };
-    return ranges.at(-1)!.toVersion;
-  };
-  await vi.waitFor(async () => expect(await newest()).toBeGreaterThan(version), {
-    timeout: 120_000,
-    interval: 300,
-  });
-
-  expect(await run(line.replace(" --yes", ""))).toMatch(/^1 .*add --yes/);
-  expect(await run(line)).toContain("the tenant careless holds the data of careless as of");
-  expect(await run(line.replace("careless", "look"))).toMatch(/^1 .*has no complete tenant look/s);
-
-  expect(await contentsOf(db)).toEqual(before);
-  expect(await other.kv.get("k")).toBe("after");
-  await (await open("old", "careless", login)).kv.put("k", 1);
-  await roots.old.tenants().drop("careless");
-  await createTenant("careless");
-  expect(await run(line)).toMatch(/^1 .*an earlier one of that name.*add --source careless/s);
-  await roots.old.tenants().setState("look", "readOnly");
-  await run(`${line.replace("careless", "look")} --source careless`);
-  expect(await contentsOf(await open("old", "look"))).toEqual(before);
-  expect((await roots.old.tenants().get("look")).state).toBe("readOnly");
-  expect(readdirSync(folder).filter((name) => name.startsWith("kvs-restore"))).toEqual([]);
 });

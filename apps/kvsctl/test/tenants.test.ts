@@ -3,7 +3,12 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
-import type { TenantCredentials, TenantDescription } from "@kvs/protocol";
+import {
+  type TenantCredentials,
+  type TenantDescription,
+  hostedExecutor,
+  transactionAcross,
+} from "@kvs/protocol";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { type Document, MongoClient } from "mongodb";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
@@ -188,4 +193,80 @@ test("no command of MongoDB's port shows a tenant anything of another, and its q
     () => expect(db.collection("c").findOne()).rejects.toThrow(/is suspended/),
     60_000,
   );
+});
+
+test("a driver's commands about another tenant are answered as those about a name that nobody has", async () => {
+  await using client = new MongoClient((await create("curious")).mongodbUrl);
+  await client.db().collection("c").insertOne({});
+  const pipeline = (stage: Document): Document => ({
+    aggregate: "c",
+    pipeline: [stage],
+    cursor: {},
+  });
+  const commandsAbout = (db: string): [database: string, command: Document][] => [
+    ...["listCollections", "dbStats", "dropDatabase", "usersInfo"].map(
+      (name): [string, Document] => [db, { [name]: 1 }],
+    ),
+    ...["count", "collStats", "listIndexes"].map((name): [string, Document] => [
+      db,
+      { [name]: "secretOrders" },
+    ]),
+    [db, { explain: { find: "secretOrders" } }],
+    [db, { aggregate: 1, pipeline: [{ $changeStream: {} }], cursor: {} }],
+    [
+      "curious",
+      pipeline({ $lookup: { from: { db, coll: "secretOrders" }, pipeline: [], as: "a" } }),
+    ],
+    ["curious", pipeline({ $out: { db, coll: "secretOrders" } })],
+    ["curious", pipeline({ $merge: { into: { db, coll: "secretOrders" } } })],
+    ["admin", { renameCollection: `${db}.secretOrders`, to: "curious.taken" }],
+    ["admin", { listDatabases: 1, filter: { name: db }, authorizedDatabases: false }],
+    [
+      "admin",
+      { bulkWrite: 1, ops: [{ delete: 0, filter: {} }], nsInfo: [{ ns: `${db}.secretOrders` }] },
+    ],
+    ["admin", { hello: 1, saslSupportedMechs: `${db}.${db}` }],
+  ];
+  const answerTo = ([database, command]: [string, Document]): Promise<string> =>
+    client
+      .db(database)
+      .command(command)
+      .then(
+        (answer) => JSON.stringify(answer["databases"] ?? answer["saslSupportedMechs"] ?? answer),
+        String,
+      );
+  const answersAbout = async (db: string): Promise<string[]> =>
+    (await Promise.all(commandsAbout(db).map(answerTo))).map((text) =>
+      text.replaceAll("secretOrders", "c").replaceAll(db, "other"),
+    );
+  const { cursor } = await secret
+    .db()
+    .command({ find: "secretOrders", batchSize: 1 }, { promoteLongs: false });
+  const more = { getMore: cursor.id, collection: "secretOrders" };
+
+  const answers = await answersAbout("secret");
+
+  expect(answers).toEqual(await answersAbout("nobody"));
+  for (const database of ["curious", "secret"]) {
+    expect(await answerTo([database, more])).toMatch(/^MongoServerError/);
+    await answerTo([database, { killCursors: "secretOrders", cursors: [cursor.id] }]);
+  }
+  await answerTo(["admin", { killAllSessions: [] }]);
+  expect((await secret.db().command(more))["cursor"].nextBatch).toHaveLength(1);
+  expect(await secret.db().collection("secretOrders").countDocuments()).toBe(2);
+});
+
+test("a tenant can neither dump its database nor take part in a transaction across databases", async () => {
+  await using db = await connect((await create("lonely")).url, PATIENT);
+  await using other = await connect((await create("apart")).url, PATIENT);
+  const dump = async (): Promise<unknown> =>
+    (await hostedExecutor(db as never).execute({ type: "dump", part: "catalog" }, {})).next(1, 1);
+
+  const across = transactionAcross([db, other], (both) =>
+    Promise.all(both.map((tx) => tx.put("k", 1))),
+  );
+
+  await expect(across).rejects.toThrow(/FORBIDDEN: the accounts of a tenant may not/);
+  await expect(dump()).rejects.toThrow(/FORBIDDEN: the accounts of a tenant may not/);
+  expect([await db.kv.get("k"), await other.kv.get("k")]).toEqual([undefined, undefined]);
 });

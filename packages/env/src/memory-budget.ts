@@ -147,7 +147,7 @@ export class MemoryBudget {
   }
 }
 
-/** `MEMORY_LIMIT`: one request needs more memory than all of them may hold together. */
+/** `MEMORY_LIMIT`: one request needs more memory than all of them may hold together, or than the quota of its tenant has left. */
 function memoryLimit(bytes: number, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
   const message =
     `this takes ${bytes} bytes of memory, and all requests together may hold ${limitBytes}; ` +

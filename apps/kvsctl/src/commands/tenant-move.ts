@@ -1,6 +1,7 @@
 /** `kvsctl tenant move`. */
 import type { CredentialOptions } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
 import { type Database, checkTenantChange } from "@kvs/protocol";
 import {
   CommandFailure,
@@ -18,7 +19,8 @@ export interface MoveFlags {
   readonly address?: string;
   readonly maxPause: number;
   readonly takeBack?: boolean;
-  readonly allowPlainCredentials?: boolean;
+  /** Only an API key needs it: a password is never sent. */
+  readonly allowPlainCredentials: boolean;
 }
 
 /** The user and the password in a URL. */
@@ -50,6 +52,7 @@ export async function move(invocation: Invocation, name: string, flags: MoveFlag
       connectAs: (user, password) => connectAs(options, newUrl, { user, password }),
       address,
       pauseMsMax,
+      clock: createNodeEnvironment().clock,
       show: (text) => progress.show(text),
     }).finally(() => target.close());
   };
@@ -84,12 +87,12 @@ async function takeBack(invocation: Invocation, name: string): Promise<void> {
 
 /** The credentials of the old cluster are never sent to the new one. */
 function credentialsFor(url: string, flags: MoveFlags): CredentialOptions {
-  const { KVS_TO_PASSWORD, KVS_TO_API_KEY, KVS_ALLOW_PLAIN_CREDENTIALS } = process.env;
+  const { KVS_TO_PASSWORD, KVS_TO_API_KEY } = process.env;
   const login = LOGIN.exec(url)?.[0];
   if (login !== undefined) return login.includes(":") ? {} : { password: KVS_TO_PASSWORD };
   return {
     apiKey: KVS_TO_API_KEY?.trim() || undefined,
-    allowPlainCredentials: flags.allowPlainCredentials ?? KVS_ALLOW_PLAIN_CREDENTIALS === "true",
+    allowPlainCredentials: flags.allowPlainCredentials,
   };
 }
 

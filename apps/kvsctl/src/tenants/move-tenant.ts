@@ -10,7 +10,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { hashesOf } from "@kvs/env";
+import { type Clock, hashesOf } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import {
   type Database,
@@ -26,6 +26,8 @@ import { DatabaseCopy } from "./database-copy.ts";
 
 /** How often the move tries to find a moment for its pause. */
 const TRIES_MAX = 10;
+/** A round that takes no longer is not worth another one. */
+const SHORT_ROUND_MS = 100;
 /** Between two looks at what the move waits for. */
 const LOOK_MS = { index: 250, prepared: 20 } as const;
 
@@ -41,6 +43,8 @@ export interface Move {
   readonly address: string;
   /** How long the last round may take. */
   readonly pauseMsMax: number;
+  /** Ends a pause that takes longer. */
+  readonly clock: Pick<Clock, "schedule">;
   readonly show: (text: string) => void;
 }
 
@@ -154,7 +158,7 @@ class Attempt {
       if (this.#copy.isBuildingIndex) {
         show("waiting for an index that the tenant is building");
         await sleep(LOOK_MS.index);
-      } else if (isComplete && (tookMs <= pauseMsMax / 4 || tookMs >= lastMs)) {
+      } else if (isComplete && (tookMs <= SHORT_ROUND_MS || tookMs >= lastMs)) {
         this.#obstacle = TOO_FAST;
         return tookMs <= pauseMsMax;
       } else if (isComplete) lastMs = tookMs;
@@ -165,9 +169,9 @@ class Attempt {
   async #pauseInTime(): Promise<boolean> {
     const late = new AbortController();
     const { promise: timeout, resolve } = Promise.withResolvers<false>();
-    const timer = setTimeout(() => resolve(false), this.#move.pauseMsMax);
+    const timer = this.#move.clock.schedule(this.#move.pauseMsMax, () => resolve(false));
     const round = this.#lastRound(late.signal);
-    if (await Promise.race([round, timeout]).finally(() => clearTimeout(timer))) return true;
+    if (await Promise.race([round, timeout]).finally(() => timer.cancel())) return true;
     late.abort();
     await this.step("unpause");
     await round;
