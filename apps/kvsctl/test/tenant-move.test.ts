@@ -10,7 +10,9 @@ import {
   type DataRequest,
   type Database,
   ExecutorDatabase,
+  type HostedDatabase,
   type RequestContext,
+  hostedExecutor,
 } from "@kvs/protocol";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
@@ -99,7 +101,7 @@ function codeOf(work: Promise<unknown>): Promise<string> {
 }
 
 function hooked(database: Database, hook: Hook): Database {
-  const inner = executorOf(database);
+  const inner = hostedExecutor(database as HostedDatabase);
   const execute = async (request: DataRequest, context: RequestContext): Promise<unknown> => {
     await hook(request);
     return inner.execute(request, context);
