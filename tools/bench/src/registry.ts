@@ -17,6 +17,7 @@ import { recoverySuite } from "./suites/recovery.ts";
 import { searchSuite } from "./suites/search.ts";
 import { serverSuite } from "./suites/server.ts";
 import { simSuite } from "./suites/sim.ts";
+import { workloadsSuite } from "./suites/workloads.ts";
 
 /** Every suite there is. A new one is a file in `suites` and a line here. */
 export const suites: readonly Suite[] = [
@@ -31,6 +32,7 @@ export const suites: readonly Suite[] = [
   liveSuite,
   documentsSuite,
   mongodbSuite,
+  workloadsSuite,
   searchSuite,
   recallSuite,
   placesSuite,

@@ -39,6 +39,23 @@ const DOCUMENT_ROWS = {
   "index-build": "documents added to a new index",
 };
 
+const WORKLOADS = {
+  "ycsb-a": "YCSB A, 50 % reads and 50 % updates of one field",
+  "ycsb-b": "YCSB B, 95 % reads and 5 % updates of one field",
+  "ycsb-c": "YCSB C, only reads",
+  "ycsb-d": "YCSB D, 95 % reads that prefer the latest records and 5 % inserts",
+  "ycsb-e": "YCSB E, 95 % scans of up to 100 records and 5 % inserts",
+  "ycsb-f": "YCSB F, 50 % reads and 50 % reads that are followed by an update",
+  tpcc: "TPC-C's five transactions in the standard mix, without keying and think times",
+};
+
+const WORKLOAD_ROWS = Object.fromEntries(
+  Object.entries(WORKLOADS).flatMap(([name, description]) => [
+    [name, description],
+    [`${name}-10x`, `${description}, on ten times the data`],
+  ]),
+);
+
 const SERIES_ROWS = {
   insert: "points inserted in durable batches of 1,000, until all are packed",
   window: "queries that group one hour of 100 sensors by minute",
@@ -189,10 +206,15 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "find-one": "findOne by _id",
     "retryable-insert": "insertOne as a retryable write; MongoDB is a replica set of one",
     group: "documents counted by country with $group",
+    "server-cpu-insert": "processor time of the server for an insertOne, with 64 callers",
+    "server-cpu-update": "processor time of the server for an updateOne, with 64 callers",
+    "server-cpu-find-one": "processor time of the server for a findOne, with 64 callers",
     "driver-insert": "rate of inserts at which the driver's thread would be fully busy",
     "driver-update": "rate of updates at which the driver's thread would be fully busy",
     "driver-find-one": "rate of reads at which the driver's thread would be fully busy",
   }),
+  ...prefixed("workloads.", WORKLOAD_ROWS),
+  ...prefixed("workloads.embedded-", WORKLOAD_ROWS, "in an embedded database: "),
   ...prefixed("search.", {
     index: "texts stored and indexed in durable batches of 1,000, until all are packed and merged",
     query: "searches for the ten best of a million texts that have both of two words",
@@ -245,6 +267,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "time until a new write is acknowledged after the leader ",
   ),
   ...prefixed("cloud.", {
+    across: "transfers between two servers, beside the same transfers within one",
     "quiet-tenant-p99-ratio": "a tenant's p99 beside one that floods and scans, by its p99 alone",
     "idle-tenant-kb":
       "the server's resident memory for each of 10,000 tenants that have been used once",

@@ -51,7 +51,9 @@ export interface Places {
 export type OpenDocuments = (context: RunContext) => Promise<DocumentStore | string>;
 
 /** Gives each store a folder of its own, which is removed with it. */
-function inNewFolder(start: (folder: string) => Promise<DocumentStore | string>): OpenDocuments {
+export function inNewFolder<Store extends Subject>(
+  start: (folder: string) => Promise<Store | string>,
+): (context: RunContext) => Promise<Store | string> {
   return async (context) => {
     const folder = mkdtempSync(join(context.folder, "documents-"));
     const store = await start(folder);
@@ -127,20 +129,39 @@ export const NO_EARLY_SPILLS: readonly string[] = [
 /** Only a replica set takes retryable writes, so for them the server is a set of one. */
 export function openMongodb(retryWrites: boolean): OpenDocuments {
   return inNewFolder(async (folder) => {
-    const flags = [...NO_EARLY_SPILLS, ...(retryWrites ? ["--replSet", "bench"] : [])];
-    const server = await Mongod.start(folder, ...flags);
+    const server = await startMongodb(folder, retryWrites);
     if (typeof server === "string") return server;
-    if (retryWrites) await server.initiateReplicaSet();
-    const client = await connectDriver(server.url, { retryWrites, directConnection: true });
-    const { debug } = await client.db("admin").command({ buildInfo: 1 });
-    const kind = `${retryWrites ? " as a replica set of one" : ""}${debug === true ? ", a debug build" : ""}`;
-    return {
-      pid: server.pid,
-      note: `MongoDB ${server.version}${kind}, j: true`,
-      create: withNewNames((name) => driverPlaces(client.db("app"), name)),
-      close: () => client.close().then(() => server.stop("SIGKILL")),
-    };
+    const { client, ...store } = server;
+    return { ...store, create: withNewNames((name) => driverPlaces(client.db("app"), name)) };
   });
+}
+
+interface Mongodb extends Subject {
+  readonly pid: number;
+  readonly note: string;
+  readonly client: MongoClient;
+}
+
+/** MongoDB with its driver, which retries writes if the server is a replica set. Returns a text if there is no MongoDB. */
+export async function startMongodb(
+  folder: string,
+  isReplicaSet: boolean,
+  ...more: readonly string[]
+): Promise<Mongodb | string> {
+  const flags = [...NO_EARLY_SPILLS, ...(isReplicaSet ? ["--replSet", "bench"] : []), ...more];
+  const server = await Mongod.start(folder, ...flags);
+  if (typeof server === "string") return server;
+  if (isReplicaSet) await server.initiateReplicaSet();
+  const options = { retryWrites: isReplicaSet, directConnection: true };
+  const client = await connectDriver(server.url, options);
+  const { debug } = await client.db("admin").command({ buildInfo: 1 });
+  const kind = `${isReplicaSet ? " as a replica set of one" : ""}${debug === true ? ", a debug build" : ""}`;
+  return {
+    pid: server.pid,
+    note: `MongoDB ${server.version}${kind}, j: true`,
+    client,
+    close: () => client.close().then(() => server.stop("SIGKILL")),
+  };
 }
 
 /** The official driver, with its pool of up to 100 connections. It takes long to load, and most suites do without it. */

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { Sandbox } from "@kvs/chaos-tool/loads";
 import { freePorts } from "@kvs/server-app/testing";
-import type { Client } from "pg";
+import type { Client, ClientConfig } from "pg";
 import { endChild, startChild } from "./child-process.ts";
 
 /** PostgreSQL refuses to run as root, so root runs it as the user `nobody`. */
@@ -15,12 +15,20 @@ const PARENT_FOLDER = "/var/tmp";
 /** PostgreSQL on a free loopback port, with its default of syncing every commit, and one connection to it. */
 export class PostgresServer {
   readonly client: Client;
+  /** For further connections, which must end before `stop`. */
+  readonly address: ClientConfig;
   readonly #process: ChildProcess;
   readonly #sandbox: Sandbox;
 
-  private constructor(process: ChildProcess, client: Client, sandbox: Sandbox) {
+  private constructor(
+    process: ChildProcess,
+    client: Client,
+    address: ClientConfig,
+    sandbox: Sandbox,
+  ) {
     this.#process = process;
     this.client = client;
+    this.address = address;
     this.#sandbox = sandbox;
   }
 
@@ -34,7 +42,7 @@ export class PostgresServer {
     const isRoot = process.getuid?.() === 0;
     const user = { cwd: PARENT_FOLDER, ...(isRoot && NOBODY) };
     if (spawnSync(program, ["--version"], user).status !== 0) {
-      return `"${program}" does not run: put PostgreSQL with pgvector on the path or name its postgres in POSTGRES_PROGRAM (micromamba create -p DIR -c conda-forge postgresql pgvector)`;
+      return `"${program}" does not run: put PostgreSQL, for vectors with pgvector, on the path or name its postgres in POSTGRES_PROGRAM (micromamba create -p DIR -c conda-forge postgresql pgvector)`;
     }
     const sandbox = Sandbox.create();
     const folder = mkdtempSync(join(PARENT_FOLDER, "kvs-bench-postgres-"));
@@ -59,9 +67,10 @@ export class PostgresServer {
     });
     await untilListening(server);
     const pg = await import("pg");
-    const client = new pg.Client({ host: "127.0.0.1", port, user: "bench", database: "postgres" });
+    const address = { host: "127.0.0.1", port, user: "bench", database: "postgres" };
+    const client = new pg.Client(address);
     await client.connect();
-    return new PostgresServer(server, client, sandbox);
+    return new PostgresServer(server, client, address, sandbox);
   }
 
   async stop(): Promise<void> {

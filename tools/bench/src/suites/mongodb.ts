@@ -10,6 +10,8 @@ const PLAIN = { ours: openKvsGateway(false), theirs: openMongodb(false) };
 const RETRYABLE = { ours: openKvsGateway(true), theirs: openMongodb(true) };
 /** Fewer than in `documents`: this driver is several times slower than the client of KVS. */
 const CALL_SIZES = { places: 50_000, operations: 2500 };
+/** Another process's time comes in steps of 10 ms, which are about 1 % of such a sample. */
+const CPU_SIZES = { places: 50_000, operations: 10_000 };
 const GROUP_SIZES = { places: Infinity, operations: 3 };
 /** A warm-up is twice a sample and not a quarter, for both the driver and the server have much to compile. */
 const WARM_UP_FACTOR = 8;
@@ -30,6 +32,15 @@ export const mongodbSuite: Suite = {
     ...CALLS.map(([name, workload]) => compared(name, "1/s", shortened(workload), PLAIN)),
     compared("retryable-insert.64", "1/s", shortened(workloads.inserts), RETRYABLE),
     compared("group", "docs/s", shortened(workloads.groups, GROUP_SIZES), PLAIN),
+    ...CALLS.map(([name, workload]): Measure => ({
+      ...compared(
+        `server-cpu-${name.replace(".64", "")}`,
+        "µs",
+        serverCpu(shortened(workload, CPU_SIZES)),
+        PLAIN,
+      ),
+      better: "less",
+    })),
     ...CALLS.map(([name, workload]): Measure => ({
       id: `mongodb.driver-${name}`,
       unit: "1/s",
@@ -54,6 +65,19 @@ function shortened(workload: Workload, sizes = CALL_SIZES): Workload {
     return (context) => {
       const full = sizes.operations * (context.isWarmUp ? WARM_UP_FACTOR : 1);
       return sample({ ...context, operations: () => context.operations(full) });
+    };
+  };
+}
+
+/** The server's processor time for a call, in all its threads. A quick sample may be too short to show any, and is then repeated. */
+function serverCpu(workload: Workload): Workload {
+  return async (store, places) => {
+    const sample = await workload(store, places);
+    return async (context) => {
+      for (;;) {
+        const taken = await sample(context);
+        if (taken.cpuMicrosPerOp! > 0) return { ...taken, value: taken.cpuMicrosPerOp! };
+      }
     };
   };
 }
