@@ -73,6 +73,7 @@ export interface RunningServer {
  * Opens the data and serves it.
  *
  * @param version Of the program, which the console shows.
+ * @param beforeServing Called before a port opens. Clients may be answered from then on, and little of the start is left.
  * @throws {KvsError} `DISK_LOCKED`, `NET_ADDRESS_IN_USE`, `SERVER_INSECURE`, and all that tells of
  *   damaged data, or of data of another version. Nothing is left open.
  */
@@ -80,6 +81,7 @@ export async function runServer(
   world: Environment,
   given: ServerConfig,
   version?: string,
+  beforeServing?: () => void,
 ): Promise<RunningServer> {
   const slowQueries = { count: 0 };
   const environment = { ...world, trace: RecentLog.of(world.trace), slowQueries };
@@ -100,6 +102,7 @@ export async function runServer(
     acrossPeers = await loadAcrossPeers(environment, config, secure?.tls);
     let served: ServedNode | undefined;
     const serve = async (node: RoleNode | ReadReplica): Promise<Server> => {
+      beforeServing?.();
       // A port that the system has chosen stays the same in each role.
       const ports = served && {
         port: served.server.port,

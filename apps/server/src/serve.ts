@@ -46,9 +46,12 @@ export async function serve(
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined); // as in log.ts
   let server: RunningServer | undefined;
   let telemetry: Telemetry | undefined;
+  let isServing = false;
+  const started = Promise.withResolvers<RunningServer>();
   // From the start on: the first process of a container, as which it runs there, gets no signal that it does not handle.
   onStopSignal({
-    stop: () => void (server === undefined ? stopEarly(log) : stop(server, telemetry, log)),
+    stop: () =>
+      void (isServing ? started.promise.then((it) => stop(it, telemetry, log)) : stopEarly(log)),
     force: () => process.exit(EXIT_FAILED),
     hungUp: () => log.event("info", "server", "the terminal was closed, the server goes on"),
     reload: config.networkEncryption === "none" ? undefined : () => void server?.reload?.(),
@@ -60,7 +63,9 @@ export async function serve(
   const environment = createEnvironment(log, network, compressors);
   const { clock } = environment;
   telemetry = await startTelemetry({ clock, trace: log, version, nodeId: config.nodeId });
-  server = await start({ ...environment, memory, tracer: telemetry?.tracer }, config);
+  const world = { ...environment, memory, tracer: telemetry?.tracer };
+  server = await start(world, config, () => void (isServing = true));
+  started.resolve(server);
   telemetry?.observe(server.collectMetrics.bind(server));
   const durationMs = Math.round(performance.now() - startedMs);
   log.event("info", "server", "ready", { ...placesOf(config, server), duration_ms: durationMs });
@@ -110,9 +115,13 @@ function openLog(
   }
 }
 
-async function start(environment: Environment, config: ServerConfig): Promise<RunningServer> {
+async function start(
+  environment: Environment,
+  config: ServerConfig,
+  beforeServing: () => void,
+): Promise<RunningServer> {
   try {
-    return await runServer(environment, config, readVersion());
+    return await runServer(environment, config, readVersion(), beforeServing);
   } catch (error) {
     if (isKvsError(error, "CONFIG_INVALID")) return leave(EXIT_USAGE, withoutCode(error));
     environment.trace.event("error", "server", "cannot start", { error: String(error) });

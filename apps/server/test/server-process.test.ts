@@ -132,6 +132,25 @@ test("asked to end before it is ready, it ends", async () => {
   silent.close();
 });
 
+test("asked to end just as its port opens, it stops in good order", async () => {
+  const preload = `import { Server } from "node:net";
+    const { listen } = Server.prototype;
+    Server.prototype.listen = function (...given) {
+      return listen.apply(this.once("listening", () => process.emit("SIGTERM")), given);
+    };`;
+  const program = [
+    "--import",
+    `data:text/javascript,${encodeURIComponent(preload)}`,
+    MAIN,
+  ] as const;
+  const flags = ["--network-thread", "off"];
+
+  const ending = await ServerProcess.run({ dataDir: join(folder, "data"), program, flags });
+
+  expect(ending.exitCode).toBe(0);
+  expect(ending.stdout).toContain('"stopped"');
+});
+
 test("its log has the same fields on every line", async () => {
   const server = await start("--node-id", "n7");
   await server.stop();
