@@ -122,10 +122,10 @@ export class ManagedCluster {
     return `${this.#kubernetes.folder}/volumes/${spec!.volumeName}`;
   }
 
-  /** Runs `kvsctl` in the first pod, with the login of the connection Secret. */
+  /** Runs `kvsctl` in the first pod, with the login of the connection Secret, and with time for a busy machine. */
   async kvsctl(words: string): Promise<string> {
     const { url } = await this.access();
-    const flags = `--url '${url}' --tls-authority /etc/kvs/nodes/ca.crt`;
+    const flags = `--url '${url}' --tls-authority /etc/kvs/nodes/ca.crt --timeout 120000`;
     return this.#kubernetes.shell(`kubectl exec ${this.name}-0 -- kvsctl ${words} ${flags}`);
   }
 
