@@ -36,6 +36,8 @@ const database = await connect(url, { tls: { authority }, timeoutMs: TIMEOUT_MS 
 const driver = await MongoClient.connect(mongodbUrl, {
   ca: authority,
   serverSelectionTimeoutMS: TIMEOUT_MS,
+  // A node whose first answer was slow would otherwise count as distant for minutes.
+  localThresholdMS: TIMEOUT_MS,
 });
 const own = database.collection<{ _id: string }>("orders");
 const theirs = driver.db().collection<{ _id: string }>("orders");
