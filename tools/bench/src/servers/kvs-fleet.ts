@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
+import { setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
@@ -17,6 +18,9 @@ const SETTINGS = Object.entries({
 }).flat();
 /** More nodes than this start no sooner together, and would keep the others from the processor. */
 const STARTING_MAX = 4;
+/** With an equal share among more replicas than this, the leader would not get to answer them. So they run at a lower priority. */
+const CROWD = 30;
+const CROWD_NICE = 10;
 const POLL_MS = 200;
 /** A state that is not reached by then never will be. */
 const PATIENCE_MS = 600_000;
@@ -83,6 +87,7 @@ export class KvsFleet implements AsyncDisposable {
         const flags = ["--read-replica", "--join", this.#seeds, "--region", regionOf(at)];
         this.replicas.push(`r${at}`);
         await this.#add(`r${at}`, port, flags);
+        if (count > CROWD) setPriority(this.node(`r${at}`).pid, CROWD_NICE);
       }
     };
     const starting = Array.from({ length: STARTING_MAX }, startEach);
