@@ -11,7 +11,7 @@ import { KvsFleet } from "../servers/kvs-fleet.ts";
 import { median, spreadOf } from "../statistics.ts";
 import { type Measure, type RunContext } from "../suite.ts";
 
-const FULL = { voters: 5, replicas: 95, rounds: 3, puts: 30_000, reads: 20_000, idleMs: 10_000 };
+const FULL = { voters: 5, replicas: 95, rounds: 3, puts: 10_000, reads: 20_000, idleMs: 10_000 };
 const QUICK = { voters: 1, replicas: 1, rounds: 1, puts: 2000, reads: 200, idleMs: 100 };
 type Sizes = typeof FULL;
 
@@ -90,7 +90,7 @@ async function runStudy(study: Study, { folder, isQuick }: RunContext): Promise<
 async function writes(fleet: KvsFleet, sizes: Sizes, figures: Figures): Promise<void> {
   const { puts, rounds, idleMs } = sizes;
   const round = (): Promise<Costs> => costsOf(fleet, puts, () => putAll(fleet, puts));
-  await round(); // compiles the code
+  await putAll(fleet, 2 * rounds * puts); // compiles the code
   for (let left = rounds; left > 0; left--)
     figures.add("leader-put-micros.5", (await round()).leader.micros);
   const aloneMicros = median(figures.get("leader-put-micros.5")!);
