@@ -7,6 +7,6 @@ import { type Suite } from "../suite.ts";
 export const cloudSuite: Suite = {
   name: "cloud",
   description:
-    "a service: what tenants cost, what a hundred nodes cost the leader, and reads on replicas",
+    "a service: what tenants, transactions over two servers and a hundred nodes cost",
   measures: [...tenantMeasures(), acrossMeasure(), ...manyNodes()],
 };
