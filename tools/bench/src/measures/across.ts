@@ -24,7 +24,6 @@ export function acrossMeasure(): Measure {
   return {
     id: "cloud.across",
     unit: "1/s",
-    isOnlyBesidePeers: true,
     ...contender(2, across),
     peers: [{ name: "single", ...contender(1, single) }],
   };

@@ -6,7 +6,6 @@ import { type Suite } from "../suite.ts";
 /** KVS as a service. */
 export const cloudSuite: Suite = {
   name: "cloud",
-  description:
-    "a service: what tenants, transactions over two servers and a hundred nodes cost",
+  description: "a service: what tenants, transactions over two servers and a hundred nodes cost",
   measures: [...tenantMeasures(), acrossMeasure(), ...manyNodes()],
 };
