@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { runCallersUntil } from "../src/load.ts";
 import { KvsFleet, until } from "../src/servers/kvs-fleet.ts";
 
-/** The hundred need about 8 GB of memory. `TEST_REPLICAS=10` makes a smaller cluster. */
+/** The hundred need about 7 GB of memory, and two cores. `TEST_REPLICAS=10` makes a smaller cluster. */
 const REPLICAS = Number(process.env["TEST_REPLICAS"] ?? 95);
 const REGIONS = 5;
 /** Writes that must be acknowledged between two failures. */
