@@ -61,7 +61,7 @@ const FINAL_CODES: ReadonlySet<string> = new Set([
 
 interface ReplicaServiceDependencies extends ReplicaRegisterDependencies {
   readonly tls: NetworkTls | undefined;
-  /** The cluster as this node sees it. */
+  /** The members as this node sees them. Each report calls it, so it leaves out the replicas. */
   readonly status: () => ClusterStatus;
   /** The version of the member list. */
   readonly membersVersion: () => number;

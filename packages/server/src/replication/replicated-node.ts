@@ -197,7 +197,10 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const admitsFollower: FollowerCheck = (name, secret) => this.admitsFollower(name, secret);
     this.#origin = new MemberOrigin({ ...deps, admitsFollower });
     this.feed = new Feed(deps.environment, this.#origin);
-    this.#replicas = serveReplicas(deps, () => this.status());
+    this.#replicas = serveReplicas(deps, () => ({
+      ...deps.roster.status(deps.node),
+      ...(deps.fence.isRaised && { isStandby: true }),
+    }));
     this.site = site?.start(deps);
   }
 
