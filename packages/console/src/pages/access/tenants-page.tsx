@@ -226,7 +226,8 @@ function QuotaDialog(props: {
   const [draft, setDraft] = useState(draftOfQuotas(tenant?.quotas ?? {}));
   const save = async (api: Api): Promise<void> => {
     const quotas = changedQuotas(tenant?.quotas ?? {}, draft);
-    if (tenant !== undefined) await api.patch(path`/tenants/${tenant.name}/quotas`, { body: quotas });
+    if (tenant !== undefined)
+      await api.patch(path`/tenants/${tenant.name}/quotas`, { body: quotas });
     else {
       const body = { quotas };
       props.onCreated!(await api.put<Credentials>(path`/tenants/${name.trim()}`, { body }));
@@ -285,7 +286,12 @@ function Secret({ title, text }: { title: string; text: string }): VNode {
       <div class="row">
         <strong>{title}</strong>
         {isSecureContext && (
-          <Button kind="quiet" isSmall icon={isCopied ? "check" : "copy"} onClick={() => copy.run()}>
+          <Button
+            kind="quiet"
+            isSmall
+            icon={isCopied ? "check" : "copy"}
+            onClick={() => copy.run()}
+          >
             {isCopied ? "Copied" : "Copy"}
           </Button>
         )}
