@@ -16,14 +16,12 @@ import { type FollowedKey } from "@kvs/query/engine";
 import * as z from "zod/mini";
 import { serverError } from "../server-error.ts";
 import {
-  REPORT_ROW,
   type ReportMark,
-  TENANT_ROW,
   type TenantRecord,
-  USAGE_ROW,
   USAGE_TIME_KEY,
   type UsageRow,
 } from "../tenants/tenant-rows.ts";
+import { REPORT_ROW, TENANT_ROW, USAGE_ROW } from "../tenants/tenant-schemas.ts";
 import { type KeyAccount, type UserAccount } from "./account-view.ts";
 
 export const TOKEN_KEY = "token-key";

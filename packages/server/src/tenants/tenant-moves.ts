@@ -42,7 +42,8 @@ import { type Accounts, type UserAccount } from "../access/account-view.ts";
 import { newStamp } from "../access/evaluate-change.ts";
 import { BUILT_IN_ROLES } from "../access/rights.ts";
 import { type FoundDatabase, beingRestored, evaluateCreate } from "./evaluate-tenant.ts";
-import { MOVE, type TenantMove, type TenantRecord, copyingUser, tenantKey } from "./tenant-rows.ts";
+import { type TenantMove, type TenantRecord, copyingUser, tenantKey } from "./tenant-rows.ts";
+import { MOVE } from "./tenant-schemas.ts";
 
 type Rows = Pick<Accounts, "tenants" | "users" | "keys" | "roles">;
 

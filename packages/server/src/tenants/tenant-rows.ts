@@ -10,7 +10,6 @@
  */
 import { type Key } from "@kvs/codec";
 import { type TenantDescription } from "@kvs/protocol";
-import * as z from "zod/mini";
 
 export const USAGE_TIME_KEY = "usage-time";
 const HOUR_MS = 3_600_000;
@@ -78,32 +77,3 @@ export function byteHoursAt(usage: UsageRow, atMs: number): number {
   const hours = Math.max(0, atMs - usage.measuredAtMs) / HOUR_MS;
   return usage.storageByteHours + usage.storageBytes * hours;
 }
-
-export const MOVE: z.ZodMiniType<TenantMove> = z.object({
-  phase: z.enum(["copying", "paused", "left", "arriving", "arrived", "restoring"]),
-  attempt: z.number(),
-  origin: z.string(),
-  state: z.optional(z.enum(["active", "readOnly", "suspended"])),
-});
-
-export const TENANT_ROW: z.ZodMiniType = z.object({
-  name: z.string(),
-  id: z.string(),
-  state: z.enum(["active", "readOnly", "suspended", "moved", "dropping"]),
-  movedTo: z.optional(z.string()),
-  quotas: z.record(z.string(), z.number()),
-  createdAtMs: z.number(),
-  afterVersion: z.number(),
-  move: z.optional(MOVE),
-});
-
-export const USAGE_ROW: z.ZodMiniType = z.object({
-  requests: z.number(),
-  bytesIn: z.number(),
-  bytesOut: z.number(),
-  storageBytes: z.number(),
-  measuredAtMs: z.number(),
-  storageByteHours: z.number(),
-});
-
-export const REPORT_ROW: z.ZodMiniType = z.object({ process: z.string(), sequence: z.number() });
