@@ -128,7 +128,7 @@ test("a node that a list refuses later, or under a name, is an error in the log 
 
 test("a member without an address is not looked up", async () => {
   const resolve = vi.fn<(name: string) => Promise<string[]>>(async () => []);
-  const fixture = gateOf({ rules: { resolve } }, { n2: "", n3: "db3:5000" });
+  const fixture = gateOf({ rules: { deny: ["10.9.0.0/16"], resolve } }, { n2: "", n3: "db3:5000" });
 
   fixture.gate.sweep(0);
 
