@@ -1,10 +1,9 @@
-import { readFile } from "node:fs/promises";
 import { parseConnectionUrl } from "@kvs/client";
 import { type Environment, isKvsError, withoutCode } from "@kvs/env";
 import { type NetworkTls, NodeSource, addressOf } from "@kvs/server";
-import { ACROSS_SETTINGS, type AcrossConfig } from "./across-settings.ts";
-import { invalid } from "./load-config.ts";
+import { type AcrossConfig } from "./across-settings.ts";
 import { tlsToOtherCluster } from "./load-other-site.ts";
+import { mistake, readSetting } from "./setting-file.ts";
 
 /**
  * Prepares the way to each node that `--across-peers-file` names. It makes no request. The caller closes them.
@@ -38,21 +37,4 @@ function parseLine(line: string, number: number): ReturnType<typeof parseConnect
     why = withoutCode(error);
   }
   throw mistake("acrossPeersFile", `line ${number}: ${why}`);
-}
-
-async function readSetting(
-  config: AcrossConfig,
-  name: keyof AcrossConfig,
-): Promise<string | undefined> {
-  const path = config[name] ?? "";
-  if (path === "") return undefined;
-  try {
-    return await readFile(path, "utf8");
-  } catch (error) {
-    throw mistake(name, `${path} cannot be read (${(error as NodeJS.ErrnoException).code})`);
-  }
-}
-
-function mistake(name: keyof AcrossConfig, why: string): Error {
-  return invalid([`${ACROSS_SETTINGS[name].path}: ${why}`]);
 }

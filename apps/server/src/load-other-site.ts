@@ -1,4 +1,3 @@
-import { readFile } from "node:fs/promises";
 import { parseConnectionUrl } from "@kvs/client";
 import { type ClientTls, type Environment, isKvsError, withoutCode } from "@kvs/env";
 import {
@@ -11,9 +10,9 @@ import {
   parseClusterNodes,
 } from "@kvs/server";
 import { backupKeysOf } from "./load-backup.ts";
-import { invalid } from "./load-config.ts";
 import { type ServerConfig } from "./settings.ts";
-import { STANDBY_SETTINGS, type StandbyConfig, isClusterUrl } from "./standby-settings.ts";
+import { STANDBY_SETTINGS, isClusterUrl } from "./standby-settings.ts";
+import { mistake, readSetting } from "./setting-file.ts";
 
 export interface LoadedSite extends OtherSite {
   /** Closes the connections to a backup target. Call it after the node has closed. */
@@ -109,19 +108,3 @@ function loginOf(
 }
 
 /** The content of the file that a setting names, without the end of its last line. */
-async function readSetting(
-  config: ServerConfig,
-  name: keyof StandbyConfig,
-): Promise<string | undefined> {
-  const path = config[name] ?? "";
-  if (path === "") return undefined;
-  try {
-    return (await readFile(path, "utf8")).replace(/\r?\n$/, "");
-  } catch (error) {
-    throw mistake(name, `${path} cannot be read (${(error as NodeJS.ErrnoException).code})`);
-  }
-}
-
-function mistake(name: keyof StandbyConfig, why: string): Error {
-  return invalid([`${STANDBY_SETTINGS[name].path}: ${why}`]);
-}
