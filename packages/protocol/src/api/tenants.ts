@@ -11,7 +11,7 @@ import {
   checkTenantChange,
   checkTenantName,
 } from "../security/tenants.ts";
-import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
+import { allItems } from "./all-items.ts";
 import { CallerStackExecutor } from "./caller-stack.ts";
 import { KnownOptions } from "./known-options.ts";
 import { checkPassword } from "./users.ts";
@@ -193,13 +193,7 @@ export class ExecutorTenants implements Tenants {
 
   async #list(isOwn: boolean, name: string | undefined): Promise<TenantDescription[]> {
     const batches = await this.#executor.execute({ type: "tenants", isOwn, name }, PLAIN);
-    const all: TenantDescription[] = [];
-    for (let isEnd = false; !isEnd;) {
-      const batch = await batches.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
-      all.push(...batch.items);
-      isEnd = batch.isEnd;
-    }
-    return all;
+    return allItems(batches);
   }
 }
 

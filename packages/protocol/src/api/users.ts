@@ -15,7 +15,7 @@ import type { CallerLimits } from "../security/caller-limits.ts";
 import { CallerStackExecutor } from "./caller-stack.ts";
 import { type Executor, PLAIN } from "../executors/executor.ts";
 import { KnownOptions } from "./known-options.ts";
-import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
+import { allItems } from "./all-items.ts";
 import { protocolError } from "../protocol-error.ts";
 import { type ScramVerifier, saltPassword, scramKeys, scramVerifier } from "../security/scram.ts";
 
@@ -222,13 +222,7 @@ export class ExecutorUsers implements Users {
 
   async #list<Of extends keyof AccountLists>(of: Of): Promise<AccountLists[Of][]> {
     const batches = await this.#executor.execute({ type: "accounts", of }, PLAIN);
-    const all: AccountLists[Of][] = [];
-    for (let isEnd = false; !isEnd;) {
-      const batch = await batches.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
-      all.push(...(batch.items as AccountLists[Of][]));
-      isEnd = batch.isEnd;
-    }
-    return all;
+    return (await allItems(batches)) as AccountLists[Of][];
   }
 }
 
