@@ -18,7 +18,7 @@ export interface Subject {
   readonly gaps?: readonly string[];
   /**
    * Of a cluster. On a busy machine its leadership moves without any fault: a write may then end with an unknown
-   * outcome, or be repeated out of order. A case that meets that begins anew, in another store.
+   * outcome or be repeated out of order, and an open transaction is rolled back. A case that meets that begins anew, in another store.
    */
   term?(): Promise<number>;
   /** A store for one case, and its databases. */
@@ -50,25 +50,28 @@ export function casesOf(subject: Subject): SubjectCase[] {
 async function tryCase(subject: Subject, each: ConformanceCase, number: number): Promise<void> {
   for (let tries = 1; ; tries++) {
     const store = await subject.newStore(number);
-    const term = each.needsOrder === true ? await subject.term?.() : undefined;
+    const term = await subject.term?.();
     try {
       await runCase(each, store, subject);
       return;
     } catch (error) {
-      if (tries === TRIES_MAX || !(await wasDisturbed(subject, error, term))) throw error;
+      if (tries === TRIES_MAX || !(await wasDisturbed(subject, each, error, term))) throw error;
     }
   }
 }
 
-/** @param term That before a case which relies on order. */
+/** @param term That before the case. */
 async function wasDisturbed(
   subject: Subject,
+  { needsOrder }: ConformanceCase,
   error: unknown,
   term: number | undefined,
 ): Promise<boolean> {
   if (subject.term === undefined) return false;
   if (isKvsError(error) && error.outcome === "unknown") return true;
-  return term !== undefined && term !== (await subject.term());
+  // `expectError` reports another error than it expects by that error's message.
+  const hasLostLeader = String(error).includes("NOT_LEADER: ");
+  return (needsOrder === true || hasLostLeader) && term !== (await subject.term());
 }
 
 async function runCase(
