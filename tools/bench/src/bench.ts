@@ -62,6 +62,7 @@ async function runRequest(
   const machine = describeMachine();
   const result = await runMeasures(measures, {
     isQuick,
+    samples: request.samples,
     losses: request.losses,
     scale: request.scale,
     wantsRow: (id) => matchesFilters(id, filters),

@@ -12,6 +12,8 @@ export interface BenchRequest {
   readonly isQuick: boolean;
   /** Whether to describe the rows instead of measuring them. */
   readonly isListing: boolean;
+  /** Of each side of a row; `undefined` means the row's own number. */
+  readonly samples: number | undefined;
   /** Of each kind, in the suite `failover`; `undefined` means its own number. */
   readonly losses: number | undefined;
   /** A factor for the size of the data, in the suites `search`, `recall` and `places`. */
@@ -59,6 +61,7 @@ export function parseArguments(
     peers?: string;
     quick?: true;
     list?: true;
+    samples?: number;
     losses?: number;
     scale?: number;
     filter?: string;
@@ -69,6 +72,7 @@ export function parseArguments(
     peers: options.peers === undefined ? undefined : parsePeers(options.peers),
     isQuick: options.quick === true,
     isListing: options.list === true,
+    samples: options.samples,
     losses: options.losses,
     scale: options.scale,
     filters: splitList(options.filter ?? ""),
@@ -109,6 +113,7 @@ function describeCommand(
     .option("--json <file>", "write the figures to this file, as JSON")
     .option("--peers <list>", 'measure only against these peers, by name; "none" for KVS alone')
     .option("--quick", "small sizes and one pair: shows that it works, gives no figures to quote")
+    .option("--samples <count>", "take so many samples of each side, usually five", parseCount)
     .option("--losses <count>", "failover: lose the leader so often in each way", parseCount)
     .option(
       "--scale <factor>",

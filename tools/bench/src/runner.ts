@@ -20,6 +20,8 @@ const FILES_FOLDER = join(import.meta.dirname, "../node_modules/.cache");
 /** What to run, and how thoroughly. */
 export interface RunOptions {
   readonly isQuick: boolean;
+  /** Samples of each row, or pairs of them, in place of the row's usual number. */
+  readonly samples?: number | undefined;
   readonly losses?: number | undefined;
   readonly scale?: number | undefined;
   /** Whether this row is wanted; `id` is complete, with the peer if there is one. */
@@ -157,7 +159,8 @@ class MeasureRun {
   }
 
   get #pairs(): number {
-    return this.#options.isQuick ? PAIRS_QUICK : (this.#measure.samples ?? PAIRS_FULL);
+    const { isQuick, samples = this.#measure.samples } = this.#options;
+    return isQuick ? PAIRS_QUICK : (samples ?? PAIRS_FULL);
   }
 
   /** A quick run shows that everything works, warm or not. */

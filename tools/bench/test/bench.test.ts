@@ -41,6 +41,16 @@ test("the number of losses reaches a measure, and is a count", async () => {
   expect((await run("demo", "--losses", "0")).exitCode).toBe(2);
 });
 
+test("--samples sets how many samples follow the warm-up", async () => {
+  let count = 0;
+  const measure = { id: "demo.count", unit: "1/s", run: async () => ({ value: ++count }) };
+  const output = { folder: tmpdir(), print: () => undefined, warn: () => undefined };
+
+  await bench(["demo", "--samples", "2"], [{ ...demo, measures: [measure] }], output);
+
+  expect(count).toBe(3);
+});
+
 test("a suite runs, prints its table and writes the JSON", async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvs-bench-test-"));
   try {
