@@ -1,8 +1,8 @@
-import { type DocumentObject, SeriesDecoder } from "@kvs/codec";
+import type { DocumentObject } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { refuseCallback } from "./arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
-import { FOUND_LIMITS, type FoundDocument } from "../requests/encoded.ts";
+import { type FoundDocument, objectOf } from "../requests/encoded.ts";
 import {
   type Batches,
   type Executor,
@@ -296,12 +296,11 @@ export async function readAll(open: () => Batches<FoundDocument>): Promise<Docum
   for (let restarts = 0; ; restarts++) {
     const all: DocumentObject[] = [];
     const found = open();
-    const decoder = new SeriesDecoder(FOUND_LIMITS);
     try {
       for (let itemsMax = CURSOR_BATCH_DEFAULT; ; itemsMax = READ_ALL_ITEMS) {
         const { items, isEnd } = await found.next(itemsMax, CURSOR_BATCH_BYTES);
         if (!isEnd) await found.readAhead?.(READ_ALL_ITEMS);
-        for (const item of items) all.push(decoded(item, decoder));
+        for (const item of items) all.push(objectOf(item));
         if (isEnd) return all;
       }
     } catch (error) {
@@ -321,7 +320,7 @@ export async function readFirst(
   try {
     for (;;) {
       const { items, isEnd } = await found.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
-      if (items.length > 0) return decoded(items[0]!, new SeriesDecoder(FOUND_LIMITS));
+      if (items.length > 0) return objectOf(items[0]!);
       if (isEnd) return undefined;
     }
   } catch (error) {
@@ -335,11 +334,10 @@ export async function readFirst(
 export async function* stepsOf(
   found: Batches<FoundDocument>,
 ): AsyncGenerator<readonly DocumentObject[], void, undefined> {
-  const decoder = new SeriesDecoder(FOUND_LIMITS);
   try {
     for (let isEnd = false; !isEnd;) {
       const batch = await found.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
-      if (batch.items.length > 0) yield batch.items.map((item) => decoded(item, decoder));
+      if (batch.items.length > 0) yield batch.items.map(objectOf);
       isEnd = batch.isEnd;
     }
   } catch (error) {
@@ -347,9 +345,4 @@ export async function* stepsOf(
   } finally {
     await found.close();
   }
-}
-
-/** As `objectOf`, for one of many documents. */
-function decoded({ id, data, whole }: FoundDocument, decoder: SeriesDecoder): DocumentObject {
-  return whole ?? (decoder.decode(data, id === undefined ? {} : { _id: id }) as DocumentObject);
 }

@@ -4,8 +4,7 @@ import {
   type DocumentLimits,
   type DocumentObject,
   type Key,
-  decodeDocument,
-  decodeObjectInto,
+  SeriesDecoder,
   encodeKey,
 } from "@kvs/codec";
 
@@ -42,9 +41,13 @@ export const FOUND_LIMITS: DocumentLimits = {
   maxBytes: DOCUMENT_MAX_BYTES + 1024,
 };
 
+/**
+ * All answers share one decoder, which changes only their speed. Most have a single document, with the names of an earlier
+ * one, and a new decoder would spend an eighth of an indexed query on checking and learning these.
+ */
+const DECODER = new SeriesDecoder(FOUND_LIMITS);
+
 /** Decodes a found document, including its `_id`. */
 export function objectOf({ id, data, whole }: FoundDocument): DocumentObject {
-  if (whole !== undefined) return whole;
-  if (id !== undefined) return decodeObjectInto(data, { _id: id });
-  return decodeDocument(data, FOUND_LIMITS) as DocumentObject;
+  return whole ?? (DECODER.decode(data, id === undefined ? {} : { _id: id }) as DocumentObject);
 }
