@@ -91,6 +91,8 @@ export class SpaceList {
   readonly #rows: RowStore;
   readonly #isFollowing: boolean;
   readonly #known = new Map<string, Named>();
+  /** Of `#known`, the one that was asked for last under each name. To join and hash a label takes 3 % of a request. */
+  readonly #recent = new Map<string, Named>();
   readonly #bySpace = new Map<number, Named>();
   readonly #making = new Map<string, Promise<number>>();
   /** Settles when the change of a name that is proposed is decided. */
@@ -113,7 +115,7 @@ export class SpaceList {
 
   /** Whether a collection is known to exist, without a read. */
   knows(database: string, name: string): boolean {
-    const known = this.#known.get(lockKey(database, "collection", name));
+    const known = this.#named(database, "collection", name);
     return known !== undefined && known.listed.isDropped !== true;
   }
 
@@ -131,10 +133,9 @@ export class SpaceList {
     kind: SpaceKind,
     name: string,
   ): number | undefined | Promise<number | undefined> {
-    const label = lockKey(database, kind, name);
-    const making = this.#beingMade(label);
+    const making = this.#beingMade(database, kind, name);
     if (making !== undefined) return making;
-    const known = this.#known.get(label);
+    const known = this.#named(database, kind, name);
     if (known !== undefined && this.#isFresh(known)) return known.space;
     return this.#look({ database, kind, name }).catch(this.#explain);
   }
@@ -187,11 +188,11 @@ export class SpaceList {
   }
 
   #ensure(database: string, kind: SpaceKind, name: string): number | Promise<number> {
-    const label = lockKey(database, kind, name);
-    const making = this.#beingMade(label);
+    const making = this.#beingMade(database, kind, name);
     if (making !== undefined) return making;
-    const known = this.#known.get(label);
+    const known = this.#named(database, kind, name);
     if (known !== undefined && known.listed.isDropped !== true) return known.space;
+    const label = lockKey(database, kind, name);
     const made = this.#make({ database, kind, name }, false)
       .catch(this.#explain)
       .finally(() => this.#making.delete(label));
@@ -200,8 +201,16 @@ export class SpaceList {
   }
 
   /** A space may be known meanwhile: a collection that was emptied in place has kept its own. */
-  #beingMade(label: string): Promise<number> | undefined {
-    return this.#making.size === 0 ? undefined : this.#making.get(label);
+  #beingMade(database: string, kind: SpaceKind, name: string): Promise<number> | undefined {
+    return this.#making.size === 0 ? undefined : this.#making.get(lockKey(database, kind, name));
+  }
+
+  #named(database: string, kind: SpaceKind, name: string): Named | undefined {
+    const recent = this.#recent.get(name);
+    if (recent?.database === database && recent.kind === kind) return recent;
+    const known = this.#known.get(lockKey(database, kind, name));
+    if (known !== undefined) this.#recent.set(name, known);
+    return known;
   }
 
   /** The space of a collection, made if there is none. That does not make the collection exist. */
@@ -235,7 +244,7 @@ export class SpaceList {
   /** The space of a collection, if that is known to be a time series without a read. */
   knownSeries(database: string, name: string): number | undefined {
     if (!this.#hasSeenSeries) return undefined;
-    const known = this.#known.get(lockKey(database, "collection", name));
+    const known = this.#named(database, "collection", name);
     return known?.listed.isSeries === true ? known.space : undefined;
   }
 
@@ -435,6 +444,7 @@ export class SpaceList {
     if (named === undefined) return;
     named.isCurrent = false;
     this.#known.delete(lockKey(named.database, named.kind, named.name));
+    this.#recent.delete(named.name);
     this.#bySpace.delete(named.space);
     this.catalogs.forgetSeen(named.space);
   }

@@ -49,7 +49,7 @@ export function parsePath(text: string, at = "path", mongoCode?: number): Docume
       { characters: text.length, charactersMax: PATH_MAX_CHARACTERS },
     );
   }
-  const names = text.split(".");
+  const names = text.includes(".") ? text.split(".") : [text];
   if (names.includes("") || !text.isWellFormed()) {
     throw queryError(
       "QUERY_BAD_PATH",
