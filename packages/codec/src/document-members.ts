@@ -204,15 +204,18 @@ export class MemberWalk {
   /** Values still to pass over before the current member ends. */
   #valuesLeft = 0;
 
-  /** @param names Default: every member is one of them. */
-  constructor(bytes: Uint8Array, names?: MemberNames) {
-    this.#isArray = names === undefined && isEncodedArray(bytes);
-    assert(this.#isArray || isEncodedObject(bytes), "members are those of an object");
+  /**
+   * @param names Default: every member is one of them.
+   * @param offset Where the object begins.
+   */
+  constructor(bytes: Uint8Array, names?: MemberNames, offset = 0) {
+    this.#isArray = names === undefined && isEncodedArray(bytes, offset);
+    assert(this.#isArray || isEncodedObject(bytes, offset), "members are those of an object");
     this.#bytes = bytes;
     this.#names = names;
-    this.count = readLength(bytes, 0);
+    this.count = readLength(bytes, offset);
     this.#membersLeft = this.count;
-    this.to = 1 + WIDTH_OF[bytes[0]!]!;
+    this.to = offset + 1 + WIDTH_OF[bytes[offset]!]!;
   }
 
   /** Moves to the next member with one of the names, unless more than `valuesMax` values lie before its end. */
@@ -373,13 +376,13 @@ export function textMember(bytes: Uint8Array, name: string): string | undefined 
 }
 
 /** Whether what `checkDocument` accepted is an object, with names and values. */
-export function isEncodedObject(bytes: Uint8Array): boolean {
-  return SHAPE_OF[bytes[0]!] === Shape.MAP;
+export function isEncodedObject(bytes: Uint8Array, offset = 0): boolean {
+  return SHAPE_OF[bytes[offset]!] === Shape.MAP;
 }
 
 /** Whether what `checkDocument` accepted is an array. */
-export function isEncodedArray(bytes: Uint8Array): boolean {
-  return SHAPE_OF[bytes[0]!] === Shape.ARRAY;
+export function isEncodedArray(bytes: Uint8Array, offset = 0): boolean {
+  return SHAPE_OF[bytes[offset]!] === Shape.ARRAY;
 }
 
 /** Writes an encoded object with one more member in front, whose name it does not have. */

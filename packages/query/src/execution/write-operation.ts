@@ -33,6 +33,7 @@ import {
   compileEncodedReplacement,
   compileUpdate,
 } from "../language/update/compile-update.ts";
+import { FlatUpdate } from "../language/update/flat-update.ts";
 import { splitReplacement, splitReplacementInTurns } from "../rows/document-input.ts";
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
 
@@ -172,7 +173,9 @@ export class WriteOperation {
       const variables = this.#plan?.variables;
       return variables === undefined ? update : withVariables(update, variables);
     };
-    if (bytes.length <= SHORT_DOCUMENT_BYTES) return compile(decodeExact(bytes, CHANGE_LIMITS));
+    const compileShort = (): CompiledUpdate => compile(decodeExact(bytes, CHANGE_LIMITS));
+    if (bytes.length <= SHORT_DOCUMENT_BYTES)
+      return FlatUpdate.of(bytes, compileShort) ?? compileShort();
     return decodeExactInTurns(
       bytes,
       { ...CHANGE_LIMITS, valuesMax: QUERY_VALUES_MAX },

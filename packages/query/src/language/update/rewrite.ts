@@ -57,6 +57,15 @@ export class Rewrite extends Effort {
     return this.#writer.position;
   }
 
+  /** Whether the bytes written from `position` on are those in [from, to) of `source`. */
+  endsWith(position: number, source: Uint8Array, from: number, to: number): boolean {
+    const { buffer } = this.#writer;
+    if (this.#writer.position - position !== to - from) return false;
+    for (let at = from; at < to; at++)
+      if (buffer[position + at - from] !== source[at]) return false;
+    return true;
+  }
+
   /** Ends the rewrite, and returns the new document. */
   take(): Uint8Array {
     const writer = this.#writer;

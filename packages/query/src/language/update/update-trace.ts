@@ -127,7 +127,8 @@ function inOrder(branch: Branch): EditedMembers {
 export function traced(update: CompiledUpdate): CompiledUpdate {
   let trace: UpdateTrace | undefined;
   return {
-    ...update,
+    ignoresId: update.ignoresId,
+    upsert: (context) => update.upsert(context),
     apply: (document, context) =>
       update.apply(document, { ...context, trace: (trace = new UpdateTrace()) }),
     get note() {
