@@ -9,6 +9,7 @@ import {
   type TreeState,
   cellValueAt,
   cellValueLength,
+  copyBytes,
 } from "@kvs/btree";
 import { ByteSlabs } from "@kvs/codec";
 import { type Random } from "@kvs/env";
@@ -112,7 +113,7 @@ export class ShortScan {
 
   #copy(bytes: Uint8Array, from: number, length: number): Uint8Array {
     const copy = this.#copies.take(length);
-    for (let at = 0; at < length; at++) copy[at] = bytes[from + at]!;
+    copyBytes(copy, 0, bytes, from, length);
     return copy;
   }
 

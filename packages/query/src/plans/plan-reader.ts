@@ -77,7 +77,7 @@ const FIRST_ROWS = 16;
 const FIRST_ROWS_MAX = 512;
 /** A step ends with the document that reaches this. */
 const STEP_BYTES: number = 256 << 10;
-/** A longer document lies in pages of its own, and is tested in a way that can pause. */
+/** A longer document is tested in a way that can pause. */
 const BYTE_TEST_BYTES_MAX = 1024;
 /** A test in the page lets one row in so many through, so that the query notices if it is given up. */
 const RETURN_ROWS = 2048;

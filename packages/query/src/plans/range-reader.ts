@@ -118,9 +118,11 @@ class RangeReader implements RowReader {
   }
 
   #firstOf(range: KeyInterval, count: number): readonly Entry[] {
-    const { isReverse, index } = this.#plan;
+    const { isReverse } = this.#plan;
     const limit = isReverse ? REVERSE_ROWS_MAX : Math.min(count, FIRST_ROWS_MAX);
-    const first = isIdIndex(index) ? undefined : this.#rows.readFirst(range, limit);
+    // Only a scan can drop documents in their pages.
+    const needsScan = isIdIndex(this.#plan.index) && this.#inPage !== undefined;
+    const first = needsScan ? undefined : this.#rows.readFirst(range, limit);
     if (first !== undefined && first.length < limit) return isReverse ? first.toReversed() : first;
     const isBegun = first !== undefined && !isReverse;
     this.#rest = isBegun ? { gte: behindKey(first.at(-1)!.key), lt: range.lt } : range;

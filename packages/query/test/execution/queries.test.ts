@@ -48,7 +48,7 @@ function source(count: number, chunk = 7): Source {
   }
   const { clock } = new InstantWorld(new SimStorage({ random: createRandom(1) })).environment;
   const read = (): undefined => undefined;
-  const rows = { scan, read, close: read } as unknown as RowView;
+  const rows = { scan, read, readFirst: read, close: read } as unknown as RowView;
   const open = async (): Promise<CollectionView> =>
     new CollectionView(FIRST_SPACE, rows, new Catalogs({ clock } as never));
   const byId = async (asked: unknown): Promise<StoredDocument | undefined> =>
