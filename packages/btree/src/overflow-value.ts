@@ -71,8 +71,6 @@ const FIXED_BYTES = 12;
 /** Bytes before the extents, if the value is compressed. */
 const FIXED_PACKED_BYTES = 16;
 const PACKED_FLAG = 0x8000_0000;
-/** A value of at most this many bytes is never worth pages of its own. */
-const ALWAYS_INLINE_BYTES = 16;
 const KEY_IN_CELL_MAX = TREE_KEY_BYTES_MAX - HEAD_BYTES;
 /** Extents that fit a cell beside the longest key. */
 export const DIRECT_EXTENTS_MAX: number = Math.floor(
@@ -81,7 +79,6 @@ export const DIRECT_EXTENTS_MAX: number = Math.floor(
 
 /** Whether a value of this length, under a key of that length, gets pages of its own. */
 export function isLongValue(keyBytes: number, valueBytes: number): boolean {
-  if (valueBytes <= ALWAYS_INLINE_BYTES) return false;
   return LEAF_REST_OFFSET + keyBytes + valueBytes > INLINE_CELL_BYTES_MAX;
 }
 

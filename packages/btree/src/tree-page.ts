@@ -69,12 +69,12 @@ export const INFO_VERSION = 0x2000;
 export const LEVEL_MAX = 31;
 /** The longest key of a tree: three cells with such keys still fit a page. */
 export const TREE_KEY_BYTES_MAX = 1100;
-/** The longest leaf cell whose value stays inside, unless the value is tiny. */
-export const INLINE_CELL_BYTES_MAX = 1000;
 /** Bytes that prefix, entries and cells share. */
 export const BODY_BYTES: number = PAGE_BYTES - PREFIX_OFFSET;
 /** The longest leaf cell of all: a full page holds three at least, so that it can be split. */
 export const LEAF_CELL_BYTES_MAX: number = Math.floor(BODY_BYTES / 3) - ENTRY_BYTES;
+/** The longest leaf cell whose value stays inside. Outside, a value takes a whole page however short it is. */
+export const INLINE_CELL_BYTES_MAX: number = LEAF_CELL_BYTES_MAX;
 
 export function pageLevel(page: PageView): number {
   return page.u8[page.base + LEVEL_OFFSET]!;

@@ -122,8 +122,8 @@ test("the document's figures are the code's", async () => {
   expect(text).toContain(`bodies of ${OVERFLOW_PAGE_BYTES.toLocaleString("en")} bytes`);
   expect(text).toContain(`1 to ${TREE_VALUE_BYTES_MAX / 2 ** 20} MiB`);
   expect(text).toContain(`0 to ${LEVEL_MAX}`);
-  expect([isLongValue(0, 991), isLongValue(0, 992)]).toEqual([false, true]);
-  expect([isLongValue(1100, 16), isLongValue(1100, 17)]).toEqual([false, true]);
+  expect([isLongValue(0, 1319), isLongValue(0, 1320)]).toEqual([false, true]);
+  expect([isLongValue(1100, 219), isLongValue(1100, 220)]).toEqual([false, true]);
 });
 
 test("the page's table covers every byte from the header to the prefix once", async () => {

@@ -5,7 +5,7 @@ export const SHORT_LIVED_SLAB_BYTES: number = 64 << 10;
 /** A piece of at most this many bytes is cheap by itself: the engine keeps it on its own heap. */
 const HEAP_BYTES_MAX = 64;
 /** A longer piece gets memory of its own: there filling it is what costs. */
-const SHARED_BYTES_MAX = 1024;
+const SHARED_BYTES_MAX = 2048;
 /** Pieces begin at multiples of this. */
 const ALIGNMENT = 8;
 

@@ -4,7 +4,7 @@ import { ByteSlabs } from "../src/index.ts";
 
 test("pieces of every length are zero, and no two share a byte", () => {
   const slabs = new ByteSlabs();
-  const lengths = [0, 1, 64, 65, 100, 1024, 1025, 9000, ...Array.from({ length: 200 }, () => 200)];
+  const lengths = [0, 1, 64, 65, 100, 2048, 2049, 9000, ...Array.from({ length: 200 }, () => 200)];
 
   const pieces = lengths.map((length) => {
     const piece = slabs.take(length);
@@ -23,7 +23,7 @@ test("pieces of middling length lie side by side", () => {
   const [one, other] = [slabs.take(100), slabs.take(100)];
 
   expect(other.buffer).toBe(one.buffer);
-  expect(slabs.take(2000).buffer).not.toBe(one.buffer);
+  expect(slabs.take(3000).buffer).not.toBe(one.buffer);
 });
 
 test("copies of every length are right, and stay so while others are made", () => {
@@ -56,6 +56,6 @@ test("a copy that is kept keeps at most 8 KiB, and a long one only itself", () =
   const slabs = new ByteSlabs();
 
   expect(slabs.copy(source, 0, 100).buffer.byteLength).toBe(8192);
-  expect(slabs.copy(source, 0, 1025).buffer.byteLength).toBe(1025);
+  expect(slabs.copy(source, 0, 2049).buffer.byteLength).toBe(2049);
   expect(slabs.copy(source, 0, 100_000).buffer.byteLength).toBe(100_000);
 });

@@ -208,7 +208,7 @@ export class Store implements CommitPipe, AsyncDisposable {
   /**
    * As `getSync`, but the bytes are those in the page cache: read them at once, do not change them, and
    * take a copy of what you keep. They mean nothing after the next call of any method of this store, or
-   * the end of this turn. For values within their page (up to some 1,000 bytes) nothing is copied.
+   * the end of this turn. For values within their page (up to some 1,300 bytes) nothing is copied.
    */
   getView(key: Uint8Array, options: ReadOptions = {}): Uint8Array | undefined {
     return this.#reads.getView(key, options);

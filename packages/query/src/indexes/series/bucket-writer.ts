@@ -145,7 +145,7 @@ export class BucketWriter {
 
 /**
  * Encodes the points, or the first of them. A bucket that would spill a little into another page leaves those points to the
- * next bucket: 4,300 bytes would take two pages, and 1,000 bytes a whole one.
+ * next bucket: 4,300 bytes would take two pages, and 1,400 bytes a whole one.
  */
 function fitToPages(
   points: readonly Uint8Array[],
