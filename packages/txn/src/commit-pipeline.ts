@@ -86,7 +86,7 @@ import {
   lockKeySetOf,
 } from "./transactions/lock-key.ts";
 import type { LockTable } from "./transactions/lock-table.ts";
-import type { Requester } from "./transactions/lock-wait.ts";
+import type { CallSite, Requester } from "./transactions/lock-wait.ts";
 import { encodePreparedRow, writeOne } from "./transactions/prepared-format.ts";
 import type { Preparation } from "./transactions/prepared-transactions.ts";
 import type { ProposedRows } from "./transactions/proposed-rows.ts";
@@ -740,7 +740,7 @@ export interface CommitPipelineDependencies {
   readonly writeMemory: WriteMemory | undefined;
   readonly rewriteMemory: RewriteMemory | undefined;
   /** See `TransactionsConfig`. */
-  readonly callSite: (() => string | undefined) | undefined;
+  readonly callSite: (() => CallSite) | undefined;
   readonly readsNewest: boolean;
   readonly nextAge: () => number;
   /** Whether no transaction is open or prepared, and no range is watched. */

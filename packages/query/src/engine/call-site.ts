@@ -6,39 +6,38 @@ const OURS = /^(?:src|wiring|dist)\//u;
 const FILE_URL = /^file:\/\/([^?]*).*(:\d+:\d+)$/u;
 
 /**
- * Where in the user's code the call that is going on was made: the innermost place that is not in
- * these packages, such as `/app/transfer.ts:12:14`.
+ * Notes the stack of the call that is going on, and returns a function that gives its `userPlaceIn`.
  *
- * @returns `undefined` if nobody else is on the stack, as in a server, or the engine tells no stacks.
- *
- * Cost: some 20 µs; only for calls that have to wait.
+ * The engine turns a stack into text when that is first read, which takes several times as long as to note it. Every wait
+ * for a lock notes its site, and only a deadlock reads one.
  */
-export function userCallSite(): string | undefined {
-  const places = callPlaces();
-  const own = places[0];
-  if (own === undefined) return undefined;
-  const packages = /^(.*\/)query\/(?:dist\/)?src\//u.exec(own)?.[1];
-  if (packages === undefined) return undefined;
-  return places.find((place) => !isOurs(place, packages));
-}
-
-/** Files with lines and columns, the innermost first; what V8 knows of waiting callers, too. */
-function callPlaces(): string[] {
+export function userCallSite(): () => string | undefined {
   const engine = Error as unknown as { stackTraceLimit?: number };
   const before = engine.stackTraceLimit;
   engine.stackTraceLimit = FRAMES_MAX;
-  const { stack } = new Error("where");
+  const error = new Error("where");
   if (before === undefined) delete engine.stackTraceLimit;
   else engine.stackTraceLimit = before;
-  const places: string[] = [];
-  for (const [, place] of (stack ?? "").matchAll(/^ +at (?:.*\()?(.*:\d+:\d+)\)?$/gmu)) {
-    places.push(place!.replace(/^async /u, "").replace(FILE_URL, "$1$2"));
-  }
-  return places;
+  return () => userPlaceIn(error.stack ?? "");
+}
+
+/**
+ * The innermost place of a stack that is not in these packages, such as `/app/transfer.ts:12:14`. The stack begins in this file.
+ *
+ * @returns `undefined` if nobody else is on the stack, or if a program has bundled these packages with its own code.
+ */
+export function userPlaceIn(stack: string): string | undefined {
+  const places = Array.from(stack.matchAll(/^ +at (?:.*\()?(.*:\d+:\d+)\)?$/gmu), ([, place]) =>
+    place!.replace(/^async /u, "").replace(FILE_URL, "$1$2"),
+  );
+  const [own = "", ...others] = places.filter((place) => !place.startsWith("node:"));
+  const bundle = /^.*[/\\]kvsdb[/\\]dist[/\\]/u.exec(own)?.[0];
+  if (bundle !== undefined) return others.find((place) => !place.startsWith(bundle));
+  const packages = /^(.*\/)query\/(?:dist\/)?src\//u.exec(own)?.[1];
+  return packages && others.find((place) => !isOurs(place, packages));
 }
 
 function isOurs(place: string, packages: string): boolean {
-  if (place.startsWith("node:")) return true;
   if (!place.startsWith(packages)) return false;
   const inPackage = place.slice(packages.length);
   return OURS.test(inPackage.slice(inPackage.indexOf("/") + 1));

@@ -1,6 +1,7 @@
 import { type KvsError } from "@kvs/env";
 import { type Database, type Transaction } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { userPlaceIn } from "../../src/engine/call-site.ts";
 import { open } from "../../wiring/index.ts";
 
 /** A helper, as users have them: it is the innermost place that is not ours. */
@@ -69,3 +70,23 @@ test("the limit of stack traces that the program chose stays as it was", async (
   await deadlock(db);
   expect(Error.stackTraceLimit).toBe(before);
 });
+
+test.each([
+  ["file:///app/node_modules/kvsdb/dist/", "file:///app/main.js:3:9", "/app/main.js:3:9"],
+  ["C:\\app\\node_modules\\kvsdb\\dist\\", "C:\\app\\main.js:3:9", "C:\\app\\main.js:3:9"],
+  ["/app/build/", "/app/build/main.js:3:9", undefined],
+])(
+  "the user's place is told from the files of the published package in %s",
+  (ours, user, found) => {
+    const stack = [
+      "Error: where",
+      `    at userCallSite (${ours}open-database.js:1:2)`,
+      "    at new Promise (<anonymous>)",
+      "    at run (node:internal/process/task_queues:1:2)",
+      `    at Transaction.put (${ours}index.js:1:2)`,
+      `    at async transfer (${user})`,
+    ];
+
+    expect(userPlaceIn(stack.join("\n"))).toBe(found);
+  },
+);

@@ -5,7 +5,7 @@ import type { Timestamp } from "../timestamp.ts";
 import type { TreeKey } from "./evaluation.ts";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, type WrittenKeys, lockKeyOf } from "./lock-key.ts";
 import type { LockOwner, LockTable } from "./lock-table.ts";
-import type { Requester } from "./lock-wait.ts";
+import type { CallSite, Requester } from "./lock-wait.ts";
 import type { Proposal, ProposedRows } from "./proposed-rows.ts";
 import { LOCK_TIMEOUT_MS_DEFAULT } from "./transaction-options.ts";
 import type { QueuePosition } from "./write-order.ts";
@@ -27,7 +27,7 @@ export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
 export interface AutocommitWriteDependencies {
   readonly locks: LockTable;
   readonly proposed: ProposedRows;
-  readonly callSite: (() => string | undefined) | undefined;
+  readonly callSite: (() => CallSite) | undefined;
   readonly readsNewest: boolean;
   readonly nextAge: () => number;
 }
@@ -223,9 +223,9 @@ function lockKeyIn({ tree, key }: TreeKey): string {
   return lockKeyOf(tree ?? MAIN_TREE, key);
 }
 
-/** Finding a call site takes 50 µs, and all keys of a write have the same. */
-function once(callSite: (() => string | undefined) | undefined): () => string | undefined {
-  let found: { readonly site: string | undefined } | undefined;
+/** Noting a call site takes some microseconds, and all keys of a write have the same. */
+function once(callSite: (() => CallSite) | undefined): () => CallSite {
+  let found: { readonly site: CallSite } | undefined;
   return () => (found ??= { site: callSite?.() }).site;
 }
 

@@ -1,7 +1,7 @@
 import { type Clock, FreshMap, KvsError, type Timer, TurnBudget, assert, endWith } from "@kvs/env";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
-import { type LockParty, type LockWait } from "./lock-wait.ts";
+import { type CallSite, type LockParty, type LockWait } from "./lock-wait.ts";
 
 /** Waits at the same time: beyond it new ones are refused. A wait takes some 300 bytes. */
 const LOCK_WAITS_MAX = 100_000;
@@ -58,7 +58,7 @@ export interface LockRequest {
    */
   readonly retriesOnTimeout?: boolean;
   /** Tells where in the user's code the key is asked for; called only if it has to wait. */
-  readonly site?: (() => string | undefined) | undefined;
+  readonly site?: (() => CallSite) | undefined;
 }
 
 export interface LockTableOptions {
@@ -73,7 +73,7 @@ export interface LockTableOptions {
 interface Wait {
   readonly owner: LockOwner;
   readonly lock: Lock;
-  readonly site: string | undefined;
+  readonly site: CallSite;
   readonly resolve: () => void;
   readonly reject: (error: KvsError) => void;
   readonly sinceMs: number;
@@ -656,7 +656,7 @@ export class LockTable {
       transaction: owner.id,
       key: this.#describeKey(lock.key),
       waitsFor: waitsFor.id,
-      site,
+      site: typeof site === "function" ? site() : site,
     };
   }
 }

@@ -27,3 +27,6 @@ export interface LockParty {
   /** The span of the request that it works for now, if that is traced. */
   readonly span?: Span | undefined;
 }
+
+/** A place in the user's code, or a function that finds it out if a message needs it. */
+export type CallSite = string | undefined | (() => string | undefined);

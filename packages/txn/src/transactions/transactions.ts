@@ -17,7 +17,7 @@ import { CommitPipeline } from "../commit-pipeline.ts";
 import { type TransactionsOptions, type Via, commitLogOf, routeOf } from "../deprecated.ts";
 import { type GuardedKeys } from "./lock-guards.ts";
 import { LockTable } from "./lock-table.ts";
-import { type LockWait, type Requester } from "./lock-wait.ts";
+import { type CallSite, type LockWait, type Requester } from "./lock-wait.ts";
 import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type InFlightWrites, type WriteCall } from "./autocommit-write.ts";
@@ -78,7 +78,7 @@ export interface TransactionsConfig {
   /** Adds the rows of a change log to each commit. */
   readonly changes?: ChangeStage;
   /** Where in the user's code a call was made, for messages; called only when it has to wait. */
-  readonly callSite?: () => string | undefined;
+  readonly callSite?: () => CallSite;
   /** What a key is to people, for messages; `undefined`: as text or bytes. */
   readonly describeKey?: (key: Uint8Array, tree: number) => string | undefined;
   /** The tree for prepared transactions; without it there are none. */
