@@ -1,5 +1,5 @@
 import { assert } from "@kvs/env";
-import { cpuMicrosOf } from "./cpu.ts";
+import { cpuMicrosOf, mainThreadMicrosOf } from "./cpu.ts";
 import { LatencyRecorder } from "./latency.ts";
 import { type Sample } from "./sample.ts";
 
@@ -153,13 +153,16 @@ async function measured(
   pid: number | undefined,
   body: () => Promise<void>,
 ): Promise<Sample> {
-  const cpuBefore = cpuMicrosOf(pid);
+  const mainMicros = (): number => (pid === undefined ? 0 : mainThreadMicrosOf(pid));
+  const [cpuBefore, mainBefore] = [cpuMicrosOf(pid), mainMicros()];
   const startMs = performance.now();
   await body();
   const elapsedMs = performance.now() - startMs;
+  const [cpu, main] = [cpuMicrosOf(pid) - cpuBefore, mainMicros() - mainBefore];
   return {
     value: (operations() / elapsedMs) * 1000,
-    cpuMicrosPerOp: (cpuMicrosOf(pid) - cpuBefore) / operations(),
+    cpuMicrosPerOp: cpu / operations(),
+    ...(cpu > 0 && main > 0 && { mainPercent: Math.min(100, (100 * main) / cpu) }),
     p50: latencies.percentileMs(50),
     p99: latencies.percentileMs(99),
   };

@@ -16,6 +16,8 @@ export interface Row {
   readonly spread?: readonly [low: number, high: number];
   /** Processor time of our process in microseconds per operation. */
   readonly cpuMicrosPerOp?: number;
+  /** The main thread's part of it. */
+  readonly mainPercent?: number;
   /** Our latencies in milliseconds, from the moment each operation was meant to begin. */
   readonly p50?: number;
   readonly p99?: number;
@@ -53,6 +55,7 @@ const COLUMNS = [
   "ratio",
   "spread",
   "cpu µs/op",
+  "main %",
   "p50 ms",
   "p99 ms",
 ];
@@ -75,7 +78,7 @@ export function toText(report: Report): string {
 function cellsOf(row: Row): string[] {
   const figures = [row.peerValue, row.ratio].map(formatFigure);
   const spread = row.spread === undefined ? "" : row.spread.map(formatFigure).join(" – ");
-  const costs = [row.cpuMicrosPerOp, row.p50, row.p99].map(formatFigure);
+  const costs = [row.cpuMicrosPerOp, row.mainPercent, row.p50, row.p99].map(formatFigure);
   return [row.id, formatFigure(row.value), row.unit, ...figures, spread, ...costs];
 }
 

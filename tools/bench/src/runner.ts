@@ -196,12 +196,16 @@ export function rowIdsOf(measures: readonly Measure[]): string[] {
   ]);
 }
 
-function costsOf(samples: readonly Sample[]): Pick<Row, "cpuMicrosPerOp" | "p50" | "p99"> {
+function costsOf(
+  samples: readonly Sample[],
+): Pick<Row, "cpuMicrosPerOp" | "mainPercent" | "p50" | "p99"> {
   const cpuMicrosPerOp = medianOfPresent(samples.map((sample) => sample.cpuMicrosPerOp));
+  const mainPercent = medianOfPresent(samples.map((sample) => sample.mainPercent));
   const p50 = medianOfPresent(samples.map((sample) => sample.p50));
   const p99 = medianOfPresent(samples.map((sample) => sample.p99));
   return {
     ...(cpuMicrosPerOp === undefined ? {} : { cpuMicrosPerOp }),
+    ...(mainPercent === undefined ? {} : { mainPercent }),
     ...(p50 === undefined ? {} : { p50 }),
     ...(p99 === undefined ? {} : { p99 }),
   };

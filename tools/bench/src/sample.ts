@@ -4,6 +4,8 @@ export interface Sample {
   readonly value: number;
   /** Processor time of whoever did the work, all threads, per operation. */
   readonly cpuMicrosPerOp?: number;
+  /** The part of that time which the main thread took, in percent. Only of a server in a process of its own. */
+  readonly mainPercent?: number;
   /** Latency in milliseconds that half of the operations kept. */
   readonly p50?: number;
   /** Latency in milliseconds that 99 of 100 operations kept. */

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { mainThreadMicrosOf } from "../src/cpu.ts";
 import { runAtRate, runCallers, runOnce, runSlices } from "../src/load.ts";
 
 function turns(count: number): Promise<void> {
@@ -84,4 +85,14 @@ test("work done once has the rate of the operations that it tells of afterwards"
   expect(done).toBe(100);
   expect(value).toBeGreaterThan(0);
   expect(cpuMicrosPerOp).toBeGreaterThan(0);
+});
+
+test("a sample of a process has its main thread's share", async () => {
+  const work = async (): Promise<void> => {
+    const before = mainThreadMicrosOf(process.pid);
+    while (mainThreadMicrosOf(process.pid) - before < 50_000);
+  };
+
+  expect((await runCallers(1, 1, work, process.pid)).mainPercent).toBeGreaterThan(0);
+  expect(await runCallers(1, 1, async () => undefined)).not.toHaveProperty("mainPercent");
 });

@@ -85,6 +85,7 @@ test("the rows that others ask for by name are there", () => {
       "embedded.txn-rmw.64@sqlite",
       "embedded.txn-hot-key.64",
       "embedded.version-bytes",
+      "server.txn-p99-ms.1",
       "server.txn-p99-ms.64",
       "recovery.replay-mb-per-s",
       "recovery.open-ms",

@@ -51,8 +51,9 @@ async function perDocument(
   { documents, times = 1 }: { readonly documents: number; readonly times?: number },
   work: () => Promise<unknown>,
 ): Promise<Sample> {
-  const { value, cpuMicrosPerOp } = await runCallers(1, times, work, store.pid);
-  return { value: value * documents, cpuMicrosPerOp: cpuMicrosPerOp! / documents };
+  const { value, cpuMicrosPerOp, mainPercent } = await runCallers(1, times, work, store.pid);
+  const rate = { value: value * documents, cpuMicrosPerOp: cpuMicrosPerOp! / documents };
+  return mainPercent === undefined ? rate : { ...rate, mainPercent };
 }
 
 export const gets: Workload = async (store, places) => {

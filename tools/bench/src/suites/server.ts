@@ -28,7 +28,6 @@ import { type Measure, type RunContext, type Suite } from "../suite.ts";
 const openOneEtcd = openEtcd(1);
 const openWithThread = openKvsForMany("on");
 const openWithoutThread = openKvsForMany("off");
-const TRANSACTIONS = 20_000;
 /** Five pairs cannot tell a difference of 5 %. Many short ones see the same machine. */
 const CLOSE_PAIRS = 41;
 
@@ -67,7 +66,8 @@ export const serverSuite: Suite = {
     mainThreadMicros(),
     withThread("get", 10_000),
     withThread("put", 6000),
-    transactions(),
+    transactions(1, 2000),
+    transactions(64, 20_000),
     ...waits(),
   ],
 };
@@ -217,12 +217,12 @@ function withThread(operation: KeyLoad["operation"], operations: number): Measur
   });
 }
 
-/** Two reads and two writes in a transaction, each a question and an answer, 64 callers. */
-function transactions(): Measure {
-  return onKvs("server.txn-p99-ms.64", "ms", async ({ database, keys, pid }, context) => {
+/** Two reads and two writes in a transaction, each a question and an answer. */
+function transactions(callers: number, count: number): Measure {
+  return onKvs(`server.txn-p99-ms.${callers}`, "ms", async ({ database, keys, pid }, context) => {
     const sample = await runCallers(
-      64,
-      context.operations(TRANSACTIONS),
+      callers,
+      context.operations(count),
       (index) =>
         database.transaction((tx) =>
           readAndWrite(tx, keyAt(2 * index, keys), keyAt(2 * index + 1, keys)),
