@@ -1,5 +1,6 @@
 export { BTree, type ScanOptions } from "./btree.ts";
 export { type BtreeErrorCode } from "./btree-error.ts";
+export { BULK_ROWS_MIN, type BulkInsert } from "./bulk-insert.ts";
 export { BulkLoad } from "./bulk-load.ts";
 export {
   type Attempt,
@@ -9,7 +10,7 @@ export {
   type TreeReport,
   checkTree,
 } from "./check.ts";
-export { copyBytes } from "./copy-bytes.ts";
+export { copyBytes, copyWords, wordsOf } from "./copy-bytes.ts";
 export { Cursor } from "./cursor.ts";
 export { type DrawnKey, RandomDescent } from "./random-descent.ts";
 export { type RangeEstimate, RangeEstimator } from "./range-estimate.ts";
@@ -47,6 +48,7 @@ export { type PageMaker, type PageReader, type PageWriter, type UndoKind } from 
 export { PlainPages } from "./plain-pages.ts";
 export { BEHIND_ALL_VERSIONS, NEWEST_VERSION, Probe } from "./probe.ts";
 export { RowFinder } from "./row-finder.ts";
+export { type SortedRows } from "./row-stage.ts";
 export { type RowValue } from "./row.ts";
 export {
   INFO_OVERFLOW,

@@ -66,10 +66,11 @@ export type PageMaker = Pick<
  * What takes a mini-transaction back, if the batch it belongs to does not commit.
  *
  * - `row`: removing the row of the operation under way, if it is there.
+ * - `rows`: removing the rows that a `BulkInsert` has planned.
  * - `pages`: giving back the pages allocated.
  * - `none`: nothing: splits, merges and removals of what nobody can read stay.
  */
-export type UndoKind = "row" | "pages" | "none";
+export type UndoKind = "row" | "rows" | "pages" | "none";
 
 /** What reading needs: pages that are resident, or a `PageMiss`. */
 export interface PageReader {

@@ -1,5 +1,6 @@
 import { assert } from "@kvs/env";
 import { type PageId, type Extent } from "@kvs/pager";
+import { BulkInsert } from "./bulk-insert.ts";
 import { Descent } from "./descent.ts";
 import { type LeafLookahead } from "./leaf-lookahead.ts";
 import { type PageReader, type PageWriter } from "./page-writer.ts";
@@ -42,6 +43,7 @@ export interface TreeWriterOptions {
  */
 export class TreeWriter {
   readonly #tree: TreeState;
+  readonly #pages: PageReader;
   readonly #writer: PageWriter;
   readonly #descent: Descent;
   readonly #split: TreeSplit;
@@ -56,6 +58,7 @@ export class TreeWriter {
   #hasVacuumed = false;
   /** How many new keys in a row went closely behind the one before, and where the last went; slot -1 after a split. */
   readonly #run = { length: 0, frame: 0, slot: -1 };
+  #bulk: BulkInsert | undefined = undefined;
 
   constructor(
     tree: TreeState,
@@ -64,6 +67,7 @@ export class TreeWriter {
     options: TreeWriterOptions = {},
   ) {
     this.#tree = tree;
+    this.#pages = pages;
     this.#writer = writer;
     this.#descent = new Descent(tree, pages);
     this.#split = new TreeSplit(tree, pages, writer);
@@ -71,6 +75,16 @@ export class TreeWriter {
     this.#removal = new RowRemoval(tree, pages, writer);
     this.#leaf = { frame: 0, view: this.#descent.view };
     this.#isSeen = options.isSeen;
+  }
+
+  /** Inserts many ascending rows at once, between two operations. It is made at its first use, because it takes 150 KB. */
+  get bulk(): BulkInsert {
+    return (this.#bulk ??= new BulkInsert(this.#tree, this.#pages, this.#writer, this.#isSeen));
+  }
+
+  /** The frame of the leaf that the latest row went into. It tells whether rows share a leaf, and must not be read. */
+  get lastFrame(): number {
+    return this.#leaf.frame;
   }
 
   /** Begins an operation at this position. The probe's bytes must stay unchanged until it is done. */

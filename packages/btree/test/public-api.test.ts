@@ -6,6 +6,7 @@ test("the package exports these names", () => {
     [
       "BEHIND_ALL_VERSIONS",
       "BTree",
+      "BULK_ROWS_MIN",
       "BulkLoad",
       "Cursor",
       "Descent",
@@ -48,6 +49,7 @@ test("the package exports these names", () => {
       "checkTree",
       "copyBytes",
       "copyKey",
+      "copyWords",
       "countValues",
       "describePage",
       "describeTree",
@@ -62,6 +64,7 @@ test("the package exports these names", () => {
       "overflowPages",
       "readOverflow",
       "valueMovesOf",
+      "wordsOf",
       "writeImage",
       "writeOpHeader",
       "writeOverflow",
