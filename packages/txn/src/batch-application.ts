@@ -1,14 +1,18 @@
 import { ByteWriter } from "@kvs/codec";
 import { ManyFields, assert } from "@kvs/env";
 import {
+  BULK_ROWS_MIN,
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
   LOOKAHEAD_ROWS,
   LeafLookahead,
   OverflowWriter,
   type RowValue,
+  type SortedRows,
   type ValuePacking,
+  copyWords,
   isLongValue,
+  wordsOf,
   writeOverflow,
 } from "@kvs/btree";
 import { type Pager } from "@kvs/pager";
@@ -28,6 +32,13 @@ export const SLICE_LOG_BYTES: number = 1 << 20;
 const SLICE_PACKED_BYTES: number = 512 << 10;
 /** Rows that go without looking ahead, after a group for which it did not pay. */
 const LOOKAHEAD_PAUSE_ROWS = 512;
+/** After so many rows in a row have gone into one leaf, the next ones are offered to a bulk insert. */
+const SAME_LEAF_ROWS = 3;
+/** Rows that go one by one after a bulk insert has taken none. The pause doubles with each further refusal. */
+const BULK_PAUSE_ROWS = 4;
+/** For the length of a slice, so many rows of a bulk insert count as one row, and so do so many of their bytes. */
+const BULK_ROWS_PER_ROW = 8;
+const BULK_BYTES_PER_ROW = 1024;
 
 /** What `run` came to. */
 export type ApplicationState = "done" | "slice-over";
@@ -50,7 +61,8 @@ export interface ApplicationDependencies {
 
 /**
  * Applies one batch after another to the trees. Rows that need nothing else share a mini-transaction, as
- * many as follow each other. The last record commits.
+ * many as follow each other. The last record commits. Where ascending rows crowd into a leaf, a `BulkInsert`
+ * writes whole leaves of them.
  *
  * `run` may be left by a page miss at any point between two mini-transactions, and goes on there
  * when called again.
@@ -71,6 +83,13 @@ export class BatchApplication extends ManyFields {
   readonly #lookahead: LeafLookahead;
   /** Rows until the next group is looked ahead for. */
   #rowsToLook = 0;
+  readonly #puts = new ShortPuts();
+  /** The leaf of the latest row, and how many rows in a row went there. */
+  #lastFrame = -1;
+  #sameLeafRows = 0;
+  /** No bulk insert is tried while more rows remain; and the length of the next such pause. */
+  #bulkRemaining = 0;
+  #bulkPauseRows = 0;
   #isUnderWay = false;
   #timestamp: Timestamp = 0;
   #tree: TreeHandle | undefined = undefined;
@@ -91,6 +110,9 @@ export class BatchApplication extends ManyFields {
     const { mini } = this.#deps;
     this.#batch.reset(batch);
     this.#lookahead.clear(); // the batch before may have ended within a group
+    this.#sameLeafRows = 0;
+    this.#bulkRemaining = this.#batch.remaining;
+    this.#bulkPauseRows = BULK_PAUSE_ROWS;
     this.#isUnderWay = true;
     this.#timestamp = timestamp;
     this.#phase = "next";
@@ -149,16 +171,14 @@ export class BatchApplication extends ManyFields {
     const logEnd = wal.endLsn + SLICE_LOG_BYTES;
     const packedEnd = this.#overflow.packedBytes + SLICE_PACKED_BYTES;
     let rows = 0;
-    for (;;) {
-      if (this.#phase === "next") {
-        if (batch.remaining === 0) break;
-        if (this.#rowsToLook > 0) this.#rowsToLook--;
-        else this.#lookAhead();
-        batch.next();
-        this.#beginRow(batch);
+    while (this.#phase !== "next" || batch.remaining > 0) {
+      const from = batch.position;
+      const count = this.#phase === "next" ? this.#beginNext(batch) : 0;
+      if (count > 0) rows += bulkWeight(count, batch.position - from);
+      else {
+        mini.startAttempt();
+        if (this.#step(batch)) rows++;
       }
-      mini.startAttempt();
-      if (this.#step(batch)) rows++;
       const isSliceOver = rows >= SLICE_ROWS || wal.endLsn > logEnd;
       if (isSliceOver || this.#overflow.packedBytes > packedEnd) return "slice-over";
     }
@@ -166,6 +186,41 @@ export class BatchApplication extends ManyFields {
     else mini.closeRows();
     this.#end();
     return "done";
+  }
+
+  /** Begins the next row and returns 0, or inserts several in bulk and returns how many. */
+  #beginNext(batch: BatchReader): number {
+    const count = this.#sameLeafRows >= SAME_LEAF_ROWS ? this.#insertBulk() : 0;
+    if (count > 0) return count;
+    if (this.#rowsToLook > 0) this.#rowsToLook--;
+    else this.#lookAhead();
+    batch.next();
+    this.#beginRow(batch);
+    return 0;
+  }
+
+  /** Inserts the next rows in one mini-transaction, if enough of them belong to one leaf. Returns how many. */
+  #insertBulk(): number {
+    const batch = this.#batch;
+    if (batch.remaining < BULK_ROWS_MIN || batch.remaining > this.#bulkRemaining) return 0;
+    const { mini, horizon } = this.#deps;
+    const { bulk } = this.#tree!.writer;
+    mini.startAttempt();
+    const count = bulk.plan(this.#puts.behind(batch), this.#timestamp, horizon());
+    if (count === 0) {
+      this.#bulkRemaining = batch.remaining - this.#bulkPauseRows;
+      this.#bulkPauseRows = Math.min(2 * this.#bulkPauseRows, SLICE_ROWS);
+      this.#sameLeafRows = 0;
+      return 0;
+    }
+    const row = this.#puts.reader.resetTo(batch);
+    writeUndoKeys(mini.bulkKeys, row, count);
+    bulk.write();
+    batch.resetTo(row);
+    this.#lookahead.clear(); // its rows are passed
+    this.#rowsToLook = 0;
+    this.#bulkPauseRows = BULK_PAUSE_ROWS;
+    return count;
   }
 
   /** Finds the leaves of the next rows, as far as they are of one tree. */
@@ -222,7 +277,10 @@ export class BatchApplication extends ManyFields {
     const { owner } = mini;
     const isOnly = batch.remaining === 0 && mini.lastBatchStart === NO_START;
     owner.isWhole = isOnly && !owner.joinsRows && !this.#hasCommitted;
-    if (!this.#tree!.writer.insert(this.#value, horizon())) return false;
+    const { writer } = this.#tree!;
+    if (!writer.insert(this.#value, horizon())) return false;
+    this.#sameLeafRows = writer.lastFrame === this.#lastFrame ? this.#sameLeafRows + 1 : 1;
+    this.#lastFrame = writer.lastFrame;
     if (owner.isWhole) this.#hasCommitted = true;
     this.#phase = "next";
     return true;
@@ -259,6 +317,66 @@ export class BatchApplication extends ManyFields {
     this.#isUnderWay = false;
     this.#tree = undefined;
     this.#batch.release();
+    if (this.#puts.bytes.length > 0) this.#puts.reader.release();
     this.#deps.mini.endBatch();
+  }
+}
+
+function bulkWeight(rows: number, bytes: number): number {
+  return Math.ceil(rows / BULK_ROWS_PER_ROW + bytes / BULK_BYTES_PER_ROW);
+}
+
+/** Reads so many rows, and writes their trees and keys. A batch has them in the same form, behind the type of a mutation. */
+function writeUndoKeys(writer: ByteWriter, row: BatchReader, count: number): void {
+  const source = wordsOf(row.bytes);
+  writer.reset();
+  writer.varint(count);
+  let { buffer } = writer;
+  let target = wordsOf(buffer);
+  for (let left = count; left > 0; left--) {
+    const from = row.position + 1;
+    row.next();
+    const at = writer.claim(row.keyTo - from);
+    if (writer.buffer !== buffer) target = wordsOf((buffer = writer.buffer));
+    copyWords(target, at, source, from, row.keyTo - from);
+  }
+}
+
+/** The next rows of a batch, as far as they put short values into the tree of the row before them. */
+class ShortPuts implements SortedRows {
+  /** A subclass of the reader would give `next` a second shape to look for, in every batch. */
+  readonly reader: BatchReader = new BatchReader();
+  #tree = 0;
+
+  get bytes(): Uint8Array {
+    return this.reader.bytes;
+  }
+
+  get keyFrom(): number {
+    return this.reader.keyFrom;
+  }
+
+  get keyTo(): number {
+    return this.reader.keyTo;
+  }
+
+  get valueFrom(): number {
+    return this.reader.valueFrom;
+  }
+
+  get valueTo(): number {
+    return this.reader.valueTo;
+  }
+
+  behind(batch: BatchReader): this {
+    this.#tree = batch.tree;
+    this.reader.resetTo(batch);
+    return this;
+  }
+
+  next(): boolean {
+    const row = this.reader;
+    if (!row.next() || row.type === MUTATION_DELETE || row.tree !== this.#tree) return false;
+    return !isLongValue(row.keyTo - row.keyFrom, row.valueTo - row.valueFrom);
   }
 }

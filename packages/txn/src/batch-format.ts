@@ -1,4 +1,4 @@
-import { copyBytes } from "@kvs/btree";
+import { copyBytes, copyWords, wordsOf } from "@kvs/btree";
 import {
   ByteReader,
   type ByteSlabs,
@@ -157,6 +157,38 @@ export function writeMutation(
   if (value !== undefined) writer.bytes(value);
 }
 
+/**
+ * Encodes puts into the main tree as a batch, without an object for each. Their keys must all differ.
+ *
+ * @param bounds Three numbers for each put: where in `bytes` its key begins, where its value begins, and where that ends.
+ * @throws {KvsError} as `encodeBatch`.
+ */
+export function encodePuts(writer: ByteWriter, bytes: Uint8Array, bounds: readonly number[]): void {
+  const count = bounds.length / 3;
+  let mostBytes = count * MUTATION_HEAD_BYTES;
+  for (let put = 0; put < bounds.length; put += 3) mostBytes += bounds[put + 2]! - bounds[put]!;
+  if (mostBytes > BATCH_BYTES_MAX) throw batchTooLarge();
+  writer.reset();
+  writer.varint(count);
+  let at = writer.claim(mostBytes);
+  const { buffer } = writer;
+  const [target, source] = [wordsOf(buffer), wordsOf(bytes)];
+  for (let put = 0; put < bounds.length; put += 3) {
+    const valueFrom = bounds[put + 1]!;
+    const keyBytes = valueFrom - bounds[put]!;
+    const valueBytes = bounds[put + 2]! - valueFrom;
+    checkSizes(keyBytes, valueBytes);
+    buffer[at] = MUTATION_PUT;
+    buffer[at + 1] = MAIN_TREE;
+    at = writeVarint(buffer, at + 2, keyBytes);
+    copyWords(target, at, source, bounds[put]!, keyBytes);
+    at = writeVarint(buffer, at + keyBytes, valueBytes);
+    copyWords(target, at, source, valueFrom, valueBytes);
+    at += valueBytes;
+  }
+  writer.truncate(at);
+}
+
 /** Writes all of a mutation but the bytes of its value. */
 function writeMutationHead(
   writer: ByteWriter,
@@ -221,6 +253,7 @@ export class BatchReader {
     if (this.remaining === 0) return false;
     const reader = this.#reader;
     this.remaining--;
+    if (this.#nextShort()) return true;
     this.type = reader.u8();
     this.tree = reader.varint();
     const keyBytes = reader.varint();
@@ -231,6 +264,25 @@ export class BatchReader {
     this.valueFrom = reader.position;
     this.valueTo = this.valueFrom + valueBytes;
     reader.skip(valueBytes);
+    return true;
+  }
+
+  /** Reads a put whose three varints have one byte each, in a third of the time. False if the next mutation is another. */
+  #nextShort(): boolean {
+    const { bytes } = this;
+    const at = this.#reader.position;
+    if (at + 3 >= bytes.length || bytes[at] !== MUTATION_PUT) return false;
+    const tree = bytes[at + 1]!;
+    const keyBytes = bytes[at + 2]!;
+    const keyTo = at + 3 + keyBytes;
+    if (keyTo >= bytes.length || (tree | keyBytes | bytes[keyTo]!) >= 0x80) return false;
+    this.type = MUTATION_PUT;
+    this.tree = tree;
+    this.keyFrom = at + 3;
+    this.keyTo = keyTo;
+    this.valueFrom = keyTo + 1;
+    this.valueTo = keyTo + 1 + bytes[keyTo]!;
+    this.#reader.skip(this.valueTo - at);
     return true;
   }
 }

@@ -7,10 +7,14 @@ export {
   type Mutation,
   VALUE_BYTES_MAX,
   encodeBatch,
+  encodePuts,
   encodeDistinctInTurns,
   onePut,
   takeHeadroom,
 } from "./batch-format.ts";
+export { copyBytes } from "@kvs/btree";
+export { KeySorter } from "./key-sorter.ts";
+export { type WriteWatch } from "./transactions/write-watch.ts";
 export { type StampedBatch } from "./batch-run.ts";
 export { type StoreFinding } from "./check.ts";
 export {
@@ -53,7 +57,7 @@ export { type RotatedKeys } from "./key-ring-rotation.ts";
 export { type RecoveryProgress, type RecoveryReport } from "./recovery.ts";
 export { type ReplicatedWrites } from "./replicated-writes.ts";
 export { type RestoredCopy, restoreCopy } from "./restore-copy.ts";
-export { type Entry, type EntryBatch, type ScanRange } from "./scan.ts";
+export { type Entry, type EntryBatch, RowBytes, type ScanRange } from "./scan.ts";
 export { type KeyInterval } from "./short-scan.ts";
 export { HISTORY_MS_MAX, type KeptHistory } from "./history.ts";
 export { type Snapshot } from "./snapshots.ts";

@@ -71,6 +71,8 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
   readonly runPagesMax: number;
   /** Its fields may be set between two mini-transactions. */
   readonly owner: MiniOwner = noOwner();
+  /** What undo needs of a bulk insert: the `rows` of engine-record.ts. Write it before `begin`. */
+  readonly bulkKeys: ByteWriter = new ByteWriter();
   /** LSN of the latest checkpoint that has begun. */
   checkpointLsn = 0;
   /** LSN of the latest record that freed pages: what they held is not written any more. */
@@ -336,7 +338,12 @@ export class MiniTransaction extends ManyFields implements PlacingWriter {
     if (!this.#isInBatch) return;
     ops.u64(owner.timestamp);
     ops.u64(owner.isCompensation ? owner.previousStart : this.#lastStart);
-    if (kind === UNDO_ROW) writeRowKey(ops, owner);
+    this.#writeUndo(kind);
+  }
+
+  #writeUndo(kind: number): void {
+    if (kind === UNDO_ROW) writeRowKey(this.ops, this.owner);
+    else if (kind === UNDO_ROWS) this.ops.bytes(this.bulkKeys.view());
     else if (kind === UNDO_PAGES) this.#writePicked();
   }
 
@@ -393,6 +400,7 @@ function regionOf(id: PageId): number {
 
 const UNDO_NUMBERS: Readonly<Record<UndoKind, number>> = {
   row: UNDO_ROW,
+  rows: UNDO_ROWS,
   pages: UNDO_PAGES,
   none: UNDO_NONE,
 };

@@ -497,6 +497,18 @@ export class EntryBatch {
     return long ?? this.#bytes.subarray(this.#ends[2 * index], this.#ends[2 * index + 1]);
   }
 
+  /** Points `row` at an entry. The views that `key` and `value` make take longer than the scan of a short entry. */
+  point(index: number, row: RowBytes): RowBytes {
+    const long = this.#long.size === 0 ? undefined : this.#long.get(index);
+    row.key = this.#bytes;
+    row.keyFrom = this.#startOf(index);
+    row.keyTo = this.#ends[2 * index]!;
+    row.value = long ?? this.#bytes;
+    row.valueFrom = long === undefined ? row.keyTo : 0;
+    row.valueTo = long?.length ?? this.#ends[2 * index + 1]!;
+    return row;
+  }
+
   /** Timestamp of the batch of mutations that wrote the value. */
   version(index: number): Timestamp {
     return this.#versions[index]!;
@@ -505,6 +517,27 @@ export class EntryBatch {
   #startOf(index: number): number {
     assert(index >= 0 && index < this.count, "an entry of a batch has a number below its count");
     return index === 0 ? 0 : this.#ends[2 * index - 1]!;
+  }
+}
+
+/** Where the key and the value of a row lie: in [keyFrom, keyTo) of `key`, and [valueFrom, valueTo) of `value`. */
+export class RowBytes {
+  key: Uint8Array = NO_BYTES;
+  keyFrom = 0;
+  keyTo = 0;
+  value: Uint8Array = NO_BYTES;
+  valueFrom = 0;
+  valueTo = 0;
+
+  /** Points at two whole arrays. */
+  set(key: Uint8Array, value: Uint8Array): this {
+    this.key = key;
+    this.keyFrom = 0;
+    this.keyTo = key.length;
+    this.value = value;
+    this.valueFrom = 0;
+    this.valueTo = value.length;
+    return this;
   }
 }
 

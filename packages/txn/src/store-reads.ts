@@ -63,7 +63,10 @@ export interface ReaderMemory {
   give(valueBytes: number): void;
 }
 
-export interface ScanOptions extends ScanRange, ReadOptions {}
+export interface ScanOptions extends ScanRange, ReadOptions {
+  /** For `scanBatches`: the caller is done with each batch when it asks for the next, which saves a copy. Default: false. */
+  readonly isLent?: boolean;
+}
 
 export interface StoreReadsDependencies {
   readonly pager: Pager;

@@ -288,9 +288,9 @@ export class Store implements CommitPipe, AsyncDisposable {
     }
   }
 
-  /** As `scan`, up to 512 entries at once, none of them an object. A batch's memory is the caller's. */
+  /** As `scan`, up to 512 entries at once, none of them an object. A batch's memory is the caller's, unless `isLent`. */
   scanBatches(options: ScanOptions = {}): AsyncGenerator<EntryBatch, void, undefined> {
-    return this.#reads.scanBatches(options);
+    return this.#reads.scanBatches(options, options.isLent);
   }
 
   /**

@@ -19,6 +19,8 @@ import { txnError } from "./txn-error.ts";
 
 /** Steps after which others get their turn, and the log writes what it has. */
 const SLICE_STEPS = 64;
+/** The record of a bulk insert counts as a step for every so many rows. */
+const STEP_ROWS = 32;
 
 export interface UndoDependencies extends MiniRunner {
   readonly environment: Environment;
@@ -63,8 +65,9 @@ export async function undoBatch(deps: UndoDependencies, batch: ActiveBatch): Pro
       else await undoRows(deps, head, { record, next });
     }
     start = head.previousStart;
-    steps++;
-    if (steps % SLICE_STEPS !== 0) continue;
+    steps += Math.max(1, head.rows.length / STEP_ROWS);
+    if (steps < SLICE_STEPS) continue;
+    steps = 0;
     deps.onStep?.(start);
     await yieldTurn(environment.clock);
     await wal.room();

@@ -60,7 +60,7 @@ export const mutants = [
     id: "txn.lookahead-outlives-batch",
     breaks: "rows go into the leaves that were found for a batch that failed",
     file: "packages/txn/src/batch-application.ts",
-    find: "this.#lookahead.clear();",
+    find: "this.#lookahead.clear(); // the batch before may have ended within a group",
     replace: "",
     tests: { "packages/txn/test/batch-application.test.ts": "the leaves of a batch that failed" },
   },

@@ -25,6 +25,10 @@ export interface ProposedRow {
 export class ProposedRows {
   readonly #rows = new Map<string, ProposedRow>();
 
+  get isEmpty(): boolean {
+    return this.#rows.size === 0;
+  }
+
   /** The row of the main tree in the newest batch that is shown; `undefined` if none of them has it. */
   find(key: Uint8Array): ProposedRow | undefined {
     return this.#rows.size === 0 ? undefined : this.#rows.get(lockKeyOf(MAIN_TREE, key));

@@ -1,4 +1,4 @@
-import { ByteSlabs } from "@kvs/codec";
+import { ByteSlabs, type ByteWriter } from "@kvs/codec";
 import {
   type Environment,
   FreshMap,
@@ -18,6 +18,7 @@ import { type TransactionsOptions, type Via, commitLogOf, routeOf } from "../dep
 import { type GuardedKeys } from "./lock-guards.ts";
 import { LockTable } from "./lock-table.ts";
 import { type CallSite, type LockWait, type Requester } from "./lock-wait.ts";
+import { type Entry } from "../scan.ts";
 import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { type InFlightWrites, type WriteCall } from "./autocommit-write.ts";
@@ -50,6 +51,7 @@ import {
   transactionError,
 } from "./transaction-error.ts";
 import { WriteOrder } from "./write-order.ts";
+import { WriteWatch } from "./write-watch.ts";
 import { FREE_BYTES, WriteMemory } from "./write-set.ts";
 
 /** Open transactions at most. */
@@ -284,6 +286,16 @@ export class Transactions extends ManyFields {
     return this.#readWithMemory(key, memory.take(value.length));
   }
 
+  /**
+   * As `readNewest`, the first row of a range: a list of one, or none. It tells a write which of its locked keys are absent.
+   *
+   * @returns `undefined` if that is not known at once. Read the keys one by one then.
+   */
+  firstNewest(range: KeyRange): Entry[] | undefined {
+    if (!this.#proposed.isEmpty) return undefined;
+    return this.#options.source.readFirst?.(range, 1, this.#newest);
+  }
+
   /** A function of its own, so that the row is not kept meanwhile. */
   async #readWithMemory(
     key: Uint8Array,
@@ -368,23 +380,37 @@ export class Transactions extends ManyFields {
    * same, but locks and notes each key that it writes.
    *
    * @param body Gets a test of whether a range is certainly as it was at this call: no key of it was written since, is
-   *   being written, or is in a prepared transaction. The answer holds for the turn.
+   *   being written, or is in a prepared transaction. The answer holds for the turn. Work that can do without
+   *   some of the keys asks the `WriteWatch` instead. The test then leaves out what the watch has told.
    */
-  async watching<T>(body: (isUnwritten: (range: KeyRange) => boolean) => Promise<T>): Promise<T> {
+  async watching<T>(
+    body: (isUnwritten: (range: KeyRange) => boolean, watch: WriteWatch) => Promise<T>,
+  ): Promise<T> {
     const window = this.#window;
-    const watch = { timestamp: this.#options.source.publishedTs };
+    const isInDoubt = (): boolean => this.#pipeline.isInDoubt;
+    const watch = new WriteWatch({ window, source: this.#options.source, isInDoubt });
     this.#pipeline.lockBlindWrites();
     this.#watches.add(watch);
     try {
       return await body(
         (range) =>
-          !this.#pipeline.isInDoubt &&
-          watch.timestamp >= window.floor &&
+          !watch.isLost &&
           window.writtenInRange(lockKeyRangeOf(range), watch.timestamp) === undefined,
+        watch,
       );
     } finally {
       this.#watches.delete(watch);
     }
+  }
+
+  /**
+   * Encodes and proposes a batch within this call, for work that is `watching`. Its keys are neither locked nor noted in
+   * the conflict window, so no transaction may read them.
+   *
+   * @throws {KvsError} errors of the commit log.
+   */
+  writeUnlocked(encode: (writer: ByteWriter) => void): Promise<Timestamp> {
+    return this.#pipeline.commitBatch(encode);
   }
 
   /**

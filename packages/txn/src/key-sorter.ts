@@ -1,0 +1,121 @@
+/** Fewer keys are sorted by insertion, which costs less than counting into all buckets. */
+const INSERTION_KEYS_MAX = 16;
+/** One for each value of a byte, and before them one for keys that have ended. */
+const BUCKETS = 257;
+
+/**
+ * Sorts keys that lie in one array of bytes, without an object or a call for each. Equal keys keep their order.
+ *
+ * It is a radix sort from the first byte on: a group of keys that begin alike is divided by the next byte in which they
+ * differ. The sort goes in steps, so that its caller can let others have their turns.
+ *
+ * Source: McIlroy, Bostic & McIlroy, "Engineering Radix Sort" (1993).
+ */
+export class KeySorter {
+  /** The numbers of the keys. They are in the order of the keys once `step` has returned true. */
+  readonly order: Int32Array;
+  readonly #bytes: Uint8Array;
+  readonly #starts: Int32Array;
+  readonly #ends: Int32Array;
+  readonly #moved: Int32Array;
+  /** The bucket of each key of the group that is being divided. */
+  readonly #buckets: Uint16Array;
+  readonly #counts = new Int32Array(BUCKETS);
+  /** The groups that are still to be sorted: of each its start and end in `order`, and the bytes that its keys share. */
+  readonly #groups: number[];
+
+  /** Key number `n` is the bytes [starts[n], ends[n]). None of the three may change until the sort has ended. */
+  constructor(bytes: Uint8Array, starts: Int32Array, ends: Int32Array) {
+    const count = starts.length;
+    this.#bytes = bytes;
+    this.#starts = starts;
+    this.#ends = ends;
+    this.order = new Int32Array(count);
+    for (let key = 0; key < count; key++) this.order[key] = key;
+    this.#moved = new Int32Array(count);
+    this.#buckets = new Uint16Array(count);
+    this.#groups = [0, count, 0];
+  }
+
+  /** Goes on until it has passed over so many keys, and over one group at least. Returns whether all are sorted. */
+  step(keysMax: number): boolean {
+    const groups = this.#groups;
+    for (let left = keysMax; left > 0 && groups.length > 0;) {
+      const depth = groups.pop()!;
+      const to = groups.pop()!;
+      const from = groups.pop()!;
+      if (to - from <= INSERTION_KEYS_MAX) this.#insertAll(from, to, depth);
+      else this.#divide(from, to, this.#sharedBytes(from, to, depth));
+      left -= to - from;
+    }
+    return groups.length === 0;
+  }
+
+  /** The sign of the left key minus the right one, which share their first `depth` bytes. */
+  compare(left: number, right: number, depth: number = 0): number {
+    const bytes = this.#bytes;
+    const leftEnd = this.#ends[left]!;
+    const rightEnd = this.#ends[right]!;
+    let at = this.#starts[left]! + depth;
+    let other = this.#starts[right]! + depth;
+    for (; at < leftEnd && other < rightEnd; at++, other++) {
+      const difference = bytes[at]! - bytes[other]!;
+      if (difference !== 0) return difference;
+    }
+    return leftEnd - at - (rightEnd - other);
+  }
+
+  /** How many bytes all keys of a group begin with. Mostly the first few keys show that there are only `depth`. */
+  #sharedBytes(from: number, to: number, depth: number): number {
+    const { order } = this;
+    const bytes = this.#bytes;
+    const first = this.#starts[order[from]!]!;
+    let shared = this.#ends[order[from]!]! - first;
+    for (let at = from + 1; at < to && shared > depth; at++) {
+      const start = this.#starts[order[at]!]!;
+      const most = Math.min(shared, this.#ends[order[at]!]! - start);
+      shared = depth;
+      while (shared < most && bytes[start + shared] === bytes[first + shared]) shared++;
+    }
+    return shared;
+  }
+
+  #divide(from: number, to: number, depth: number): void {
+    const { order } = this;
+    const bytes = this.#bytes;
+    const buckets = this.#buckets;
+    const counts = this.#counts;
+    let lowest = BUCKETS;
+    let highest = 0;
+    for (let at = from; at < to; at++) {
+      const key = order[at]!;
+      const byte = this.#starts[key]! + depth;
+      const bucket = byte < this.#ends[key]! ? bytes[byte]! + 1 : 0;
+      buckets[at] = bucket;
+      counts[bucket]!++;
+      if (bucket < lowest) lowest = bucket;
+      if (bucket > highest) highest = bucket;
+    }
+    for (let bucket = lowest, start = from; bucket <= highest; bucket++) {
+      const count = counts[bucket]!;
+      if (count > 1 && bucket > 0) this.#groups.push(start, start + count, depth + 1);
+      counts[bucket] = start;
+      start += count;
+    }
+    const moved = this.#moved;
+    for (let at = from; at < to; at++) moved[counts[buckets[at]!]!++] = order[at]!;
+    for (let at = from; at < to; at++) order[at] = moved[at]!;
+    for (let bucket = lowest; bucket <= highest; bucket++) counts[bucket] = 0;
+  }
+
+  #insertAll(from: number, to: number, depth: number): void {
+    const { order } = this;
+    for (let next = from + 1; next < to; next++) {
+      const key = order[next]!;
+      let at = next;
+      for (; at > from && this.compare(order[at - 1]!, key, depth) > 0; at--)
+        order[at] = order[at - 1]!;
+      order[at] = key;
+    }
+  }
+}
