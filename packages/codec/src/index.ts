@@ -47,7 +47,7 @@ export {
   decodeExactInto,
   decodeObjectInto,
 } from "./document-decode.ts";
-export { encodeDocument, encodeDocumentInto } from "./document-encode.ts";
+export { encodeDocument, encodeDocumentInto, tryEncodeWithout } from "./document-encode.ts";
 export {
   appendMembers,
   joinMembers,
@@ -125,7 +125,13 @@ export {
   UUID,
   withSubtype,
 } from "./value-classes.ts";
-export { EMPTY_ARRAY_KEY, encodeValueKey, typeKeyRange, writeValueKey } from "./value-key.ts";
+export {
+  EMPTY_ARRAY_KEY,
+  encodeValueKey,
+  typeKeyRange,
+  writeUtf8Key,
+  writeValueKey,
+} from "./value-key.ts";
 export { decodeValueKey, isReadableKey, readValueKey, valueKeyEnd } from "./value-key-decode.ts";
 export { compareValues, valueRank } from "./value-order.ts";
 export {

@@ -4,7 +4,7 @@ import { chunksOf } from "./chunked-array.ts";
 import { type AnyDocument, type DocumentValue, NESTING_MAX } from "./document-value.ts";
 import { writeHex } from "./hex.ts";
 import { NumberTag, writeDoubleKey, writeWideNumberKey } from "./number-key.ts";
-import { writeTextContent } from "./ordered-key.ts";
+import { KEY_ESCAPE, writeTextContent } from "./ordered-key.ts";
 import {
   type Binary,
   OBJECT_ID_BYTES,
@@ -97,6 +97,25 @@ export const LONG_BINARY = 0xff;
  */
 export function writeValueKey(writer: ByteWriter, value: DocumentValue): void {
   writeAt(writer, value, 0);
+}
+
+/** As `writeValueKey`, of the text whose UTF-8 is the bytes [from, to). */
+export function writeUtf8Key(
+  writer: ByteWriter,
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+): void {
+  let at = writer.claim(2 + 2 * (to - from));
+  const { buffer } = writer;
+  buffer[at++] = ValueTag.STRING;
+  for (let next = from; next < to; next++) {
+    const byte = bytes[next]!;
+    if (byte <= KEY_ESCAPE) buffer[at++] = KEY_ESCAPE;
+    buffer[at++] = byte <= KEY_ESCAPE ? byte + 1 : byte;
+  }
+  buffer[at++] = ValueTag.END;
+  writer.truncate(at);
 }
 
 /** As `writeValueKey`, into bytes of its own. */

@@ -6,10 +6,11 @@ import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { ByteWriter } from "../src/byte-writer.ts";
 import { decodeDocument } from "../src/document-decode.ts";
-import { encodeDocument, encodeDocumentInto } from "../src/document-encode.ts";
+import { encodeDocument, encodeDocumentInto, tryEncodeWithout } from "../src/document-encode.ts";
 import { type DocumentValue } from "../src/document-value.ts";
+import { usesNewTypes } from "../src/extension-search.ts";
 import { Double } from "../src/value-classes.ts";
-import { document } from "./arbitrary.ts";
+import { document, exact, text } from "./arbitrary.ts";
 import { errorOf, toHex } from "./hostile.ts";
 
 const RUNS = { numRuns: 1000 };
@@ -300,3 +301,34 @@ test("a property that changes while it is read is written once, as it was read",
   expect(decodeDocument(encodeDocument(object))).toEqual({ changing: Uint8Array.of(1), after: 1 });
   expect(reads).toBe(1);
 });
+
+test("an object is encoded without a member as its copy without that member is", () => {
+  const value = fc.option(exact, { nil: undefined });
+  const object = fc.dictionary(fc.oneof(text, fc.constant("id")), value, {
+    maxKeys: 20,
+    size: "max",
+  });
+  fc.assert(
+    fc.property(object, (members) => {
+      const { id: _, ...rest } = members;
+      const writer = new ByteWriter({ initialBytes: 1 });
+      writer.u8(7);
+
+      const isFlat = tryEncodeWithout(members, "id", writer);
+
+      const wanted = encodeDocument(rest);
+      expect([...writer.view()]).toEqual([7, ...wanted]);
+      expect(isFlat === true && usesNewTypes(wanted)).toBe(false);
+    }),
+  );
+});
+
+test.each([() => 1, "x".repeat(16 << 20)])(
+  "nothing is written of an object that cannot be encoded without a member, case %#",
+  (value) => {
+    const writer = new ByteWriter();
+
+    expect(tryEncodeWithout({ a: 1, value } as never, "id", writer)).toBeUndefined();
+    expect(writer.position).toBe(0);
+  },
+);

@@ -2,6 +2,7 @@ import { deepStrictEqual } from "node:assert/strict";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
+  ByteWriter,
   Decimal128,
   type DocumentValue,
   Double,
@@ -19,6 +20,7 @@ import {
   typeKeyRange,
   valueKeyEnd,
   valueRank,
+  writeUtf8Key,
 } from "../src/index.ts";
 import { exact, exactScalar, sign, text } from "./arbitrary.ts";
 import { ASCENDING } from "./ascending.ts";
@@ -180,4 +182,17 @@ test("every key gives back a value that equals its own", () => {
     2n ** 60n,
     -(2n ** 60n) - 10n,
   ]);
+});
+
+test("the key of a text can be written from its UTF-8", () => {
+  fc.assert(
+    fc.property(fc.oneof(text, fc.constant("\0a\u0001\u0002")), (value) => {
+      const bytes = Uint8Array.of(0, ...new TextEncoder().encode(value), 0);
+      const writer = new ByteWriter({ initialBytes: 1 });
+
+      writeUtf8Key(writer, bytes, 1, bytes.length - 1);
+
+      expect(writer.toBytes()).toEqual(encodeValueKey(value));
+    }),
+  );
 });
