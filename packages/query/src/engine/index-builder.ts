@@ -5,14 +5,17 @@ import {
   type Evaluation,
   type KeyInterval,
   type Mutation,
+  RowBytes,
   type ScanRange,
   UNORDERED,
+  type WriteWatch,
 } from "@kvs/txn";
 import { mutationsFor } from "../execution/mutations-for.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { keyOfRow, rowKey, rowRange } from "../rows/rows.ts";
 import { behindKey } from "../plans/range-reader.ts";
 import { type BuildFailure, type Catalog, type Catalogs, withState } from "../indexes/catalog.ts";
+import { EntryRun } from "../indexes/entry-run.ts";
 import { IndexChanges } from "../indexes/index-changes.ts";
 import { namesOf } from "../indexes/indexed-members.ts";
 import type { Index } from "../indexes/index-kind.ts";
@@ -22,12 +25,17 @@ import { type DocumentChange } from "../rows/write-parts.ts";
 /** The rows of one step. Their documents are locked for one commit: some 10 ms. */
 const SLICE_ROWS = 1000;
 const SLICE_BYTES: number = 1 << 20;
-/** A slice without locks has so many times the rows. With 4, sorting its entries makes turns longer than 10 ms. */
-const UNLOCKED_TIMES = 2;
-/** Slices that are locked after one without locks has failed. On a busy collection each try is wasted work. */
+/** A batch of a sorted run has so many times the rows of a slice. Other writes wait while it is applied. */
+const BATCH_TIMES = 4;
+/** The documents of one run. Drops, expiry and closing the database wait for the run. */
+const RUN_BYTES: number = 64 << 20;
+/** Writes that a run learns of between two looks at the clock: more than others make in a turn. */
+const CATCH_UP_KEYS = 2048;
+/** Slices that are locked after a run has failed. Each try may be wasted work. */
 const LOCKED_SLICES = 32;
 /** In simulations, so that a small collection takes many steps. */
 const SHORT_SLICE_ROWS = 5;
+const SHORT_RUN_ROWS = 50;
 /** How often expired documents are looked for. */
 const EXPIRY_MS = 1000;
 /** The pause after a catalog was found that is not durable. */
@@ -36,6 +44,10 @@ const DOUBT_MS = 10;
 const FAILURES_MAX = 8;
 /** The errors of a commit with too many entries, or too many bytes. */
 const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE", "TXN_VALUE_TOO_LARGE"] as const;
+const NOTHING = new Uint8Array(0);
+
+/** What a slice or a run has come to. */
+type Outcome = "advanced" | "at-end" | "failed";
 
 /**
  * The work that the indexes of one collection need in the background, a slice at a time: building, freeing the space of
@@ -46,10 +58,15 @@ const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE", "TXN_VALUE_TOO_LARGE"
  *       └───────────dropIndex, or a document does not fit─────▲
  *
  * 1. From `building` on, every write keeps the entries of the documents that it changes.
- * 2. The build began after that, so it finds every document that no such write has made. A slice has the entries of its
- *    documents as they are when it is applied.
- * 3. For that, a slice is proposed only if nobody has written in its range since it was read. Otherwise, and in a unique
- *    index, it locks its documents and reads them again. So a build advances under any load.
+ * 2. The build began after that, so it finds every document that no such write has made. Each batch of the build has
+ *    entries of documents only as these are when the batch is applied.
+ * 3. The plain way is to lock a slice of documents and read them again. A unique index is built like this, and any other
+ *    after a run has failed. So a build advances under any load.
+ * 4. A run reads many documents without locks, and commits their entries in sorted order, which is several times as fast.
+ *    In the turn that proposes a batch, it leaves out the documents that were written since it began. A write that keeps
+ *    the indexed values writes no entry, so the run ends by doing those documents the plain way.
+ * 5. Progress is noted at the end of a slice or run. After a crash the run is repeated: by rule 1, the entries that it has
+ *    left are still right.
  */
 export class IndexBuilder {
   readonly #rows: RowStore;
@@ -124,79 +141,142 @@ export class IndexBuilder {
     const rest = { gte: done === undefined ? gte : behindKey(rowKey(this.#space, done.value)), lt };
     const isLocked = index.isUnique || this.#lockedSlices-- > 0;
     if (!isLocked) this.#lockedSlices = LOCKED_SLICES; // in whatever way the try fails
-    const limit = isLocked ? count : UNLOCKED_TIMES * count;
-    const slice = await (isLocked
-      ? this.#buildLocked(index, rest, limit)
-      : this.#tryUnlocked(index, rest, limit));
-    if (slice === undefined) return;
-    if (!isLocked) this.#lockedSlices = 0;
+    const outcome = await (isLocked
+      ? this.#buildSlice(index, rest, count)
+      : this.#tryRun(index, rest));
+    if (!isLocked && outcome !== "failed") this.#lockedSlices = 0;
     // By rule 1, later documents have their entries. To wait for an empty slice would follow a stream of inserts for ever.
-    const bytes = slice.reduce((sum, { value }) => sum + value.length, 0);
-    if (slice.length === limit || bytes > SLICE_BYTES) return;
+    if (outcome !== "at-end") return;
     await this.#catalogs.change(this.#space, (entry) =>
       withState(entry, index.space, "building", "ready"),
     );
   }
 
-  /**
-   * Entries need no locks either: each belongs to one document, and no query reads the index yet.
-   *
-   * @returns The slice; `undefined` if nothing was written. A document that does not fit may be gone by now.
-   */
-  #tryUnlocked(index: Index, rest: KeyInterval, limit: number): Promise<Entry[] | undefined> {
-    const rows = this.#rows;
-    const build = async (
-      isUnwritten: (range: KeyInterval) => boolean,
-    ): Promise<Entry[] | undefined> => {
-      const slice = await this.#slice(rest, limit);
-      if (slice.length === 0) return slice;
-      const entries = new IndexChanges(rows, [index], namesOf([index]));
-      await entries.find(
-        slice.map(({ key, value }) => ({ type: "put", key, value, before: undefined })),
-      );
-      const last = slice.at(-1)!.key;
-      const mutations = [progressAt(index, last), ...(await entries.mutations())];
-      const catalog = await this.#catalogs.current(this.#space);
-      const read = { gte: rest.gte, lt: behindKey(last) };
-      const dependency = {
-        key: catalog.key,
-        version: catalog.version,
-        get isCurrent() {
-          return catalog.isCurrent && isUnwritten(read);
-        },
-      };
-      const evaluate = (): Evaluation =>
-        maintains(catalog, index) && dependency.isCurrent ? { catalog: dependency, mutations } : [];
-      return (await rows.write([], evaluate, undefined, UNORDERED)) === undefined
-        ? undefined
-        : slice;
-    };
-    return rows.transactions.watching(build).catch((error: unknown) => {
-      if (!doesNotFit(error)) throw error;
-      return undefined;
-    });
+  async #buildSlice(index: Index, rest: KeyInterval, limit: number): Promise<Outcome> {
+    const slice = await this.#slice(rest, limit);
+    if (slice.length === 0) return "at-end";
+    const keys = slice.map(({ key }) => key);
+    const count = await this.#writeLocked(index, keys, true);
+    const bytes = slice.reduce((sum, { value }) => sum + value.length, 0);
+    return count < keys.length || count === limit || bytes > SLICE_BYTES ? "advanced" : "at-end";
   }
 
-  async #buildLocked(index: Index, rest: KeyInterval, limit: number): Promise<Entry[]> {
+  /**
+   * Locks documents, reads them again, and writes their entries. It stops early if they are long.
+   *
+   * @param notesProgress Whether the build has done all documents before these.
+   * @returns How many of the keys are done.
+   */
+  async #writeLocked(index: Index, keys: Uint8Array[], notesProgress: boolean): Promise<number> {
     const rows = this.#rows;
-    const slice = await this.#slice(rest, limit);
-    if (slice.length === 0) return slice;
-    const keys = slice.map(({ key }) => key);
+    let count = 0;
     await rows.write(keys, async (): Promise<Evaluation> => {
       const current = await this.#catalogs.current(this.#space);
+      count = keys.length;
       if (!maintains(current, index)) return [];
       const documents: DocumentChange[] = [];
-      for (const key of keys) {
+      let bytes = 0;
+      for (count = 0; count < keys.length && bytes <= SLICE_BYTES; count++) {
+        const key = keys[count]!;
         const reading = rows.readForWrite(key);
         const row = reading instanceof Promise ? await reading : reading;
-        if (row !== undefined)
-          documents.push({ type: "put", key, value: row.value, before: undefined });
+        if (row === undefined) continue;
+        documents.push({ type: "put", key, value: row.value, before: undefined });
+        bytes += row.value.length;
       }
       const secondary = new IndexChanges(rows, [index], namesOf([index]));
       await secondary.find(documents);
-      return { catalog: current, mutations: [progressAt(index, keys.at(-1)!)], secondary };
+      const mutations = notesProgress ? [progressAt(index, keys[count - 1]!)] : [];
+      return { catalog: current, mutations, secondary };
     });
-    return slice;
+    return count;
+  }
+
+  /** Rule 4. Entries need no locks either: each belongs to one document, and no query reads the index yet. */
+  async #tryRun(index: Index, rest: KeyInterval): Promise<Outcome> {
+    const run = new EntryRun(this.#rows, index);
+    try {
+      const outcome = await this.#rows.transactions.watching(async (_, watch) => {
+        const read = await this.#readRun(run, rest);
+        await run.sortEntries(this.#rows.budget);
+        return (await this.#writeRun(index, run, watch)) ? read : "failed";
+      });
+      if (outcome === "failed" || run.documentCount === 0) return outcome;
+      for (let done = 0; done < run.leftOut.length;) {
+        const documents = run.leftOut.slice(done, done + this.#sliceRows);
+        const keys = documents.map((document) => run.rowKeyOf(document));
+        done += await this.#writeLocked(index, keys, false);
+      }
+      await this.#writeRows(index, [progressAt(index, run.rowKeyOf(run.documentCount - 1))]);
+      return outcome;
+    } finally {
+      run.release();
+    }
+  }
+
+  async #readRun(run: EntryRun, rest: KeyInterval): Promise<Outcome> {
+    const countMax = this.#sliceRows === SLICE_ROWS ? Infinity : SHORT_RUN_ROWS;
+    const row = new RowBytes();
+    let bytes = 0;
+    for await (const batch of this.#rows.scan({ ...rest, isLent: true })) {
+      for (let at = 0; at < batch.count; at++) {
+        if (!run.hasRoom() || bytes > RUN_BYTES || run.documentCount === countMax)
+          return "advanced";
+        const adding = run.add(batch.point(at, row));
+        bytes += row.valueTo - row.valueFrom;
+        if (adding === undefined) continue;
+        await adding;
+        if (at % 32 === 31) await this.#rows.budget.wait();
+      }
+      await this.#rows.budget.wait();
+    }
+    return "at-end";
+  }
+
+  /** Commits the flags and the sorted entries of a run. False if the index is dropped, or the watch has lost track. */
+  async #writeRun(index: Index, run: EntryRun, watch: WriteWatch): Promise<boolean> {
+    const rows = this.#rows;
+    const { flags, feature } = run.needs();
+    if (feature !== undefined) await rows.enable(feature);
+    for (let at = 0; at < flags.length; at += SLICE_ROWS) {
+      const keys = flags.slice(at, at + SLICE_ROWS);
+      await this.#writeRows(
+        index,
+        keys.map((key) => ({ type: "put", key, value: NOTHING })),
+      );
+    }
+    const documents = rowRange(this.#space, undefined, undefined);
+    while (!watch.isLost && !run.isWritten) {
+      await rows.budget.wait();
+      const catalog = await this.#catalogs.current(this.#space);
+      if (!maintains(catalog, index)) return false;
+      if (catalog.isCurrent && this.#hasCaughtUp(run, watch, documents)) {
+        const count = BATCH_TIMES * this.#sliceRows;
+        await rows.transactions.writeUnlocked((writer) => run.writeBatch(writer, count));
+      }
+    }
+    return run.isWritten;
+  }
+
+  /** Tells the run which documents were written meanwhile. False if that takes more than this turn, or cannot be known. */
+  #hasCaughtUp(run: EntryRun, watch: WriteWatch, documents: KeyInterval): boolean {
+    if (watch.isLost) return false;
+    for (let count = 0; count < CATCH_UP_KEYS;) {
+      const keys = watch.next(documents);
+      if (keys === undefined) return true;
+      for (const key of keys) run.noteChanged(key);
+      count += Math.max(1, keys.length);
+    }
+    return false;
+  }
+
+  /** Writes rows of the index that are no entries, unless it is dropped. */
+  async #writeRows(index: Index, mutations: readonly Mutation[]): Promise<void> {
+    const evaluate = async (): Promise<Evaluation> => {
+      const catalog = await this.#catalogs.current(this.#space);
+      return maintains(catalog, index) ? { catalog, mutations } : [];
+    };
+    await this.#rows.write([], evaluate, undefined, UNORDERED);
   }
 
   async #remove({ space }: Index): Promise<void> {

@@ -32,6 +32,7 @@ import { type CompiledUpdate } from "../language/update/compile-update.ts";
 import { traced } from "../language/update/update-trace.ts";
 import { CollectionView, type DocumentSource } from "../plans/collection-view.ts";
 import {
+  NewKeys,
   duplicateId,
   idOf,
   checkedIdKey,
@@ -49,6 +50,7 @@ import {
   splitReplacement,
   splitReplacementInTurns,
 } from "../rows/document-input.ts";
+import { firstTaken } from "../rows/first-taken.ts";
 import { isoTime } from "../rows/iso-time.ts";
 import { seriesError } from "../indexes/series/series-options.ts";
 import { PointInsertion } from "./append-points.ts";
@@ -62,6 +64,8 @@ import { PartSize, type DocumentChange } from "../rows/write-parts.ts";
 
 /** Copying such a document takes as long as reading it: half a millisecond a megabyte. */
 const LONG_BYTES: number = 1 << 20;
+/** Keys that an insert makes between two looks at the clock. */
+const UNCHECKED_KEYS = 64;
 
 export interface DocumentRowsDependencies {
   readonly database: string;
@@ -180,16 +184,16 @@ export class DocumentRows {
       else insertion.add(document);
     }
     const { ids } = insertion;
-    let idKeys: Uint8Array[];
+    const rows = insertion.rows(this.memory); // the encoder is used again
+    const newKeys = new NewKeys(this.#encoder);
     try {
-      idKeys = ids.map(checkedIdKey);
-      if (ids.length > 1) requireDistinct(collection, ids, new Set());
+      for (const id of ids) newKeys.add(id);
+      if (!newKeys.isAscending) requireDistinct(collection, ids, new Set());
     } catch (error) {
       return this.#insertIfSeries(error, request, context, session);
     }
-    const rows = insertion.rows(this.memory); // the next call uses the encoder again
     const write = (space: number, call?: WriteCall): Promise<unknown> => {
-      const keys = idKeys.map((key) => rowKey(space, key));
+      const keys = newKeys.in(space);
       return this.#writeNew({
         collection,
         space,
@@ -197,6 +201,7 @@ export class DocumentRows {
         ids,
         rows,
         call,
+        hasOnlyOldTypes: insertion.hasOnlyOldTypes,
         origin: context,
         session,
       });
@@ -269,14 +274,9 @@ export class DocumentRows {
           insertion.addEncoded(document.bytes);
         else await insertion.addInTurns(document.bytes, budget);
       }
-      await this.#requireDistinctInTurns(collection, ids);
+      const newKeys = await this.#keysInTurns(collection, ids);
       const space = await this.#ensureSpace(collection);
-      const keys: Uint8Array[] = [];
-      for (const id of ids) {
-        const hasTime = budget.wait();
-        if (hasTime !== undefined) await hasTime;
-        keys.push(rowKey(space, checkedIdKey(id)));
-      }
+      const keys = newKeys.in(space);
       const rows = insertion.rows(this.memory);
       const locked = session === undefined ? keys : [...keys, session.key];
       const named = keys.length > KEYS_AT_ONCE_MAX ? await this.#withLockKeys(call, locked) : call;
@@ -300,12 +300,20 @@ export class DocumentRows {
     return ids;
   }
 
-  async #requireDistinctInTurns(collection: string, ids: readonly DocumentValue[]): Promise<void> {
+  /** @throws {KvsError} `QUERY_BAD_ID`, `DUPLICATE_ID`. */
+  async #keysInTurns(collection: string, ids: readonly DocumentValue[]): Promise<NewKeys> {
+    const keys = new NewKeys(new ByteWriter());
+    for (let at = 0; at < ids.length; at++) {
+      if (at % UNCHECKED_KEYS === 0) await this.rows.budget.wait();
+      keys.add(ids[at]!);
+    }
+    if (keys.isAscending) return keys;
     const seen = new Set<string>();
     for (let from = 0; from < ids.length; from += KEYS_AT_ONCE_MAX) {
       if (from > 0) await this.rows.budget.wait();
       requireDistinct(collection, ids.slice(from, from + KEYS_AT_ONCE_MAX), seen);
     }
+    return keys;
   }
 
   #withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): WriteCall | Promise<WriteCall> {
@@ -525,32 +533,19 @@ export class DocumentRows {
     session,
     hasOnlyOldTypes,
   }: NewDocuments): Promise<unknown> {
-    const { budget } = this.rows;
-    const plain = this.target(collection, space);
-    const target = hasOnlyOldTypes === true ? { ...plain, hasOnlyOldTypes } : plain;
-    const changes: DocumentChange[] = [];
-    const add = (existing: VersionedValue | undefined): void => {
-      const at = changes.length;
-      if (existing !== undefined) throw duplicateId(collection, ids[at]!);
-      changes.push(new InsertedRow(keys[at]!, rows[at]!));
-    };
-    const addRest = async (): Promise<Evaluation> => {
-      while (changes.length < keys.length) {
-        const hasTime = budget.wait();
-        if (hasTime !== undefined) await hasTime;
-        const reading = this.rows.readForWrite(keys[changes.length]!);
-        add(reading instanceof Promise ? await reading : reading);
-      }
-      return mutationsFor(target, changes);
-    };
+    const target = Object.assign(this.target(collection, space), { hasOnlyOldTypes });
     const evaluate = (): Evaluation | Promise<Evaluation> => {
-      changes.length = 0; // it may be evaluated again
-      while (changes.length < keys.length && !budget.isSpent()) {
-        const reading = this.rows.readForWrite(keys[changes.length]!);
-        if (reading instanceof Promise) return reading.then(add).then(addRest);
-        add(reading);
-      }
-      return changes.length === keys.length ? mutationsFor(target, changes) : addRest();
+      const mutationsIfAbsent = (taken: number): Evaluation | Promise<Evaluation> => {
+        if (taken >= 0) throw duplicateId(collection, ids[taken]!);
+        return mutationsFor(
+          target,
+          keys.map((key, at): DocumentChange => new InsertedRow(key, rows[at]!)),
+        );
+      };
+      const finding = firstTaken(this.rows, keys);
+      return finding instanceof Promise
+        ? finding.then(mutationsIfAbsent)
+        : mutationsIfAbsent(finding);
     };
     if (session === undefined) return this.rows.write(keys, evaluate, origin.write, call, origin);
     const withRow = session.around(evaluate, () => ({ inserted: [...ids.entries()] }));
@@ -648,7 +643,7 @@ interface NewDocuments {
   readonly call: WriteCall | undefined;
   readonly origin: WriteOrigin;
   readonly session: SessionRow | undefined;
-  readonly hasOnlyOldTypes?: boolean;
+  readonly hasOnlyOldTypes: boolean;
 }
 
 /** Documents that are decoded and evaluated within one turn: some 3 ms. */

@@ -1,5 +1,5 @@
 import { type AnyDocument, type MemberNames, SHORT_DOCUMENT_BYTES, compareBytes } from "@kvs/codec";
-import { KvsError } from "@kvs/env";
+import { KvsError, assert } from "@kvs/env";
 import { type SecondaryWrites, type Mutation } from "@kvs/txn";
 import { describeIdOf, keyDetails } from "../rows/document-id.ts";
 import { type RowAccess } from "../rows/row-access.ts";
@@ -58,18 +58,38 @@ export class IndexChanges implements SecondaryWrites {
       part?.addDocument(change);
       const hasTime = at % 32 === 31 ? this.#rows.budget.wait() : undefined;
       if (hasTime !== undefined) await hasTime;
-      const reading = this.#membersOf(change.key, change.before);
-      const before = reading instanceof Promise ? await reading : reading;
-      const next = this.#membersOf(change.key, change.type === "put" ? change.value : undefined);
-      const after = next instanceof Promise ? await next : next;
-      for (let place = 0; place < this.#indexes.length; place++) {
-        const comparing = this.#compare(place, change, before, after);
-        if (comparing !== undefined) await comparing;
-      }
+      let place = 0;
+      while (place < this.#indexes.length && this.#compareEncoded(place, change)) place++;
+      const comparing = place < this.#indexes.length ? this.#compareFrom(place, change) : undefined;
+      if (comparing !== undefined) await comparing;
       part?.addEntries(this.keys.length - entryCount);
     }
     const settling = this.#settleFlags();
     if (settling !== undefined) await settling;
+  }
+
+  /** Decodes a document, and compares it for the indexes from this one on. Returns no promise if none of the steps does. */
+  #compareFrom(first: number, change: DocumentChange): Promise<void> | undefined {
+    const compareAll = (
+      from: number,
+      before: AnyDocument | undefined,
+      after: AnyDocument | undefined,
+    ): Promise<void> | undefined => {
+      for (let place = from; place < this.#indexes.length; place++) {
+        const comparing = this.#compare(place, change, before, after);
+        if (comparing !== undefined)
+          return comparing.then(() => compareAll(place + 1, before, after));
+      }
+      return undefined;
+    };
+    const withBefore = (before: AnyDocument | undefined): Promise<void> | undefined => {
+      const after = this.#membersOf(change.key, change.type === "put" ? change.value : undefined);
+      return after instanceof Promise
+        ? after.then((members) => compareAll(first, before, members))
+        : compareAll(first, before, after);
+    };
+    const before = this.#membersOf(change.key, change.before);
+    return before instanceof Promise ? before.then(withBefore) : withBefore(before);
   }
 
   /** Returns no promise where the entries need neither a feature that is off nor a flag. */
@@ -141,13 +161,34 @@ export class IndexChanges implements SecondaryWrites {
       after === undefined ? [] : this.#entries.entries(index, after, idKey, this.#flags[place]!);
     if (!isAtMostOne(old) || !isAtMostOne(fresh))
       return this.#compareMany(index, change, old, fresh);
-    const was = old[0];
-    const is = fresh[0];
+    this.#replace(index, change, old[0], fresh[0]);
+    return undefined;
+  }
+
+  /** The fast path beside `#compare`, which decodes no document. False if the index cannot do without for this one. */
+  #compareEncoded(place: number, change: DocumentChange): boolean {
+    const index = this.#indexes[place]!;
+    const { key, before } = change;
+    const after = change.type === "put" ? change.value : undefined;
+    const was =
+      before && this.#entries.encodedEntry(index, key, before, { arrays: 0, isCut: false });
+    if (before !== undefined && was === undefined) return false;
+    const is = after && this.#entries.encodedEntry(index, key, after, this.#flags[place]!);
+    if (after !== undefined && is === undefined) return false;
+    this.#replace(index, change, was, is);
+    return true;
+  }
+
+  #replace(
+    index: Index,
+    change: DocumentChange,
+    was: KeyedEntry | undefined,
+    is: KeyedEntry | undefined,
+  ): void {
     const isSameKey = was !== undefined && is !== undefined && compareBytes(was.key, is.key) === 0;
     if (was !== undefined && !isSameKey) this.#remove({ index, entry: was, change });
     if (is !== undefined && !(isSameKey && haveSameValue(was, is)))
       this.#add({ index, entry: is, change });
-    return undefined;
   }
 
   async #compareMany(
@@ -247,8 +288,9 @@ export class IndexChanges implements SecondaryWrites {
       row === undefined
         ? "another document"
         : `the document ${describeIdOf(storedDocument(key, row.value))}`;
+    const values = entry.values.length > 0 ? entry.values : this.#valuesOf(index, change);
     const fields = index.fields.map(({ path, order }, at) => {
-      const value = entry.values[at] ?? null;
+      const value = values[at] ?? null;
       return [path.text, order, value === EMPTY_ARRAY ? [] : value] as const;
     });
     const shown = `{${fields.map(([path, , value]) => `${path}: ${showValue(value)}`).join(", ")}}`;
@@ -260,6 +302,15 @@ export class IndexChanges implements SecondaryWrites {
       ...(index.collation && { locale: index.collation.options["locale"] as string }),
       mongoCode: 11_000,
     });
+  }
+
+  /** The values of the new entry that `#compareEncoded` has found. */
+  #valuesOf(index: Index, change: DocumentChange): KeyedEntry["values"] {
+    assert(change.type === "put", "a document that claims a key is written");
+    const members = indexedMembers(storedDocument(change.key, change.value), this.#names);
+    const flags = { arrays: 0, isCut: false };
+    const [entry] = this.#entries.entries(index, members, keyOfRow(change.key), flags);
+    return entry!.values;
   }
 }
 

@@ -5,12 +5,14 @@ import {
   type DocumentValue,
   type Feature,
   ListedObject,
+  SHORT_DOCUMENT_BYTES,
   SHORT_LIVED_SLAB_BYTES,
   isDocument,
   memberOf,
 } from "@kvs/codec";
+import { RowBytes } from "@kvs/txn";
 import { showValue } from "../language/show-value.ts";
-import { SPACE_BYTES } from "../rows/rows.ts";
+import { SPACE_BYTES, documentStart } from "../rows/rows.ts";
 import { indexError } from "./index-error.ts";
 import type { Index, IndexLayout } from "./index-kind.ts";
 import {
@@ -18,6 +20,7 @@ import {
   ID_BYTES_MAX,
   type IndexEntry,
   endEntry,
+  endEntryOfRow,
   endFields,
   writeFieldKey,
 } from "./index-rows.ts";
@@ -26,6 +29,7 @@ import {
 export class IndexKeys {
   readonly #writer = new ByteWriter({ initialBytes: 1024 });
   readonly #copies = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);
+  readonly #row = new RowBytes();
 
   /** As `Index.entries`, for any document: one that the partial filter leaves out has none. */
   entries(
@@ -36,6 +40,20 @@ export class IndexKeys {
   ): Iterable<KeyedEntry> {
     if (index.partial?.matches(members) === false) return [];
     return index.entries(members, idKey, flags, this);
+  }
+
+  /** The only entry of a short document, without its `values`; `undefined` as for `tryWriteEntry`. */
+  encodedEntry(
+    index: Index,
+    key: Uint8Array,
+    row: Uint8Array,
+    flags: FoundFlags,
+  ): KeyedEntry | undefined {
+    const writer = this.#writer;
+    writer.reset();
+    const value = tryWriteEntry(writer, index, this.#row.set(key, row), flags);
+    if (value === undefined) return undefined;
+    return { key: this.#copies.copy(writer.buffer, 0, writer.position), value, values: NO_VALUES };
   }
 
   /**
@@ -62,6 +80,37 @@ export class IndexKeys {
     return { key: this.#copies.copy(writer.buffer, 0, writer.position), value, values };
   }
 }
+
+/**
+ * Appends the key of the only entry of a short document, without decoding the document: see `Index.writeFields`.
+ *
+ * @returns The value of the entry. `undefined`, with nothing written, if `IndexKeys.entries` has to find the entries.
+ */
+export function tryWriteEntry(
+  writer: ByteWriter,
+  index: Index,
+  row: RowBytes,
+  flags: FoundFlags,
+): Uint8Array | undefined {
+  const { value, valueFrom, valueTo } = row;
+  if (index.writeFields === undefined || valueTo - valueFrom > SHORT_DOCUMENT_BYTES)
+    return undefined;
+  const from = documentStart(value, valueFrom);
+  if (from < 0 || from >= valueTo) return undefined;
+  const start = writer.position;
+  writer.u32be(index.space);
+  const covers = index.writeFields(writer, value, from);
+  if (covers === undefined) {
+    writer.truncate(start);
+    return undefined;
+  }
+  const isCut = endFields(writer, start + SPACE_BYTES);
+  flags.isCut ||=
+    isCut || (row.keyTo - row.keyFrom - SPACE_BYTES > ID_BYTES_MAX && !index.isUnique);
+  return endEntryOfRow(writer, index, row, covers && !isCut);
+}
+
+const NO_VALUES: readonly FieldValue[] = [];
 
 /** An entry, and the values of its fields. */
 export interface KeyedEntry extends IndexEntry {

@@ -24,7 +24,14 @@
  * 3. No write updates a row that all documents share: all writers would wait for its lock. A flag is written once, and stays.
  * 4. All rows lie in the space of the index, so that a drop frees them. A key that begins with 00 is not an entry.
  */
-import type { AnyDocument, DocumentObject, DocumentValue, Feature, Turns } from "@kvs/codec";
+import type {
+  AnyDocument,
+  ByteWriter,
+  DocumentObject,
+  DocumentValue,
+  Feature,
+  Turns,
+} from "@kvs/codec";
 import type { IndexDefinition, IndexState, IndexSyntax } from "@kvs/protocol";
 import type { Collation } from "../language/collation/collation.ts";
 import type { DocumentMeta } from "../language/document-meta.ts";
@@ -147,6 +154,16 @@ export interface Index extends IndexLayout {
     flags: FoundFlags,
     keys: IndexKeys,
   ): Iterable<KeyedEntry>;
+
+  /**
+   * A fast path for `entries`, if the index has one. It appends the fields of a document's only entry to `writer`.
+   *
+   * @param from Where the encoded document begins in `bytes`.
+   * @returns Whether the entry covers its fields. `undefined` if `entries` has to be asked: discard what was appended.
+   */
+  readonly writeFields?:
+    | ((writer: ByteWriter, bytes: Uint8Array, from: number) => boolean | undefined)
+    | undefined;
 }
 
 /** Offers the plans of one index for ordinary conditions. They compete with the plans of all other indexes. */

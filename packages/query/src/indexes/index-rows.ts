@@ -7,6 +7,7 @@ import {
   readVarint,
   writeValueKey,
 } from "@kvs/codec";
+import { type RowBytes, copyBytes } from "@kvs/txn";
 import { collate } from "../language/collation/collation.ts";
 import { SPACE_BYTES, rowKey, rowKeyOfTail } from "../rows/rows.ts";
 import type { IndexLayout } from "./index-kind.ts";
@@ -72,8 +73,11 @@ export function writeFieldKey(
       collation === undefined || ignoresCollation === true ? present : collate(present, collation);
     writeValueKey(writer, order === "hashed" ? hashOf(collated) : collated);
   }
-  if (order !== -1) return;
-  const { buffer, position } = writer;
+  if (order === -1) invertFrom(writer, from);
+}
+
+/** Turns the key of a field, which ends at the position of `writer`, into that of a descending field. */
+export function invertFrom({ buffer, position }: ByteWriter, from: number): void {
   for (let at = from; at < position; at++) buffer[at] = ~buffer[at]!;
 }
 
@@ -117,6 +121,22 @@ export function endEntry(
   value[0] = flags | FLAG_ID_IN_VALUE;
   value.set(idKey, 1);
   return value;
+}
+
+/** As `endEntry`, from the row key of the document. In the usual case that needs no view of the id key. */
+export function endEntryOfRow(
+  writer: ByteWriter,
+  index: Pick<IndexLayout, "isUnique">,
+  { key, keyFrom, keyTo }: RowBytes,
+  covers: boolean,
+): Uint8Array {
+  const from = keyFrom + SPACE_BYTES;
+  const length = keyTo - from;
+  if (index.isUnique || length > ID_BYTES_MAX)
+    return endEntry(writer, index, key.subarray(from, keyTo), covers);
+  const at = writer.claim(length);
+  copyBytes(writer.buffer, at, key, from, length);
+  return SHORT_VALUES[2 * length + (covers ? FLAG_COVERS : 0)]!;
 }
 
 /** The values of entries that have the id in their keys, by its length and the flag. Nobody changes them. */

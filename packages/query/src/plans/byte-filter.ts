@@ -216,7 +216,7 @@ function valueEnd(bytes: Uint8Array, at: number): number {
 }
 
 /** Where the characters of a text begin; -1 for another value. */
-function textStart(bytes: Uint8Array, at: number): number {
+export function textStart(bytes: Uint8Array, at: number): number {
   const token = bytes[at]!;
   if (token >>> 5 === 5) return at + 1;
   return token >= 0xd9 && token <= 0xdb ? at + 1 + (1 << (token - 0xd9)) : -1;
@@ -270,7 +270,7 @@ function number(wanted: number, answers: Answers): ByteTest {
 const scratch = new DataView(new ArrayBuffer(8));
 
 /** NaN for another value. A long beyond 2^53 is rounded. */
-function numberAt(bytes: Uint8Array, at: number): number {
+export function numberAt(bytes: Uint8Array, at: number): number {
   const token = bytes[at]!;
   if (token < 0x80 || token >= 0xe0) return (token << 24) >> 24;
   if (token < 0xca || token > 0xd3) return Number.NaN;

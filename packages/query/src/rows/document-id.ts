@@ -1,20 +1,24 @@
 import {
+  type ByteWriter,
   type DocumentValue,
   KEY_MAX_BYTES,
   MemberWalk,
   bsonTypeOf,
+  compareBytes,
   documentOf,
   encodeBase64,
   encodeDocument,
   encodeValueKey,
   entriesOf,
   isDocument,
+  writeValueKey,
 } from "@kvs/codec";
 import { type ErrorDetails } from "@kvs/env";
 import { QUERY_LIMITS, protocolError } from "@kvs/protocol";
+import { copyBytes } from "@kvs/txn";
 import { showValue } from "../language/show-value.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
-import { rowKey } from "./rows.ts";
+import { SPACE_BYTES, rowKey, rowKeyOfTail, writeSpace } from "./rows.ts";
 
 /** The key of the document with this `_id`; `undefined` if no document can have it. */
 export function idKeyOf(id: DocumentValue): Uint8Array | undefined {
@@ -38,8 +42,49 @@ export function checkedIdKey(id: DocumentValue): Uint8Array {
   if (typeof id === "object") checkKind(id);
   const key = encodeValueKey(id);
   if (key.length <= KEY_MAX_BYTES) return key;
-  const message = `the _id ${showValue(id)} takes ${key.length} bytes, and ${KEY_MAX_BYTES} are allowed; store it in a field with a unique index`;
-  throw protocolError("QUERY_BAD_ID", message);
+  throw idTooLong(id, key.length);
+}
+
+function idTooLong(id: DocumentValue, bytes: number): Error {
+  const message = `the _id ${showValue(id)} takes ${bytes} bytes, and ${KEY_MAX_BYTES} are allowed; store it in a field with a unique index`;
+  return protocolError("QUERY_BAD_ID", message);
+}
+
+/** The row keys of new documents. They are made before the space is known, so that each is made once. */
+export class NewKeys {
+  /** Whether each is greater than the one before, so that none comes twice. */
+  isAscending = true;
+  readonly #keys: Uint8Array[] = [];
+  readonly #writer: ByteWriter;
+  #isPlaced = false;
+
+  /** @param writer Scratch space, used only within `add`. */
+  constructor(writer: ByteWriter) {
+    this.#writer = writer;
+  }
+
+  /** @param id An exact value. @throws {KvsError} `QUERY_BAD_ID`. */
+  add(id: DocumentValue): void {
+    if (typeof id === "object") checkKind(id);
+    const writer = this.#writer;
+    writer.reset();
+    writer.u32be(0);
+    writeValueKey(writer, id);
+    const length = writer.position;
+    if (length - SPACE_BYTES > KEY_MAX_BYTES) throw idTooLong(id, length - SPACE_BYTES);
+    const key = new Uint8Array(length);
+    copyBytes(key, SPACE_BYTES, writer.buffer, SPACE_BYTES, length - SPACE_BYTES);
+    const count = this.#keys.push(key);
+    if (count > 1) this.isAscending &&= compareBytes(this.#keys[count - 2]!, key) < 0;
+  }
+
+  /** The keys in a space. Those that an earlier call has returned stay as they are. */
+  in(space: number): readonly Uint8Array[] {
+    if (this.#isPlaced) return this.#keys.map((key) => rowKeyOfTail(space, key, SPACE_BYTES));
+    this.#isPlaced = true;
+    for (const key of this.#keys) writeSpace(key, space);
+    return this.#keys;
+  }
 }
 
 function checkKind(id: DocumentValue): void {

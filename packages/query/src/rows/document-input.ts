@@ -16,6 +16,7 @@ import {
   prependMember,
   takeMember,
   takeMemberInTurns,
+  tryEncodeWithout,
   tryWriteFlatWithout,
   writeWithoutMember,
 } from "@kvs/codec";
@@ -91,10 +92,9 @@ export class Insertion {
       (id === undefined || isDocumentId(id));
     if (!isUsual) return this.addEncoded(encodeDocument(document as DocumentObject));
     writeDocumentHead(this.#writer, 1);
-    encodeDocumentInto(
-      id === undefined ? (document as DocumentObject) : withoutId(document),
-      this.#writer,
-    );
+    const isFlat = tryEncodeWithout(document as DocumentObject, "_id", this.#writer);
+    if (isFlat === undefined) encodeDocumentInto(withoutId(document), this.#writer);
+    else if (isFlat) this.#flatCount++;
     return this.#end(id);
   }
 

@@ -70,6 +70,8 @@ export interface RowAccess {
   read(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
   /** The same, for `evaluate` of `write`: as the write before has left it. */
   readForWrite(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
+  /** As `Transactions.firstNewest`. Absent within a transaction. */
+  firstForWrite?(range: KeyInterval): readonly Entry[] | undefined;
   /**
    * Evaluates one write and makes it take effect: by itself, or with its transaction.
    *

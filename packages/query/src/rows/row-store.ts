@@ -168,6 +168,10 @@ export class RowStore extends ManyFields implements RowAccess {
     return this.transactions.readNewest(row);
   }
 
+  firstForWrite(range: KeyInterval): readonly Entry[] | undefined {
+    return this.transactions.firstNewest(range);
+  }
+
   readonly untilCommit = async (
     seenTs: Timestamp,
     waitMs: number,

@@ -249,7 +249,8 @@ export function answerParts(answer: Uint8Array): Uint8Array[] {
   return [answer.subarray(0, PART_BYTES), ...answerParts(answer.subarray(PART_BYTES))];
 }
 
-function writeSpace(row: Uint8Array, space: number): void {
+/** Writes the first bytes of a row key. */
+export function writeSpace(row: Uint8Array, space: number): void {
   row[0] = space >>> 24;
   row[1] = space >>> 16;
   row[2] = space >>> 8;

@@ -363,3 +363,77 @@ test("a build of an index that is not unique waits for no lock of an open transa
 
     await expectIndexesWhole(store);
   }));
+
+/** Has something happen when a build has committed so many batches of entries. */
+function afterBatches(opened: Opened, count: number, action: () => Promise<unknown>): void {
+  const { transactions } = opened.engine;
+  const writeUnlocked = transactions.writeUnlocked.bind(transactions);
+  let left = count;
+  vi.spyOn(transactions, "writeUnlocked").mockImplementation(async (encode) => {
+    const version = await writeUnlocked(encode);
+    if (--left === 0) await action();
+    return version;
+  });
+}
+
+test.each<[string, (things: Things) => Promise<unknown>]>([
+  ["changed", (things) => things.updateMany({ a: 3 }, { $set: { u: "moved" } })],
+  ["changed beside the index", (things) => things.updateMany({ a: 3 }, { $set: { b: 1 } })],
+  ["removed", (things) => things.deleteMany({ a: 3 })],
+  ["all changed", (things) => things.updateMany({}, { $inc: { u: 1 } })],
+])("a run has the entries of documents that are %s between its batches", (_, write) =>
+  withThings(newStorage(), async (opened) => {
+    await fill(opened.things, 5200);
+    afterBatches(opened, 1, () => write(opened.things));
+
+    await opened.things.createIndex({ u: -1 });
+
+    await expectIndexesWhole(opened.store);
+  }),
+);
+
+test("a run that loses track of the writes of others leaves its documents to locked slices", () =>
+  withThings(newStorage(), async (opened) => {
+    const { things, store, log, environment } = opened;
+    await fill(things, 4200);
+    afterBatches(opened, 1, async () => {
+      log.isFull = true;
+      await things.update(4100, { u: "moved" }).catch(() => undefined);
+      void sleep(environment.clock, 1000).then(() => (log.isFull = false));
+    });
+
+    await things.createIndex("u").catch(() => sleep(environment.clock, 5000));
+    await things.createIndex("u");
+
+    await expectIndexesWhole(store);
+  }));
+
+test("a run that a crash has cut short is repeated, after its documents have changed", async () => {
+  const storage = newStorage();
+  await withThings(storage, async (opened) => {
+    await fill(opened.things, 4200);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    afterBatches(opened, 1, async () => {
+      await opened.things.updateMany({ a: 3 }, { $set: { u: [1, 1, 2] } });
+      resolve();
+      await new Promise(() => undefined);
+    });
+    void opened.things.createIndex("u").catch(() => undefined);
+    await promise;
+  });
+
+  await withThings(storage, async ({ things, store }) => {
+    await things.createIndex("u");
+    await expectIndexesWhole(store);
+  });
+});
+
+test("a document that does not fit fails a run, whichever documents surround it", () =>
+  withThings(newStorage(), async ({ things }) => {
+    await fill(things, 100);
+    await things.update(50, { u: [1], a: [2] });
+
+    const built = things.createIndex({ u: 1, a: 1 });
+
+    await expect(built).rejects.toMatchObject({ code: "INDEX_BAD_DOCUMENT" });
+  }));

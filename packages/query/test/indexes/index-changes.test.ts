@@ -33,7 +33,8 @@ async function changesBetween(
   before: Iterable<KeyedEntry>,
   after: Iterable<KeyedEntry>,
 ): Promise<string[]> {
-  const index = compileIndex({ key: [["a", 1]], name: "i" }, FIRST_SPACE + 1, "ready");
+  const ordered = compileIndex({ key: [["a", 1]], name: "i" }, FIRST_SPACE + 1, "ready");
+  const index = { ...ordered, writeFields: undefined };
   const rows = { budget: { wait: () => undefined } } as unknown as RowAccess;
   const changes = new IndexChanges(rows, [index], namesOf([index]));
   const key = rowKey(FIRST_SPACE, encodeKey("a"));

@@ -53,9 +53,27 @@ export const mutants = [
     id: "indexes.build-from-old-slice",
     breaks: "a build writes the entries of documents that have changed since it read them",
     file: "packages/query/src/engine/index-builder.ts",
-    find: " && isUnwritten(read)",
+    find: "for (const key of keys) run.noteChanged(key);",
     replace: "",
     tests: { [BUILDER]: "a build has no old entry of a document that is" },
+  },
+  {
+    id: "indexes.build-forgets-left-out",
+    breaks: "a document that is written during a run, and keeps its indexed values, gets no entry",
+    file: "packages/query/src/indexes/entry-run.ts",
+    find: "      this.#leftOut.push(document);\n",
+    replace: "",
+    tests: { [BUILDER]: "a run has the entries of documents that are" },
+  },
+  {
+    id: "indexes.gap-ignores-order",
+    breaks: "an insert takes an id for free that lies before the gap of its neighbours",
+    file: "packages/query/src/rows/first-taken.ts",
+    find: " && compareBytes(keys[to]!, gte) >= 0",
+    replace: "",
+    tests: {
+      "packages/query/test/rows/first-taken.test.ts": "an insert names the first of its ids",
+    },
   },
   {
     id: "indexes.build-in-doubt",

@@ -3,6 +3,7 @@ import { INDEX_SYNTAX } from "@kvs/protocol";
 import { parsePath } from "../../language/document-path.ts";
 import { plannedIndex } from "../../plans/index-plan.ts";
 import type { Index, IndexBase, IndexField, IndexKind } from "../index-kind.ts";
+import { encodedFields } from "./encoded-fields.ts";
 import { orderedEntries } from "./ordered-entries.ts";
 import { OrderedPlanner } from "./ordered-planner.ts";
 
@@ -28,5 +29,6 @@ function compile(base: IndexBase): Index {
     hasCostlyEntries: false,
     planner: new OrderedPlanner(key, plannedIndex(layout)),
     entries: orderedEntries(layout),
+    writeFields: encodedFields(layout),
   };
 }
