@@ -67,6 +67,7 @@ export {
 export { TreeFill } from "./tree-fill.ts";
 export { type TreeState, newTreeState } from "./tree-state.ts";
 export { countValues, hasSameKey } from "./vacuum.ts";
+export { ValueFilter } from "./value-filter.ts";
 export { TreeWriter, type TreeWriterOptions } from "./tree-writer.ts";
 export {
   type FoundLongValue,

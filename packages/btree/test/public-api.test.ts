@@ -42,6 +42,7 @@ test("the package exports these names", () => {
       "TREE_VALUE_BYTES_MAX",
       "TreeFill",
       "TreeWriter",
+      "ValueFilter",
       "ValueMove",
       "cellValueAt",
       "cellValueLength",

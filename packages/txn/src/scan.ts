@@ -8,6 +8,7 @@ import {
   Probe,
   TREE_KEY_BYTES_MAX,
   type TreeState,
+  ValueFilter,
   type ValuePacking,
   cellValueAt,
   cellValueLength,
@@ -103,13 +104,11 @@ export class Scan extends ManyFields {
   readonly #range: ScanRange;
   readonly #timestamp: Timestamp;
   readonly #found: EntryGatherer;
-  readonly #keeps: ValueTest | undefined;
+  readonly #filter: ValueFilter | undefined;
   #left: number;
   #batchEntries: number;
-  /** Bytes of values tested in this step. */
-  #testedBytes = 0;
   #isDone = false;
-  /** Rows looked at, and entries returned or left out by the test. */
+  /** Rows looked at, and entries returned or counted. */
   #rowCount = 0;
   #entryCount = 0;
   /** Forward: the last key that was decided. Reverse: the key whose versions are being seen. */
@@ -141,7 +140,7 @@ export class Scan extends ManyFields {
     this.#timestamp = timestamp;
     this.#left = range.limit ?? Number.POSITIVE_INFINITY;
     this.#batchEntries = range.firstBatch ?? BATCH_ENTRIES_MAX;
-    this.#keeps = range.keeps;
+    this.#filter = range.keeps && new ValueFilter(timestamp, range.keeps);
     this.#tree = tree;
     this.#moveCount = valueMovesOf(tree);
     this.#cursor = new Cursor(tree, pager);
@@ -189,7 +188,8 @@ export class Scan extends ManyFields {
   /** The keys passed so far, if most of their rows gave no entry: those may be garbage. */
   wastefulSpan(): KeySpan | undefined {
     const rows = this.#rowCount;
-    if (rows < WASTEFUL_ROWS_MIN || rows <= ROWS_PER_ENTRY_MAX * this.#entryCount) return undefined;
+    const entries = this.#entryCount + (this.#filter?.droppedCount ?? 0);
+    if (rows < WASTEFUL_ROWS_MIN || rows <= ROWS_PER_ENTRY_MAX * entries) return undefined;
     const { bytes, length } = startOf(this.#range);
     const start = bytes.slice(0, length);
     const end = this.#cursor.key.slice(0, this.#cursor.keyBytes);
@@ -198,23 +198,15 @@ export class Scan extends ManyFields {
 
   /** Adds to `#found` until it is enough; may be left by a page miss, and goes on. */
   #gather(): void {
-    this.#testedBytes = 0;
+    if (this.#filter !== undefined) this.#filter.testedBytes = 0;
     if (this.#range.reverse === true) this.#gatherReverse();
     else this.#gatherForward();
   }
 
   #isEnough(): boolean {
     const found = this.#found;
-    if (this.#left <= 0 || this.#testedBytes > STEP_TESTED_BYTES) return true;
+    if (this.#left <= 0 || (this.#filter?.testedBytes ?? 0) > STEP_TESTED_BYTES) return true;
     return found.count >= this.#batchEntries || found.isFull;
-  }
-
-  #isKept(bytes: Uint8Array, from: number, length: number): boolean {
-    if (this.#keeps === undefined) return true;
-    this.#testedBytes += length;
-    if (this.#keeps(bytes, from, from + length)) return true;
-    this.#entryCount++;
-    return false;
   }
 
   #gatherForward(): void {
@@ -236,9 +228,9 @@ export class Scan extends ManyFields {
     if (this.#range.counts !== undefined && !isDecided && this.#isCounted(end)) return end - first;
     let slot = first;
     for (;;) {
-      if (!isDecided && leafVersion(view, slot) <= this.#timestamp) {
-        isDecided = true;
-        if ((entryInfo(view, slot) & INFO_TOMBSTONE) === 0) this.#add(view, slot);
+      if (!isDecided) {
+        slot = this.#takeNext(view, slot, end);
+        isDecided = leafVersion(view, slot) <= this.#timestamp;
       }
       if (slot + 1 >= end || this.#isEnough()) break;
       slot++;
@@ -248,6 +240,22 @@ export class Scan extends ManyFields {
     if (isDecided) this.#remember();
     this.#skipVersions(first, isDecided);
     return slot - first + 1;
+  }
+
+  /**
+   * Takes the row at `slot` if the scan sees it, or with a test the first of [slot, end) that is kept. No newer row of the
+   * first key is visible. Returns the last row that it has passed.
+   */
+  #takeNext(view: PageView, slot: number, end: number): number {
+    if (this.#filter === undefined) {
+      const isValue = (entryInfo(view, slot) & INFO_TOMBSTONE) === 0;
+      if (isValue && leafVersion(view, slot) <= this.#timestamp) this.#add(view, slot);
+      return slot;
+    }
+    const kept = this.#filter.firstKept(view, slot, end);
+    if (kept === end) return end - 1;
+    this.#add(view, kept);
+    return kept;
   }
 
   /** Forward: leaves a key that fills leaf after leaf. The rows from `first` to the cursor's have just been passed. */
@@ -293,7 +301,6 @@ export class Scan extends ManyFields {
     const isLong = (entryInfo(view, slot) & INFO_OVERFLOW) !== 0;
     const from = cellValueAt(view, slot);
     const length = cellValueLength(view, slot);
-    if (!this.#isKept(view.u8, from, isLong ? 0 : length)) return;
     const at = found.reserve(length);
     const keyBytes = copyKey(view, slot, found.bytes, at);
     if (!isLong) copyBytes(found.bytes, at + keyBytes, view.u8, from, length);
@@ -374,7 +381,8 @@ export class Scan extends ManyFields {
     this.#hasCandidate = false;
     const found = this.#found;
     const length = this.#candidateBytes;
-    if (!this.#isKept(this.#candidateValue, 0, this.#candidateIsLong ? 0 : length)) return;
+    if (this.#filter?.keeps(this.#candidateValue, 0, this.#candidateIsLong ? 0 : length) === false)
+      return;
     const at = found.reserve(length);
     copyBytes(found.bytes, at, this.#key, 0, this.#keyBytes);
     if (!this.#candidateIsLong) {

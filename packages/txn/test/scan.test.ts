@@ -10,6 +10,12 @@ async function keysOf(store: Store, options: ScanOptions): Promise<string[]> {
   return keys;
 }
 
+async function valuesOf(store: Store, options: ScanOptions): Promise<string[]> {
+  const values: string[] = [];
+  for await (const { value } of store.scan(options)) values.push(text(value));
+  return values;
+}
+
 /** What a scan of sorted keys with text bounds has to give. */
 function within(
   keys: readonly string[],
@@ -230,5 +236,38 @@ test("what a batch holds stays as it is, whatever is read or written after it", 
     expect(values).toEqual(Array.from({ length: 2000 }, (_, at) => `value ${at}`));
     expect(() => batches[0]!.key(batches[0]!.count)).toThrow(/below its count/u);
     expect(batches[0]!.version(1)).toBeGreaterThan(batches[0]!.version(0));
+  });
+});
+
+test("a test in the page is given each value that a plain scan finds, once and in order", async () => {
+  const random = createRandom(9);
+  await withStore(newStorage(), async (store) => {
+    const snapshots: Snapshot[] = [];
+    for (let round = 0; round < 12; round++) {
+      const names = new Set(Array.from({ length: 150 }, () => `key ${random.below(300)} of many`));
+      const value = (name: string): string =>
+        `${random.below(10)} ${name} ${round}`.repeat(random.chance(0.02) ? 600 : 1);
+      await store.batch(
+        [...names].map((name) => (random.chance(0.2) ? del(name) : put(name, value(name)))),
+      );
+      snapshots.push(store.snapshot());
+    }
+
+    for (const snapshot of snapshots) {
+      const range = { snapshot, gte: bytes(`key ${random.below(3)}`), reverse: random.chance(0.2) };
+      const all = await valuesOf(store, range);
+      const inPage = all.map((value) => (value.length > 4096 ? "" : value));
+      const tested: string[] = [];
+      const keeps = (page: Uint8Array, from: number, to: number): boolean => {
+        tested.push(text(page.subarray(from, to)));
+        return tested.at(-1)! < "2";
+      };
+
+      const kept = await valuesOf(store, { ...range, keeps });
+
+      expect(tested).toEqual(inPage);
+      expect(kept).toEqual(all.filter((_, at) => inPage[at]! < "2"));
+      snapshot.close();
+    }
   });
 });

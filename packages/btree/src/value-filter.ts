@@ -1,0 +1,72 @@
+import { PAGE_BYTES, type PageView } from "@kvs/pager";
+import {
+  INFO_OVERFLOW,
+  INFO_TOMBSTONE,
+  LEAF_REST_OFFSET,
+  VERSION_BYTES,
+  entryWord,
+  restLength,
+  versionHigh,
+  versionLow,
+} from "./tree-page.ts";
+import { hasSameKey } from "./vacuum.ts";
+
+/** The words of a line in the processor's cache. */
+const LINE_WORDS = 16;
+
+/** Tests the values that the keys of a leaf have at one version, where they lie. */
+export class ValueFilter {
+  /** The values that the test has not kept. */
+  droppedCount = 0;
+  /** The bytes of the values that were tested. Its user sets it back. */
+  testedBytes = 0;
+  /** Has no meaning. Without it the compiler would remove the reads of `#prefetch`. */
+  prefetched = 0;
+  readonly #high: number;
+  readonly #low: number;
+  readonly #keeps: (bytes: Uint8Array, from: number, to: number) => boolean;
+
+  /** @param keeps Is given each value in [from, to). For a value in pages of its own, `from` equals `to`. */
+  constructor(version: number, keeps: (bytes: Uint8Array, from: number, to: number) => boolean) {
+    this.#high = Math.floor(version / 0x1_0000_0000);
+    this.#low = version >>> 0;
+    this.#keeps = keeps;
+  }
+
+  /** The first of the rows [from, to) whose value is kept, or else `to`. No newer row of the first key is visible. */
+  firstKept(page: PageView, from: number, to: number): number {
+    const { u8, u16, u32, base } = page;
+    const high = this.#high;
+    if (from === 0) this.#prefetch(page);
+    let wasVisible = false;
+    for (let slot = from, word = entryWord(page, from); slot < to; slot++, word += 2) {
+      const cell = base + u16[2 * word + 2]!;
+      const info = u16[2 * word + 3]!;
+      const own = versionHigh(u8, cell);
+      const isHidden =
+        wasVisible && u32[word] === u32[word - 2] && hasSameKey(page, slot - 1, slot);
+      wasVisible = own < high || (own === high && versionLow(u8, cell) <= this.#low);
+      if (!wasVisible || isHidden || (info & INFO_TOMBSTONE) !== 0) continue;
+      const length = u8[cell + VERSION_BYTES]! | (u8[cell + VERSION_BYTES + 1]! << 8);
+      const valueAt = cell + LEAF_REST_OFFSET + restLength(info);
+      if (this.keeps(u8, valueAt, (info & INFO_OVERFLOW) === 0 ? length : 0)) return slot;
+    }
+    return to;
+  }
+
+  /** Tests one value. */
+  keeps(bytes: Uint8Array, from: number, length: number): boolean {
+    this.testedBytes += length;
+    if (this.#keeps(bytes, from, from + length)) return true;
+    this.droppedCount++;
+    return false;
+  }
+
+  /** Cells lie in any order, so the processor would wait for the memory of each. Here it waits for many at once. */
+  #prefetch({ u32, base }: PageView): void {
+    let sum = 0;
+    const end = (base + PAGE_BYTES) >>> 2;
+    for (let word = base >>> 2; word < end; word += LINE_WORDS) sum ^= u32[word]!;
+    this.prefetched = sum & 1;
+  }
+}
