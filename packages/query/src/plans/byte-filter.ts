@@ -196,10 +196,17 @@ function isArray(token: number): boolean {
 function memberAt(bytes: Uint8Array, from: number, name: Uint8Array): number {
   const isShort = bytes[from]! < 0x90;
   let left = isShort ? bytes[from]! & 0x0f : (bytes[from + 1]! << 8) | bytes[from + 2]!;
+  const { length } = name;
   for (let at = from + (isShort ? 1 : 3); left > 0; left--) {
-    const start = textStart(bytes, at);
-    const end = valueEnd(bytes, at);
-    if (end - start === name.length && compareAt(bytes, start, end, name) === 0) return end;
+    const token = bytes[at]!;
+    const isShortName = token >>> 5 === 5;
+    const start = isShortName ? at + 1 : textStart(bytes, at);
+    const end = isShortName ? start + (token & 0x1f) : valueEnd(bytes, at);
+    if (end - start === length) {
+      let same = 0;
+      while (same < length && bytes[start + same] === name[same]) same++;
+      if (same === length) return end;
+    }
     at = valueEnd(bytes, end);
   }
   return MISSING;
@@ -210,7 +217,8 @@ const LENGTHS = new Uint8Array(256).fill(1, 0, 0x80).fill(1, 0xe0).fill(1, 0xc0,
 for (let length = 0; length < 32; length++) LENGTHS[0xa0 + length] = 1 + length;
 LENGTHS.set([5, 9, 2, 3, 5, 9, 2, 3, 5, 9], 0xca);
 
-function valueEnd(bytes: Uint8Array, at: number): number {
+/** Where the value that begins at `at` ends. */
+export function valueEnd(bytes: Uint8Array, at: number): number {
   const length = LENGTHS[bytes[at]!]!;
   return length > 0 ? at + length : encodedValueEnd(bytes, at);
 }

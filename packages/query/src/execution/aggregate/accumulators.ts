@@ -132,7 +132,8 @@ class Total extends Sum implements Accumulator {
   }
 
   override add(value: Value): number {
-    if (isNumber(value)) super.add(value);
+    if (typeof value === "number") this.addNumber(value, false);
+    else if (isNumber(value)) super.add(value);
     return 0;
   }
 

@@ -24,9 +24,9 @@ import {
   resume,
 } from "./accumulators.ts";
 import { ColumnGrouping, type GroupsInMemory } from "./column-groups.ts";
-import { compilePageValues } from "./page-values.ts";
 import { type Reservation } from "./pipeline-memory.ts";
 import { type Soon } from "./pipeline-run.ts";
+import { type GroupId, RowGrouping, layoutOf } from "./row-grouping.ts";
 import {
   type Stage,
   StageCall,
@@ -57,7 +57,7 @@ function group(call: StageCall): Stage {
 }
 
 /** In an `_id` that is an object of one field, MongoDB takes a missing value for `null`. */
-function idOf(call: StageCall, id: DocumentValue): Evaluator {
+function idOf(call: StageCall, id: DocumentValue): GroupId {
   const [only, other] = isDocument(id) ? entriesOf(id) : [];
   const isListed = only !== undefined && !only[0].startsWith("$");
   if (
@@ -69,8 +69,23 @@ function idOf(call: StageCall, id: DocumentValue): Evaluator {
       17_390,
     );
   const evaluate = call.compile(id, "_id");
-  if (!isListed || other !== undefined) return evaluate;
-  return (run) => documentOf([[only[0], memberOf(evaluate(run) as never, only[0]) ?? null]]);
+  if (!isListed) return { evaluate };
+  const members = pathsIn(call, entriesOf(id as never));
+  if (other !== undefined) return { evaluate, members };
+  return {
+    evaluate: (run) => documentOf([[only[0], memberOf(evaluate(run) as never, only[0]) ?? null]]),
+    members,
+  };
+}
+
+/** The members of an `_id`, each compiled by itself, if all of them look like paths. */
+function pathsIn(
+  call: StageCall,
+  members: readonly (readonly [string, DocumentValue])[],
+): GroupId["members"] {
+  if (!members.every(([, each]) => typeof each === "string" && each.startsWith("$")))
+    return undefined;
+  return members.map(([name, each]) => [name, call.compile(each, "_id")]);
 }
 
 function count(call: StageCall): Stage {
@@ -107,7 +122,9 @@ function sortByCount(call: StageCall): Stage {
   const start = isDocument(operand) ? entriesOf(operand)[0]?.[0] : operand;
   if (typeof start !== "string" || !start.startsWith("$"))
     throw call.malformed('give a path such as "$field", or an operator', 40_148);
-  const counted = grouping(new Grouping(call, COUNT), call.compiler.compile(operand, call.at));
+  const counted = grouping(new Grouping(call, COUNT), {
+    evaluate: call.compiler.compile(operand, call.at),
+  });
   return thenSorted(call, counted, { count: -1 });
 }
 
@@ -184,24 +201,20 @@ export class Grouping {
   }
 }
 
-export function grouping(fields: Grouping, id: Evaluator): Stage {
-  const { call } = fields;
+export function grouping(fields: Grouping, groupId: GroupId): Stage {
+  const { call, inputs } = fields;
+  const id = groupId.evaluate;
   // A collation's key of a text takes too long for a step that cannot pause.
-  const inPage = call.within.collation
-    ? undefined
-    : compilePageValues([...fields.inputs, id], call.compiler);
+  const layout = call.within.collation ? undefined : layoutOf(groupId, inputs, call.compiler);
   return async function* (input) {
     const table = new GroupTable(fields);
-    const sink: Sink = (bytes, at) => {
-      const values = table.isFull ? undefined : inPage?.(bytes, at);
-      if (values !== undefined) table.addInMemory(values.at(-1) ?? null, values);
-      return values !== undefined;
-    };
+    const byRows = layout && new RowGrouping(table, layout);
+    const sink: Sink = (bytes, at) => byRows !== undefined && byRows.take(bytes, at);
     // Made at the first bucket, so that other collections do not pay for it.
     let byColumns: { readonly grouping: ColumnGrouping | undefined } | undefined;
-    sink.takesNoBytes = inPage === undefined;
+    sink.takesNoBytes = byRows === undefined;
     sink.takeColumns = (bucket, indexes) => {
-      byColumns ??= { grouping: ColumnGrouping.of(call, id, fields.inputs) };
+      byColumns ??= { grouping: ColumnGrouping.of(call, id, inputs) };
       return byColumns.grouping?.take(table, bucket, indexes) ?? 0;
     };
     if (call.within.collation === undefined) input.offerTo?.(sink);
@@ -242,17 +255,12 @@ class GroupTable implements GroupsInMemory {
 
   add(id: DocumentValue, inputs: readonly Value[]): Promise<void> | undefined {
     if (!this.isFull) {
-      this.addInMemory(id, inputs);
+      this.grow(this.#fields.add(this.groupOf(id), inputs));
       return this.isFull ? this.#spillAll() : undefined;
     }
     if (this.#sorter === undefined) return this.#spillAll().then(() => this.add(id, inputs));
     const lists = inputs.map((input) => (input === undefined ? [] : [input]));
     return this.#spill({ id, isState: false, lists });
-  }
-
-  /** The table must not be full. @param inputs It may have more than the accumulators take. */
-  addInMemory(id: DocumentValue, inputs: readonly Value[]): void {
-    this.grow(this.#fields.add(this.groupOf(id), inputs));
   }
 
   groupOf(id: DocumentValue): Group {
