@@ -55,6 +55,7 @@ export class SocketStream implements ByteStream {
     this.certificateProblem = certificateProblemOf(socket);
     this.#socket = socket;
     socket.on("data", (data: Buffer) => this.#receive(data));
+    this.#bypassReadable();
     socket.on("drain", () => this.#drained());
     socket.on("end", () => this.#end("remote"));
     socket.on("error", () => socket.destroy());
@@ -87,7 +88,9 @@ export class SocketStream implements ByteStream {
   write(bytes: Uint8Array): boolean {
     assert(bytes.length > 0, "a write has at least one byte");
     if (this.#reason !== undefined || this.#socket.destroyed) return false;
-    this.#socket.write(bytes);
+    // A short view that waits would keep all the storage around it, which `bufferedBytes` does not count.
+    const mustCopy = this.#socket.writableLength > 0 && 2 * bytes.length < bytes.buffer.byteLength;
+    this.#socket.write(mustCopy ? new Uint8Array(bytes) : bytes);
     if (this.bufferedBytes <= SEND_BUFFER_BYTES) return true;
     this.#wantsDrained = true;
     if (this.bufferedBytes > SEND_BUFFER_MAX_BYTES) this.#discard("overflow");
@@ -108,6 +111,21 @@ export class SocketStream implements ByteStream {
     if (this.#state === "gone") this.#scheduleDelivery();
     else if (mode === "discard") this.#discard("local");
     else this.#end("local");
+  }
+
+  /**
+   * Takes a chunk from the socket before its `Readable` does, if that would only pass it on. The `Readable` schedules a tick
+   * for each chunk, which is about a twentieth of the work for a short command. Everything else still comes as `data`.
+   */
+  #bypassReadable(): void {
+    const socket = this.#socket;
+    const push = socket.push.bind(socket);
+    socket.push = (data: Buffer | null, encoding): boolean => {
+      const isDirect = !this.#isPaused && this.#inbox.length === 0 && socket.readableLength === 0;
+      if (data === null || data.length === 0 || !isDirect) return push(data, encoding);
+      this.#receive(data);
+      return true;
+    };
   }
 
   #receive(data: Buffer): void {
