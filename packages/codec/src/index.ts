@@ -71,6 +71,7 @@ export {
   textMember,
   writeWithoutMember,
 } from "./document-members.ts";
+export { readName } from "./member-name.ts";
 export {
   type Turns,
   checkDocument,

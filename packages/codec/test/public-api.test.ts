@@ -129,6 +129,7 @@ test("the package exports these names", () => {
       "parseIsoDate",
       "prependMember",
       "readLength",
+      "readName",
       "readTimestampMs",
       "readUnsigned",
       "readValueKey",

@@ -32,6 +32,8 @@ export interface CommandBody {
   readonly names: readonly string[];
   /** As `decodeExact` gives it. */
   value(name: string): DocumentValue | undefined;
+  /** As `value`, of a short string, an int or a boolean, which need no conversion. `undefined` for all else; it never throws. */
+  scalar?(name: string): DocumentValue | undefined;
   /** In the stored encoding. */
   stored(name: string): Uint8Array | undefined;
   /** The documents of an array or a document sequence, each in the stored encoding. */

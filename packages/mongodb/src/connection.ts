@@ -28,6 +28,7 @@ import { errorReply, mongoError } from "./commands/errors.ts";
 import type { Handlers } from "./commands/handlers.ts";
 import { TrackedCommand } from "./commands/operations.ts";
 import type { Arrival } from "./commands/stream-starts.ts";
+import type { CommitDelay } from "./commit-delay.ts";
 import type { FailPoints, Sender } from "./fail-points.ts";
 import { type Topology, memberOf } from "./hello.ts";
 import { Login, SCRAM } from "./login.ts";
@@ -50,6 +51,7 @@ export interface GatewayDependencies {
   readonly environment: Environment;
   readonly handlers: Handlers;
   readonly sessions: Sessions;
+  readonly commitDelay: CommitDelay;
   /** Absent unless the gateway takes commands for tests. */
   readonly failPoints: FailPoints | undefined;
   /** As the cluster is now. */
@@ -89,17 +91,21 @@ export class Connection {
   readonly #deps: GatewayDependencies;
   readonly #client: GatewayClient;
   readonly #login: Login;
+  readonly #turns: TurnBudget;
   readonly #reader = new MessageReader();
   readonly #arrival: Arrival = { newUntilMs: 0, hasCreated: false };
   #hasSpoken = false;
   /** Whether all that it has sent belongs to a handshake. */
   #isNew = true;
   #appName: unknown;
+  /** When it finished its last command. */
+  #finishedMs = Infinity;
 
   constructor(deps: GatewayDependencies, client: GatewayClient) {
     this.#deps = deps;
     this.#client = client;
     this.#login = new Login(client);
+    this.#turns = TurnBudget.of(deps.environment.clock);
   }
 
   /** Resolves when the connection is over. It rejects only for a bug. */
@@ -120,27 +126,34 @@ export class Connection {
    * each idle connection would keep its last message.
    */
   async #serveOne(): Promise<boolean> {
-    const { environment } = this.#deps;
-    const bytes = await this.#read();
+    const { environment, handlers } = this.#deps;
+    const client = this.#client;
+    const first = await client.peek(4);
+    if (first === undefined) return false;
+    const isKnown = this.#hasSpoken && !client.isStranger;
+    this.#reader.maxBytes = isKnown ? MESSAGE_MAX_BYTES : SHORT_MESSAGE_BYTES;
+    const bytes = isShortAndWhole(first) ? client.take(first.length) : await this.#read(first);
     if (bytes === undefined) return false;
-    this.#deps.handlers.status.countReceived(bytes.length);
-    await TurnBudget.of(environment.clock).begin();
-    const request = await readRequest(environment, bytes, this.#reader.maxBytes);
-    if (request.wantsAnswer && this.#client.signal.aborted) return false;
+    handlers.status.countReceived(bytes.length);
+    const turn = this.#turns.begin();
+    if (turn !== undefined) await turn;
+    const reading = readRequest(environment, bytes, this.#reader.maxBytes);
+    const request = reading instanceof Promise ? await reading : reading;
+    if (request.wantsAnswer && client.signal.aborted) return false;
     await this.#handle(request);
     return true;
   }
 
-  /** The next message, with its memory; `undefined` at the end. @throws {KvsError} `MONGODB_MESSAGE`, `MEMORY_LIMIT`. */
-  async #read(): Promise<Uint8Array | undefined> {
+  /**
+   * The message that begins with these unread bytes, with its memory; `undefined` at the end.
+   *
+   * @throws {KvsError} `MONGODB_MESSAGE`, `MEMORY_LIMIT`.
+   */
+  async #read(first: Uint8Array): Promise<Uint8Array | undefined> {
     const [client, reader] = [this.#client, this.#reader];
-    let head = await client.peek(4);
-    if (head === undefined) return undefined;
-    const isKnown = this.#hasSpoken && !client.isStranger;
-    reader.maxBytes = isKnown ? MESSAGE_MAX_BYTES : SHORT_MESSAGE_BYTES;
-    const length = readInt32(head, 0);
+    const length = readInt32(first, 0);
     const isAllowed = length >= HEAD_BYTES && length <= reader.maxBytes;
-    if (isAllowed && head.length < HEAD_BYTES) head = await client.peek(HEAD_BYTES);
+    const head = isAllowed && first.length < HEAD_BYTES ? await client.peek(HEAD_BYTES) : first;
     if (head === undefined) return undefined;
     reader.push(client.take(Math.max(4, length)));
     let message = reader.next();
@@ -154,17 +167,16 @@ export class Connection {
   }
 
   async #handle(sent: Request): Promise<void> {
-    const client = this.#client;
     const name = sent.body.names[0] ?? "";
-    const isOwn = OWN.has(name) || (name === "ping" && client.isStranger);
-    if (isOwn && sent.plainBytes > SHORT_MESSAGE_BYTES)
-      throw messageError(`a greeting or a login has at most ${SHORT_MESSAGE_BYTES} bytes`);
-    const request = isOwn ? { ...sent, compressor: undefined } : sent;
+    const isOwn = OWN.has(name) || (name === "ping" && this.#client.isStranger);
+    const request = isOwn ? asOwn(sent) : sent;
     const reply = await this.#execute(request, name, isOwn);
-    if (request.wantsAnswer) await this.#send(request, this.#withVersion(reply));
+    const sending = request.wantsAnswer ? this.#send(request, this.#withVersion(reply)) : undefined;
+    if (sending !== undefined) await sending;
+    this.#finishedMs = this.#deps.environment.clock.monotonicMs();
     if (this.#isNew) this.#deps.handlers.starts.noteNew(this.#arrival);
-    const isKnown = isOwn || KINDS.has(name) || this.#deps.handlers.find(name) !== undefined;
-    client.finish(isKnown ? name : "other", reply["ok"] === 0);
+    const isKnown = isOwn || this.#deps.handlers.find(name) !== undefined || KINDS.has(name);
+    this.#client.finish(isKnown ? name : "other", reply["ok"] === 0);
   }
 
   async #execute(request: Request, name: string, isOwn: boolean): Promise<Reply> {
@@ -173,15 +185,13 @@ export class Connection {
       const waiting = this.#client.begin(isOwn ? "greeting" : (KINDS.get(name) ?? "work"));
       if (waiting !== undefined) await waiting;
       checkRequest(request, name);
-      const { failPoints, handlers, sessions } = this.#deps;
+      const { failPoints, handlers } = this.#deps;
       handlers.status.countCommand(name, request.body);
       operation = this.#track(request, name, isOwn);
       const command = this.#commandOf(request, name, operation);
       if (!isOwn || (this.#hasSpoken && HELLOS.has(name))) this.#settle();
       const run = (): Reply | Promise<Reply> =>
-        isOwn
-          ? this.#answer(request, name)
-          : handlers.starts.run(this.#arrival, command, () => sessions.run(command));
+        isOwn ? this.#answer(request, name) : this.#run(request, command);
       return await (failPoints?.run(command, this.#sender(command), async () => run()) ?? run());
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
@@ -189,6 +199,21 @@ export class Connection {
     } finally {
       operation?.end();
     }
+  }
+
+  #run(request: Request, command: Command): Promise<Reply> {
+    const { commitDelay, handlers, sessions } = this.#deps;
+    const run = (): Promise<Reply> =>
+      handlers.starts.run(this.#arrival, command, () => sessions.run(command));
+    const mayWait = this.#mayShareCommit(request, command.name);
+    const delay = mayWait ? commitDelay.wait(this.#finishedMs) : undefined;
+    return delay === undefined ? run() : delay.then(() => this.#turns.begin()?.then(run) ?? run());
+  }
+
+  /** Whether it is a short write with a commit of its own. Writes that want no answer follow each other without a pause. */
+  #mayShareCommit({ body, wantsAnswer, plainBytes }: Request, name: string): boolean {
+    if (this.#deps.handlers.find(name)?.access !== "write") return false;
+    return wantsAnswer && plainBytes <= SHORT_MESSAGE_BYTES && !body.names.includes("autocommit");
   }
 
   /** Commands that only describe the server are not listed among its operations. */
@@ -248,7 +273,7 @@ export class Connection {
     return { ...reply, topologyVersion: this.#deps.topology().version };
   }
 
-  async #send(request: Request, reply: Reply, moreToCome = false): Promise<void> {
+  #send(request: Request, reply: Reply, moreToCome = false): Promise<void> | undefined {
     let bytes: Uint8Array | Promise<Uint8Array>;
     try {
       bytes = writeReply(request, reply, { moreToCome });
@@ -256,9 +281,14 @@ export class Connection {
       if (!isKvsError(error)) throw error;
       bytes = writeReply(request, errorReply(error));
     }
-    if (bytes instanceof Promise) bytes = await bytes;
+    return bytes instanceof Promise
+      ? bytes.then((packed) => this.#write(packed))
+      : this.#write(bytes);
+  }
+
+  #write(bytes: Uint8Array): Promise<void> | undefined {
     this.#deps.handlers.status.countSent(bytes.length);
-    await this.#client.send(bytes);
+    return this.#client.send(bytes);
   }
 
   #answer(request: Request, name: string): Reply | Promise<Reply> {
@@ -317,6 +347,19 @@ export class Connection {
       ...(speculative !== undefined && (await this.#login.speculate(speculative))),
     };
   }
+}
+
+/** Whether these bytes are exactly one message, which any client may send and which needs no memory of the budget. Most are. */
+function isShortAndWhole(bytes: Uint8Array): boolean {
+  const { length } = bytes;
+  if (length < HEAD_BYTES || length !== readInt32(bytes, 0)) return false;
+  return longestForm(bytes, MESSAGE_MAX_BYTES) <= SHORT_MESSAGE_BYTES;
+}
+
+/** Rules 4 and 5. @throws {KvsError} `MONGODB_MESSAGE`. */
+function asOwn(sent: Request): Request {
+  if (sent.plainBytes <= SHORT_MESSAGE_BYTES) return { ...sent, compressor: undefined };
+  throw messageError(`a greeting or a login has at most ${SHORT_MESSAGE_BYTES} bytes`);
 }
 
 /** @throws {KvsError} if the message is whole, and its command must not run. */

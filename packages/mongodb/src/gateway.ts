@@ -2,6 +2,7 @@ import type { Environment } from "@kvs/env";
 import type { GatewayHost, GatewayPort } from "@kvs/protocol";
 import type { DifferenceListener } from "./commands/differences.ts";
 import { Handlers } from "./commands/handlers.ts";
+import { CommitDelay } from "./commit-delay.ts";
 import { Connection, type GatewayDependencies, OWN } from "./connection.ts";
 import { FailPoints } from "./fail-points.ts";
 import { Topology } from "./hello.ts";
@@ -87,7 +88,15 @@ export class Gateway implements AsyncDisposable {
     };
     const failPoints =
       options.testCommands === true ? new FailPoints(environment, handlers) : undefined;
-    const deps: GatewayDependencies = { environment, handlers, sessions, failPoints, topology };
+    const commitDelay = new CommitDelay(environment.clock);
+    const deps: GatewayDependencies = {
+      environment,
+      handlers,
+      sessions,
+      commitDelay,
+      failPoints,
+      topology,
+    };
     const closed = async (): Promise<void> => {
       await sessions.close();
       await handlers.close();

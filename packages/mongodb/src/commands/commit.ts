@@ -32,9 +32,11 @@ const MESSAGES_MAX = 1000;
 /** @param offset Where the request begins in the list of its command. */
 export function commit(scope: Scope, request: ModifyRequest, offset = 0): Promise<ModifyAnswer> {
   if (scope.isInTransaction) return modify(scope, request).catch(rethrowInTransaction);
+  if (request.operations.length === 1)
+    return modifyAlone(scopeOfPart(scope, nameOfPart(offset)), request, "document");
   const whole = { ...request, atomicity: "document" } as const;
   const write = (part: ModifyRequest, from: number): Promise<ModifyAnswer> =>
-    modifyOrCut(scope, part, offset + from, offset + from === 0 ? "" : `/${offset + from}`);
+    modifyOrCut(scope, part, offset + from, nameOfPart(offset + from));
   const ends = endsOfParts(request.operations);
   return ends.length === 1 ? write(whole, 0) : writeParts(whole, ends, write);
 }
@@ -130,6 +132,10 @@ async function modifyOrCut(
   }
 }
 
+function nameOfPart(from: number): string {
+  return from === 0 ? "" : `/${from}`;
+}
+
 function scopeOfPart(scope: Scope, name: string): Scope {
   const { retryable } = scope.context;
   if (retryable === undefined || name === "") return scope;
@@ -137,13 +143,21 @@ function scopeOfPart(scope: Scope, name: string): Scope {
   return { ...scope, context: { ...scope.context, retryable: { ...retryable, session } } };
 }
 
-/** One request. A list takes a transaction, so a single update or delete is sent alone, and its error is listed here. */
-async function modify({ executor, context }: Scope, request: ModifyRequest): Promise<ModifyAnswer> {
-  const isAlone = request.operations.length === 1;
+async function modify(scope: Scope, request: ModifyRequest): Promise<ModifyAnswer> {
+  if (request.operations.length === 1) return modifyAlone(scope, request, request.atomicity);
+  return scope.executor.execute(request, scope.context);
+}
+
+/** A list takes a transaction, so a single update or delete is sent alone, and its error is listed here. */
+async function modifyAlone(
+  { executor, context }: Scope,
+  request: ModifyRequest,
+  atomicity: ModifyRequest["atomicity"],
+): Promise<ModifyAnswer> {
   try {
-    return await executor.execute(isAlone ? { ...request, onError: "undo" } : request, context);
+    return await executor.execute({ ...request, onError: "undo", atomicity }, context);
   } catch (error) {
-    if (!isAlone || !isOfStatement(error)) throw error;
+    if (!isOfStatement(error)) throw error;
     const { code, message, details } = error;
     return { errors: [{ index: 0, code, message, details }] };
   }

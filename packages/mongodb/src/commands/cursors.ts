@@ -9,7 +9,7 @@
  * 4. A batch counts as request memory while it grows. Once that is short, it ends at the size of KVS's own batches. A
  *    single batch cannot end early, and is refused: batches that hold memory while they wait for more would block each other.
  */
-import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
+import { DOCUMENT_MAX_BYTES, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
 import { type CancelSignal, type Environment, FreshMap, TurnBudget } from "@kvs/env";
 import {
   type Batch,
@@ -18,11 +18,12 @@ import {
   CURSOR_BATCH_DEFAULT,
   type FoundDocument,
   type RequestContext,
+  type RequestOf,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { ServerParameters } from "../parameters.ts";
 import { type BsonDocument, SLICE_BYTES } from "../wire/bson-writer.ts";
-import { foundInTurns } from "../wire/bson.ts";
+import { Found, foundInTurns } from "../wire/bson.ts";
 import { CursorLifetimes } from "./cursor-lifetimes.ts";
 import { type BoundedCursor, CursorLimits } from "./cursor-limits.ts";
 import { mongoError } from "./errors.ts";
@@ -90,7 +91,7 @@ export class Cursors {
     options: CursorOptions,
     begin: (context: RequestContext) => Batches<FoundDocument> | Promise<Batches<FoundDocument>>,
   ): Promise<Reply> {
-    const batches = await begin({ ...scope.context, deadlineMs: undefined, signal: undefined });
+    const batches = await begin(contextOfCursor(scope));
     const id = this.#newId();
     const cursor: Cursor = new Cursor(this.#environment, batches, {
       ...options,
@@ -118,6 +119,36 @@ export class Cursors {
     return {
       cursor: { firstBatch, postBatchResumeToken, id: isLast ? 0n : id, ns: options.namespace },
     };
+  }
+
+  /** As `start`, for a `find` outside a transaction whose limit is 1. It makes no cursor for a short document. */
+  async findOne(
+    command: Command,
+    scope: Scope,
+    options: CursorOptions,
+    request: RequestOf<"find">,
+  ): Promise<Reply> {
+    const { signal } = command;
+    const batches = await scope.executor.execute(request, contextOfCursor(scope));
+    let closing: Promise<void> | undefined;
+    const stop = (): void => void (closing = batches.close());
+    let found: FoundDocument | undefined;
+    signal.addEventListener("abort", stop);
+    try {
+      for (let isEnd = false; !isEnd && found === undefined && !signal.aborted;) {
+        const step = await batches.next(2, CURSOR_BATCH_BYTES);
+        found = step.items[0];
+        isEnd = step.isEnd;
+      }
+    } finally {
+      signal.removeEventListener("abort", stop);
+      await (closing ?? batches.close());
+    }
+    if (signal.aborted) throw killed();
+    if (found !== undefined && found.data.length > SHORT_DOCUMENT_BYTES)
+      return this.start(command, scope, options, () => batchesOf([found]));
+    const firstBatch = found === undefined ? [] : [new Found(found)];
+    return { cursor: { firstBatch, id: 0n, ns: options.namespace } };
   }
 
   async getMore(command: Command, scope: Scope): Promise<Reply> {
@@ -202,6 +233,10 @@ export class Cursors {
       if (!this.#open.has(id)) return id;
     }
   }
+}
+
+function contextOfCursor({ context }: Scope): RequestContext {
+  return { ...context, deadlineMs: undefined, signal: undefined };
 }
 
 function notFound(id: bigint): Error {

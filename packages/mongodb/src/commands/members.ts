@@ -3,15 +3,17 @@ import {
   type DocumentValue,
   Double,
   MemberWalk,
+  Token,
   bsonTypeOf,
   decodeExactAt,
   encodeDocument,
   isEncodedArray,
   isEncodedObject,
-  joinMembers,
+  readLength,
 } from "@kvs/codec";
-import { type KvsError, quote } from "@kvs/env";
+import { type KvsError, assert, quote } from "@kvs/env";
 import type { Command, CommandBody } from "../command.ts";
+import { sharedWriter } from "../wire/shared-writer.ts";
 import { mongoError, unsupported } from "./errors.ts";
 
 /** No statement or option has a tenth as many. */
@@ -20,16 +22,18 @@ const MEMBERS_MAX = 256;
 const VALUE_BYTES_MAX: number = 1 << 20;
 const NULL = encodeDocument(null)[0];
 
+type Body = Pick<CommandBody, "names" | "scalar" | "stored">;
+
 /**
  * The members of a command, or of a document within one, checked for their types. A member that is null is absent.
  * All methods throw {KvsError} for a member of another type.
  */
 export class Members {
-  readonly #body: Pick<CommandBody, "names" | "stored">;
+  readonly #body: Body;
   readonly #place: string;
 
   /** @param place What messages call the whole, such as `update.updates`. */
-  constructor(body: Pick<CommandBody, "names" | "stored">, place: string) {
+  constructor(body: Body, place: string) {
     this.#body = body;
     this.#place = place;
   }
@@ -39,9 +43,7 @@ export class Members {
     if (!isEncodedObject(bytes)) throw mongoError("TypeMismatch", `${place} must be a document`);
     const walk = new MemberWalk(bytes);
     if (walk.count > MEMBERS_MAX) throw mongoError("BadValue", `${place} has too many members`);
-    const members = new Map<string, Uint8Array>();
-    while (walk.find() === "found") members.set(walk.name(), bytes.subarray(walk.from, walk.to));
-    return new Members({ names: [...members.keys()], stored: (name) => members.get(name) }, place);
+    return new Members(new StoredBody(bytes, walk), place);
   }
 
   get names(): readonly string[] {
@@ -50,9 +52,11 @@ export class Members {
 
   /** Refuses every other member: it could be meant to change the result. */
   only(known: ReadonlySet<string>): this {
-    const other = this.names.find((name) => !known.has(name));
-    if (other === undefined) return this;
-    throw mongoError("IDLUnknownField", `KVS knows no member ${quote(other)} in ${this.#place}`);
+    for (const name of this.#body.names) {
+      if (known.has(name)) continue;
+      throw mongoError("IDLUnknownField", `KVS knows no member ${quote(name)} in ${this.#place}`);
+    }
+    return this;
   }
 
   /** Refuses options of MongoDB that KVS lacks, unless they are false or empty. */
@@ -91,6 +95,8 @@ export class Members {
 
   /** Exact. */
   value(name: string): DocumentValue | undefined {
+    const scalar = this.#body.scalar?.(name);
+    if (scalar !== undefined) return scalar;
     const bytes = this.stored(name);
     if (bytes === undefined || bytes.length <= VALUE_BYTES_MAX)
       return bytes && decodeExactAt(bytes, 0);
@@ -148,6 +154,27 @@ export class Members {
   }
 }
 
+/** The members of a document in the stored encoding. */
+class StoredBody implements Body {
+  readonly names: string[] = [];
+  readonly #bytes: Uint8Array;
+  /** Where the value of each name begins and ends. */
+  readonly #bounds: number[] = [];
+
+  constructor(bytes: Uint8Array, walk: MemberWalk) {
+    this.#bytes = bytes;
+    while (walk.find() === "found") {
+      this.names.push(walk.name());
+      this.#bounds.push(walk.from, walk.to);
+    }
+  }
+
+  stored(name: string): Uint8Array | undefined {
+    const at = 2 * this.names.indexOf(name);
+    return at < 0 ? undefined : this.#bytes.subarray(this.#bounds[at], this.#bounds[at + 1]);
+  }
+}
+
 export function membersOf({ body, name }: Command): Members {
   return new Members(body, name);
 }
@@ -166,11 +193,30 @@ export function numberIn(value: DocumentValue): number | undefined {
   return value instanceof Decimal128 ? Number(value.toString()) : undefined;
 }
 
-/** An encoded document of members that are encoded already. Those that are `undefined` are left out. */
+/** An encoded document of up to 15 members that are encoded already, with short names in ASCII. Those that are `undefined` are left out. */
 export function documentFrom(
   members: Readonly<Record<string, Uint8Array | undefined>>,
 ): Uint8Array {
-  return joinMembers(Object.entries(members));
+  let count = 0;
+  let bytes = 1;
+  for (const name in members) {
+    const value = members[name];
+    if (value === undefined) continue;
+    count++;
+    bytes += 1 + name.length + value.length;
+  }
+  assert(count < 16, "the count of members fits the first byte");
+  const writer = sharedWriter.withRoom(bytes);
+  const start = writer.position;
+  writer.u8(Token.MAP | count);
+  for (const name in members) {
+    const value = members[name];
+    if (value === undefined) continue;
+    writer.u8(Token.STRING | name.length);
+    assert(writer.string(name) === name.length && name.length < 32, "a name is short ASCII");
+    writer.bytes(value);
+  }
+  return writer.view(start);
 }
 
 /** The first name of an encoded document. */
@@ -187,7 +233,7 @@ export function firstStage(command: Command, name: string): Uint8Array | undefin
 }
 
 function isEmpty(bytes: Uint8Array): boolean {
-  return (isEncodedObject(bytes) || isEncodedArray(bytes)) && new MemberWalk(bytes).count === 0;
+  return (isEncodedObject(bytes) || isEncodedArray(bytes)) && readLength(bytes, 0) === 0;
 }
 
 /** The `cursor.batchSize` of a command. */

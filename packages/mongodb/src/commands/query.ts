@@ -31,6 +31,8 @@ export interface QueryParts {
 }
 
 const ALL = encodeDocument({});
+/** The limit of `findOne`. */
+const ONE = encodeDocument(1);
 const RANGED_TYPES: ReadonlySet<string> = new Set("int long string objectId date".split(" "));
 /** Of a part of a query that the gateway has to decode, which it does within one turn. */
 const DECODED_LIMITS = { ...QUERY_LIMITS, maxBytes: 1 << 20 };
@@ -95,7 +97,8 @@ export function withinBounds(
   members: Members,
   filter: Uint8Array | undefined,
 ): Uint8Array | undefined {
-  const [min, max] = ["min", "max"].map((name) => members.filled(name) && members.value(name));
+  const min = members.filled("min") && members.value("min");
+  const max = members.filled("max") && members.value("max");
   if (min === undefined && max === undefined) return filter;
   requireOrderOfIds(members);
   const [from, to] = [min, max].map((bound) => bound && idIn(bound as AnyDocument));
@@ -163,7 +166,8 @@ export function requestOver(
 }
 
 function unlessZero(number: number): Uint8Array | undefined {
-  return number === 0 ? undefined : encodeDocument(number);
+  if (number === 0) return undefined;
+  return number === 1 ? ONE : encodeDocument(number);
 }
 
 /** A pipeline refuses `undefined`, also within `$literal`. */

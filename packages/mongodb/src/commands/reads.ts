@@ -65,12 +65,13 @@ export function find(
     cursors.start(command, scope, options, (context) => scope.executor.execute(request, context));
   if (collection === PROFILE_COLLECTION)
     return profiler.request(command, scope, pipelineOf(members, parts)).then(start);
-  return start({ type: "find", collection, query: queryOf(members, members, parts) }).catch(
-    async (error: unknown) => {
-      if (!isViewError(error)) throw error;
-      return start(await viewRequest(command, scope, pipelineOf(members, parts)));
-    },
-  );
+  const request = { type: "find", collection, query: queryOf(members, members, parts) } as const;
+  const isOne = parts.limit === 1 && options.batchSize !== 0 && !scope.isInTransaction;
+  const answer = isOne ? cursors.findOne(command, scope, options, request) : start(request);
+  return answer.catch(async (error: unknown) => {
+    if (!isViewError(error)) throw error;
+    return start(await viewRequest(command, scope, pipelineOf(members, parts)));
+  });
 }
 
 export function findParts(members: Members): QueryParts {

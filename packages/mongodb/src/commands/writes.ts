@@ -116,19 +116,29 @@ export class Writes {
     return { type: "delete", query: queryOf(command, statement, { filter }), isMany };
   }
 
-  /** Reads the entries of a command's list, over as many turns as it takes. */
-  async readList<T>(
+  /** Reads the entries of a command's list. A long list takes several turns, and gives a promise. */
+  readList<T>(
     command: Command,
     name: string,
     read: (entry: Uint8Array, at: number) => T,
-  ): Promise<T[]> {
+  ): T[] | Promise<T[]> {
     const members = membersOf(command);
     const entries = command.body.list(name) ?? members.array(name) ?? members.missing(name);
     if (entries.length === 0)
       throw mongoError("InvalidLength", `${command.name}.${name} needs at least one entry`);
     if (name !== "documents") checkShared(members, entries.length);
+    const list = entries as readonly Uint8Array[];
+    return list.length < SLICE_STATEMENTS
+      ? list.map((entry, at) => read(entry, at))
+      : this.#readInTurns(list, read);
+  }
+
+  async #readInTurns<T>(
+    entries: readonly Uint8Array[],
+    read: (entry: Uint8Array, at: number) => T,
+  ): Promise<T[]> {
     const list: T[] = [];
-    for (const entry of entries as readonly Uint8Array[]) {
+    for (const entry of entries) {
       if (list.push(read(entry, list.length)) % SLICE_STATEMENTS === 0) await this.#turns.wait();
     }
     return list;
@@ -140,7 +150,8 @@ export class Writes {
     name: string,
     operationOf: (statement: Uint8Array) => Modification,
   ): Promise<ModifyAnswer> {
-    const operations = await this.readList(command, name, operationOf);
+    const reading = this.readList(command, name, operationOf);
+    const operations = reading instanceof Promise ? await reading : reading;
     const request = requestOf(command, operations, onErrorOf(membersOf(command), scope));
     try {
       return await commit(scope, request);
@@ -154,11 +165,11 @@ export class Writes {
     if (!isEncodedArray(change) && !isEncodedObject(change))
       throw mongoError("FailedToParse", "an update is a document, or an array of stages");
     const upsert = statement.flag("upsert") === true;
-    const fields = { upsert, upsertId: upsert ? this.#ids.next() : undefined };
+    const upsertId = upsert ? this.#ids.next() : undefined;
     if (isEncodedObject(change) && firstName(change)?.startsWith("$") !== true)
-      return { type: "replace", content: change, ...fields };
+      return { type: "replace", content: change, upsert, upsertId };
     const content = documentFrom({ change, arrayFilters: statement.array("arrayFilters") });
-    return { type: "update", content, ...fields };
+    return { type: "update", content, upsert, upsertId };
   }
 
   #withId(document: Uint8Array): Uint8Array {

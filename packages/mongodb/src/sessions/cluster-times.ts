@@ -7,7 +7,7 @@
  *    time can do no harm, nor can one from a node of commit fabda1a8, which answers with its wall clock.
  * 3. If no leader answers at once, data that have reached the time are new enough. Otherwise the read waits for one.
  */
-import { Timestamp, toDate } from "@kvs/codec";
+import { ByteSlabs, Timestamp, toDate } from "@kvs/codec";
 import { type CancelSignal, type Clock, isKvsError, sleep, throwIfCanceled } from "@kvs/env";
 import { type GatewayCluster, type LocalReplica, VERSIONS_PER_MS } from "@kvs/protocol";
 import type { Reply } from "../command.ts";
@@ -40,6 +40,7 @@ export class ClusterTimes {
   readonly #deps: ClusterTimesDependencies;
   /** A `$clusterTime` in BSON. */
   readonly #template: Uint8Array;
+  readonly #slabs = new ByteSlabs();
   #version = -1;
   #times: { readonly $clusterTime: BsonDocument; readonly operationTime: Timestamp } | undefined;
 
@@ -47,7 +48,7 @@ export class ClusterTimes {
     this.#deps = deps;
     const writer = new BsonWriter(128);
     const signature = { hash: new Uint8Array(20), keyId: 0n };
-    writer.members(Object.entries({ clusterTime: timeOf(0), signature }));
+    writer.object({ clusterTime: timeOf(0), signature });
     this.#template = writer.output.toBytes();
   }
 
@@ -105,7 +106,8 @@ export class ClusterTimes {
 
   /** A copy of the template with this time. Writing the document anew was most of the work for a short answer. */
   #signed({ t, i }: Timestamp): BsonDocument {
-    const bytes = this.#template.slice();
+    const bytes = this.#slabs.take(this.#template.length);
+    bytes.set(this.#template);
     for (let at = 0; at < 4; at++) {
       bytes[TIME_OFFSET + at] = i >>> (8 * at);
       bytes[TIME_OFFSET + 4 + at] = t >>> (8 * at);

@@ -95,14 +95,14 @@ function checkLevel(level: string, isInTransaction: boolean, isCausal: boolean):
 export function consistencyOf(
   command: Command,
   concern: ReadConcern | undefined,
-  { isLeading, members, replicas = [] }: GatewayCluster,
+  { isLeading, members, replicas }: GatewayCluster,
 ): ReadConsistency | undefined {
   const preference = within(command, "$readPreference")?.text("mode") ?? "primary";
   const mode = oneOf(preference, MODES, "$readPreference.mode");
   if (isLeading) return undefined;
   if (mode === "primary")
     throw mongoError("NotPrimaryNoSecondaryOk", "not primary, and the read preference is primary");
-  if (!members.some(isSelfWithData) && !replicas.some(isSelfWithData))
+  if (!members.some(isSelfWithData) && replicas?.some(isSelfWithData) !== true)
     throw mongoError("NotPrimaryOrSecondary", "this node holds no data; read from another one");
   if (concern?.level === "linearizable")
     throw mongoError("NotWritablePrimary", "not primary, and the read concern is linearizable");

@@ -19,7 +19,8 @@ export interface Numbering extends RetryableWrite {
 export function numberingOf(command: Command): Numbering | undefined {
   const members = membersOf(command);
   const number = members.integer("txnNumber");
-  const [autocommit, start] = [members.flag("autocommit"), members.flag("startTransaction")];
+  const autocommit = members.flag("autocommit");
+  const start = members.flag("startTransaction");
   if (autocommit === true || start === false)
     throw mongoError("InvalidOptions", "autocommit can only be false, startTransaction only true");
   if (start !== undefined && autocommit === undefined)

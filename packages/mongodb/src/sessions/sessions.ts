@@ -74,17 +74,20 @@ export class Sessions {
 
   /** The whole answer, with `ok`. It rejects only for a bug. */
   async run(command: Command): Promise<Reply> {
-    let reply: Reply;
-    this.#handlers.cursors.lifetimes.noteCommand(command);
+    const { cursors, times } = this.#handlers;
+    const hasSession = command.body.names.includes("lsid");
+    cursors.lifetimes.noteCommand(command);
     try {
       const unmet = writeConcernError(command, this.#cluster());
-      reply = { ...(await this.#dispatch(command)), writeConcernError: unmet, ok: 1 };
+      const result = await this.#dispatch(command);
+      if (!hasSession) return { ...result, writeConcernError: unmet, ok: 1 };
+      const { $clusterTime, operationTime } = times.now();
+      return { ...result, writeConcernError: unmet, ok: 1, $clusterTime, operationTime };
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      reply = failure(command, asKilled(command, error));
+      const reply = failure(command, asKilled(command, error));
+      return hasSession ? { ...reply, ...times.now() } : reply;
     }
-    const { times } = this.#handlers;
-    return command.body.names.includes("lsid") ? Object.assign(reply, times.now()) : reply;
   }
 
   /** Aborts the open transactions, and waits for commits under way. */
@@ -102,17 +105,25 @@ export class Sessions {
       throw mongoError("CommandNotFound", `no such command: '${name.slice(0, 100)}'`);
     const limitMs = membersOf(command).integer("maxTimeMS") ?? 0;
     if (limitMs > TIME_MS_MAX) throw mongoError("BadValue", `maxTimeMS is at most ${TIME_MS_MAX}`);
-    const run = (limited: Command): Promise<Reply> => {
-      if (numbering !== undefined && numbering.type !== "write")
-        return this.#runInTransaction(limited, entry, numbering);
-      const concern = readConcernOf(command, numbering);
-      // Drivers repeat it in the commands of a cursor, which has its snapshot already.
-      return concern?.level === "snapshot" && !OF_CURSORS.has(name)
-        ? this.#runInSnapshot(limited, entry, concern)
-        : this.#runAlone(limited, entry, numbering, concern);
-    };
-    const isUnlimited = limitMs === 0 || this.#handlers.awaitsChanges(command);
-    return isUnlimited ? run(command) : this.#withinTime(command, limitMs, run);
+    if (limitMs === 0 || this.#handlers.awaitsChanges(command))
+      return this.#runHandler(command, entry, numbering);
+    return this.#withinTime(command, limitMs, (limited) =>
+      this.#runHandler(limited, entry, numbering),
+    );
+  }
+
+  #runHandler(
+    command: Command,
+    entry: HandlerEntry,
+    numbering: Numbering | undefined,
+  ): Promise<Reply> {
+    if (numbering !== undefined && numbering.type !== "write")
+      return this.#runInTransaction(command, entry, numbering);
+    const concern = readConcernOf(command, numbering);
+    // Drivers repeat it in the commands of a cursor, which has its snapshot already.
+    return concern?.level === "snapshot" && !OF_CURSORS.has(command.name)
+      ? this.#runInSnapshot(command, entry, concern)
+      : this.#runAlone(command, entry, numbering, concern);
   }
 
   async #runAlone(

@@ -7,7 +7,7 @@
  *    contents move if it needs more than one byte.
  */
 import {
-  ByteWriter,
+  type ByteWriter,
   type CodecErrorCode,
   DATE_MAX_MS,
   DOCUMENT_DEPTH_MAX,
@@ -32,6 +32,7 @@ import {
   textEnd,
   valueEnd,
 } from "./bson-element.ts";
+import { SHARED_BYTES_MAX, sharedWriter } from "./shared-writer.ts";
 import { storedPath } from "./stored-path.ts";
 
 /** A value within BSON whose extent `valueEnd` has confirmed. */
@@ -44,7 +45,7 @@ export interface BsonValue {
   readonly index?: number;
 }
 
-/** Values converted between two looks at the clock. */
+/** Values converted between two looks at the clock. A message that uses the shared writer has fewer, and never pauses. */
 const SLICE_VALUES = 4096;
 /** MongoDB allows 16 KiB beside a largest document, for the statement around it. */
 const VALUE_MAX_BYTES = DOCUMENT_MAX_BYTES + (16 << 10);
@@ -63,6 +64,9 @@ const PROBLEMS: ReadonlyMap<string, string> = new Map([
   ["CODEC_DUPLICATE_NAME", "occurs twice in its document; KVS stores each name once"],
 ]);
 
+/** Filled before each use in the same call. */
+const number = new DataView(new ArrayBuffer(8));
+
 /** A document or array that is not finished. */
 interface Open {
   readonly isArray: boolean;
@@ -77,16 +81,17 @@ interface Open {
 /** Converts values of one message, one after the other. The results share memory, and stay valid. */
 export class BsonConverter {
   readonly #bson: Uint8Array;
-  readonly #view: DataView;
-  readonly #writer: ByteWriter;
+  /** The writer of a long message. The values of a short one go to the shared writer. */
+  readonly #ownWriter: ByteWriter | undefined;
+  #writer: ByteWriter;
   #root: BsonValue | undefined;
   #open: Open[] = [];
   #at = 0;
 
   constructor(bson: Uint8Array) {
     this.#bson = bson;
-    this.#view = new DataView(bson.buffer, bson.byteOffset, bson.length);
-    this.#writer = new ByteWriter({ initialBytes: bson.length + 1 });
+    this.#writer = sharedWriter.withRoom(bson.length + 1);
+    this.#ownWriter = bson.length < SHARED_BYTES_MAX ? undefined : this.#writer;
   }
 
   /**
@@ -122,6 +127,7 @@ export class BsonConverter {
     this.#root = value;
     if (this.#open.length > 0) this.#open = [];
     if (value.to - value.from > VALUE_MAX_BYTES) throw this.#tooLarge();
+    this.#writer = this.#ownWriter ?? sharedWriter.withRoom(value.to - value.from + 1);
     const start = this.#writer.position;
     this.#value(value.type, value.from, value.to);
     return start;
@@ -242,7 +248,9 @@ export class BsonConverter {
 
   /** A whole number beyond an int and below 2^32 has a shorter form, and every NaN has the same bytes. */
   #double(from: number): void {
-    const value = this.#view.getFloat64(from, true);
+    number.setInt32(0, readInt32(this.#bson, from), true);
+    number.setInt32(4, readInt32(this.#bson, from + 4), true);
+    const value = number.getFloat64(0, true);
     if (Number.isNaN(value) || (value >= 2 ** 31 && value >>> 0 === value)) {
       return encodeDocumentInto(value, this.#writer);
     }

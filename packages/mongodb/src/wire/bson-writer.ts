@@ -6,10 +6,12 @@
 import {
   ByteWriter,
   type DocumentValue,
+  Double,
   ExtensionType,
   SHAPE_OF,
   Shape,
   TIMESTAMP_TYPE,
+  Timestamp,
   Token,
   type Turns,
   WIDTH_OF,
@@ -20,6 +22,7 @@ import {
   tokenEnd,
 } from "@kvs/codec";
 import { Encoded, type FoundDocument } from "@kvs/protocol";
+import type { Reply } from "../command.ts";
 import { appendRange } from "./bson-converter.ts";
 import { Bson, MESSAGE_MAX_BYTES, OLD_BINARY, conversionError } from "./bson-element.ts";
 import { storedPath } from "./stored-path.ts";
@@ -42,6 +45,10 @@ export const SLICE_BYTES: number = 64 << 10;
 /** The upper half of a decimal whose exponent is 0 and whose coefficient has at most 64 bits. */
 const WHOLE_DECIMAL = Uint8Array.of(0, 0, 0, 0, 0, 0, 0x40, 0x30);
 
+/** The member `ok` with the double 1. */
+const OK = Uint8Array.of(Bson.DOUBLE, 0x6f, 0x6b, 0, 0, 0, 0, 0, 0, 0, 0xf0, 0x3f);
+const FAILED = new Double(0);
+
 /**
  * Appends BSON to `output`. Each method for a value returns the value's type.
  *
@@ -59,17 +66,40 @@ export class BsonWriter {
 
   /** Writes a document. Members that are `undefined` are left out. */
   members(members: Iterable<readonly [string, unknown]>): number {
-    const { output } = this;
-    const start = output.claim(4);
-    for (const [name, value] of members) {
-      if (value === undefined) continue;
-      if (name.includes("\0")) throw zeroByte([name]);
-      const typeAt = output.claim(1);
-      output.string(name);
-      output.u8(0);
-      this.#setType(typeAt, this.#any(value));
-    }
+    const start = this.output.claim(4);
+    for (const [name, value] of members) this.#member(name, value);
     return this.#finish(start, Bson.DOCUMENT);
+  }
+
+  /** As `members`, of a plain object. */
+  object(members: Readonly<Record<string, unknown>>): number {
+    const start = this.output.claim(4);
+    for (const name in members) this.#member(name, members[name]);
+    return this.#finish(start, Bson.DOCUMENT);
+  }
+
+  /** As `object`, with `ok` as a double, as MongoDB sends it. It is 1 unless the reply says otherwise. */
+  reply(reply: Reply): void {
+    const start = this.output.claim(4);
+    for (const name in reply) {
+      const value = reply[name];
+      if (name !== "ok") this.#member(name, value);
+      else if (value === 1 || value === undefined) this.output.bytes(OK);
+      else this.#member(name, value === 0 ? FAILED : value);
+    }
+    if (!("ok" in reply)) this.output.bytes(OK);
+    this.#finish(start, Bson.DOCUMENT);
+  }
+
+  #member(name: string, value: unknown): void {
+    if (value === undefined) return;
+    const { output } = this;
+    const typeAt = output.claim(1);
+    const end = typeAt + 1 + output.string(name);
+    const { buffer } = output;
+    for (let at = typeAt + 1; at < end; at++) if (buffer[at] === 0) throw zeroByte([name]);
+    output.u8(0);
+    this.#setType(typeAt, this.#any(value));
   }
 
   /** Writes a found document, with its `_id` first. */
@@ -125,8 +155,10 @@ export class BsonWriter {
     }
     if (value === BSON_UNDEFINED) return Bson.UNDEFINED;
     if (Array.isArray(value)) return this.#array(value);
+    if (value === 0n) return this.#words(Bson.LONG, 0, 0); // the id of a cursor that has ended
+    if (value instanceof Timestamp) return this.#words(Bson.TIMESTAMP, value.i, value.t);
+    if (isPlainObject(value)) return this.object(value);
     if (value instanceof Map) return this.members(value as Map<string, unknown>);
-    if (isPlainObject(value)) return this.members(Object.entries(value));
     this.#stored = value instanceof Encoded ? value.bytes : encodeDocument(value as DocumentValue);
     return this.#value(0);
   }
@@ -228,6 +260,12 @@ export class BsonWriter {
     return Bson.INT;
   }
 
+  #words(type: number, low: number, high: number): number {
+    this.output.u32(low);
+    this.output.u32(high);
+    return type;
+  }
+
   #date(from: number, to: number): number {
     const ms = readTimestampMs(this.#stored, from, to - from);
     this.output.u32(ms >>> 0);
@@ -304,7 +342,7 @@ export class BsonWriter {
   }
 }
 
-function isPlainObject(value: unknown): value is object {
+function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;

@@ -2,17 +2,21 @@ import {
   type DocumentValue,
   type Turns,
   decodeExactAt,
-  decodeUtf8,
   encodeDocument,
   isUtf8,
+  readName,
 } from "@kvs/codec";
 import { KvsError, isKvsError } from "@kvs/env";
 import { type CommandBody } from "../command.ts";
 import { BsonConverter, type BsonValue } from "./bson-converter.ts";
-import { Bson, conversionError, textEnd, valueEnd } from "./bson-element.ts";
+import { Bson, conversionError, readInt32, textEnd, valueEnd } from "./bson-element.ts";
 
 /** No command of MongoDB has a tenth as many. */
 const MEMBERS_MAX = 1024;
+/** Among at most this many names, a search finds a duplicate sooner than a set does. */
+const FEW_MEMBERS = 32;
+/** Of a string that `scalar` gives. Names of collections are shorter. */
+const SCALAR_BYTES_MAX = 512;
 /** MongoDB's `maxWriteBatchSize`: drivers send no longer list. */
 const LIST_LENGTH_MAX = 100_000;
 /** In place of a type of BSON: documents that follow each other without names. */
@@ -32,10 +36,14 @@ const UNPREPARED_BYTES_MAX: number = 512 << 10;
 
 interface Member extends BsonValue {
   readonly member: string;
-  stored?: Uint8Array;
-  list?: readonly Uint8Array[];
+  stored: Uint8Array | undefined;
+  list: readonly Uint8Array[] | undefined;
   /** Why `prepare` could not convert it. */
-  error?: KvsError;
+  error: KvsError | undefined;
+}
+
+interface Element extends BsonValue {
+  readonly index: number;
 }
 
 /**
@@ -47,8 +55,11 @@ export class MessageBody implements CommandBody {
   /** The first name that was sent twice. */
   duplicate: string | undefined;
   readonly #bytes: Uint8Array;
-  readonly #members = new Map<string, Member>();
+  /** In the order of `names`. */
+  readonly #members: Member[] = [];
   readonly #converter: BsonConverter;
+  /** The names once more, if they are many. */
+  #manyNames: Set<string> | undefined;
   #addedCount = 0;
 
   constructor(bytes: Uint8Array) {
@@ -77,20 +88,30 @@ export class MessageBody implements CommandBody {
 
   /** The extent of a member that is a document. */
   documentAt(name: string): BsonValue | undefined {
-    const member = this.#members.get(name);
+    const member = this.#find(name);
     return member?.type === Bson.DOCUMENT ? member : undefined;
   }
 
   /** A member that is a valid string. It never throws. */
   text(name: string): string | undefined {
-    const member = this.#members.get(name);
+    const member = this.#find(name);
     if (member?.type !== Bson.STRING) return undefined;
-    const [from, to] = [member.from + 4, member.to - 1];
-    return isUtf8(this.#bytes, from, to) ? decodeUtf8(this.#bytes, from, to) : undefined;
+    return this.#textOf(member);
+  }
+
+  scalar(name: string): string | number | boolean | undefined {
+    const member = this.#find(name);
+    if (member === undefined) return undefined;
+    const { type, from, to } = member;
+    if (type === Bson.INT) return readInt32(this.#bytes, from);
+    if (type === Bson.BOOLEAN) return this.#bytes[from]! > 1 ? undefined : this.#bytes[from] === 1;
+    return type === Bson.STRING && to - from <= SCALAR_BYTES_MAX ? this.#textOf(member) : undefined;
   }
 
   value(name: string): DocumentValue | undefined {
-    const member = this.#members.get(name);
+    const scalar = this.scalar(name);
+    if (scalar !== undefined) return scalar;
+    const member = this.#find(name);
     if (member?.type === SEQUENCE) {
       requireShort(member);
       return this.list(name)!.map((stored) => decodeExactAt(stored, 0));
@@ -113,14 +134,17 @@ export class MessageBody implements CommandBody {
   list(name: string): readonly Uint8Array[] | undefined {
     const member = this.#member(name);
     if (member?.type !== SEQUENCE && member?.type !== Bson.ARRAY) return undefined;
-    if (member.list === undefined) requireShort(member);
-    member.list ??= Array.from(this.#elementsOf(member), (each) => this.#converter.convert(each));
-    return member.list;
+    if (member.list !== undefined) return member.list;
+    requireShort(member);
+    const list: Uint8Array[] = [];
+    for (let each = this.#after(member); each !== undefined; each = this.#after(member, each))
+      list.push(this.#converter.convert(each));
+    return (member.list = list);
   }
 
   /** Converts the long members over as many turns as it takes, so that asking for them takes no time. */
   async prepare(turns: Turns): Promise<void> {
-    for (const member of this.#members.values()) {
+    for (const member of this.#members) {
       const isList =
         member.type === SEQUENCE || (member.type === Bson.ARRAY && STATEMENTS.has(member.member));
       await turns.wait();
@@ -137,7 +161,7 @@ export class MessageBody implements CommandBody {
   async #listInTurns(member: Member, turns: Turns): Promise<Uint8Array[]> {
     const list: Uint8Array[] = [];
     let sliceFrom = member.from;
-    for (const each of this.#elementsOf(member)) {
+    for (let each = this.#after(member); each !== undefined; each = this.#after(member, each)) {
       if (each.to - sliceFrom <= SHORT_BYTES) list.push(this.#converter.convert(each));
       else {
         await turns.wait();
@@ -148,27 +172,42 @@ export class MessageBody implements CommandBody {
     return list;
   }
 
-  *#elementsOf({ type: listType, from, to, member }: Member): Generator<BsonValue> {
+  /** The element of a list that follows another, or its first. */
+  #after(list: Member, before?: Element): Element | undefined {
     const bytes = this.#bytes;
-    const isArray = listType === Bson.ARRAY;
-    const last = isArray ? to - 1 : to;
-    for (let at = isArray ? from + 4 : from, index = 0; at < last; index++) {
-      if (index === LIST_LENGTH_MAX) {
-        const problem = `has more than ${LIST_LENGTH_MAX} elements; send several commands`;
-        throw conversionError("CODEC_TOO_LARGE", [member], problem);
-      }
-      const type = isArray ? bytes[at]! : Bson.DOCUMENT;
-      const valueFrom = isArray ? textEnd(bytes, at + 1, last) : at;
-      at = valueFrom < 0 ? -1 : valueEnd(bytes, type, valueFrom, last);
-      if (at < 0) {
-        throw conversionError("CODEC_MALFORMED", [member, String(index)], "is not valid BSON");
-      }
-      yield { type, from: valueFrom, to: at, member, index };
+    const { member } = list;
+    const isArray = list.type === Bson.ARRAY;
+    const last = isArray ? list.to - 1 : list.to;
+    const at = before?.to ?? (isArray ? list.from + 4 : list.from);
+    if (at >= last) return undefined;
+    const index = before === undefined ? 0 : before.index + 1;
+    if (index === LIST_LENGTH_MAX) {
+      const problem = `has more than ${LIST_LENGTH_MAX} elements; send several commands`;
+      throw conversionError("CODEC_TOO_LARGE", [member], problem);
     }
+    const type = isArray ? bytes[at]! : Bson.DOCUMENT;
+    const from = isArray ? textEnd(bytes, at + 1, last) : at;
+    const to = from < 0 ? -1 : valueEnd(bytes, type, from, last);
+    if (to < 0) {
+      throw conversionError("CODEC_MALFORMED", [member, String(index)], "is not valid BSON");
+    }
+    return { type, from, to, member, index };
+  }
+
+  /** Most are names of databases and collections, which repeat as those of members do. */
+  #textOf(member: Member): string | undefined {
+    const from = member.from + 4;
+    const to = member.to - 1;
+    return isUtf8(this.#bytes, from, to) ? readName(this.#bytes, from, to) : undefined;
+  }
+
+  #find(name: string): Member | undefined {
+    const at = this.names.indexOf(name);
+    return at < 0 ? undefined : this.#members[at];
   }
 
   #member(name: string): Member | undefined {
-    const member = this.#members.get(name);
+    const member = this.#find(name);
     if (member?.error !== undefined) throw member.error;
     return member;
   }
@@ -180,12 +219,23 @@ export class MessageBody implements CommandBody {
     if (!isUtf8(this.#bytes, nameFrom, from)) {
       throw messageError("a name in its command is not valid UTF-8");
     }
-    const member = decodeUtf8(this.#bytes, nameFrom, from - 1);
-    if (this.#members.has(member)) this.duplicate ??= member;
-    else {
-      this.names.push(member);
-      this.#members.set(member, { type, from, to, member });
+    const member = readName(this.#bytes, nameFrom, from - 1);
+    if (this.names.length === FEW_MEMBERS) this.#manyNames ??= new Set(this.names);
+    if (this.#manyNames?.has(member) ?? this.names.includes(member)) {
+      this.duplicate ??= member;
+      return;
     }
+    this.#manyNames?.add(member);
+    this.names.push(member);
+    this.#members.push({
+      type,
+      from,
+      to,
+      member,
+      stored: undefined,
+      list: undefined,
+      error: undefined,
+    });
   }
 }
 

@@ -14,7 +14,7 @@
  *
  * Source: OP_MSG.md and OP_COMPRESSED.md of mongodb/specifications.
  */
-import { Double, concatBytes } from "@kvs/codec";
+import { ByteSlabs, concatBytes } from "@kvs/codec";
 import {
   type Environment,
   type KvsError,
@@ -77,9 +77,6 @@ const COMPRESSORS: ReadonlyMap<number, "snappy" | "zlib" | "zstd"> = new Map([
 const COMPRESSED_FROM_BYTES = 1024;
 /** A message of at most this many bytes is read in one step: about a millisecond. */
 const SLICE_BYTES: number = 128 << 10;
-/** MongoDB sends `ok` as a double. */
-const OK = new Double(1);
-const FAILED = new Double(0);
 
 /** Cuts a stream into messages. */
 export class MessageReader {
@@ -247,19 +244,24 @@ interface Addressed {
   readonly database: string | undefined;
 }
 
+interface Section {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** MongoDB takes no more in one message. */
 const SEQUENCES_MAX = 2;
 
 function readSections(bytes: Uint8Array): Addressed {
   const end = bytes.length - (hasChecksum(bytes) ? 4 : 0);
-  const commands: [from: number, to: number][] = [];
-  const sequences: [from: number, to: number][] = [];
+  const commands: Section[] = [];
+  const sequences: Section[] = [];
   for (let at = HEADER_BYTES + 4; at < end;) {
     const kind = bytes[at++]!;
     if (kind > 1) throw messageError(`it has a section of the unknown kind ${kind}`);
     const to = kind === 0 ? valueEnd(bytes, Bson.DOCUMENT, at, end) : at + readInt32(bytes, at);
     if (to < at + 5 || to > end) throw messageError("a section has a wrong length");
-    (kind === 0 ? commands : sequences).push([at, to]);
+    (kind === 0 ? commands : sequences).push({ from: at, to });
     if (commands.length > 1 || sequences.length > SEQUENCES_MAX) {
       throw messageError("it has too many sections");
     }
@@ -267,8 +269,8 @@ function readSections(bytes: Uint8Array): Addressed {
   }
   if (commands.length === 0) throw messageError("it has no command");
   const body = new MessageBody(bytes);
-  body.addDocument(...commands[0]!);
-  for (const [from, to] of sequences) body.addSequence(from + 4, to);
+  body.addDocument(commands[0]!.from, commands[0]!.to);
+  for (const { from, to } of sequences) body.addSequence(from + 4, to);
   return { body, database: body.text("$db") };
 }
 
@@ -334,18 +336,18 @@ export function writeReply(
     output.u32(options.moreToCome === true ? Flag.MORE_TO_COME : 0);
     output.u8(0);
   }
-  const { ok = 1 } = reply;
-  replyWriter.members(Object.entries({ ...reply, ok: ok === 1 ? OK : ok === 0 ? FAILED : ok }));
+  replyWriter.reply(reply);
   output.patchU32(0, output.position);
   request.replyCount++;
-  const plain = output.take();
+  if (output.position < COMPRESSED_FROM_BYTES)
+    return shortReplies.copy(output.buffer, 0, output.position);
   const { compressor } = request;
-  if (compressor === undefined || plain.length < COMPRESSED_FROM_BYTES) return plain;
-  return compress(plain, compressor);
+  return compressor === undefined ? output.take() : compress(output.take(), compressor);
 }
 
 /** Emptied before each use. A writer of its own for each reply would cost more than writing a short one. */
 const replyWriter = new BsonWriter(4096);
+const shortReplies = new ByteSlabs();
 
 async function compress(
   plain: Uint8Array,

@@ -69,7 +69,7 @@ export class MeteredStream {
   peek(count: number): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     if (this.#unread.length >= count) return this.#unread;
     if (this.signal.aborted) return undefined;
-    if (!this.#isInMessage) this.#noteProgress();
+    if (!this.#isInMessage()) this.#noteProgress();
     return this.#waitFor("bytes").then(() => this.peek(count));
   }
 
@@ -153,12 +153,12 @@ export class MeteredStream {
     if (this.#awaited === "room") {
       return waitedMs >= limits.slowReaderMs ? "its answer was not read" : undefined;
     }
-    if (!this.#isInMessage) return waitedMs >= idleMs ? "no message came" : undefined;
+    if (!this.#isInMessage()) return waitedMs >= idleMs ? "no message came" : undefined;
     this.#reservation?.yieldIfSlow(nowMs);
     return waitedMs >= limits.frameTimeoutMs ? "next to nothing came of a message" : undefined;
   }
 
-  get #isInMessage(): boolean {
+  #isInMessage(): boolean {
     return this.takenBytes + this.#unread.length > 0;
   }
 
@@ -185,7 +185,7 @@ export class MeteredStream {
   #receive(chunk: Uint8Array): void {
     if (this.isEnded) return;
     this.#progressBytes += chunk.length;
-    if (!this.#isInMessage || this.#progressBytes >= LONG_FRAME_BYTES) {
+    if (!this.#isInMessage() || this.#progressBytes >= LONG_FRAME_BYTES) {
       if (this.#awaited === "bytes") this.#noteProgress();
     }
     this.#unread = this.#unread.length === 0 ? chunk : concatBytes([this.#unread, chunk]);
