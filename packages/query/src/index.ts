@@ -8,7 +8,6 @@ export {
   valuesAt,
 } from "./language/document-path.ts";
 export { ChangeDescriber, type DescribedChange } from "./engine/change-describer.ts";
-export { readStoredCatalog } from "./indexes/catalog.ts";
 export { DeletionNames, type NamedDeletion } from "./engine/deletion-names.ts";
 export { compileFilter } from "./language/filter/compile-filter.ts";
 export {

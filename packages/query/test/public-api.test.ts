@@ -61,7 +61,6 @@ test("its engine exports these names", () => {
       "parsePath",
       "parseProjection",
       "parseSort",
-      "readStoredCatalog",
       "removeStandaloneNote",
       "sortKeyOf",
       "takeProgramFork",

@@ -10,18 +10,11 @@ import {
   type CreateCollectionOptions,
   type GatewayCollectionOptions,
   type IndexDescription,
-  type IndexFields,
   type IndexState,
   type NumberedWrite,
   QUERY_LIMITS,
 } from "@kvs/protocol";
-import {
-  type Mutation,
-  type Timestamp,
-  UNORDERED,
-  type VersionedValue,
-  type Store,
-} from "@kvs/txn";
+import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
 import { type RowView } from "../rows/row-access.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../rows/rows.ts";
@@ -464,23 +457,6 @@ export function describeIndexes(entry: CatalogEntry): IndexDescription[] {
       state: state as IndexDescription["state"],
     };
   });
-}
-
-/**
- * A collection's options, and the fields of its indexes by their names, as they are stored. Descriptions are plain objects,
- * which move numeric names to the front.
- *
- * @param id As in the collection's description.
- */
-export async function readStoredCatalog(
-  store: Pick<Store, "getEntry">,
-  id: number,
-): Promise<{ readonly options: object; readonly indexKeys: ReadonlyMap<string, IndexFields> }> {
-  const entry = entryOf(await store.getEntry(catalogKey(id)));
-  // An index that is being built to replace another comes after it, and must not take its name here.
-  const indexes = living(entry).toReversed();
-  const keys = indexes.map(({ definition }) => [definition.name, definition.key] as const);
-  return { options: entry.options ?? {}, indexKeys: new Map(keys) };
 }
 
 /** A definition with the collation of its collection, if it inherits that. */

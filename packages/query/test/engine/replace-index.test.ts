@@ -3,7 +3,6 @@ import { encodeDocument } from "@kvs/codec";
 import { sleep } from "@kvs/env";
 import { Encoded, type ExecutorDatabase } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { readStoredCatalog } from "../../src/indexes/catalog.ts";
 import { newStorage } from "../fixture.ts";
 import { type Opened, withThings } from "../indexes/fixture.ts";
 
@@ -44,9 +43,6 @@ test("the old index answers queries until the new one is ready", () =>
 
     expect(await listed(opened)).toEqual(["x a ready", "x b building"]);
     expect(await opened.things.countDocuments({ a: 6 }, { hint: "x" })).toBe(28);
-    const [collection] = await opened.database.collections();
-    const { indexKeys } = await readStoredCatalog(opened.store, collection!.id);
-    expect(indexKeys.get("x")).toEqual([["a", 1]]);
     await untilReady();
     expect(await listed(opened)).toEqual(["x b ready"]);
     await replace(opened, "b");
