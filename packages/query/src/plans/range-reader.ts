@@ -120,8 +120,9 @@ class RangeReader implements RowReader {
   #firstOf(range: KeyInterval, count: number): readonly Entry[] {
     const { isReverse } = this.#plan;
     const limit = isReverse ? REVERSE_ROWS_MAX : Math.min(count, FIRST_ROWS_MAX);
-    // Only a scan can drop documents in their pages.
-    const needsScan = isIdIndex(this.#plan.index) && this.#inPage !== undefined;
+    // Only a scan can drop documents in their pages. And a transaction that asks for the last documents must not read the
+    // first ones, because it would conflict with their writers.
+    const needsScan = isIdIndex(this.#plan.index) && (isReverse || this.#inPage !== undefined);
     const first = needsScan ? undefined : this.#rows.readFirst(range, limit);
     if (first !== undefined && first.length < limit) return isReverse ? first.toReversed() : first;
     const isBegun = first !== undefined && !isReverse;

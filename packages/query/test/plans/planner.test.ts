@@ -223,6 +223,18 @@ test("a serializable query conflicts with phantoms of its plan, and not with wha
     expect(await outcome(narrow, { group: 1, n: [0, 99] })).toBe("TXN_CONFLICT");
   }));
 
+test("a transaction that has read the last document does not conflict with a write of the first", () =>
+  withThings(100, async ({ database, things }) => {
+    const transaction = await database.begin();
+    await transaction.collection("things").find({}).sort({ _id: -1 }).limit(1).toArray();
+    await transaction.collection("notes").insert({});
+
+    const [first] = await things.find({}).sort({ _id: 1 }).limit(1).toArray();
+    await things.delete(first!._id);
+
+    await expect(transaction.commit()).resolves.toBeDefined();
+  }));
+
 test("a cursor does not find again what its transaction moves ahead in the index", () =>
   withThings(100, async ({ database, things }) => {
     await things.createIndex("group");
