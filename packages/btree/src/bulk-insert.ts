@@ -23,7 +23,7 @@ import { type IsSeen, prunableSlots } from "./vacuum.ts";
 /** Fewer rows for a leaf are cheaper to insert one by one. */
 export const BULK_ROWS_MIN = 8;
 /** So are rows that fit the leaf and take fewer bytes, because they need no image of it in the log. */
-const BULK_BYTES_MIN: number = PAGE_BYTES >>> 2;
+const BULK_BYTES_MIN: number = PAGE_BYTES >>> 1;
 /** New leaves that one step aims at; long rows may take twice as many. The step rewrites the last leaf of the step before, which costs less the more there are. */
 const NEW_LEAVES_MAX = 16;
 /** A step takes at most this part of the frames that a mini-transaction may have. */

@@ -23,6 +23,22 @@ export const mutants = [
     },
   },
   {
+    id: "btree.bulk-past-fence",
+    breaks: "a bulk insert takes rows that belong to the next leaf",
+    file: "packages/btree/src/row-stage.ts",
+    find: " || !isBelow(source, keyFrom, keyTo, high)",
+    replace: "",
+    tests: { "packages/btree/test/bulk-insert.test.ts": "bulk inserts leave the rows" },
+  },
+  {
+    id: "btree.bulk-without-undo",
+    breaks: "the rows of a bulk insert stay when their batch fails",
+    file: "packages/btree/src/bulk-insert.ts",
+    find: 'writer.begin("rows");',
+    replace: 'writer.begin("none");',
+    tests: { "packages/txn/test/batch-application.test.ts": "rows that were inserted in bulk" },
+  },
+  {
     id: "txn.prune-tombstone-early",
     breaks: "a delete goes before the versions that it hides, which may stand on the next page",
     file: "packages/btree/src/vacuum.ts",

@@ -458,6 +458,8 @@ export const MAIN_TREE = 2;
 const HEAD_BYTES = 5;
 /** Mutations at most: places that fit a number, and about a millisecond. */
 export const SORTED_MAX: number = 2 ** 13;
+/** Fewer mutations with equal numbers are compared. */
+const COMPARED_MAX = 16;
 
 const numbers = new Float64Array(SORTED_MAX);
 /** Numbers that are not negative have the order of their bits, which V8 compares without a call. */
@@ -467,7 +469,8 @@ const numberBits = new BigUint64Array(numbers.buffer);
  * Up to `SORTED_MAX` mutations by tree and key, without those that a later one of the same key makes void.
  *
  * Those of one tree are sorted as numbers, made of the bytes that follow what all keys begin with: a third
- * of the time that comparing keys takes. Only where these are equal are keys compared.
+ * of the time that comparing keys takes. Many with equal numbers, such as the entries of one index among those of
+ * others, are sorted in the same way by their next bytes. Few are compared.
  */
 export function sortMutations(mutations: readonly Mutation[]): readonly Mutation[] {
   const sorted: Mutation[] = [];
@@ -477,22 +480,28 @@ export function sortMutations(mutations: readonly Mutation[]): readonly Mutation
     pushByComparing(sorted, mutations);
     return sorted;
   }
-  const order = orderByHead(mutations, commonPrefix(mutations, first.key));
+  const shared = orderByHead(mutations, commonPrefix(mutations, first.key));
+  const order = mutations.length < 2 * COMPARED_MAX ? shared : shared.slice(); // `pushTies` may sort again
   for (let from = 0; from < order.length;) {
     const head = Math.floor(order[from]! / SORTED_MAX) * SORTED_MAX; // `%` of such a number is a call
     let to = from + 1;
     while (to < order.length && order[to]! < head + SORTED_MAX) to++;
     if (to === from + 1) sorted.push(mutations[order[from]! - head]!);
     else {
-      const ties = order.subarray(from, to);
-      pushByComparing(
-        sorted,
-        Array.from(ties, (number) => mutations[number - head]!),
-      );
+      const ties: Mutation[] = [];
+      for (let at = from; at < to; at++) ties.push(mutations[order[at]! - head]!);
+      pushTies(sorted, ties, 2 * ties.length <= mutations.length);
     }
     from = to;
   }
   return sorted;
+}
+
+/** @param mayRecurse Whether they are at most half of those that are being sorted, which bounds the depth. */
+function pushTies(sorted: Mutation[], ties: readonly Mutation[], mayRecurse: boolean): void {
+  if (isAscending(ties)) for (const mutation of ties) sorted.push(mutation);
+  else if (ties.length < COMPARED_MAX || !mayRecurse) pushByComparing(sorted, ties);
+  else for (const mutation of sortMutations(ties)) sorted.push(mutation);
 }
 
 function pushByComparing(sorted: Mutation[], mutations: readonly Mutation[]): void {

@@ -48,3 +48,16 @@ test("as many as it takes, with the highest bytes, are told apart", () => {
     if (at > 0 && compareBytes(sorted[at - 1]!.key, key) >= 0) expect(at).toBe("in order");
   }
 });
+
+test("large groups that begin alike are sorted like any others", () => {
+  const random = createRandom(2);
+  const stems = Array.from({ length: 5 }, (_, at) => [at % 3, ...bytes(random, 20, 256)]);
+  const mutations = Array.from({ length: 600 }, (): Mutation => {
+    const stem = stems[random.below(stems.length)]!;
+    return { type: "delete", key: Uint8Array.of(...stem, ...bytes(random, 9, 3)) };
+  });
+
+  const places = sortMutations(mutations).map((each) => mutations.indexOf(each));
+
+  expect(places).toEqual(lastOfEach(mutations).map((each) => mutations.indexOf(each)));
+});

@@ -6,6 +6,8 @@ import { type WriteSet } from "./write-set.ts";
 
 /** Keys that the window holds at most: some 100 bytes each. Readers from before are too old then. */
 const WINDOW_KEYS_MAX = 200_000;
+/** Keys that wait to be indexed at most: the first look-up takes a few milliseconds for them. */
+const UNINDEXED_KEYS_MAX = 8192;
 
 /** The keys of one batch, and when it took effect. */
 export interface WindowEntry {
@@ -30,8 +32,14 @@ export class ConflictWindow {
   readonly #keysMax: number;
   /** In the order in which the batches were proposed, which is that of their timestamps. */
   #entries: WindowEntry[] = [];
-  /** The latest batch that wrote a key. */
+  /** The latest batch that wrote a key. Call `#index` before a look-up. */
   readonly #latest = new FreshMap<string, WindowEntry>();
+  /**
+   * The batches behind this sequence are not in `#latest` yet; and how many keys they have. While no transaction is open,
+   * a batch leaves the window without a look-up. Not indexing it saves an import with indexes 6 % of its time.
+   */
+  #indexedSequence = 0;
+  #unindexedKeys = 0;
   /** Batches that came with a set of their keys. These keys are not in `#latest`. */
   readonly #sets = new Map<WindowEntry, LockKeySet>();
   /** Keys of prepared transactions, and how many of these write each: under way for long. */
@@ -70,8 +78,9 @@ export class ConflictWindow {
       batch,
     };
     this.#entries.push(entry);
-    if (lockKeySet === undefined) for (const lockKey of lockKeys) this.#latest.set(lockKey, entry);
+    if (lockKeySet === undefined) this.#unindexedKeys += lockKeys.length;
     else this.#sets.set(entry, lockKeySet);
+    if (this.#unindexedKeys > UNINDEXED_KEYS_MAX) this.#index();
     this.#keyCount += lockKeys.length;
     if (this.#keyCount > this.#keysMax) this.#shrink();
     return entry;
@@ -87,6 +96,7 @@ export class ConflictWindow {
   remove(entry: WindowEntry): void {
     const at = this.#entries.indexOf(entry);
     if (at < 0) return; // it has left the window already
+    this.#index();
     this.#entries.splice(at, 1);
     this.#keyCount -= entry.lockKeys.length;
     if (this.#sets.delete(entry)) return;
@@ -127,6 +137,7 @@ export class ConflictWindow {
         if (large.timestamp > timestamp && lockKeys.has(lockKey)) return true;
       }
     }
+    this.#index();
     const entry = this.#latest.get(lockKey);
     return entry !== undefined && entry.timestamp > timestamp;
   }
@@ -160,6 +171,7 @@ export class ConflictWindow {
 
   /** Whether a later batch than this one is known to have written the key, and is decided. */
   isSuperseded(lockKey: string, { sequence }: WindowEntry): boolean {
+    this.#index();
     const latest = this.#latest.get(lockKey);
     return latest !== undefined && latest.sequence > sequence && latest.timestamp !== Infinity;
   }
@@ -171,6 +183,20 @@ export class ConflictWindow {
     while (count < this.#entries.length && this.#entries[count]!.timestamp <= timestamp) count++;
     this.#drop(count);
     this.#floor = timestamp;
+  }
+
+  #index(): void {
+    if (this.#unindexedKeys === 0) return;
+    const entries = this.#entries;
+    let at = entries.length;
+    while (at > 0 && entries[at - 1]!.sequence > this.#indexedSequence) at--;
+    for (; at < entries.length; at++) {
+      const entry = entries[at]!;
+      if (this.#sets.has(entry)) continue;
+      for (const lockKey of entry.lockKeys) this.#latest.set(lockKey, entry);
+    }
+    this.#indexedSequence = this.#sequence;
+    this.#unindexedKeys = 0;
   }
 
   /** Forgets the older half of what is decided: whoever reads from before is too old. */
@@ -192,6 +218,10 @@ export class ConflictWindow {
       const entry = this.#entries[at]!;
       this.#keyCount -= entry.lockKeys.length;
       if (this.#sets.size > 0 && this.#sets.delete(entry)) continue;
+      if (entry.sequence > this.#indexedSequence) {
+        this.#unindexedKeys -= entry.lockKeys.length;
+        continue;
+      }
       for (const lockKey of entry.lockKeys) {
         if (this.#latest.get(lockKey) === entry) this.#latest.delete(lockKey);
       }

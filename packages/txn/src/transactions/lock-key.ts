@@ -6,20 +6,25 @@ import type { KeyInterval } from "../short-scan.ts";
  * The lock key of a row: its tree and key as text. Locks, the conflict window and write sets are looked up by it. Lock
  * keys of one tree compare as their keys do.
  *
- * Cost: 0.3 µs for 24 bytes; the text takes a byte for each byte of the key, and some 20 more.
+ * Cost: 0.2 µs for 24 bytes; the text takes a byte for each byte of the key, and some 20 more.
  */
 export function lockKeyOf(tree: number, key: Uint8Array): string {
   const length = TREE_CHARACTERS + key.length;
-  const bytes = length <= scratch.length ? scratch : new Uint8Array(length);
-  bytes[0] = tree >>> 24;
-  bytes[1] = tree >>> 16;
-  bytes[2] = tree >>> 8;
-  bytes[3] = tree;
-  bytes.set(key, TREE_CHARACTERS);
+  const codes = length <= KEPT_LENGTH_MAX ? (lists[length] ??= listOf(length)) : listOf(length);
+  codes[0] = tree >>> 24;
+  codes[1] = (tree >>> 16) & 0xff;
+  codes[2] = (tree >>> 8) & 0xff;
+  codes[3] = tree & 0xff;
+  for (let at = 0; at < key.length; at++) codes[TREE_CHARACTERS + at] = key[at]!;
   // In one piece: text put together from two takes twice the memory, and as long again to look up.
-  // Not by spreading, four times as slow; nor byte by byte, twice.
-  const lockKey = bytes === scratch ? (views[length] ??= scratch.subarray(0, length)) : bytes;
-  return String.fromCharCode.apply(undefined, lockKey as unknown as number[]);
+  // From a plain array: `apply` takes twice as long with a typed one.
+  return String.fromCharCode.apply(undefined, codes);
+}
+
+function listOf(length: number): number[] {
+  const list: number[] = [];
+  while (list.length < length) list.push(0);
+  return list.slice(); // without the spare room of its growth
 }
 
 /** The tree of a lock key. */
@@ -37,10 +42,10 @@ export function keyOfLockKey(lockKey: string): Uint8Array {
 }
 
 const TREE_CHARACTERS = 4;
-/** Filled before each use in the same call: nothing passes from one call to the next. */
-const scratch = new Uint8Array(TREE_CHARACTERS + KEY_BYTES_MAX);
-/** Its beginnings, by length: a view is made once for each. */
-const views: (Uint8Array | undefined)[] = [];
+/** A list is kept for each length that a key of the store can have. If all occur, they take 5 MB. */
+const KEPT_LENGTH_MAX: number = TREE_CHARACTERS + KEY_BYTES_MAX;
+/** By length. Each is filled before each use in the same call: nothing passes from one call to the next. */
+const lists: (number[] | undefined)[] = [];
 
 /** The lock keys of a large write, which the lock table and the conflict window take and drop as a whole. */
 export interface LockKeySet {

@@ -1,6 +1,7 @@
+import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
 import { simpleCommitLog } from "../../src/index.ts";
-import { ConflictWindow } from "../../src/transactions/conflict-window.ts";
+import { ConflictWindow, type WindowEntry } from "../../src/transactions/conflict-window.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { txnError } from "../../src/txn-error.ts";
 import { bytes, codeIs, newStorage, put, withStore } from "../fixture.ts";
@@ -109,4 +110,24 @@ test("a batch that is noted as a set conflicts until it is removed or trimmed", 
 
   window.trim(10);
   expect([writtenAfter(9), window.size]).toEqual([[], 0]);
+});
+
+test.each([1, 2, 3])("the window knows its batches however rarely it is asked, seed %i", (seed) => {
+  const random = createRandom(seed);
+  const window = new ConflictWindow();
+  let entries: WindowEntry[] = [];
+  for (let timestamp = 1; timestamp <= 600; timestamp++) {
+    const keys = new Set(Array.from({ length: random.below(4) }, () => `key ${random.below(20)}`));
+    const entry = window.note([...keys], random.below(8) === 0 ? keys : undefined);
+    if (random.below(12) === 0) window.remove(entry);
+    else window.settle(entries[entries.push(entry) - 1]!, timestamp);
+    if (random.below(5) === 0) window.trim(Math.max(window.floor, timestamp - random.below(6)));
+    entries = entries.filter((each) => each.timestamp > window.floor);
+    if (random.below(6) > 0) continue;
+
+    const all = Array.from({ length: 20 }, (_, at) => `key ${at}`);
+    expect(all.filter((key) => window.isWrittenAfter(key, window.floor))).toEqual(
+      all.filter((key) => entries.some(({ lockKeys }) => lockKeys.includes(key))),
+    );
+  }
 });
