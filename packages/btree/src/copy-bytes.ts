@@ -21,7 +21,7 @@ export function wordsOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** As `copyBytes`, four bytes at a time. For keys and short values it takes a third to half of the time. */
+/** As `copyBytes`, four bytes at a time. For keys and short values it takes about 0.7 of the time. */
 // oxlint-disable-next-line eslint/max-params -- a memory copy has five
 export function copyWords(
   target: DataView,

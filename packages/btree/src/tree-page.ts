@@ -73,7 +73,11 @@ export const TREE_KEY_BYTES_MAX = 1100;
 export const BODY_BYTES: number = PAGE_BYTES - PREFIX_OFFSET;
 /** The longest leaf cell of all: a full page holds three at least, so that it can be split. */
 export const LEAF_CELL_BYTES_MAX: number = Math.floor(BODY_BYTES / 3) - ENTRY_BYTES;
-/** The longest leaf cell whose value stays inside. Outside, a value takes a whole page however short it is. */
+/**
+ * The longest leaf cell whose value stays inside. Outside, a value takes a whole page however short it is.
+ *
+ * @alias
+ */
 export const INLINE_CELL_BYTES_MAX: number = LEAF_CELL_BYTES_MAX;
 
 export function pageLevel(page: PageView): number {

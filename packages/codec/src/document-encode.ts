@@ -81,8 +81,8 @@ export function encodeDocumentInto(
 }
 
 /**
- * As `encodeDocumentInto` for a plain object, with one member left out. It takes half the time of copying the object
- * without that member and encoding the copy.
+ * As `encodeDocumentInto` for a plain object, with one member left out. It spares a copy of the object without
+ * that member.
  *
  * @returns Whether all values are texts, numbers, booleans or null. `undefined`, with nothing written, if the object
  *   cannot be encoded: `encodeDocumentInto` then says why, and names the path.

@@ -267,7 +267,7 @@ export class BatchReader {
     return true;
   }
 
-  /** Reads a put whose three varints have one byte each, in a third of the time. False if the next mutation is another. */
+  /** Reads a put whose three varints have one byte each, without a call for each. False if the next mutation is another. */
   #nextShort(): boolean {
     const { bytes } = this;
     const at = this.#reader.position;

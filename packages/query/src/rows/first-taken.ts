@@ -13,7 +13,7 @@ const GAP_KEYS_MAX = 4096;
  * The place of the first of these keys that has a row, or -1. It is for `evaluate` of a write that has locked them.
  *
  * The plain way reads each key. But the keys of an import mostly ascend, with few rows between them. So it finds the next
- * row behind a key, and the following keys before that row need no read. An import takes 0.9 of the time that way.
+ * row behind a key, and the following keys before that row need no read.
  *
  * @param keys Of one space.
  * @returns No promise if all pages are resident and the turn has time left.

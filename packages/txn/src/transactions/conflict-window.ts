@@ -36,7 +36,7 @@ export class ConflictWindow {
   readonly #latest = new FreshMap<string, WindowEntry>();
   /**
    * The batches behind this sequence are not in `#latest` yet; and how many keys they have. While no transaction is open,
-   * a batch leaves the window without a look-up. Not indexing it saves an import with indexes 6 % of its time.
+   * a batch leaves the window without a look-up. Its keys are then never hashed.
    */
   #indexedSequence = 0;
   #unindexedKeys = 0;

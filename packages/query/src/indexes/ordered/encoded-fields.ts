@@ -13,7 +13,7 @@ import { invertFrom, writeFieldKey } from "../index-rows.ts";
 
 /**
  * Writes the fields of an ordered index straight from an encoded document: the fast path beside ordered-entries.ts, for
- * documents whose paths meet no array or object at their ends. It takes a quarter of the time of decoding the members.
+ * documents whose paths meet no array or object at their ends. It makes no object and no string for them.
  *
  * @returns `undefined` for an index that needs the decoded values, or the `_id`, which may be only in the key of the row.
  */

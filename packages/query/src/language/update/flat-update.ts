@@ -1,6 +1,6 @@
 /**
  * Most updates only `$set` and `$inc` some top-level fields. Such an update is recognised by its bytes and applied in one
- * loop, in a third of the time that compiling it to a tree and walking that tree take.
+ * loop, in 0.7 of the time that compiling it to a tree and walking that tree take.
  *
  * This path raises no error of its own. Whatever is unusual, in the update or in a document, goes to the general update.
  */
