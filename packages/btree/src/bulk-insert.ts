@@ -78,7 +78,7 @@ export class BulkInsert extends ManyFields {
    * @param rows Is read as far as the rows ascend and belong to the leaf of the first, and may be read further.
    * @param horizon As for `TreeWriter.insert`.
    * @returns How many of the first rows `write` will insert. With 0, insert the next row by itself.
-   * @throws {PageMiss}; call again with the same rows.
+   * @throws {PageMiss}. Insert the next row by itself then: each call needs all pages from the root to the leaf at once.
    */
   plan(rows: SortedRows, version: number, horizon: number): number {
     const newLeavesMax = Math.min(NEW_LEAVES_MAX, this.#writer.runPagesMax / FRAMES_DIVISOR) >>> 0;
@@ -114,7 +114,7 @@ export class BulkInsert extends ManyFields {
     return 0;
   }
 
-  /** Inserts the rows that `plan` has picked. @throws {PageMiss} before anything changed; plan again. */
+  /** Inserts the rows that `plan` has picked. @throws {PageMiss} before anything changed; go on as after a miss of `plan`. */
   write(): void {
     const writer = this.#writer;
     const tree = this.#tree;

@@ -205,11 +205,13 @@ export class BatchApplication extends ManyFields {
     if (batch.remaining < BULK_ROWS_MIN || batch.remaining > this.#bulkRemaining) return 0;
     const { mini, horizon } = this.#deps;
     const { bulk } = this.#tree!.writer;
+    // The pause also follows a page miss. A bulk insert needs more pages at once than the pager keeps for the next attempt,
+    // so in a small cache it could miss for ever.
+    this.#bulkRemaining = batch.remaining - this.#bulkPauseRows;
+    this.#bulkPauseRows = Math.min(2 * this.#bulkPauseRows, SLICE_ROWS);
     mini.startAttempt();
     const count = bulk.plan(this.#puts.behind(batch), this.#timestamp, horizon());
     if (count === 0) {
-      this.#bulkRemaining = batch.remaining - this.#bulkPauseRows;
-      this.#bulkPauseRows = Math.min(2 * this.#bulkPauseRows, SLICE_ROWS);
       this.#sameLeafRows = 0;
       return 0;
     }
@@ -219,6 +221,7 @@ export class BatchApplication extends ManyFields {
     batch.resetTo(row);
     this.#lookahead.clear(); // its rows are passed
     this.#rowsToLook = 0;
+    this.#bulkRemaining = batch.remaining;
     this.#bulkPauseRows = BULK_PAUSE_ROWS;
     return count;
   }

@@ -148,3 +148,20 @@ test("rows that were inserted in bulk are taken back with a batch that fails beh
     options,
   );
 });
+
+test("ascending rows go into a tree that is taller than the cache has frames to spare", () =>
+  withStore(
+    newStorage(),
+    async (store) => {
+      // Few of these keys share a prefix, so an interior page has room for only a few separators.
+      const tall = Array.from({ length: 1500 }, (_, at) =>
+        put(`${1000 + (at >> 3)}${"m".repeat(1000)}${at}`, "v".repeat(300)),
+      );
+      await store.batch(tall);
+
+      await store.batch(Array.from({ length: 1000 }, (_, at) => put(`1100 ${1000 + at}`, "new")));
+
+      expect(Object.keys(await contentOf(store))).toHaveLength(2500);
+    },
+    { store: { memoryBytes: 10 * 4096 }, world: { answers: "in-turn", turnsMax: 100_000 } },
+  ));
