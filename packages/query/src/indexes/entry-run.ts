@@ -8,7 +8,7 @@ import { type FoundFlags, IndexKeys, type KeyedEntry, PAUSE, tryWriteEntry } fro
 import type { Index } from "./index-kind.ts";
 import { namesOf, withIndexedMembers } from "./indexed-members.ts";
 
-/** Entries of a run. The first step of their sort passes over all of them, in some 5 ms. */
+/** Entries of a run. The first step of their sort passes over all of them: some 5 ms, or up to 50 if they share long prefixes. */
 const ENTRIES_MAX: number = 1 << 18;
 /** The memory of a run, at most. */
 const BYTES_MAX: number = 32 << 20;
