@@ -32,7 +32,7 @@ export async function makeDamageSubject(): Promise<DamageSubject> {
     const note = (): void => void ends.push(open.store.stats().wal.endLsn);
     note();
     await open.batch(range(0, 8, 40)).then(note);
-    await open.batch(range(10, 12, 1300)).then(note);
+    await open.batch(range(10, 12, 1400)).then(note);
     await open.store.checkpoint();
     await open.batch([...range(3, 5, 60), ...deletes(6, 7)]).then(note);
     await open.batch(range(1, 2, 60)).then(note);

@@ -31,7 +31,7 @@ const STEPS: readonly ScriptStep[] = [
   (script) => script.delete(2),
   ...puts(8, 14, 25),
   (script) => script.release(),
-  (script) => script.put(3, 1300),
+  (script) => script.put(3, 1400),
   (script) => script.rest(),
   (script) => script.together(range(2, 6, 40)),
   (script) => script.put(3, 12),
