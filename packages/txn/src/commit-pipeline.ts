@@ -10,6 +10,7 @@
  *   cluster:   → replicate → apply → publish → unlock
  *
  *   order        An embedded store proposes writes in the order of their calls (write-order.ts). A cluster skips this.
+ *                A transaction that writes a hot key first lets its readers commit (hot-keys.ts).
  *   lock         The write takes exclusive locks on its keys.
  *   evaluate     An autocommit write reads its rows and returns mutations. A transaction has done so before its commit.
  *   encode       The mutations become a batch. A long batch takes several turns of the event loop.
@@ -78,6 +79,7 @@ import {
   evaluationResult,
   outdatedCatalog,
 } from "./transactions/evaluation.ts";
+import type { HotKeys } from "./transactions/hot-keys.ts";
 import {
   SEPARATE_LOCKS_MAX,
   SLICE_KEYS,
@@ -199,9 +201,13 @@ export class CommitPipeline {
 
   async #commitWrites(committing: CommittingTransaction, route: Route): Promise<Timestamp> {
     const { owner, writes, queries } = committing;
-    const position = this.#positionFor(committing);
+    const { hotKeys } = this.#deps;
     const isCounted = this.inFlight.begin(); // closing the store waits until it is proposed
+    let position: QueuePosition | undefined;
     try {
+      const yielding = hotKeys.untilReadersCommit(committing);
+      if (yielding !== undefined) await yielding;
+      position = this.#positionFor(committing);
       if (position !== undefined) await this.#lockInOrder(committing, position);
       else if (committing.locksAtCommit) await this.#lockWrites(committing);
       owner.endsByItself = true;
@@ -212,6 +218,7 @@ export class CommitPipeline {
       const batch = long ?? this.#encodeNow((writer) => writes.encode(writer));
       const history: Commit["history"] = () => writes.history();
       owner.decided = this.#propose({ batch, keys: writes.writtenKeys(), route, owner, history });
+      hotKeys.release(owner);
     } finally {
       this.#leaveQueue(position);
       this.inFlight.end(isCounted);
@@ -734,6 +741,7 @@ export interface CommitPipelineDependencies {
   readonly queue: WriteOrder | undefined;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
+  readonly hotKeys: HotKeys;
   readonly proposed: ProposedRows;
   /** Memory for short batches. */
   readonly copies: ByteSlabs;

@@ -7,6 +7,7 @@ import type { Timestamp } from "../timestamp.ts";
 import type { ConflictWindow, FoundConflict } from "./conflict-window.ts";
 import type { CatalogDependency } from "./evaluation.ts";
 import type { FilteredReads } from "./filtered-reads.ts";
+import type { HotKeys } from "./hot-keys.ts";
 import type { LockKeySet } from "./lock-key.ts";
 import type { LockOwner } from "./lock-table.ts";
 import type { ReadSet } from "./read-set.ts";
@@ -17,6 +18,7 @@ import type { WriteMemory, WriteSet } from "./write-set.ts";
 export interface TransactionContext {
   readonly source: TransactionSource;
   readonly window: ConflictWindow;
+  readonly hotKeys: HotKeys;
   readonly turns: TurnBudget;
   readonly pipeline: CommitPipeline;
   /** See `LockTable`. */

@@ -146,6 +146,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.#state === "committing";
   }
 
+  get hasWrites(): boolean {
+    return this.#writes.size > 0;
+  }
+
   /** Whether others wait for its locks: it must not wait for what they may have, such as memory. */
   get isAwaited(): boolean {
     return this.#context.isAwaited(this);
@@ -169,7 +173,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   /**
    * The value of a key, in bytes of the caller's own; `undefined` if it is absent.
    *
-   * @throws {KvsError} `TXN_ENDED`, `TXN_TIMEOUT`, `TXN_SNAPSHOT_TOO_OLD`; errors of reading.
+   * @throws {KvsError} `TXN_ENDED`, `TXN_TIMEOUT`, `TXN_SNAPSHOT_TOO_OLD`, `TXN_CONFLICT`; errors of reading.
    */
   async get(key: Uint8Array, tree: number = MAIN_TREE): Promise<Uint8Array | undefined> {
     return (await this.getEntry(key, tree))?.value;
@@ -195,12 +199,14 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     mark?: number,
     query?: FilteredRead,
   ): Found | Promise<Found> {
-    this.#use();
+    this.#useToGoOn();
     if (this.#reads !== undefined || this.#writes.size > 0) {
       const lockKey = lockKeyOf(tree, key);
       const own = this.#writes.get(lockKey, mark);
       if (own !== undefined) return own.value && { value: own.value.slice(), version: 0 };
       (query?.reads ?? this.#reads)?.addPoint(lockKey);
+      if (query === undefined && this.#reads !== undefined)
+        this.#context.hotKeys.noteRead(this, lockKey);
     }
     return this.#readCommitted(key, tree, this.#takeSnapshot() ?? snapshot);
   }
@@ -706,8 +712,17 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   }
 
   #useToWrite(): void {
-    this.#use();
+    this.#useToGoOn();
     if (this.options.readOnly) throw readOnlyError(this.id);
+  }
+
+  /** Before more work: fails at once if a hot key has already decided against its commit. */
+  #useToGoOn(): void {
+    const mayFail = this.isOpen && this.hasWrites;
+    const lockKey = mayFail ? this.#context.hotKeys.changedRead(this) : undefined;
+    if (lockKey !== undefined)
+      this.abort(this.#context.conflict(this, { lockKey, isOfRead: true }));
+    this.#use();
   }
 
   #use(): void {

@@ -32,6 +32,7 @@ import {
   lockKeySetOf,
   treeOfLockKey,
 } from "./lock-key.ts";
+import { HotKeys } from "./hot-keys.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
 import { ProposedRows } from "./proposed-rows.ts";
 import { type Attempts, Retries } from "./retries.ts";
@@ -114,6 +115,7 @@ export class Transactions extends ManyFields {
   readonly #window: ConflictWindow;
   readonly #proposed = new ProposedRows();
   readonly #retries: Retries;
+  readonly #hotKeys: HotKeys;
   /** By number. */
   readonly #open = new FreshMap<number, Transaction>();
   /** An open transaction keeps two slabs in memory at most, which no budget counts. */
@@ -153,6 +155,7 @@ export class Transactions extends ManyFields {
       beforeAsking: () => this.#pipeline.lockBlindWrites(),
     });
     this.#retries = this.#makeRetries();
+    this.#hotKeys = new HotKeys({ clock, locks: this.#locks, window: this.#window });
     this.#order = log.appliesBeforeSync ? new WriteOrder() : undefined;
     this.#writeMemory = memory && new WriteMemory(memory, clock);
     // Writes in order wait for earlier ones, which must not wait for their memory.
@@ -508,6 +511,7 @@ export class Transactions extends ManyFields {
       queue: this.#order,
       locks: this.#locks,
       window: this.#window,
+      hotKeys: this.#hotKeys,
       proposed: this.#proposed,
       copies: this.#copies,
       writeMemory: this.#writeMemory,
@@ -536,6 +540,7 @@ export class Transactions extends ManyFields {
     return {
       source,
       window: this.#window,
+      hotKeys: this.#hotKeys,
       turns: TurnBudget.of(clock),
       pipeline: this.#pipeline,
       isAwaited: (owner) => this.#locks.isAwaited(owner),
@@ -562,6 +567,7 @@ export class Transactions extends ManyFields {
     this.#conflicts++;
     this.#retries.noteConflict(transaction, lockKey);
     if (lockKey === undefined) return tooOldToValidate(transaction.id);
+    if (isOfRead === true) this.#hotKeys.noteConflict(lockKey);
     return conflictError(transaction.id, this.#describe(lockKey), isOfRead);
   }
 
@@ -569,6 +575,7 @@ export class Transactions extends ManyFields {
     if (isCommitted) this.#committed++;
     else this.#rolledBack++;
     this.#open.delete(transaction.number);
+    this.#hotKeys.release(transaction);
     this.#retries.noteEnd(transaction, !isCommitted && !transaction.isAbandoned);
     this.#trimSometimes();
   }

@@ -1,0 +1,232 @@
+import { type Clock, isKvsError, sleep } from "@kvs/env";
+import { expect, test } from "vitest";
+import { type Transaction, Transactions } from "../../src/index.ts";
+import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
+
+const [HOT, OTHER] = [bytes("hot"), bytes("other")];
+
+/** Transactions on a store in simulated time, and the parts that they play. */
+class Shop {
+  readonly transactions: Transactions;
+  readonly clock: Clock;
+  #orders = 0;
+
+  constructor(transactions: Transactions, clock: Clock) {
+    this.transactions = transactions;
+    this.clock = clock;
+  }
+
+  /** Has written a key of its own, and read the hot one. */
+  async reader(): Promise<Transaction> {
+    const reader = this.transactions.begin();
+    await reader.put(bytes(`order ${this.#orders++}`), HOT);
+    await reader.get(HOT);
+    return reader;
+  }
+
+  /** Has written the hot key, and has been open for so long. */
+  async writer(openMs: number): Promise<Transaction> {
+    const writer = this.transactions.begin();
+    await writer.put(HOT, HOT);
+    await sleep(this.clock, openMs);
+    return writer;
+  }
+
+  put(): Promise<unknown> {
+    return this.transactions.write([{ key: HOT }], () => [put("hot", "new")]);
+  }
+
+  /** Fails so many readers. Each gets as far as its commit. */
+  async conflict(count: number): Promise<void> {
+    for (let made = 0; made < count; made++) {
+      const reader = await this.reader();
+      await this.put();
+      await reader.get(OTHER);
+      await expect(reader.commit()).rejects.toEqual(codeIs("TXN_CONFLICT"));
+    }
+  }
+
+  /** The simulated time from the call of a commit until the conflict window has its keys. */
+  async delayOf(writer: Transaction): Promise<number> {
+    const startMs = this.clock.monotonicMs();
+    const committed = writer.commit();
+    await until(this.clock, () => writer.decided !== undefined);
+    const delayMs = this.clock.monotonicMs() - startMs;
+    await committed;
+    return delayMs;
+  }
+}
+
+async function until(clock: Clock, holds: () => boolean): Promise<void> {
+  while (!holds()) await sleep(clock, 1);
+}
+
+function withShop(body: (shop: Shop) => Promise<void>, conflicts = 4): Promise<void> {
+  return withStore(newStorage(), async (store, environment) => {
+    const options = { source: store, log: store.commitLog, readsNewest: true };
+    const shop = new Shop(await Transactions.open(environment, options), environment.clock);
+    await shop.conflict(conflicts);
+    await body(shop);
+    expect(shop.transactions.stats()).toMatchObject({ open: 0, locks: 0, waits: 0 });
+  });
+}
+
+test.each([
+  ["read", (reader: Transaction) => reader.get(OTHER)],
+  ["write", (reader: Transaction) => reader.put(OTHER, OTHER)],
+])("a reader of a hot key that has changed fails at its next %s", (_, call) =>
+  withShop(async (shop) => {
+    const reader = await shop.reader();
+    await shop.put();
+
+    await expect(call(reader)).rejects.toMatchObject({ code: "TXN_CONFLICT", retryable: true });
+    await expect(reader.commit()).rejects.toEqual(codeIs("TXN_CONFLICT"));
+  }),
+);
+
+test("a key ceases to be hot two seconds after its latest conflict", () =>
+  withShop(async (shop) => {
+    await sleep(shop.clock, 2001);
+    await shop.conflict(4);
+  }));
+
+test("a reader without writes goes on, and commits", () =>
+  withShop(async (shop) => {
+    const reader = shop.transactions.begin();
+    const before = await reader.get(HOT);
+    expect(await shop.delayOf(await shop.writer(30))).toBe(0);
+
+    expect(await reader.get(HOT)).toEqual(before);
+    await reader.commit();
+  }));
+
+test("the writer of a hot key lets its readers commit first, and waits no longer", () =>
+  withShop(async (shop) => {
+    const [first, second, writer] = [
+      await shop.reader(),
+      await shop.reader(),
+      await shop.writer(40),
+    ];
+    const delay = shop.delayOf(writer);
+    await sleep(shop.clock, 5);
+    const committed = first.commit();
+    await sleep(shop.clock, 5);
+    await second.rollback();
+
+    expect((await committed).version).toBeLessThan(await writer.decided!);
+    expect(await delay).toBeLessThan(20);
+  }));
+
+test("the writer of a key that is not hot does not wait", () =>
+  withShop(async (shop) => {
+    const reader = await shop.reader();
+
+    expect(await shop.delayOf(await shop.writer(40))).toBe(0);
+    await expect(reader.commit()).rejects.toEqual(codeIs("TXN_CONFLICT"));
+  }, 3));
+
+test.each([
+  [20, 20],
+  [900, 50],
+])("a writer that has been open for %d ms waits %d ms for a reader that stalls", (openMs, waitMs) =>
+  withShop(async (shop) => {
+    const reader = await shop.reader();
+
+    const delayMs = await shop.delayOf(await shop.writer(openMs));
+
+    expect(delayMs).toBeGreaterThanOrEqual(waitMs);
+    expect(delayMs).toBeLessThan(waitMs + 10);
+    await expect(reader.commit()).rejects.toEqual(codeIs("TXN_CONFLICT"));
+  }),
+);
+
+test("after a wait in vain, writers do not wait for nine times as long", () =>
+  withShop(async (shop) => {
+    const waits = async (): Promise<boolean> => {
+      const reader = await shop.reader();
+      const delayMs = await shop.delayOf(await shop.writer(60));
+      await reader.rollback();
+      return delayMs > 0;
+    };
+
+    expect([await waits(), await waits()]).toEqual([true, false]);
+    await sleep(shop.clock, 450);
+    expect(await waits()).toBe(true);
+  }));
+
+test("a writer waits neither for a reader that has lost already, nor for one that waits for a lock", () =>
+  withShop(async (shop) => {
+    const loser = await shop.reader();
+    await shop.put();
+    const [waiter, writer] = [await shop.reader(), await shop.writer(40)];
+    const refused = waiter.put(HOT, OTHER).catch((error) => error);
+
+    expect(await shop.delayOf(writer)).toBe(0);
+    expect(await refused).toEqual(codeIs("TXN_CONFLICT"));
+    await loser.rollback();
+  }));
+
+test("a commit that waits for readers is still validated", () =>
+  withShop(async (shop) => {
+    const [reader, writer] = [await shop.reader(), await shop.writer(40)];
+    await writer.get(OTHER);
+    const refused = writer.commit().catch((error) => error);
+
+    await reader.put(OTHER, OTHER);
+    await reader.commit();
+
+    expect(await refused).toEqual(codeIs("TXN_CONFLICT"));
+  }));
+
+test("closing ends the readers, and the commit that has waited for them takes effect", () =>
+  withShop(async (shop) => {
+    const [reader, writer] = [await shop.reader(), await shop.writer(40)];
+    const committed = writer.commit();
+
+    shop.transactions.close();
+
+    await committed;
+    await expect(reader.commit()).rejects.toEqual(codeIs("TXN_ENDED"));
+  }));
+
+test("beside steady writers most readers commit, and each has read what the last writer before it wrote", () =>
+  withShop(async ({ transactions, clock }) => {
+    const commits: { version: number; read?: string; wrote?: string }[] = [];
+    const state = { failures: 0, isOver: false };
+    const pay = async (): Promise<void> => {
+      for (let count = 0; !state.isOver; count++) {
+        const writer = transactions.begin();
+        await writer.put(HOT, bytes(`${count}`));
+        await sleep(clock, 12);
+        commits.push({ ...(await writer.commit()), wrote: `${count}` });
+      }
+    };
+    const order = async (key: Uint8Array): Promise<void> => {
+      const reader = transactions.begin();
+      await reader.put(key, key);
+      const read = text((await reader.get(HOT))!);
+      await sleep(clock, 10);
+      commits.push({ ...(await reader.commit()), read });
+    };
+    const orderOften = async (terminal: number): Promise<void> => {
+      for (let count = 0; count < 40; count++) {
+        await sleep(clock, (7 * count + terminal) % 13);
+        await order(bytes(`terminal ${terminal}`)).catch((error) => {
+          if (!isKvsError(error, "TXN_CONFLICT")) throw error;
+          state.failures++;
+        });
+      }
+    };
+
+    const paying = pay();
+    await Promise.all([0, 1, 2].map(orderOften));
+    state.isOver = true;
+    await paying;
+
+    let newest = "new";
+    for (const { read, wrote } of commits.toSorted((a, b) => a.version - b.version)) {
+      expect(read ?? newest).toBe(newest);
+      newest = wrote ?? newest;
+    }
+    expect(state.failures).toBeLessThan(60);
+  }));
