@@ -41,6 +41,7 @@ import { ExternalSorter, type SortSpace } from "../language/sort/external-sorter
 import { type StoredDocument, bytesOfAll, headOf } from "../language/sort/sorted-runs.ts";
 import { type DocumentSource } from "../plans/collection-view.ts";
 import { describeIdOf } from "../rows/document-id.ts";
+import { FewByEquality, equalityIn } from "./few-by-equality.ts";
 import { OneById, isOneById } from "./one-by-id.ts";
 import { QueryExecution } from "./query-execution.ts";
 import { TailStep } from "./tail.ts";
@@ -56,12 +57,15 @@ type Queries = {
 /** Answers each request that has a query, from the documents of its collection. The engine answers `live`. */
 export const QUERIES: Queries = {
   find({ query }, source, { decodes = false }) {
-    const general = (): FoundDocuments => {
-      const execution = new QueryExecution(query, source, decodes);
+    const general = (given = query): FoundDocuments => {
+      const execution = new QueryExecution(given, source, decodes);
       return new FoundDocuments(execution, execution.found("projected"), source, decodes);
     };
-    const isById = query instanceof Encoded && isOneById(query.bytes);
-    return isById ? new OneById(query.bytes, source, general) : general();
+    if (query instanceof Encoded && isOneById(query.bytes))
+      return new OneById(query.bytes, source, general);
+    const isInTransaction = source.untilCommit === undefined;
+    const equality = isInTransaction ? undefined : equalityIn(query);
+    return equality === undefined ? general() : new FewByEquality(equality, source, general);
   },
   distinct({ field, query }, source) {
     const path = parsePath(field, "field");

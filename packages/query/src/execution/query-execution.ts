@@ -516,6 +516,6 @@ function testedBytesOf({ id, data }: StoredDocument, names: MemberNames): number
   return bytes;
 }
 
-function canceled(): KvsError<"CANCELED"> {
+export function canceled(): KvsError<"CANCELED"> {
   return new KvsError("CANCELED", "the query was canceled", { outcome: "none" });
 }

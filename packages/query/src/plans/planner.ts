@@ -1,6 +1,7 @@
 import type { Catalog } from "../indexes/catalog.ts";
 import { type Turns } from "@kvs/codec";
 import { type Entry } from "@kvs/txn";
+import type { RowView } from "../rows/row-access.ts";
 import type { CollectionView } from "./collection-view.ts";
 import type { IndexPlanner } from "../indexes/index-kind.ts";
 import { OrderedPlanner } from "../indexes/ordered/ordered-planner.ts";
@@ -219,22 +220,12 @@ export class Planner {
   }
 
   /** @returns `undefined` if the index has none. */
-  #readFlags({ id, flagRows }: PlannedIndex): Promise<unknown> | undefined {
-    const { rows } = this.#view;
-    const { timestamp } = rows;
-    const note = (flags: IndexFlags): Promise<void> | undefined => {
-      this.#search.flags.set(id, flags);
-      if (timestamp !== undefined) this.#cache.noteFlags(id, timestamp, flags);
-      return flags === NO_FLAGS ? undefined : Promise.resolve();
-    };
-    const known = this.#cache.flagsAt(id, timestamp);
-    if (known !== undefined) return note(known);
-    const found = flagRows.map(({ key }) => rows.read(key));
-    if (found.every((row) => row === undefined)) return note(NO_FLAGS);
-    this.#search.flags.set(id, NO_FLAGS); // so that other plans on it do not read them, too
-    return Promise.all(found.map(async (row) => (await row) !== undefined)).then((exists) =>
-      note(flagsOf(flagRows.filter((_, at) => exists[at]))),
-    );
+  #readFlags(index: PlannedIndex): Promise<unknown> | undefined {
+    const { flags } = this.#search;
+    const reading = readFlags(this.#view.rows, this.#cache, index);
+    flags.set(index.id, reading instanceof Promise ? NO_FLAGS : reading); // so that other plans on it do not read them, too
+    if (reading === NO_FLAGS) return undefined;
+    return Promise.resolve(reading).then((found) => flags.set(index.id, found));
   }
 
   async #hinted(hint: Hint): Promise<Plans> {
@@ -415,6 +406,26 @@ export class Planner {
     await this.#turns.wait();
     return Math.round((rows * plan.rangeCount) / samples);
   }
+}
+
+/** The flags of an index as of a view. It is `NO_FLAGS` itself only if the index has none, and nothing had to be waited for. */
+export function readFlags(
+  rows: RowView,
+  cache: ChoiceCache,
+  { id, flagRows }: PlannedIndex,
+): IndexFlags | Promise<IndexFlags> {
+  const { timestamp } = rows;
+  const known = cache.flagsAt(id, timestamp);
+  if (known !== undefined) return known;
+  const note = (flags: IndexFlags): IndexFlags => {
+    if (timestamp !== undefined) cache.noteFlags(id, timestamp, flags);
+    return flags;
+  };
+  const found = flagRows.map(({ key }) => rows.read(key));
+  if (found.every((row) => row === undefined)) return note(NO_FLAGS);
+  return Promise.all(found.map(async (row) => (await row) !== undefined)).then((exists) =>
+    note(flagsOf(flagRows.filter((_, at) => exists[at]))),
+  );
 }
 
 /** @param rows Those that exist. */

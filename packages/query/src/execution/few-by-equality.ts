@@ -1,0 +1,232 @@
+/**
+ * After `findOne({ _id })`, applications most often ask for the few documents that have one value in an indexed field.
+ * Parsing, compiling and planning such a query take longer than its reads. So once the planner has found an index for an
+ * equality on a path (equality-plans.ts), the next one goes straight to that index, which saves a third of its time.
+ */
+import { ObjectId, encodeDocument, isEncodedObject, tokenEnd } from "@kvs/codec";
+import { throwIfCanceled } from "@kvs/env";
+import {
+  type Batch,
+  type Batches,
+  Encoded,
+  type FindQuery,
+  type FoundDocument,
+  type ObservedQuery,
+  type PlanDescription,
+  decodeQuery,
+} from "@kvs/protocol";
+import { type Entry } from "@kvs/txn";
+import { rowKeyOfEntry } from "../indexes/index-rows.ts";
+import { NO_FLAGS } from "../plans/choice-cache.ts";
+import { type CollectionView, type DocumentSource } from "../plans/collection-view.ts";
+import { describePlan } from "../plans/describe-plan.ts";
+import { isSlow, logSlowQuery } from "../plans/document-search.ts";
+import { type Equality } from "../plans/equality-plans.ts";
+import { type IndexPlan, rangeAt } from "../plans/index-plan.ts";
+import { readFlags } from "../plans/planner.ts";
+import { exampleOf } from "../plans/query-example.ts";
+import { QueryMeter } from "../plans/query-meter.ts";
+import { planOf } from "../plans/query-plan.ts";
+import { shapeOf } from "../plans/query-shape.ts";
+import { ValueBounds } from "../plans/value-bounds.ts";
+import { canceled } from "./query-execution.ts";
+
+/** An equality with more matches takes the general way, whose planning then counts for little. */
+const MATCHES_MAX = 32;
+/** Longer queries and texts are rare, and take the general way. */
+const QUERY_BYTES_MAX = 256;
+/** How a query with a filter of one member goes on after its first byte. */
+const FILTER = encodeDocument({ filter: { a: null } }).slice(1, -3);
+
+type Value = string | number | boolean | ObjectId;
+
+/** The query `{ filter: { [path]: value } }`, with or without a limit. */
+export interface EqualityQuery {
+  readonly path: string;
+  readonly value: Value;
+  readonly limit: number | undefined;
+}
+
+/** `undefined` for any other query, an invalid one included. Nothing of the query is kept, so its caller may change it. */
+export function equalityIn(query: FindQuery | Encoded): EqualityQuery | undefined {
+  if (query instanceof Encoded) return equalityInBytes(query.bytes);
+  if (!isPlainObject(query) || hasOtherOptions(query)) return undefined;
+  const { filter, limit } = query;
+  if (!isPlainObject(filter)) return undefined;
+  const paths = Object.keys(filter);
+  const path = paths[0];
+  if (path === undefined || paths.length > 1 || path === "_id") return undefined;
+  const value = (filter as Record<string, unknown>)[path];
+  return isValue(value) ? { path, value, limit } : undefined;
+}
+
+/** Most other queries are told by their bytes, and so are not decoded twice. */
+function equalityInBytes(bytes: Uint8Array): EqualityQuery | undefined {
+  if (bytes.length > QUERY_BYTES_MAX) return undefined;
+  for (let at = 0; at < FILTER.length; at++) if (bytes[1 + at] !== FILTER[at]) return undefined;
+  try {
+    const isCondition = isEncodedObject(bytes, tokenEnd(bytes, 1 + FILTER.length));
+    return isCondition ? undefined : equalityIn(decodeQuery(bytes));
+  } catch {
+    return undefined; // the general way reports what is wrong
+  }
+}
+
+/** Whether it has anything but a filter and a positive limit. */
+function hasOtherOptions(query: FindQuery): boolean {
+  for (const name in query) {
+    const isKnown = name === "filter" || name === "limit";
+    if (!isKnown && query[name as keyof FindQuery] !== undefined) return true;
+  }
+  const { limit = 1 } = query;
+  return !Number.isSafeInteger(limit) || limit <= 0;
+}
+
+function isPlainObject(value: unknown): value is object {
+  return (
+    typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
+  );
+}
+
+function isValue(value: unknown): value is Value {
+  if (typeof value === "string") return value.length <= QUERY_BYTES_MAX && value.isWellFormed();
+  return Number.isFinite(value) || typeof value === "boolean" || value instanceof ObjectId;
+}
+
+/**
+ * The result of such a query outside a transaction. It reads what the general way would read, in the same order, and is
+ * counted and logged alike. Its first step hands over to the general way unless all of these hold:
+ *
+ * 1. The collection has no collation, and the planner has noted a plan for the path.
+ * 2. At the query's moment the index has no flags, so a document has one entry, and that entry decides the filter.
+ * 3. The entries are few, and can be read without a wait.
+ */
+export class FewByEquality implements Batches<FoundDocument>, ObservedQuery {
+  readonly examined: QueryMeter;
+  readonly #query: EqualityQuery;
+  readonly #source: DocumentSource;
+  readonly #beginGeneral: (query: FindQuery) => Batches<FoundDocument>;
+  #general: Batches<FoundDocument> | undefined;
+  #hasBegun = false;
+  #isClosed = false;
+  /** Whether a step is under way. It closes the view itself, since its reads need that. */
+  #isStepping = false;
+  /** Both are set while it reads by itself. */
+  #view: CollectionView | undefined;
+  #plan: IndexPlan | undefined;
+  #entries: readonly Entry[] = [];
+  #at = 0;
+
+  constructor(
+    query: EqualityQuery,
+    source: DocumentSource,
+    general: (query: FindQuery) => Batches<FoundDocument>,
+  ) {
+    this.examined = new QueryMeter(source.clock);
+    this.#query = query;
+    this.#source = source;
+    this.#beginGeneral = general;
+  }
+
+  async next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
+    const items: FoundDocument[] = [];
+    if (this.#isClosed) return { items, isEnd: true };
+    let isEnd = true;
+    this.#isStepping = true;
+    this.examined.start();
+    try {
+      if (!this.#hasBegun) await this.#begin();
+      if (this.#general !== undefined) return await this.#general.next(itemsMax, bytesMax);
+      throwIfCanceled(this.#source.kill);
+      for (let bytes = 0; this.#hasMore && items.length < itemsMax && bytes < bytesMax;) {
+        const view = this.#view!;
+        const reading = view.documentAt(rowKeyOfEntry(view.space, this.#entries[this.#at++]!));
+        const document = reading instanceof Promise ? await reading : reading;
+        this.examined.keysExamined++;
+        this.examined.documentsExamined++;
+        if (document === undefined) continue;
+        this.examined.documentsReturned++;
+        items.push(document);
+        bytes += document.data.length;
+      }
+      if (this.#isClosed) throw canceled(); // the reader must not take a part for the whole
+      isEnd = !this.#hasMore;
+      return { items, isEnd };
+    } finally {
+      this.#isStepping = false;
+      this.examined.stop();
+      if (isEnd) this.#end();
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    if (!this.#isStepping) this.#end();
+    if (this.#general !== undefined) await this.#general.close();
+  }
+
+  describePlan(): PlanDescription {
+    return describePlan({ plans: [this.#plan!], rows: 0 });
+  }
+
+  get #hasMore(): boolean {
+    return !this.#isClosed && this.#at < this.#entries.length;
+  }
+
+  get #given(): FindQuery {
+    const { path, value, limit } = this.#query;
+    return { filter: { [path]: value }, ...(limit !== undefined && { limit }) };
+  }
+
+  /** Takes the moment of the query, and reads the entries or begins the general way. */
+  async #begin(): Promise<void> {
+    this.#hasBegun = true;
+    const collating = this.#source.collation?.();
+    const collation = collating instanceof Promise ? await collating : collating;
+    const view = collation === undefined ? await this.#source.open() : undefined;
+    this.#view = view;
+    if (view !== undefined) {
+      const seeing = view.catalog();
+      const { choices } = seeing instanceof Promise ? await seeing : seeing;
+      const { path, value } = this.#query;
+      const equality: Equality = { path, test: { type: "compare", operator: "$eq", value } };
+      const plan = choices.equalities.planFor(equality, new ValueBounds(undefined));
+      const reading = plan && readFlags(view.rows, choices, plan.index);
+      const flags = reading instanceof Promise ? await reading : reading;
+      if (flags === NO_FLAGS && !this.#isClosed && this.#readEntries(view, plan!)) return;
+    }
+    this.#end();
+    if (!this.#isClosed) this.#general = this.#beginGeneral(this.#given);
+  }
+
+  /** @returns Whether condition 3 holds. */
+  #readEntries(view: CollectionView, plan: IndexPlan): boolean {
+    const { limit = Infinity } = this.#query;
+    const entries = view.rows.readFirst(rangeAt(plan, 0), Math.min(limit, MATCHES_MAX + 1));
+    if (entries === undefined || entries.length > MATCHES_MAX) return false;
+    this.#plan = plan;
+    this.#entries = entries;
+    this.#source.observer?.begin(this);
+    view.noteReads([plan]);
+    return true;
+  }
+
+  /** A second call does nothing. */
+  #end(): void {
+    const view = this.#view;
+    this.#view = undefined;
+    this.#entries = [];
+    view?.close();
+    if (view === undefined || this.#plan === undefined) return;
+    this.#source.observer?.end(this);
+    if (!isSlow(this.#source, this.examined)) return;
+    const query = planOf(this.#given);
+    logSlowQuery(this.#source, this.examined, {
+      plan: this.describePlan(),
+      shape: shapeOf(query.filter, query.sort),
+      comment: undefined,
+      wanted: [],
+      example: exampleOf(query),
+    });
+  }
+}
