@@ -3,6 +3,8 @@ import {
   decodeExact,
   encodeUtf8,
   encodedValueEnd,
+  isEncodedArray,
+  isEncodedObject,
   isReadableKey,
   writeUtf8Key,
   writeValueKey,
@@ -33,7 +35,7 @@ export function encodedFields(index: IndexLayout): Index["writeFields"] {
         covers = false;
         continue;
       }
-      if (at < 0 || isCompound(bytes[at]!)) return undefined;
+      if (at < 0 || isEncodedObject(bytes, at) || isEncodedArray(bytes, at)) return undefined;
       const start = writer.position;
       if (!writeScalar(writer, bytes, at)) covers = false;
       if (fields[field]!.order === -1) invertFrom(writer, start);
@@ -62,8 +64,4 @@ const FLOAT_64 = 0xcb;
 
 function isInt(token: number): boolean {
   return token < 0x80 || token >= 0xe0 || (token >= 0xcc && token <= 0xd2 && token !== 0xcf);
-}
-
-function isCompound(token: number): boolean {
-  return (token >= 0x80 && token < 0xa0) || (token >= 0xdc && token <= 0xdf);
 }
