@@ -559,7 +559,9 @@ export class ModifyDocuments {
       this.#takeGrown(operation, row.value.length, change.value);
     }
     const document = returned && (yield* awaited(this.#returned(operation, returned)));
-    return { matched, [operation.counted]: changes.length, document };
+    // A computed name would cost each write a call of V8's runtime.
+    if (operation.counted === "deleted") return { matched, deleted: changes.length, document };
+    return { matched, modified: changes.length, document };
   }
 
   #matcher({ documents, operation }: Batch): (key: Uint8Array, row: Uint8Array) => Soon<boolean> {

@@ -18,7 +18,6 @@ import {
   type Modification,
   type ModifyRequest,
   QUERY_VALUES_MAX,
-  decodeQuery,
   decodeQueryInTurns,
   isDocumentId,
   protocolError,
@@ -36,6 +35,7 @@ import {
 import { FlatUpdate } from "../language/update/flat-update.ts";
 import { splitReplacement, splitReplacementInTurns } from "../rows/document-input.ts";
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
+import { decodeWriteQuery } from "./one-by-id.ts";
 
 /** An update, replacement or removal of the documents that a query finds, checked and compiled. */
 export class WriteOperation {
@@ -124,7 +124,7 @@ export class WriteOperation {
     const make = (decoded: FindQuery): WriteOperation =>
       new WriteOperation(given, decoded, turns, returns);
     if (!(query instanceof Encoded)) return make(query);
-    if (query.bytes.length <= SHORT_DOCUMENT_BYTES) return make(decodeQuery(query.bytes));
+    if (query.bytes.length <= SHORT_DOCUMENT_BYTES) return make(decodeWriteQuery(query.bytes));
     return decodeQueryInTurns(query.bytes, turns).then(make);
   }
 

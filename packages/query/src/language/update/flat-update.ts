@@ -8,6 +8,7 @@ import {
   type DocumentValue,
   MemberWalk,
   checkDocument,
+  compareBytes,
   encodeDocument,
   isEncodedArray,
   isEncodedObject,
@@ -33,6 +34,11 @@ interface Assignment {
   readonly operand: DocumentValue;
 }
 
+/** The latest update that only adds numbers. Counters send the same one again and again, and it is then not read anew. */
+let latest:
+  | { readonly content: Uint8Array; readonly assignments: readonly Assignment[] }
+  | undefined;
+
 export class FlatUpdate implements CompiledUpdate {
   readonly ignoresId = true;
   readonly #assignments: readonly Assignment[];
@@ -53,8 +59,12 @@ export class FlatUpdate implements CompiledUpdate {
   static of(content: Uint8Array, compile: () => CompiledUpdate): FlatUpdate | undefined {
     if (content.length > BYTES_MAX) return undefined;
     for (let at = 0; at < HEAD.length; at++) if (content[at] !== HEAD[at]) return undefined;
+    if (latest !== undefined && compareBytes(latest.content, content) === 0)
+      return new FlatUpdate(latest.assignments, compile);
     checkDocument(content, CHANGE_LIMITS);
     const assignments = assignmentsOf(content);
+    if (assignments?.every(({ isSum }) => isSum) === true)
+      latest = { content: new Uint8Array(content), assignments };
     return assignments && new FlatUpdate(assignments, compile);
   }
 
@@ -93,7 +103,8 @@ export class FlatUpdate implements CompiledUpdate {
     }
     rewrite.write(document, copied);
     if (missing.length === 0) return true;
-    for (const { name, operand } of missing.toSorted((a, b) => compareNames(a.name, b.name))) {
+    if (missing.length > 1) missing.sort((a, b) => compareNames(a.name, b.name));
+    for (const { name, operand } of missing) {
       rewrite.encode(name);
       rewrite.encode(operand);
     }
