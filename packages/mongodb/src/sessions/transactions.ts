@@ -247,7 +247,7 @@ class Transaction {
         return reply;
       } catch (error) {
         const wasOpen = this.abort("one of its commands has failed");
-        throw wasOpen || !isKvsError(error) ? error : this.refusal();
+        throw wasOpen || !isKvsError(error) ? withIsolationAdvice(error) : this.refusal();
       }
     });
   }

@@ -99,6 +99,36 @@ test("by default the second of them fails, and its message names the setting", a
   expect(String(second)).toContain("--mongodb-isolation snapshot");
 });
 
+test("a reader of a hot document that fails before its commit is told of the setting too", async () => {
+  await using world = await startGateway();
+  const client = await world.connect();
+  const posts = client.db("blog").collection<Post>("posts");
+  await posts.insertOne({ _id: 0, category: "news" });
+  const failure = async (id: number): Promise<{ step: string; error: unknown } | undefined> => {
+    await using session = client.startSession();
+    session.startTransaction();
+    await posts.insertOne({ _id: id, category: "news" }, { session });
+    await posts.findOne({ _id: 0 }, { session });
+    await posts.updateOne({ _id: 0 }, { $inc: { likes: 1 } });
+    let step = "find";
+    try {
+      await posts.findOne({ _id: id }, { session });
+      step = "commit";
+      await session.commitTransaction();
+      return undefined;
+    } catch (error) {
+      return { step, error };
+    }
+  };
+  let failed = await failure(1);
+
+  for (let id = 2; failed?.step === "commit" && id < 100; id++) failed = await failure(id);
+
+  const error = { code: 112, errorLabels: ["TransientTransactionError"] };
+  expect(failed).toMatchObject({ step: "find", error });
+  expect(String(failed!.error)).toContain("--mongodb-isolation snapshot");
+});
+
 test.each(["snapshot", "serializable"] as const)(
   "under %s, the second writer of a document fails, and no setting is advised",
   async (isolation) => {
