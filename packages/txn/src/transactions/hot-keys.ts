@@ -7,7 +7,7 @@
  *
  * 1. Once the key has changed, such a reader cannot commit. It fails at its next read or write.
  * 2. The commit of a transaction that writes the key lets these readers commit first. It waits no longer than it has been
- *    open itself, and at most `WAIT_MS_MAX`. A wait in which no reader ends suspends this rule for the key.
+ *    open itself, and within `WAIT_MS_MAX` and `RUNNING_FACTOR`. A wait in which no reader ends suspends this rule for the key.
  *
  * Neither rule changes what is validated, so every history is as serializable as without them. Reads and autocommit writes
  * never wait here. With one warehouse, TPC-C makes 7 calls for each transaction that commits, and 10.5 without these rules.
@@ -26,6 +26,11 @@ const CONFLICTS_MIN = 4;
 /** A key's conflicts are forgotten so long after the latest. */
 const REMEMBERED_MS = 2000;
 const WAIT_MS_MAX = 50;
+/**
+ * A commit waits at most this multiple of the time since its transaction last waited for a lock. Writers in the queue of a lock
+ * have all been open for long, so each of them would otherwise keep that lock for `WAIT_MS_MAX`. TPC-C repeats more with a factor of 1.
+ */
+const RUNNING_FACTOR = 4;
 /** After a wait in vain, the writers of its keys do not wait for this multiple of its length. So they lose a tenth at most. */
 const SUSPENSION_FACTOR = 9;
 /** Keys whose conflicts are counted. The key whose latest conflict is the oldest makes room. */
@@ -114,7 +119,9 @@ export class HotKeys {
       }
     }
     if (readers.size === 0 || this.changedRead(owner) !== undefined) return undefined;
-    return this.#waitFor(readers, keys, Math.min(nowMs - owner.beganMs, WAIT_MS_MAX));
+    const runningMs = nowMs - owner.runningSinceMs;
+    const waitMs = Math.min(nowMs - owner.beganMs, RUNNING_FACTOR * runningMs, WAIT_MS_MAX);
+    return this.#waitFor(readers, keys, waitMs);
   }
 
   /** The transaction has proposed its batch, or has ended. A second call does nothing. */
@@ -137,6 +144,7 @@ export class HotKeys {
     waitMs: number,
   ): Promise<void> {
     const { clock } = this.#deps;
+    const startMs = clock.monotonicMs();
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = clock.schedule(waitMs, resolve);
     let openCount = readers.size;
@@ -148,7 +156,9 @@ export class HotKeys {
     timer.cancel();
     for (const { waiters } of readers) waiters.delete(waiter);
     if (openCount < readers.size) return;
-    for (const key of keys) key.suspendedUntilMs = clock.monotonicMs() + SUSPENSION_FACTOR * waitMs;
+    // A timer takes a millisecond or more, which may be many times `waitMs`.
+    const endMs = clock.monotonicMs();
+    for (const key of keys) key.suspendedUntilMs = endMs + SUSPENSION_FACTOR * (endMs - startMs);
   }
 
   #recent(lockKey: string): ContendedKey | undefined {

@@ -64,6 +64,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   readonly options: ResolvedTransactionOptions;
   /** When it began, on the monotonic clock. */
   readonly beganMs: number;
+  /** When its latest wait for a lock ended, or else when it began. */
+  runningSinceMs: number;
   readonly #context: TransactionContext;
   readonly #writes: WriteSet;
   readonly #reads: ReadSet | undefined;
@@ -127,6 +129,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     const isChecked = options.isolation === "serializable" && !options.readOnly;
     this.#reads = isChecked ? new ReadSet() : undefined;
     this.beganMs = context.nowMs();
+    this.runningSinceMs = this.beganMs;
     this.#lastUseMs = this.beganMs;
   }
 
@@ -662,6 +665,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
       throw error;
     }
     this.#use();
+    this.runningSinceMs = this.#lastUseMs;
     const catchingUp = this.#catchUpSoon(lockKey);
     if (catchingUp !== undefined) await catchingUp;
   }

@@ -1,5 +1,5 @@
 import { type Clock, isKvsError, sleep } from "@kvs/env";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type Transaction, Transactions } from "../../src/index.ts";
 import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
 
@@ -140,6 +140,21 @@ test.each([
   }),
 );
 
+test("a writer that has waited for its lock waits four times as long as it has held that lock", () =>
+  withShop(async (shop) => {
+    const holder = await shop.writer(0);
+    const queued = shop.writer(5);
+    await sleep(shop.clock, 900);
+    const reader = await shop.reader();
+    await holder.rollback();
+
+    const delayMs = await shop.delayOf(await queued);
+
+    expect(delayMs).toBeGreaterThanOrEqual(20);
+    expect(delayMs).toBeLessThan(30);
+    await expect(reader.commit()).rejects.toEqual(codeIs("TXN_CONFLICT"));
+  }));
+
 test("after a wait in vain, writers do not wait for nine times as long", () =>
   withShop(async (shop) => {
     const waits = async (): Promise<boolean> => {
@@ -152,6 +167,21 @@ test("after a wait in vain, writers do not wait for nine times as long", () =>
     expect([await waits(), await waits()]).toEqual([true, false]);
     await sleep(shop.clock, 450);
     expect(await waits()).toBe(true);
+  }));
+
+test("where the timer of a wait in vain comes late, the suspension follows the real length of the wait", () =>
+  withShop(async (shop) => {
+    const { clock } = shop;
+    const [stalled, writer] = [await shop.reader(), await shop.writer(1)];
+    const schedule = clock.schedule.bind(clock);
+    using spy = vi.spyOn(clock, "schedule");
+    spy.mockImplementationOnce((delayMs, action) => schedule(delayMs + 30, action));
+    await writer.commit();
+    await stalled.rollback();
+    const reader = await shop.reader();
+
+    expect(await shop.delayOf(await shop.writer(100))).toBe(0);
+    await reader.rollback();
   }));
 
 test("a writer waits neither for a reader that has lost already, nor for one that waits for a lock", () =>
