@@ -8,7 +8,6 @@ import {
   type DocumentValue,
   MemberWalk,
   checkDocument,
-  compareBytes,
   encodeDocument,
   isEncodedArray,
   isEncodedObject,
@@ -34,11 +33,6 @@ interface Assignment {
   readonly operand: DocumentValue;
 }
 
-/** The latest update that only adds numbers. Counters send the same one again and again, and it is then not read anew. */
-let latest:
-  | { readonly content: Uint8Array; readonly assignments: readonly Assignment[] }
-  | undefined;
-
 export class FlatUpdate implements CompiledUpdate {
   readonly ignoresId = true;
   readonly #assignments: readonly Assignment[];
@@ -59,12 +53,8 @@ export class FlatUpdate implements CompiledUpdate {
   static of(content: Uint8Array, compile: () => CompiledUpdate): FlatUpdate | undefined {
     if (content.length > BYTES_MAX) return undefined;
     for (let at = 0; at < HEAD.length; at++) if (content[at] !== HEAD[at]) return undefined;
-    if (latest !== undefined && compareBytes(latest.content, content) === 0)
-      return new FlatUpdate(latest.assignments, compile);
     checkDocument(content, CHANGE_LIMITS);
     const assignments = assignmentsOf(content);
-    if (assignments?.every(({ isSum }) => isSum) === true)
-      latest = { content: new Uint8Array(content), assignments };
     return assignments && new FlatUpdate(assignments, compile);
   }
 

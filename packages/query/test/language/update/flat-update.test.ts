@@ -78,16 +78,6 @@ test("an update that changes no byte is no modification", () => {
   );
 });
 
-test("a counter's update is read anew when its bytes change, also in the same buffer", () => {
-  const content = Buffer.from(encodeDocument({ change: { $inc: { n: 1 } } }));
-  const applied = () =>
-    FlatUpdate.of(content, () => expect.unreachable())!.apply(stored({ n: 10 }), contextOf());
-
-  expect([applied(), applied()]).toEqual([stored({ n: 11 }), stored({ n: 11 })]);
-  content[content.length - 1] = 5;
-  expect(applied()).toEqual(stored({ n: 15 }));
-});
-
 test("a traced flat update tells its paths, and still upserts", async () => {
   const update = traced(flat({ $set: { a: 2 }, $inc: { n: 1 } })!);
 
