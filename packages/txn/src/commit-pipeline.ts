@@ -9,8 +9,8 @@
  *   embedded:  → apply → sync → publish → unlock
  *   cluster:   → replicate → apply → publish → unlock
  *
- *   order        An embedded store proposes writes in the order of their calls (write-order.ts). A cluster skips this.
- *                A transaction that writes a hot key first lets its readers commit (hot-keys.ts).
+ *   order        An embedded store proposes writes in the order of their calls (write-order.ts). A cluster skips this,
+ *                but there a transaction that writes a hot key first lets its readers commit (hot-keys.ts).
  *   lock         The write takes exclusive locks on its keys.
  *   evaluate     An autocommit write reads its rows and returns mutations. A transaction has done so before its commit.
  *   encode       The mutations become a batch. A long batch takes several turns of the event loop.
@@ -202,12 +202,12 @@ export class CommitPipeline {
   async #commitWrites(committing: CommittingTransaction, route: Route): Promise<Timestamp> {
     const { owner, writes, queries } = committing;
     const { hotKeys } = this.#deps;
+    const position = this.#positionFor(committing);
     const isCounted = this.inFlight.begin(); // closing the store waits until it is proposed
-    let position: QueuePosition | undefined;
     try {
-      const yielding = hotKeys.untilReadersCommit(committing);
+      // The readers would overtake it, which an embedded store does not allow.
+      const yielding = this.#deps.queue ? undefined : hotKeys.untilReadersCommit(committing);
       if (yielding !== undefined) await yielding;
-      position = this.#positionFor(committing);
       if (position !== undefined) await this.#lockInOrder(committing, position);
       else if (committing.locksAtCommit) await this.#lockWrites(committing);
       owner.endsByItself = true;

@@ -8,6 +8,7 @@
  * 1. Once the key has changed, such a reader cannot commit. It fails at its next read or write.
  * 2. The commit of a transaction that writes the key lets these readers commit first. It waits no longer than it has been
  *    open itself, and within `WAIT_MS_MAX` and `RUNNING_FACTOR`. A wait in which no reader ends suspends this rule for the key.
+ *    It applies only above a replicated log, and to a writer that has all its locks, so no later write of its keys overtakes it.
  *
  * Neither rule changes what is validated, so every history is as serializable as without them. Reads and autocommit writes
  * never wait here. With one warehouse, TPC-C makes 7 calls for each transaction that commits, and 10.5 without these rules.
@@ -105,8 +106,9 @@ export class HotKeys {
   }
 
   /** Rule 2. @returns `undefined` if the commit has nobody to wait for. */
-  untilReadersCommit({ owner, writes }: CommittingTransaction): Promise<void> | undefined {
-    if (this.#readers.size === 0 || owner.isAutocommit) return undefined;
+  untilReadersCommit(committing: CommittingTransaction): Promise<void> | undefined {
+    const { owner, writes, locksAtCommit } = committing;
+    if (this.#readers.size === 0 || owner.isAutocommit || locksAtCommit) return undefined;
     const nowMs = this.#deps.clock.monotonicMs();
     const readers = new Set<Reader>();
     const keys = new Set<ContendedKey>();

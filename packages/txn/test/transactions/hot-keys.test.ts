@@ -1,6 +1,6 @@
 import { type Clock, isKvsError, sleep } from "@kvs/env";
 import { expect, test, vi } from "vitest";
-import { type Transaction, Transactions } from "../../src/index.ts";
+import { type Transaction, Transactions, simpleCommitLog } from "../../src/index.ts";
 import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
 
 const [HOT, OTHER] = [bytes("hot"), bytes("other")];
@@ -61,9 +61,15 @@ async function until(clock: Clock, holds: () => boolean): Promise<void> {
   while (!holds()) await sleep(clock, 1);
 }
 
-function withShop(body: (shop: Shop) => Promise<void>, conflicts = 4): Promise<void> {
+function withShop(
+  body: (shop: Shop) => Promise<void>,
+  { conflicts = 4, isEmbedded = false } = {},
+): Promise<void> {
   return withStore(newStorage(), async (store, environment) => {
-    const options = { source: store, log: store.commitLog, readsNewest: true };
+    const replicated = simpleCommitLog(environment.clock, store, ({ batch }) =>
+      store.propose(batch),
+    );
+    const options = { source: store, log: isEmbedded ? store.commitLog : replicated };
     const shop = new Shop(await Transactions.open(environment, options), environment.clock);
     await shop.conflict(conflicts);
     await body(shop);
@@ -118,12 +124,15 @@ test("the writer of a hot key lets its readers commit first, and waits no longer
   }));
 
 test("the writer of a key that is not hot does not wait", () =>
-  withShop(async (shop) => {
-    const reader = await shop.reader();
+  withShop(
+    async (shop) => {
+      const reader = await shop.reader();
 
-    expect(await shop.delayOf(await shop.writer(40))).toBe(0);
-    await expect(reader.commit()).rejects.toEqual(codeIs("TXN_CONFLICT"));
-  }, 3));
+      expect(await shop.delayOf(await shop.writer(40))).toBe(0);
+      await expect(reader.commit()).rejects.toEqual(codeIs("TXN_CONFLICT"));
+    },
+    { conflicts: 3 },
+  ));
 
 test.each([
   [20, 20],
@@ -195,6 +204,29 @@ test("a writer waits neither for a reader that has lost already, nor for one tha
     expect(await refused).toEqual(codeIs("TXN_CONFLICT"));
     await loser.rollback();
   }));
+
+test.each([
+  ["in an embedded store", true, "pessimistic"],
+  ["of an optimistic transaction", false, "optimistic"],
+] as const)("a write that is called later does not overtake a commit %s", (_, isEmbedded, mode) =>
+  withShop(
+    async (shop) => {
+      const [reader, writer] = [await shop.reader(), shop.transactions.begin({ mode })];
+      await writer.put(HOT, HOT);
+      await sleep(shop.clock, 40);
+      const key = isEmbedded ? "other" : "hot";
+
+      const [{ version }, later] = await Promise.all([
+        writer.commit(),
+        shop.transactions.write([{ key: bytes(key) }], () => [put(key, "later")]),
+      ]);
+
+      expect(version).toBeLessThan(later!);
+      await reader.rollback();
+    },
+    { isEmbedded },
+  ),
+);
 
 test("a commit that waits for readers is still validated", () =>
   withShop(async (shop) => {
