@@ -81,7 +81,9 @@ test("the tree opens documents and their parts, and the filter completes fields 
   await tree.getByText("customer-00500").waitFor();
 
   const filter = field(page, "Filter");
-  const suggestion = (name: RegExp) => page.getByRole("option", { name });
+  // A list that is being renewed stays on the screen, and ignores clicks.
+  const list = page.locator(".cm-tooltip-autocomplete:not(.cm-tooltip-autocomplete-disabled)");
+  const suggestion = (name: RegExp) => list.getByRole("option", { name });
   // The sample may still be on its way.
   await expect
     .poll(async () => {
