@@ -38,7 +38,8 @@ test("the link of kvsctl console opens every page for a program's folder, in one
     await expect.poll(() => page.getByText("Loading…").count()).toBe(0);
     alerts.push(...(await page.getByRole("alert").allInnerTexts()));
   }
-  expect(alerts).toEqual(Array(3).fill(expect.stringContaining("keeps no accounts")));
+  // Users, roles, API keys and tenants.
+  expect(alerts).toEqual(Array(4).fill(expect.stringContaining("keeps no accounts")));
   const other = await openConsole(link);
   await other.getByRole("heading", { name: "Open the link from your terminal" }).waitFor();
   await checkLook(other, "shell-link");
