@@ -76,8 +76,10 @@ export function drawSeries(random: Random, calls: number): Scenario {
       ...(random.chance(0.9) ? [["m", series()] as const] : []),
       ...data.members(),
     ]);
-  const ofSeries = (): DocumentValue =>
-    pick(random, [{ m: series() }, { m: { $in: [series(), series()] } }, { "m.k": { $gte: 1 } }]);
+  const ofSeries = (listed = series): DocumentValue =>
+    pick(random, [{ m: series() }, { m: { $in: [listed(), listed()] } }, { "m.k": { $gte: 1 } }]);
+  // MongoDB refuses an update whose `$in` has an object: it takes the object's names for fields other than the series.
+  const ofUpdate = (): DocumentValue => ofSeries(() => pick(random, SERIES.slice(0, 4)));
   const within = (filter: DocumentValue): DocumentValue => ({
     $and: [
       random.chance(0.6) ? { t: { [pick(random, ["$gt", "$gte"])]: time() } } : {},
@@ -95,7 +97,7 @@ export function drawSeries(random: Random, calls: number): Scenario {
     if (random.chance(0.06)) return insert(6);
     if (random.chance(0.03)) return { method: "deleteMany", filter: within(queries.filter(1)) };
     if (random.chance(0.03))
-      return { method: "updateMany", filter: ofSeries(), operand: { $set: { m: "moved" } } };
+      return { method: "updateMany", filter: ofUpdate(), operand: { $set: { m: "moved" } } };
     if (random.chance(0.15)) return drawWindows(random, within({}));
     const { options: { projection: _, sort, ...options } = {}, ...read } = queries.read();
     if (read.method === "distinct") return { ...read, filter: within({}) };
