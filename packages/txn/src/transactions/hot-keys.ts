@@ -11,7 +11,7 @@
  *    It applies only above a replicated log, and to a writer that has all its locks, so no later write of its keys overtakes it.
  *
  * Neither rule changes what is validated, so every history is as serializable as without them. Reads and autocommit writes
- * never wait here. With one warehouse, TPC-C makes 7 calls for each transaction that commits, and 10.5 without these rules.
+ * never wait here. With one warehouse, a transaction of TPC-C runs about 1.15 times, and 1.5 times without these rules.
  *
  * Source: rule 2 is the certify lock of two-version locking, with a time limit in place of the lock. Bernstein, Hadzilacos &
  * Goodman, "Concurrency Control and Recovery in Database Systems" (1987), §5.4.
