@@ -58,12 +58,25 @@ export class PageLoader {
   readonly #budget: TurnBudget;
   readonly #around: ReadAround;
   readonly #ahead: ReadAhead;
+  /** Whether the file has answered the latest quick read. It refuses them while its disk is slow. */
+  #isQuick = false;
 
   constructor(environment: Environment, deps: PageLoaderDependencies) {
     this.#deps = deps;
     this.#budget = TurnBudget.of(environment.clock);
     this.#around = new ReadAround(environment, deps.file.file, deps.cache.frameCount);
     this.#ahead = new ReadAhead(deps.cache.frameCount);
+  }
+
+  /**
+   * Waits for a turn with time left, so that `load` can read a page without a thread, which costs several times as much.
+   * Under load most turns are used up. Scans of data beyond the cache (YCSB E) gain about a seventh by this wait. While the
+   * disk is slow there is none, because the read should begin at once.
+   *
+   * @returns `undefined` if there is no reason to wait.
+   */
+  untilQuick(): Promise<void> | undefined {
+    return this.#isQuick ? this.#budget.begin() : undefined;
   }
 
   /**
@@ -224,7 +237,8 @@ export class PageLoader {
     if (this.quarantine.has(id) || writeBack.isWriting(id) || this.#budget.isSpent()) return false;
     const target = cache.memory.bytes(frame);
     try {
-      if (this.#around.tryRead(id, target) !== PAGE_BYTES) return false;
+      this.#isQuick = this.#around.tryRead(id, target) === PAGE_BYTES;
+      if (!this.#isQuick) return false;
       this.#verify(id, target);
     } catch (error) {
       if (error instanceof KvsError) return false;
