@@ -213,6 +213,7 @@ function* readModify(reader: FrameReader): ReadSteps<ModifyRequest> {
   if (returns !== undefined && (operations.length !== 1 || operations[0]!.isMany === true)) {
     throw reader.badField("only a write of one document returns it");
   }
+  // Any index outside the list would do for "none", but V8 looks a negative one up in its runtime.
   const atomicity = ATOMICITIES[reader.uintIfAny() ?? ATOMICITIES.length];
   return { type: "modify", collection, operations, onError, bypassValidation, returns, atomicity };
 }

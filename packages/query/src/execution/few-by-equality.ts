@@ -3,95 +3,32 @@
  * Parsing, compiling and planning such a query take longer than its reads. So once the planner has found an index for an
  * equality on a path (equality-plans.ts), the next one goes straight to that index, which saves a third of its time.
  */
-import { ObjectId, encodeDocument, isEncodedObject, tokenEnd } from "@kvs/codec";
 import { throwIfCanceled } from "@kvs/env";
 import {
   type Batch,
   type Batches,
-  Encoded,
   type FindQuery,
   type FoundDocument,
   type ObservedQuery,
   type PlanDescription,
-  decodeQuery,
 } from "@kvs/protocol";
 import { type Entry } from "@kvs/txn";
 import { rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { NO_FLAGS } from "../plans/choice-cache.ts";
 import { type CollectionView, type DocumentSource } from "../plans/collection-view.ts";
 import { describePlan } from "../plans/describe-plan.ts";
-import { isSlow, logSlowQuery } from "../plans/document-search.ts";
+import { isSlow, logSlowQuery, slowRunOf } from "../plans/document-search.ts";
 import { type Equality } from "../plans/equality-plans.ts";
 import { type IndexPlan, rangeAt } from "../plans/index-plan.ts";
 import { readFlags } from "../plans/planner.ts";
-import { exampleOf } from "../plans/query-example.ts";
 import { QueryMeter } from "../plans/query-meter.ts";
 import { planOf } from "../plans/query-plan.ts";
-import { shapeOf } from "../plans/query-shape.ts";
 import { ValueBounds } from "../plans/value-bounds.ts";
 import { canceled } from "./query-execution.ts";
+import { type EqualityQuery } from "./short-queries.ts";
 
 /** An equality with more matches takes the general way, whose planning then counts for little. */
 const MATCHES_MAX = 32;
-/** Longer queries and texts are rare, and take the general way. */
-const QUERY_BYTES_MAX = 256;
-/** How a query with a filter of one member goes on after its first byte. */
-const FILTER = encodeDocument({ filter: { a: null } }).slice(1, -3);
-
-type Value = string | number | boolean | ObjectId;
-
-/** The query `{ filter: { [path]: value } }`, with or without a limit. */
-export interface EqualityQuery {
-  readonly path: string;
-  readonly value: Value;
-  readonly limit: number | undefined;
-}
-
-/** `undefined` for any other query, an invalid one included. Nothing of the query is kept, so its caller may change it. */
-export function equalityIn(query: FindQuery | Encoded): EqualityQuery | undefined {
-  if (query instanceof Encoded) return equalityInBytes(query.bytes);
-  if (!isPlainObject(query) || hasOtherOptions(query)) return undefined;
-  const { filter, limit } = query;
-  if (!isPlainObject(filter)) return undefined;
-  const paths = Object.keys(filter);
-  const path = paths[0];
-  if (path === undefined || paths.length > 1 || path === "_id") return undefined;
-  const value = (filter as Record<string, unknown>)[path];
-  return isValue(value) ? { path, value, limit } : undefined;
-}
-
-/** Most other queries are told by their bytes, and so are not decoded twice. */
-function equalityInBytes(bytes: Uint8Array): EqualityQuery | undefined {
-  if (bytes.length > QUERY_BYTES_MAX) return undefined;
-  for (let at = 0; at < FILTER.length; at++) if (bytes[1 + at] !== FILTER[at]) return undefined;
-  try {
-    const isCondition = isEncodedObject(bytes, tokenEnd(bytes, 1 + FILTER.length));
-    return isCondition ? undefined : equalityIn(decodeQuery(bytes));
-  } catch {
-    return undefined; // the general way reports what is wrong
-  }
-}
-
-/** Whether it has anything but a filter and a positive limit. */
-function hasOtherOptions(query: FindQuery): boolean {
-  for (const name in query) {
-    const isKnown = name === "filter" || name === "limit";
-    if (!isKnown && query[name as keyof FindQuery] !== undefined) return true;
-  }
-  const { limit = 1 } = query;
-  return !Number.isSafeInteger(limit) || limit <= 0;
-}
-
-function isPlainObject(value: unknown): value is object {
-  return (
-    typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
-  );
-}
-
-function isValue(value: unknown): value is Value {
-  if (typeof value === "string") return value.length <= QUERY_BYTES_MAX && value.isWellFormed();
-  return Number.isFinite(value) || typeof value === "boolean" || value instanceof ObjectId;
-}
 
 /**
  * The result of such a query outside a transaction. It reads what the general way would read, in the same order, and is
@@ -220,13 +157,10 @@ export class FewByEquality implements Batches<FoundDocument>, ObservedQuery {
     if (view === undefined || this.#plan === undefined) return;
     this.#source.observer?.end(this);
     if (!isSlow(this.#source, this.examined)) return;
-    const query = planOf(this.#given);
-    logSlowQuery(this.#source, this.examined, {
-      plan: this.describePlan(),
-      shape: shapeOf(query.filter, query.sort),
-      comment: undefined,
-      wanted: [],
-      example: exampleOf(query),
-    });
+    logSlowQuery(
+      this.#source,
+      this.examined,
+      slowRunOf(planOf(this.#given), this.describePlan(), []),
+    );
   }
 }

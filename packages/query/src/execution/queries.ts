@@ -39,11 +39,12 @@ import { projectStored } from "../language/projection/project-in-turns.ts";
 import { queryError } from "../language/query-error.ts";
 import { ExternalSorter, type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument, bytesOfAll, headOf } from "../language/sort/sorted-runs.ts";
-import { type DocumentSource } from "../plans/collection-view.ts";
+import { type DocumentSource, isInTransaction } from "../plans/collection-view.ts";
 import { describeIdOf } from "../rows/document-id.ts";
-import { FewByEquality, equalityIn } from "./few-by-equality.ts";
-import { OneById, isOneById } from "./one-by-id.ts";
+import { FewByEquality } from "./few-by-equality.ts";
+import { OneById } from "./one-by-id.ts";
 import { QueryExecution } from "./query-execution.ts";
+import { equalityIn, isOneById } from "./short-queries.ts";
 import { TailStep } from "./tail.ts";
 
 type Queries = {
@@ -63,8 +64,7 @@ export const QUERIES: Queries = {
     };
     if (query instanceof Encoded && isOneById(query.bytes))
       return new OneById(query.bytes, source, general);
-    const isInTransaction = source.untilCommit === undefined;
-    const equality = isInTransaction ? undefined : equalityIn(query);
+    const equality = isInTransaction(source) ? undefined : equalityIn(query);
     return equality === undefined ? general() : new FewByEquality(equality, source, general);
   },
   distinct({ field, query }, source) {

@@ -22,7 +22,11 @@ import { rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { cappedStateKey, decodeCappedState } from "../indexes/natural/capped-state.ts";
 import { type OrderIndex, entriesAfter, numberOfEntry } from "../indexes/natural/order-index.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
-import type { CollectionView, DocumentSource } from "../plans/collection-view.ts";
+import {
+  type CollectionView,
+  type DocumentSource,
+  isInTransaction,
+} from "../plans/collection-view.ts";
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
 import { QueryExecution } from "./query-execution.ts";
 
@@ -74,7 +78,7 @@ export class TailStep implements Batches<FoundDocument> {
 
   async #plan(): Promise<QueryPlan> {
     const [{ query }, source] = [this.#request, this.#source];
-    if (source.untilCommit === undefined)
+    if (isInTransaction(source))
       throw badTail("does not run within a transaction; open it outside", 72);
     const plan = planOf(
       query instanceof Encoded ? await decodeQueryInTurns(query.bytes, source.turns) : query,

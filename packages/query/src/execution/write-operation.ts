@@ -2,7 +2,6 @@ import {
   ByteWriter,
   type DocumentValue,
   MemberWalk,
-  ObjectId,
   SHORT_DOCUMENT_BYTES,
   type Turns,
   decodeExact,
@@ -19,7 +18,6 @@ import {
   type ModifyRequest,
   QUERY_VALUES_MAX,
   decodeQueryInTurns,
-  isDocumentId,
   protocolError,
 } from "@kvs/protocol";
 import { type Variables } from "../language/expression/variables.ts";
@@ -35,7 +33,7 @@ import {
 import { FlatUpdate } from "../language/update/flat-update.ts";
 import { splitReplacement, splitReplacementInTurns } from "../rows/document-input.ts";
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
-import { decodeWriteQuery } from "./one-by-id.ts";
+import { decodeWriteQuery, soleId } from "./short-queries.ts";
 
 /** An update, replacement or removal of the documents that a query finds, checked and compiled. */
 export class WriteOperation {
@@ -194,19 +192,6 @@ function withVariables(update: CompiledUpdate, variables: Variables): CompiledUp
     apply: (document, context) => update.apply(document, within(context)),
     upsert: (context) => update.upsert(within(context)),
   };
-}
-
-/** The `_id` of a query that asks for nothing else, if it is of a usual type. Such a query needs no plan. */
-function soleId(query: FindQuery): DocumentValue | undefined {
-  const filter: unknown = query.filter;
-  if (typeof filter !== "object" || filter === null || Object.keys(query).length !== 1)
-    return undefined;
-  if (Object.getPrototypeOf(filter) !== Object.prototype) return undefined;
-  const names = Object.keys(filter);
-  if (names.length !== 1 || names[0] !== "_id") return undefined;
-  const { _id: id } = filter as { _id: unknown };
-  if (isDocumentId(id)) return id.isWellFormed() ? id : undefined;
-  return id instanceof ObjectId || typeof id === "number" ? id : undefined;
 }
 
 function idFilter(value: DocumentValue): FilterNode {

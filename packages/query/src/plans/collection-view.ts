@@ -40,6 +40,11 @@ export interface DocumentSource {
   open(): Promise<CollectionView | undefined>;
 }
 
+/** Whether a source reads within a transaction, which sees no later commit. */
+export function isInTransaction(source: DocumentSource): boolean {
+  return source.untilCommit === undefined;
+}
+
 /** The documents and indexes of a collection, as of one moment. Close it. */
 export class CollectionView {
   readonly space: number;

@@ -206,14 +206,7 @@ export class DocumentSearch implements ObservedQuery {
     const { source, meter } = this.#deps;
     source.observer?.end(this);
     if (!isSlow(source, meter)) return;
-    const { filter, sort, comment } = this.#query;
-    logSlowQuery(source, meter, {
-      plan: this.describePlan(),
-      shape: shapeOf(filter, sort),
-      comment,
-      wanted: this.#wantedIndexes(),
-      example: exampleOf(this.#query),
-    });
+    logSlowQuery(source, meter, slowRunOf(this.#query, this.describePlan(), this.#wantedIndexes()));
   }
 
   /** A hint or an operator such as `$text` leaves the planner no choice, so another index would not be used. */
@@ -244,6 +237,16 @@ interface SlowRun {
   readonly comment: unknown;
   readonly wanted: ReturnType<typeof wantedIndexes>;
   readonly example: Uint8Array | undefined;
+}
+
+/** What `logSlowQuery` takes of a query with a filter. */
+export function slowRunOf(
+  query: QueryPlan,
+  plan: PlanDescription,
+  wanted: SlowRun["wanted"],
+): SlowRun {
+  const { filter, sort, comment } = query;
+  return { plan, shape: shapeOf(filter, sort), comment, wanted, example: exampleOf(query) };
 }
 
 /** Notes a query for which `isSlow` holds. Of the values of users, the log gets only the comment. */

@@ -9,7 +9,7 @@ import {
 } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
-import { equalityIn } from "../../src/execution/few-by-equality.ts";
+import { equalityIn } from "../../src/execution/short-queries.ts";
 import { openDatabase } from "../../src/index.ts";
 import { Planner } from "../../src/plans/planner.ts";
 import { newStorage } from "../fixture.ts";
@@ -139,6 +139,7 @@ test("only a plain equality with a positive limit is recognised, as an object an
     { filter: { a: 1 }, limit: 0 },
     { filter: { a: 1 }, limit: 1.5 },
     { filter: { a: 1 }, sort: { b: 1 } },
+    { filter: { a: 1 }, limit: 1, skip: 1 },
   ];
   const both = (query: FindQuery) =>
     [query, new Encoded(encodeDocument(query as DocumentObject))].map((each) => equalityIn(each));
@@ -146,6 +147,8 @@ test("only a plain equality with a positive limit is recognised, as an object an
   for (const query of others) expect(both(query as FindQuery)).toEqual([undefined, undefined]);
   const equality = { path: "a.b", value: ID, limit: 3 };
   expect(both({ filter: { "a.b": ID }, limit: 3 })).toEqual([equality, equality]);
+  const unlimited = { path: "a", value: "text", limit: undefined };
+  expect(both({ filter: { a: "text" } })).toEqual([unlimited, unlimited]);
   const cut = encodeDocument({ filter: { name: "value" } });
   for (let end = 0; end < cut.length; end++)
     expect(equalityIn(new Encoded(cut.subarray(0, end)))).toBeUndefined();

@@ -3,7 +3,7 @@ import { isKvsError } from "@kvs/env";
 import { decodeQuery } from "@kvs/protocol";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { decodeWriteQuery } from "../../src/execution/one-by-id.ts";
+import { decodeWriteQuery } from "../../src/execution/short-queries.ts";
 import { value } from "../arbitrary.ts";
 
 function outcome(decode: typeof decodeQuery, bytes: Uint8Array): unknown {
