@@ -60,6 +60,8 @@ export class PageLoader {
   readonly #ahead: ReadAhead;
   /** Whether the file has answered the latest quick read. It refuses them while its disk is slow. */
   #isQuick = false;
+  /** The turn that misses wait for: see `untilQuick`. */
+  #nextTurn: Promise<void> | undefined;
 
   constructor(environment: Environment, deps: PageLoaderDependencies) {
     this.#deps = deps;
@@ -73,10 +75,15 @@ export class PageLoader {
    * Under load most turns are used up. Scans of data beyond the cache (YCSB E) gain about a seventh by this wait. While the
    * disk is slow there is none, because the read should begin at once.
    *
+   * All misses share one place in the queue of new work. With a place of its own, each scan would get a whole turn and then
+   * queue again, so a commit would wait for as many turns as there are scans.
+   *
    * @returns `undefined` if there is no reason to wait.
    */
   untilQuick(): Promise<void> | undefined {
-    return this.#isQuick ? this.#budget.begin() : undefined;
+    if (!this.#isQuick || !this.#budget.isSpent()) return undefined;
+    this.#nextTurn ??= this.#budget.begin()?.then(() => (this.#nextTurn = undefined));
+    return this.#nextTurn;
   }
 
   /**

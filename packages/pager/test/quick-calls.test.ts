@@ -1,4 +1,4 @@
-import { TURN_BUDGET_MS, TurnBudget } from "@kvs/env";
+import { TURN_BUDGET_MS, TurnBudget, yieldTurn } from "@kvs/env";
 import { expect, test } from "vitest";
 import { PageMiss, type Pager, toPageId, toPageLsn } from "../src/index.ts";
 import { PageView } from "../src/page-view.ts";
@@ -110,6 +110,31 @@ test("a pager that is closed while a read waits for its turn reads nothing more"
 
   await expect(reading).rejects.toThrow("PAGER_CLOSED");
   expect(reads).toEqual([]);
+});
+
+test("new work does not wait a turn for each scan that misses pages", async () => {
+  const world = makeWorld({ plan: { inMemory: 1 } });
+  await writtenPages(world);
+  const state = { nowMs: 0, isOver: false };
+  const clock = { ...world.environment.clock, monotonicMs: () => state.nowMs };
+  const pager = await openExisting({ ...world.environment, clock });
+  const scan = async (first: number): Promise<void> => {
+    for (let at = first; !state.isOver; at++) {
+      await readPage(pager, toPageId(3 + (at % PAGES)));
+      state.nowMs += TURN_BUDGET_MS / 50;
+    }
+  };
+  const scans = Array.from({ length: 20 }, (_, first) => scan(first));
+  const budget = TurnBudget.of(clock);
+  while (state.nowMs < 30 * TURN_BUDGET_MS || !budget.isSpent()) await yieldTurn(clock);
+
+  void budget.begin()!.then(() => (state.isOver = true));
+  let turnCount = 0;
+  for (; !state.isOver; turnCount++) await yieldTurn(clock);
+
+  expect(turnCount).toBeLessThanOrEqual(3);
+  await Promise.all(scans);
+  await pager.close();
 });
 
 test("a body that needs more pages than there are frames ends with a miss", async () => {
