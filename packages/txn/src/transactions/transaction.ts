@@ -597,8 +597,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   #scanCommitted(
     range: TransactionScan,
-    snapshot: Snapshot | undefined = this.#takeSnapshot(),
+    given?: Snapshot,
   ): ReturnType<TransactionContext["source"]["scanBatches"]> {
+    this.#requireOpen(); // a scan gets here at its first step, and the transaction may have ended since the call
+    const snapshot = given ?? this.#takeSnapshot();
     const holdsLocks = this.heldKeys !== undefined;
     const options = { ...range, holdsLocks, ...(snapshot !== undefined && { snapshot }) };
     return this.#context.source.scanBatches(options);

@@ -1,4 +1,4 @@
-import { type Clock, isKvsError, sleep } from "@kvs/env";
+import { type Clock, KvsError, isKvsError, sleep } from "@kvs/env";
 import { expect, test, vi } from "vitest";
 import { type Transaction, Transactions, simpleCommitLog } from "../../src/index.ts";
 import { bytes, codeIs, newStorage, put, text, withStore } from "../fixture.ts";
@@ -9,6 +9,8 @@ const [HOT, OTHER] = [bytes("hot"), bytes("other")];
 class Shop {
   readonly transactions: Transactions;
   readonly clock: Clock;
+  /** Once it is set, the replicated log fails each batch with it. */
+  refusal: KvsError | undefined;
   #orders = 0;
 
   constructor(transactions: Transactions, clock: Clock) {
@@ -67,10 +69,11 @@ function withShop(
 ): Promise<void> {
   return withStore(newStorage(), async (store, environment) => {
     const replicated = simpleCommitLog(environment.clock, store, ({ batch }) =>
-      store.propose(batch),
+      shop.refusal === undefined ? store.propose(batch) : Promise.reject(shop.refusal),
     );
-    const options = { source: store, log: isEmbedded ? store.commitLog : replicated };
-    const shop = new Shop(await Transactions.open(environment, options), environment.clock);
+    const preparedTree = await store.openTree("prepared");
+    const options = { source: store, log: isEmbedded ? store.commitLog : replicated, preparedTree };
+    const shop: Shop = new Shop(await Transactions.open(environment, options), environment.clock);
     await shop.conflict(conflicts);
     await body(shop);
     expect(shop.transactions.stats()).toMatchObject({ open: 0, locks: 0, waits: 0 });
@@ -87,6 +90,22 @@ test.each([
 
     await expect(call(reader)).rejects.toMatchObject({ code: "TXN_CONFLICT", retryable: true });
     await expect(reader.commit()).rejects.toEqual(codeIs("TXN_CONFLICT"));
+  }),
+);
+
+test.each([
+  ["has not begun", 0],
+  ["is under way", 1],
+])("a scan that %s reports the conflict that another call has met", (_, rowCount) =>
+  withShop(async (shop) => {
+    const reader = await shop.reader();
+    const scan = reader.scan({ firstBatch: 1 });
+    if (rowCount > 0) await scan.next();
+    await shop.put();
+
+    await expect(reader.get(OTHER)).rejects.toEqual(codeIs("TXN_CONFLICT"));
+
+    await expect(scan.next()).rejects.toEqual(codeIs("TXN_CONFLICT"));
   }),
 );
 
@@ -249,6 +268,54 @@ test("closing ends the readers, and the commit that has waited for them takes ef
 
     await committed;
     await expect(reader.commit()).rejects.toEqual(codeIs("TXN_ENDED"));
+  }));
+
+test("a rollback does not stop a commit that waits for readers", () =>
+  withShop(async (shop) => {
+    const [reader, writer] = [await shop.reader(), await shop.writer(40)];
+    const committed = writer.commit();
+
+    await writer.rollback();
+
+    expect([writer.isCommitting, writer.decided]).toEqual([true, undefined]);
+    await reader.rollback();
+    await committed;
+  }));
+
+test("a commit that waits for readers fails with its log, and leaves no lock", () =>
+  withShop(async (shop) => {
+    const [reader, writer] = [await shop.reader(), await shop.writer(40)];
+    const refused = writer.commit().catch((error) => error);
+
+    shop.refusal = new KvsError("NOT_LEADER", "leadership moved", { outcome: "none" });
+    shop.transactions.close(shop.refusal);
+
+    expect(await refused).toBe(shop.refusal);
+    await expect(reader.commit()).rejects.toBe(shop.refusal);
+  }));
+
+test("a reader that is refused at its prepare ends the wait of the writer", () =>
+  withShop(async (shop) => {
+    const [reader, writer] = [await shop.reader(), await shop.writer(40)];
+    const delay = shop.delayOf(writer);
+
+    const prepared = shop.transactions.prepared.prepare(reader, "order", "somebody");
+
+    await expect(prepared).rejects.toEqual(codeIs("TXN_CONFLICT"));
+    expect(await delay).toBeLessThan(40);
+  }));
+
+test("a writer is prepared without a wait, and the readers of its hot key fail at their next call", () =>
+  withShop(async (shop) => {
+    const { prepared } = shop.transactions;
+    const [reader, writer] = [await shop.reader(), await shop.writer(40)];
+    const startMs = shop.clock.monotonicMs();
+
+    await prepared.prepare(writer, "payment", "somebody");
+
+    expect(shop.clock.monotonicMs() - startMs).toBeLessThan(40);
+    await expect(reader.get(OTHER)).rejects.toEqual(codeIs("TXN_CONFLICT"));
+    await prepared.commit("payment");
   }));
 
 test("beside steady writers most readers commit, and each has read what the last writer before it wrote", () =>

@@ -117,3 +117,14 @@ test("what a scan has handed out is what the transaction depends on", () =>
     expect(await commitAfter("b", (tx) => tx.scanBatches({ limit: 1 }))).toBe("committed");
     transactions.close();
   }));
+
+test("a scan whose first step follows the end of its transaction leaves no snapshot open", () =>
+  withStore(newStorage(), async (store, environment) => {
+    const tx = makeTransactions(environment, store).begin();
+    const scan = tx.scan();
+
+    await tx.rollback();
+
+    await expect(scan.next()).rejects.toEqual(codeIs("TXN_ENDED"));
+    expect(store.stats().openSnapshots).toBe(0);
+  }));
