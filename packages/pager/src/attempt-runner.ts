@@ -119,9 +119,6 @@ export class AttemptRunner {
   async #provide(attempt: Attempt): Promise<void> {
     const { cache, allocator, loader } = this.#deps;
     const { pageId, frames, pages } = this.#miss;
-    const turn = pageId === NO_PAGE ? undefined : loader.untilQuick();
-    if (turn !== undefined) await turn;
-    if (this.#isClosed) return; // `run` reports it
     cache.endPeriod();
     if (pageId !== NO_PAGE) await loader.load(attempt, pageId);
     else if (pages > 0) await this.#deps.grow(pages);

@@ -58,32 +58,12 @@ export class PageLoader {
   readonly #budget: TurnBudget;
   readonly #around: ReadAround;
   readonly #ahead: ReadAhead;
-  /** Whether the file has answered the latest quick read. It refuses them while its disk is slow. */
-  #isQuick = false;
-  /** The turn that misses wait for: see `untilQuick`. */
-  #nextTurn: Promise<void> | undefined;
 
   constructor(environment: Environment, deps: PageLoaderDependencies) {
     this.#deps = deps;
     this.#budget = TurnBudget.of(environment.clock);
     this.#around = new ReadAround(environment, deps.file.file, deps.cache.frameCount);
     this.#ahead = new ReadAhead(deps.cache.frameCount);
-  }
-
-  /**
-   * Waits for a turn with time left, so that `load` can read a page without a thread, which costs several times as much.
-   * Under load most turns are used up. Scans of data beyond the cache (YCSB E) gain about a seventh by this wait. While the
-   * disk is slow there is none, because the read should begin at once.
-   *
-   * All misses share one place in the queue of new work. With a place of its own, each scan would get a whole turn and then
-   * queue again, so a commit would wait for as many turns as there are scans.
-   *
-   * @returns `undefined` if there is no reason to wait.
-   */
-  untilQuick(): Promise<void> | undefined {
-    if (!this.#isQuick || !this.#budget.isSpent()) return undefined;
-    this.#nextTurn ??= this.#budget.begin()?.then(() => (this.#nextTurn = undefined));
-    return this.#nextTurn;
   }
 
   /**
@@ -244,8 +224,7 @@ export class PageLoader {
     if (this.quarantine.has(id) || writeBack.isWriting(id) || this.#budget.isSpent()) return false;
     const target = cache.memory.bytes(frame);
     try {
-      this.#isQuick = this.#around.tryRead(id, target) === PAGE_BYTES;
-      if (!this.#isQuick) return false;
+      if (this.#around.tryRead(id, target) !== PAGE_BYTES) return false;
       this.#verify(id, target);
     } catch (error) {
       if (error instanceof KvsError) return false;

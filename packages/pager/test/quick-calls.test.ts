@@ -1,4 +1,3 @@
-import { TURN_BUDGET_MS, TurnBudget, yieldTurn } from "@kvs/env";
 import { expect, test } from "vitest";
 import { PageMiss, type Pager, toPageId, toPageLsn } from "../src/index.ts";
 import { PageView } from "../src/page-view.ts";
@@ -7,7 +6,6 @@ import {
   type World,
   changePage,
   makeWorld,
-  openExisting,
   openPager,
   readPage,
   writePage,
@@ -49,91 +47,6 @@ test("what the disk must be asked for is a miss, and `attempt` goes on", async (
 
   expect(() => pager.attemptNow(() => fetchAll(pager, 3, 5))).toThrow(PageMiss);
   expect(await pager.attempt(() => fetchAll(pager, 3, 5))).toBe(2);
-  await pager.close();
-});
-
-/** A pager that has just read a page, in a turn that is used up. `reads` has the file's later reads. */
-async function inSpentTurn(isInMemory: boolean): Promise<{ pager: Pager; reads: string[] }> {
-  const world = makeWorld({ plan: { inMemory: 1 } });
-  await writtenPages(world);
-  const reads: string[] = [];
-  let nowMs = 0;
-  const clock = { ...world.environment.clock, monotonicMs: () => nowMs };
-  const { disk } = world.environment;
-  const open = disk.open.bind(disk);
-  let isQuick = true;
-  disk.open = async (...given) => {
-    const file = await open(...given);
-    const [tryReadAt, readAt] = [file.tryReadAt.bind(file), file.readAt.bind(file)];
-    file.tryReadAt = (...at) => (isQuick ? (reads.push("quick"), tryReadAt(...at)) : undefined);
-    file.readAt = (...at) => (reads.push("by a thread"), readAt(...at));
-    return file;
-  };
-  const pager = await openExisting({ ...world.environment, clock }, { frames: PAGES });
-  await readPage(pager, toPageId(3));
-  isQuick = isInMemory;
-  await readPage(pager, toPageId(12));
-  TurnBudget.of(clock).isSpent();
-  nowMs += TURN_BUDGET_MS + 1;
-  reads.length = 0;
-  return { pager, reads };
-}
-
-test("after a long turn, a page in the system's memory is read in the next turn and not by a thread", async () => {
-  const { pager, reads } = await inSpentTurn(true);
-
-  const reading = Promise.all([readPage(pager, toPageId(8)), readPage(pager, toPageId(8))]);
-  const readsAtOnce = [...reads];
-
-  expect(await reading).toEqual([8, 8]);
-  expect(readsAtOnce).toEqual([]);
-  expect(reads).toEqual(["quick"]);
-  await pager.close();
-});
-
-test("the read of a slow disk does not wait for the next turn", async () => {
-  const { pager, reads } = await inSpentTurn(false);
-
-  const reading = readPage(pager, toPageId(8));
-  const readsAtOnce = [...reads];
-
-  expect(await reading).toBe(8);
-  expect(readsAtOnce).toEqual(["by a thread"]);
-  await pager.close();
-});
-
-test("a pager that is closed while a read waits for its turn reads nothing more", async () => {
-  const { pager, reads } = await inSpentTurn(true);
-  const reading = readPage(pager, toPageId(8));
-
-  await pager.close();
-
-  await expect(reading).rejects.toThrow("PAGER_CLOSED");
-  expect(reads).toEqual([]);
-});
-
-test("new work does not wait a turn for each scan that misses pages", async () => {
-  const world = makeWorld({ plan: { inMemory: 1 } });
-  await writtenPages(world);
-  const state = { nowMs: 0, isOver: false };
-  const clock = { ...world.environment.clock, monotonicMs: () => state.nowMs };
-  const pager = await openExisting({ ...world.environment, clock });
-  const scan = async (first: number): Promise<void> => {
-    for (let at = first; !state.isOver; at++) {
-      await readPage(pager, toPageId(3 + (at % PAGES)));
-      state.nowMs += TURN_BUDGET_MS / 50;
-    }
-  };
-  const scans = Array.from({ length: 20 }, (_, first) => scan(first));
-  const budget = TurnBudget.of(clock);
-  while (state.nowMs < 30 * TURN_BUDGET_MS || !budget.isSpent()) await yieldTurn(clock);
-
-  void budget.begin()!.then(() => (state.isOver = true));
-  let turnCount = 0;
-  for (; !state.isOver; turnCount++) await yieldTurn(clock);
-
-  expect(turnCount).toBeLessThanOrEqual(3);
-  await Promise.all(scans);
   await pager.close();
 });
 
