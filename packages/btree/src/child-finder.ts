@@ -1,3 +1,4 @@
+import { type Shortcut } from "@kvs/env";
 import { type PageId, type PageView } from "@kvs/pager";
 import { Probe } from "./probe.ts";
 import { findChild } from "./search.ts";
@@ -36,6 +37,12 @@ export class ChildFinder {
   /** The `structureVersion` that they belong to. */
   #version = 0;
   #searchesLeft = SEARCHES_PER_DIRECTORY;
+  readonly #shortcut: Shortcut | undefined;
+
+  /** @param shortcut Hears of each directory that is made. */
+  constructor(shortcut?: Shortcut) {
+    this.#shortcut = shortcut;
+  }
 
   /** As `childAt` of `findChild`, for the page `id` in a tree of this `structureVersion`. */
   // oxlint-disable-next-line eslint/max-params -- an object for them would cost as much as the search
@@ -67,6 +74,7 @@ export class ChildFinder {
     if (entryCount(page) < BLOCK_ENTRIES) return;
     if (directories.size === DIRECTORIES_MAX) directories.delete(directories.keys().next().value!);
     directories.set(id, directoryOf(page));
+    this.#shortcut?.noteTaken();
   }
 }
 

@@ -1,3 +1,4 @@
+import { type Shortcut } from "@kvs/env";
 import { type PageId, type PageView } from "@kvs/pager";
 import { ChildFinder } from "./child-finder.ts";
 import { type Probe } from "./probe.ts";
@@ -20,17 +21,18 @@ export interface TreeState {
   /** Grows whenever pages of a long value move: descriptors remembered from before may be void. Absent: 0. */
   valueMoveCount?: number;
   /** Makes the way down faster. Without one, every interior page is searched. */
-  readonly children?: ChildFinder;
+  readonly children?: ChildFinder | undefined;
 }
 
-export function newTreeState(treeId: number, rootId: PageId): TreeState {
+/** @param pageDirectory The switch of `children`. Default: on. */
+export function newTreeState(treeId: number, rootId: PageId, pageDirectory?: Shortcut): TreeState {
   return {
     treeId,
     rootId,
     structureVersion: 0,
     changeVersion: 0,
     valueMoveCount: 0,
-    children: new ChildFinder(),
+    children: pageDirectory?.isOn === false ? undefined : new ChildFinder(pageDirectory),
   };
 }
 

@@ -6,6 +6,7 @@ import { type Hashes } from "./hashes.ts";
 import { type MemoryBudget } from "./memory-budget.ts";
 import { type Network } from "./network.ts";
 import { type Random } from "./random.ts";
+import { type ShortcutName } from "./shortcuts.ts";
 import { type Tracer } from "./span.ts";
 import { type TestHooks } from "./test-hooks.ts";
 import { type TimeZones } from "./time-zones.ts";
@@ -29,6 +30,8 @@ export interface Environment {
   readonly compressors: Compressors;
   readonly trace: Trace;
   readonly hooks: TestHooks;
+  /** The shortcuts that components leave aside: see shortcuts.ts. Absent: they take all. */
+  readonly shortcutsOff?: readonly ShortcutName[] | undefined;
   /** Samples the requests of a client or a server. Absent: no request is traced. */
   readonly tracer?: Tracer | undefined;
   /** Absent: nobody can log in. `hashesOf` says so. */

@@ -97,6 +97,15 @@ export { NonceSequence } from "./nonce-sequence.ts";
 export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
 export { type Random, type Seed, createRandom, pick, shuffle } from "./random.ts";
 export {
+  SHORTCUTS,
+  type Shortcut,
+  type ShortcutName,
+  type Shortcuts,
+  parseShortcuts,
+  shortcutNames,
+  shortcutsOf,
+} from "./shortcuts.ts";
+export {
   NOT_SAMPLED,
   type Span,
   type SpanAttributes,

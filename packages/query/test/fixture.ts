@@ -1,4 +1,4 @@
-import { type Environment, createRandom, MemoryBudget } from "@kvs/env";
+import { type Environment, MemoryBudget, createRandom, shortcutsOf } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { Store, Transactions } from "@kvs/txn";
@@ -56,6 +56,7 @@ export async function withRows<T>(
         log: store.commitLog,
         transactions,
         sortSpace,
+        shortcuts: shortcutsOf(environment),
         enable: ({ format }) => store.raiseFormat(format),
       });
       return body(rows, store, environment);

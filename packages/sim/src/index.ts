@@ -36,6 +36,7 @@ export { SIM_EPOCH_MS } from "./host-clock.ts";
 export { InstantWorld, type InstantWorldOptions } from "./instant-world.ts";
 export { type RunEnd, type RunOptions } from "./scheduler.ts";
 export { type SimErrorCode } from "./sim-error.ts";
+export { drawShortcutsOff } from "./draw-shortcuts.ts";
 export { type BuggifySiteReport } from "./sim-hooks.ts";
 export { type TraceLine } from "./sim-trace.ts";
 export {

@@ -6,11 +6,13 @@ import {
   type Environment,
   type Random,
   type Seed,
+  type ShortcutName,
   type Trace,
   type TraceLevel,
 } from "@kvs/env";
 import { type DiskFaultPlan, type DiskCall, type DiskVerdict } from "./disk/disk-faults.ts";
 import { SimStorage, type SimStorageOptions } from "./disk/sim-storage.ts";
+import { drawShortcutsOff } from "./draw-shortcuts.ts";
 import { HostClock } from "./host-clock.ts";
 import { type HostMain, type HostWorld, SimHost } from "./host.ts";
 import { type Incarnation } from "./incarnation.ts";
@@ -55,6 +57,8 @@ export interface SimulationOptions {
 export interface SimulationKnobs {
   /** Whether buggify sites may be switched on. Default: true. */
   readonly buggify?: boolean;
+  /** The shortcuts that are off on all hosts. With `drawn`, the seed decides. Default: none. */
+  readonly shortcutsOff?: readonly ShortcutName[] | "drawn";
   /** The quietest trace level that is hashed and heard. Default: `debug`. */
   readonly traceLevel?: TraceLevel;
   /** How links behave at first. */
@@ -114,6 +118,7 @@ export class Simulation {
   readonly random: Random;
   readonly network: SimNetwork;
   readonly hooks: SimHooks;
+  readonly shortcutsOff: readonly ShortcutName[];
   readonly #options: SimulationOptions;
   readonly #knobs: SimulationKnobs;
   readonly #scheduler: Scheduler;
@@ -133,6 +138,8 @@ export class Simulation {
       buggify: this.#knobs.buggify ?? true,
       mutants: options.mutants ?? [],
     });
+    const { shortcutsOff = [] } = this.#knobs;
+    this.shortcutsOff = shortcutsOff === "drawn" ? drawShortcutsOff(this.random) : shortcutsOff;
     this.network = this.#makeNetwork();
   }
 
@@ -309,6 +316,7 @@ export class Simulation {
         listener: this.#options.onTrace,
       }),
       hooks: this.hooks,
+      shortcutsOff: this.shortcutsOff,
     };
     this.#environments.set(incarnation, environment);
     return environment;

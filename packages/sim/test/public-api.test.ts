@@ -30,6 +30,7 @@ test("the package exports these names", () => {
       "drawDiskFaultPlan",
       "drawFaultPlan",
       "drawPartition",
+      "drawShortcutsOff",
       "everyChoice",
       "everyChoiceAsync",
       "forEachSeed",

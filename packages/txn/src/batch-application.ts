@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { ManyFields, assert } from "@kvs/env";
+import { ManyFields, type Shortcuts, assert } from "@kvs/env";
 import {
   BULK_ROWS_MIN,
   INFO_OVERFLOW,
@@ -57,6 +57,7 @@ export interface ApplicationDependencies {
   readonly stream?: CommitStream | undefined;
   /** For simulations, whose trees and batches are too small for it to pay. */
   readonly alwaysLooksAhead: boolean;
+  readonly shortcuts: Shortcuts;
 }
 
 /**
@@ -203,7 +204,8 @@ export class BatchApplication extends ManyFields {
   #insertBulk(): number {
     const batch = this.#batch;
     if (batch.remaining < BULK_ROWS_MIN || batch.remaining > this.#bulkRemaining) return 0;
-    const { mini, horizon } = this.#deps;
+    const { mini, horizon, shortcuts } = this.#deps;
+    if (!shortcuts["bulk-insert"].isOn) return 0;
     const { bulk } = this.#tree!.writer;
     // The pause also follows a page miss. A bulk insert needs more pages at once than the pager keeps for the next attempt,
     // so in a small cache it could miss for ever.
@@ -218,6 +220,7 @@ export class BatchApplication extends ManyFields {
     const row = this.#puts.reader.resetTo(batch);
     writeUndoKeys(mini.bulkKeys, row, count);
     bulk.write();
+    shortcuts["bulk-insert"].noteTaken();
     batch.resetTo(row);
     this.#lookahead.clear(); // its rows are passed
     this.#rowsToLook = 0;
@@ -228,8 +231,10 @@ export class BatchApplication extends ManyFields {
 
   /** Finds the leaves of the next rows, as far as they are of one tree. */
   #lookAhead(): void {
-    const { forest, alwaysLooksAhead } = this.#deps;
+    const { forest, alwaysLooksAhead, shortcuts } = this.#deps;
     if (this.#batch.remaining < LOOKAHEAD_ROWS && !alwaysLooksAhead) return;
+    if (!shortcuts["leaf-lookahead"].isOn) return;
+    shortcuts["leaf-lookahead"].noteTaken();
     const lookahead = this.#lookahead;
     const row = this.#ahead.resetTo(this.#batch);
     row.next();

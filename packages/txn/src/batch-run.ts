@@ -1,5 +1,5 @@
 import { INFO_TOMBSTONE, type RowValue, isLongValue } from "@kvs/btree";
-import { assert, isKvsError } from "@kvs/env";
+import { type Shortcut, assert, isKvsError } from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import { type Forest } from "./forest.ts";
@@ -25,6 +25,7 @@ export interface BatchRunDependencies {
   readonly mini: MiniTransaction;
   readonly guard: MutationGuard;
   readonly publisher: Publisher;
+  readonly shortcut: Shortcut;
   /** No reader, now or later, reads below it. */
   readonly horizon: () => Timestamp;
 }
@@ -64,7 +65,9 @@ export class BatchRun {
    * @throws {KvsError} `TXN_POISONED`.
    */
   apply(batches: readonly StampedBatch[], from: number, to: number): number {
-    const { pager, mini, guard } = this.#deps;
+    const { pager, mini, guard, shortcut } = this.#deps;
+    if (!shortcut.isOn) return from;
+    shortcut.noteTaken();
     this.#batches = batches;
     this.#next = from;
     this.#end = to;

@@ -44,7 +44,15 @@
  *    is answered before it is applied (blind-writes.ts). With 64 callers a server takes 1.4 times as many puts.
  */
 import { type ByteSlabs, ByteWriter } from "@kvs/codec";
-import { type Clock, type KvsError, type Span, TurnBudget, isKvsError, yieldTurn } from "@kvs/env";
+import {
+  type Clock,
+  type KvsError,
+  type Shortcuts,
+  type Span,
+  TurnBudget,
+  isKvsError,
+  yieldTurn,
+} from "@kvs/env";
 import { MAIN_TREE, type Mutation, encodeBatch, encodeBatchInTurns } from "./batch-format.ts";
 import {
   type ChangeStage,
@@ -143,8 +151,10 @@ export class CommitPipeline {
     const isOrdered = queue !== undefined;
     const write = new AutocommitWrite(this.#deps, { keys, route, call, isOrdered, requester });
     write.isCounted = this.inFlight.begin(); // after the constructor, which throws for a bad key
-    if (!isOrdered || (call === undefined && queue.isEmpty))
+    const mayHurry = this.#deps.shortcuts["commit-at-once"].isOn;
+    if (mayHurry && (!isOrdered || (call === undefined && queue.isEmpty)))
       return this.#writeAtOnce(write, evaluate, queue);
+    if (!isOrdered) return this.#finishWrite(write, evaluate, this.#lock(write));
     write.position = call?.place ?? queue.come();
     return this.#writeInOrder(write, evaluate);
   }
@@ -278,6 +288,7 @@ export class CommitPipeline {
     evaluate: Evaluator,
     queue: WriteOrder | undefined,
   ): Promise<Timestamp | undefined> {
+    this.#deps.shortcuts["commit-at-once"].noteTaken();
     const locking = this.#lock(write);
     let evaluating: Evaluation | Promise<Evaluation> | undefined;
     if (locking === undefined && write.lockKeys.length <= TURN_KEYS_MAX) {
@@ -303,11 +314,13 @@ export class CommitPipeline {
     number: WriteNumber | undefined,
     span?: Span,
   ): Promise<Timestamp> | undefined {
-    const { log, changes, locks, isUnobserved } = this.#deps;
+    const { log, changes, locks, isUnobserved, shortcuts } = this.#deps;
+    const shortcut = shortcuts["blind-put"];
     // The change log reads the value before each write, so the writes of a key must wait for each other.
     if (log.appliesBeforeSync || changes?.takesCommits === true) return undefined;
-    if (!log.acceptsBlind(batch) || !isUnobserved()) return undefined;
+    if (!shortcut.isOn || !log.acceptsBlind(batch) || !isUnobserved()) return undefined;
     if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;
+    shortcut.noteTaken();
     const listener = new BlindWrite(this, key, this.inFlight.begin());
     this.#blindWrites.add(listener);
     const keys = NO_KEYS;
@@ -644,6 +657,7 @@ export class CommitPipeline {
 
   /** A local log has applied the batch, and will sync it. Autocommit writes can read it from the store. */
   applied(owner: AutocommitWrite | Transaction): void {
+    if (!this.#deps.shortcuts["commit-following"].isOn) return;
     owner.canBeFollowed = true;
     this.#deps.locks.passToFollowers(owner);
   }
@@ -686,6 +700,7 @@ export class CommitPipeline {
   // Stage: unlock
 
   #unlock(write: AutocommitWrite): void {
+    if (write.hasFollowed) this.#deps.shortcuts["commit-following"].noteTaken();
     write.end();
     this.#deps.rewriteMemory?.release(write);
     this.inFlight.end(write.isCounted);
@@ -734,6 +749,7 @@ const NO_ROUTE: Route = { number: undefined, log: undefined };
 
 export interface CommitPipelineDependencies {
   readonly clock: Clock;
+  readonly shortcuts: Shortcuts;
   readonly source: { readonly publishedTs: Timestamp };
   readonly log: CommitLog;
   readonly changes: ChangeStage | undefined;

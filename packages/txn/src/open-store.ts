@@ -1,4 +1,11 @@
-import { type Environment, type FileLock, KvsError, type Random } from "@kvs/env";
+import {
+  type Environment,
+  type FileLock,
+  KvsError,
+  type Random,
+  type Shortcut,
+  shortcutsOf,
+} from "@kvs/env";
 import { NO_PAGE, type PageFileHeader, Pager, createPageFile, toPageLsn } from "@kvs/pager";
 import { Wal, type WalOptions } from "@kvs/wal";
 import { MAIN_TREE } from "./batch-format.ts";
@@ -174,7 +181,8 @@ async function openParts(opening: Opening, before: PageFileHeader): Promise<Open
     ? NOTHING
     : await analyzeAndRedo({ environment, wal, pager, header, onProgress });
   await pager.space.load(analysis.regionCount);
-  const forest = new Forest({ pager, mini });
+  const pageDirectory = shortcutsOf(environment)["page-directory"];
+  const forest = new Forest({ pager, mini, pageDirectory });
   const undoneRows: UndoneRow[] = [];
   if (!isNew) {
     forest.add(CATALOG_TREE, header.catalogRoot);
@@ -205,7 +213,7 @@ async function openParts(opening: Opening, before: PageFileHeader): Promise<Open
     isNew,
     undoneRows,
   };
-  return { ...opened, forest: isNew ? forest : await reload(opened) };
+  return { ...opened, forest: isNew ? forest : await reload({ ...opened, pageDirectory }) };
 }
 
 const NOTHING: Analysis = {
@@ -223,6 +231,7 @@ async function reload(parts: {
   pager: Pager;
   mini: MiniTransaction;
   header: PageFileHeader;
+  pageDirectory: Shortcut;
 }): Promise<Forest> {
   const forest = new Forest(parts);
   forest.add(CATALOG_TREE, parts.header.catalogRoot);

@@ -1,4 +1,4 @@
-import { type Environment, TurnBudget, isKvsError } from "@kvs/env";
+import { type Environment, TurnBudget, isKvsError, shortcutsOf } from "@kvs/env";
 import { type ValuePacking } from "@kvs/btree";
 import { type Wal } from "@kvs/wal";
 import { BatchApplication } from "./batch-application.ts";
@@ -106,6 +106,7 @@ function assembleReading(foundation: Foundation): ReadingDependencies {
     packing: unpacking,
     memory: valueMemory,
     budget: TurnBudget.of(clock),
+    shortRange: shortcutsOf(environment)["short-range"],
     requireOpen,
   });
   forest.watchReaders((from, below) => reads.isSeen(from, below));
@@ -172,6 +173,7 @@ function assembleWriting(
   const liveUndo = new LiveUndo({ environment, wal, pager, mini, guard, forest, onRowUndone });
   const logSync = new LogSync({ environment, wal, guard, publisher, isReplicated, mayBlock });
   const alwaysLooksAhead = environment.hooks.buggify("txn.look-ahead");
+  const shortcuts = shortcutsOf(environment);
   const applying = { pager, forest, mini, wal, guard, horizon, packing };
   const queue = new BatchQueue({
     clock,
@@ -180,8 +182,8 @@ function assembleWriting(
     wal,
     guard,
     publisher,
-    application: new BatchApplication({ ...applying, alwaysLooksAhead, stream }),
-    run: new BatchRun({ ...applying, publisher }),
+    application: new BatchApplication({ ...applying, alwaysLooksAhead, shortcuts, stream }),
+    run: new BatchRun({ ...applying, publisher, shortcut: shortcuts["batch-run"] }),
     space,
     logSync,
     liveUndo,

@@ -18,7 +18,14 @@ import {
   valueMovesOf,
 } from "@kvs/btree";
 import { ByteSlabs } from "@kvs/codec";
-import { type Clock, type MemoryBudget, type Random, TurnBudget, isKvsError } from "@kvs/env";
+import {
+  type Clock,
+  type MemoryBudget,
+  type Random,
+  type Shortcut,
+  TurnBudget,
+  isKvsError,
+} from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
 import { MAIN_TREE, checkKeySize } from "./batch-format.ts";
 import { type Forest } from "./forest.ts";
@@ -73,6 +80,7 @@ export interface StoreReadsDependencies {
   readonly forest: Forest;
   readonly publisher: Publisher;
   readonly history: History;
+  readonly shortRange: Shortcut;
   /** What restores compressed values. */
   readonly packing: ValuePacking;
   /** Where long values wait for memory; `undefined`: they do not. */
@@ -92,6 +100,7 @@ export class StoreReads {
   readonly #requireOpen: () => void;
   readonly #reader: RowReader;
   readonly #short: ShortScan;
+  readonly #shortRange: Shortcut;
   readonly #memory: ValueMemory | undefined;
   readonly #budget: TurnBudget;
   readonly #gatherers = new GathererPool();
@@ -103,6 +112,7 @@ export class StoreReads {
     this.#forest = deps.forest;
     this.#publisher = deps.publisher;
     this.#history = deps.history;
+    this.#shortRange = deps.shortRange;
     this.#requireOpen = deps.requireOpen;
     this.#packing = deps.packing;
     this.#memory = deps.memory;
@@ -167,7 +177,10 @@ export class StoreReads {
   /** See `Store.readFirst`. */
   readFirst(range: KeyInterval, limit: number, options: ReadOptions): Entry[] | undefined {
     const tree = this.#treeToRead(range.gte, options);
-    return this.#short.read(tree, range, limit, this.#timestampOf(options));
+    const timestamp = this.#timestampOf(options);
+    if (!this.#shortRange.isOn) return undefined;
+    this.#shortRange.noteTaken();
+    return this.#short.read(tree, range, limit, timestamp);
   }
 
   /** See `Store.estimateRows`. */

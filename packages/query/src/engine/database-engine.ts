@@ -1,5 +1,5 @@
 import { type Feature } from "@kvs/codec";
-import { type Environment, type KvsError, ManyFields, MemoryBudget } from "@kvs/env";
+import { type Environment, type KvsError, ManyFields, MemoryBudget, shortcutsOf } from "@kvs/env";
 import {
   type AcrossParty,
   type CompactionResult,
@@ -117,6 +117,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       transactions,
       sortSpace,
       slowQueries,
+      shortcuts: shortcutsOf(environment),
       log,
       changes,
       enable,

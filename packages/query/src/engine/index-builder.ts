@@ -139,7 +139,8 @@ export class IndexBuilder {
     const done = await this.#rows.readForWrite(progressKey(index));
     const { gte, lt } = rowRange(this.#space, undefined, undefined);
     const rest = { gte: done === undefined ? gte : behindKey(rowKey(this.#space, done.value)), lt };
-    const isLocked = index.isUnique || this.#lockedSlices-- > 0;
+    const mayRun = !index.isUnique && this.#rows.shortcuts["entry-run"].isOn;
+    const isLocked = !mayRun || this.#lockedSlices-- > 0;
     if (!isLocked) this.#lockedSlices = LOCKED_SLICES; // in whatever way the try fails
     const outcome = await (isLocked
       ? this.#buildSlice(index, rest, count)
@@ -194,6 +195,7 @@ export class IndexBuilder {
 
   /** Rule 4. Entries need no locks either: each belongs to one document, and no query reads the index yet. */
   async #tryRun(index: Index, rest: KeyInterval): Promise<Outcome> {
+    this.#rows.shortcuts["entry-run"].noteTaken();
     const run = new EntryRun(this.#rows, index);
     try {
       const outcome = await this.#rows.transactions.watching(async (_, watch) => {

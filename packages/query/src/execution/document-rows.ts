@@ -401,11 +401,12 @@ export class DocumentRows {
   ): DocumentSource {
     checkCollectionName(collection);
     const { kill, queries: observer, span } = context;
-    const { budget: turns, sortSpace, clock, slowQueries } = this.rows;
+    const { budget: turns, sortSpace, clock, slowQueries, shortcuts } = this.rows;
     return {
       database: this.#database,
       collection,
       slowQueries,
+      shortcuts,
       observer,
       transactionId: slowQueries && this.rows.transactionId,
       traceId: span?.traceId,

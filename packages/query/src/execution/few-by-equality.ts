@@ -141,6 +141,7 @@ export class FewByEquality implements Batches<FoundDocument>, ObservedQuery {
     const { limit = Infinity } = this.#query;
     const entries = view.rows.readFirst(rangeAt(plan, 0), Math.min(limit, MATCHES_MAX + 1));
     if (entries === undefined || entries.length > MATCHES_MAX) return false;
+    this.#source.shortcuts["few-by-equality"].noteTaken();
     this.#plan = plan;
     this.#entries = entries;
     this.#source.observer?.begin(this);

@@ -133,15 +133,10 @@ export class ModifyDocuments {
     }
     const [only] = operations;
     if (only === undefined) return Promise.resolve({});
-    if (write === undefined && operations.every(({ type }) => type === "insert"))
-      return this.#counted(() => this.#runInserts());
+    if (this.#takesInsertList) return this.#counted(() => this.#runInserts());
     if (operations.length > 1 || onError !== "undo" || only.type === "insert")
       return this.#counted(() => this.#runList());
-    const compiling = (this.#compiling ??= WriteOperation.of(
-      only,
-      this.#documents.rows.budget,
-      returns,
-    ));
+    const compiling = (this.#compiling ??= WriteOperation.of(only, this.#documents.rows, returns));
     const finding = this.#documents.space(collection, only.upsert === true);
     const isKnown = typeof finding === "number" && !(compiling instanceof Promise);
     if (isKnown)
@@ -202,8 +197,11 @@ export class ModifyDocuments {
     const documents = this.#documents;
     const { isMany, upsert } = operation.given;
     if (isMany === true && this.#mayTakeSeveralCommits) return this.#runMany(space, operation);
-    const isAny = isMany !== true && operation.given.ifVersion === undefined && !operation.isSorted;
-    for (let looks = isAny && !documents.isSeries(space) ? LOOKS_MAX : 0; looks > 0; looks--) {
+    const shortcut = documents.rows.shortcuts["write-any-match"];
+    const looksMax =
+      shortcut.isOn && operation.isOfAny && !documents.isSeries(space) ? LOOKS_MAX : 0;
+    for (let looks = 0; looks < looksMax; looks++) {
+      shortcut.noteTaken();
       const [keys] = await this.#find(documents, space, operation);
       if (keys === undefined && upsert !== true) return nothingFound(operation);
       if (keys === undefined) break;
@@ -285,6 +283,12 @@ export class ModifyDocuments {
     }
   }
 
+  get #takesInsertList(): boolean {
+    const isPlain =
+      this.#context.write === undefined && this.#documents.rows.shortcuts["insert-list"].isOn;
+    return isPlain && this.#request.operations.every(({ type }) => type === "insert");
+  }
+
   /** Inserts need no transaction, unless it has to be found out which of them fail. */
   async #runInserts(): Promise<ModifyAnswer> {
     const { collection, operations, onError } = this.#request;
@@ -294,6 +298,7 @@ export class ModifyDocuments {
       const target = this.#isPart ? this.#documents.asPart() : this.#documents;
       const { kill, span } = this.#context;
       const ids = await target.insert(request, { kill, span }, this.#session);
+      target.rows.shortcuts["insert-list"].noteTaken();
       return { inserted: [...ids.entries()] };
     } catch (error) {
       const isAlone = operations.length === 1 && onError === "undo";
@@ -340,7 +345,7 @@ export class ModifyDocuments {
   ): Promise<ModifyAnswer> {
     if (given.type === "insert")
       return { inserted: [[0, await this.#insert(documents, given.content!)]] };
-    const compiled = await WriteOperation.of(given, documents.rows.budget);
+    const compiled = await WriteOperation.of(given, documents.rows);
     const operation = compiled.under(documents.collationOf(space));
     if (space === undefined) return nothingFound(operation);
     if (given.isMany !== true) return this.#runWithin(documents, space, operation);
@@ -585,7 +590,10 @@ export class ModifyDocuments {
       if (update === undefined) return { type: "delete", key, before };
       const whole = (): Soon<Uint8Array | undefined> =>
         this.#updatedWhole(update, storedDocument(key, before), row.version);
-      const isInPlace = update.ignoresId && row.data.length <= SHORT_DOCUMENT_BYTES;
+      const shortcut = this.#documents.rows.shortcuts["update-in-place"];
+      const isInPlace =
+        shortcut.isOn && update.ignoresId && row.data.length <= SHORT_DOCUMENT_BYTES;
+      if (isInPlace) shortcut.noteTaken();
       return andThen(
         isInPlace ? this.#updatedInPlace(update, row, whole) : whole(),
         (value) => value && { type: "put", key, value, before, note: update.note },

@@ -34,6 +34,7 @@ export class OneById implements Batches<FoundDocument> {
       } catch (error) {
         if (!(await isRefusalOfSeries(error, this.#source))) throw error;
       }
+      if (found !== undefined) this.#source.shortcuts["one-by-id"].noteTaken();
       if (found !== undefined) return { items: [found], isEnd: true };
       if (!this.#isClosed) this.#general = this.#beginGeneral();
     }

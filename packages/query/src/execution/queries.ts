@@ -62,9 +62,11 @@ export const QUERIES: Queries = {
       const execution = new QueryExecution(given, source, decodes);
       return new FoundDocuments(execution, execution.found("projected"), source, decodes);
     };
-    if (query instanceof Encoded && isOneById(query.bytes))
+    const { shortcuts } = source;
+    if (shortcuts["one-by-id"].isOn && query instanceof Encoded && isOneById(query.bytes))
       return new OneById(query.bytes, source, general);
-    const equality = isInTransaction(source) ? undefined : equalityIn(query);
+    if (!shortcuts["few-by-equality"].isOn || isInTransaction(source)) return general();
+    const equality = equalityIn(query);
     return equality === undefined ? general() : new FewByEquality(equality, source, general);
   },
   distinct({ field, query }, source) {

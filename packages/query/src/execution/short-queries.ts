@@ -11,6 +11,7 @@ import {
   isEncodedObject,
   tokenEnd,
 } from "@kvs/codec";
+import { type Shortcut } from "@kvs/env";
 import { Encoded, type FindQuery, decodeQuery, isDocumentId } from "@kvs/protocol";
 
 /** Longer queries and texts are rare, and take the general way. */
@@ -52,17 +53,23 @@ export function idOfOne(query: Uint8Array): DocumentValue {
 }
 
 /** As `decodeQuery`, for the query of a write, which mostly is `{ filter: { _id } }`. */
-export function decodeWriteQuery(query: Uint8Array): FindQuery {
-  if (!fits(query, WRITE_BY_ID)) return decodeQuery(query);
+export function decodeWriteQuery(query: Uint8Array, shortcut: Shortcut): FindQuery {
+  if (!shortcut.isOn || !fits(query, WRITE_BY_ID)) return decodeQuery(query);
+  shortcut.noteTaken();
   return { filter: { _id: valueIn(query, WRITE_BY_ID) } };
 }
 
 /** The `_id` of a query that asks for nothing else, if it is of a usual type. Such a query needs no plan. */
-export function soleId(query: FindQuery): DocumentValue | undefined {
+export function soleId(query: FindQuery, shortcut: Shortcut): DocumentValue | undefined {
+  if (!shortcut.isOn) return undefined;
   if (soleName(query.filter) !== "_id" || Object.keys(query).length !== 1) return undefined;
   const { _id: id } = query.filter as { readonly _id: unknown };
-  if (isDocumentId(id)) return id.isWellFormed() ? id : undefined;
-  return id instanceof ObjectId || typeof id === "number" ? id : undefined;
+  const isUsual = isDocumentId(id)
+    ? id.isWellFormed()
+    : id instanceof ObjectId || typeof id === "number";
+  if (!isUsual) return undefined;
+  shortcut.noteTaken();
+  return id as DocumentValue;
 }
 
 /** `undefined` unless it is an equality on another path than `_id`. Nothing of the query is kept, so its caller may change it. */

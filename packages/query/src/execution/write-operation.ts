@@ -10,6 +10,7 @@ import {
   memberOf,
   prependMember,
 } from "@kvs/codec";
+import { type Shortcuts } from "@kvs/env";
 import {
   CHANGE_LIMITS,
   Encoded,
@@ -32,6 +33,7 @@ import {
 } from "../language/update/compile-update.ts";
 import { FlatUpdate } from "../language/update/flat-update.ts";
 import { splitReplacement, splitReplacementInTurns } from "../rows/document-input.ts";
+import { type RowAccess } from "../rows/row-access.ts";
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
 import { decodeWriteQuery, soleId } from "./short-queries.ts";
 
@@ -44,9 +46,10 @@ export class WriteOperation {
   readonly isById: boolean;
   /** The query that gives a returned document its form; `undefined`: it is returned whole. */
   readonly projecting: QueryPlan | undefined;
-  /** Whether it asks for the first document in an order, and not for any. */
-  readonly isSorted: boolean;
+  /** Whether any one document that matches will do, whatever its version and its place in an order. */
+  readonly isOfAny: boolean;
   readonly #turns: Turns;
+  readonly #shortcuts: Shortcuts;
   readonly #selection: UpdateOptions;
   /** The same operation with a collation; `undefined` if it has its own. */
   readonly #remake: ((collation: object) => WriteOperation) | undefined;
@@ -57,18 +60,19 @@ export class WriteOperation {
   private constructor(
     given: Modification,
     query: FindQuery,
-    turns: Turns,
+    means: Means,
     returns: ModifyRequest["returns"],
   ) {
     this.given = given;
-    this.#turns = turns;
+    this.#turns = means.budget;
+    this.#shortcuts = means.shortcuts;
     this.#remake =
       query.collation === undefined
         ? (collation) =>
-            new WriteOperation(given, { ...query, collation } as FindQuery, turns, returns)
+            new WriteOperation(given, { ...query, collation } as FindQuery, means, returns)
         : undefined;
-    this.isSorted = query.sort !== undefined;
-    this.id = soleId(query);
+    this.isOfAny = isOfAny(given, query);
+    this.id = soleId(query, means.shortcuts["write-by-id"]);
     this.isById = this.id !== undefined;
     if (this.id !== undefined) {
       this.#selection = { filter: idFilter(this.id) };
@@ -115,15 +119,16 @@ export class WriteOperation {
   /** A promise only for a long query. */
   static of(
     given: Modification,
-    turns: Turns,
+    means: Means,
     returns?: ModifyRequest["returns"],
   ): WriteOperation | Promise<WriteOperation> {
     const { query = {} } = given;
     const make = (decoded: FindQuery): WriteOperation =>
-      new WriteOperation(given, decoded, turns, returns);
+      new WriteOperation(given, decoded, means, returns);
     if (!(query instanceof Encoded)) return make(query);
-    if (query.bytes.length <= SHORT_DOCUMENT_BYTES) return make(decodeWriteQuery(query.bytes));
-    return decodeQueryInTurns(query.bytes, turns).then(make);
+    if (query.bytes.length <= SHORT_DOCUMENT_BYTES)
+      return make(decodeWriteQuery(query.bytes, means.shortcuts["write-query"]));
+    return decodeQueryInTurns(query.bytes, means.budget).then(make);
   }
 
   /**
@@ -172,8 +177,12 @@ export class WriteOperation {
       return variables === undefined ? update : withVariables(update, variables);
     };
     const compileShort = (): CompiledUpdate => compile(decodeExact(bytes, CHANGE_LIMITS));
-    if (bytes.length <= SHORT_DOCUMENT_BYTES)
-      return FlatUpdate.of(bytes, compileShort) ?? compileShort();
+    if (bytes.length <= SHORT_DOCUMENT_BYTES) {
+      const shortcut = this.#shortcuts["flat-update"];
+      const flat = shortcut.isOn ? FlatUpdate.of(bytes, compileShort) : undefined;
+      if (flat !== undefined) shortcut.noteTaken();
+      return flat ?? compileShort();
+    }
     return decodeExactInTurns(
       bytes,
       { ...CHANGE_LIMITS, valuesMax: QUERY_VALUES_MAX },
@@ -181,6 +190,12 @@ export class WriteOperation {
     ).then(compile);
   }
 }
+
+function isOfAny({ isMany, ifVersion }: Modification, { sort }: FindQuery): boolean {
+  return isMany !== true && ifVersion === undefined && sort === undefined;
+}
+
+type Means = Pick<RowAccess, "budget" | "shortcuts">;
 
 function withVariables(update: CompiledUpdate, variables: Variables): CompiledUpdate {
   const within = (context: UpdateContext): UpdateContext => ({

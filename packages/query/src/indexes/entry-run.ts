@@ -103,12 +103,14 @@ export class EntryRun extends ManyFields {
     const start = bytes.position;
     this.#rowStarts.push(at);
     this.#rowEnds.push(start);
-    const value = tryWriteEntry(bytes, this.#index, row, this.#flags);
+    const shortcut = this.#rows.shortcuts["encoded-fields"];
+    const value = shortcut.isOn ? tryWriteEntry(bytes, this.#index, row, this.#flags) : undefined;
     if (value === undefined)
       return this.#addDecoded(
         key.subarray(keyFrom, keyTo),
         row.value.subarray(row.valueFrom, row.valueTo),
       );
+    shortcut.noteTaken();
     this.#endEntry(start, value);
     return undefined;
   }

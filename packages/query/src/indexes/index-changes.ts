@@ -167,6 +167,8 @@ export class IndexChanges implements SecondaryWrites {
 
   /** The fast path beside `#compare`, which decodes no document. False if the index cannot do without for this one. */
   #compareEncoded(place: number, change: DocumentChange): boolean {
+    const shortcut = this.#rows.shortcuts["encoded-fields"];
+    if (!shortcut.isOn) return false;
     const index = this.#indexes[place]!;
     const { key, before } = change;
     const after = change.type === "put" ? change.value : undefined;
@@ -175,6 +177,7 @@ export class IndexChanges implements SecondaryWrites {
     if (before !== undefined && was === undefined) return false;
     const is = after && this.#entries.encodedEntry(index, key, after, this.#flags[place]!);
     if (after !== undefined && is === undefined) return false;
+    shortcut.noteTaken();
     this.#replace(index, change, was, is);
     return true;
   }

@@ -7,6 +7,7 @@ import {
   encodedValueEnd,
   isDate,
 } from "@kvs/codec";
+import { type Shortcuts } from "@kvs/env";
 import {
   type ComparisonOperator,
   type FilterNode,
@@ -41,6 +42,16 @@ const TEXT_UNITS_MAX = 1024;
 export function compileByteFilter(filter: FilterNode, isCollated: boolean): ByteTest | undefined {
   const test = new Compiler(isCollated).node(filter);
   return test === unknown ? undefined : test;
+}
+
+/** As `compileByteFilter`, for a reader that can do without: `undefined` also while the shortcut is off. */
+export function byteTestFor(
+  { filter, collation }: { readonly filter: FilterNode; readonly collation: unknown },
+  { "byte-filter": shortcut }: Shortcuts,
+): ByteTest | undefined {
+  const test = shortcut.isOn ? compileByteFilter(filter, collation !== undefined) : undefined;
+  if (test !== undefined) shortcut.noteTaken();
+  return test;
 }
 
 const unknown: ByteTest = () => MAYBE;

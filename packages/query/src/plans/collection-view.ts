@@ -1,5 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { type CancelSignal, type Clock, isKvsError } from "@kvs/env";
+import { type CancelSignal, type Clock, type Shortcuts, isKvsError } from "@kvs/env";
 import { type QueryObserver } from "@kvs/protocol";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
@@ -27,6 +27,7 @@ export interface DocumentSource {
   readonly clock: Clock;
   readonly turns: Turns;
   readonly sortSpace: SortSpace;
+  readonly shortcuts: Shortcuts;
   /** What `$$NOW`, `$rand` and names of time zones need. */
   expressionScope(): ExpressionScope;
   /** The collection's own collation, which a query without one takes. */

@@ -7,7 +7,7 @@ import { idKeyOfEntry, orderedPrefixOf, rowKeyOfEntry } from "../indexes/index-r
 import { queryError } from "../language/query-error.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
-import { type ByteTest, MAYBE, NO, YES, compileByteFilter } from "./byte-filter.ts";
+import { type ByteTest, MAYBE, NO, YES, byteTestFor } from "./byte-filter.ts";
 import { coveredDocument } from "./covered-document.ts";
 import { IndexIntersection } from "./index-intersection.ts";
 import {
@@ -229,8 +229,8 @@ export class PlanReader extends ManyFields {
   }
 
   #testOfFilter(): ByteTest | undefined {
-    const { filter, collation } = this.#deps.query;
-    return (this.#filterTest ??= { test: compileByteFilter(filter, collation !== undefined) }).test;
+    const { query, view } = this.#deps;
+    return (this.#filterTest ??= { test: byteTestFor(query, view.rows.shortcuts) }).test;
   }
 
   #readerOf(plan: IndexPlan): RowReader {
@@ -271,7 +271,9 @@ export class PlanReader extends ManyFields {
     const counts =
       query.isCount && query.wanted === Infinity && !view.rows.hasWrites && !this.#seen;
     const isDocument = isIdIndex(index);
-    if (isExact && counts && !testsKeys) {
+    const leafCount = view.rows.shortcuts["leaf-count"];
+    if (isExact && counts && !testsKeys && leafCount.isOn) {
+      leafCount.noteTaken();
       let leaves = 0;
       return {
         counts: (entries) => {

@@ -141,8 +141,13 @@ export class Planner {
   /** Finds the plans. An equality takes that of the one before, with its own value. */
   #findLikeLast(): Promise<void> | undefined {
     const equality = equalityOf(this.#query);
-    const known = equality && this.#cache.equalities.planFor(equality, this.#search.values);
+    const shortcut = this.#view.rows.shortcuts["equality-plan"];
+    const known =
+      equality && shortcut.isOn
+        ? this.#cache.equalities.planFor(equality, this.#search.values)
+        : undefined;
     if (known === undefined) return this.#findAnew(this.#find(), equality);
+    shortcut.noteTaken();
     this.#plans = [known];
     const marking = this.#learn(this.#plans);
     return marking && this.#findAnew(marking, equality);

@@ -64,10 +64,14 @@ class Search {
   /** Decides one key at least. */
   step(): Promise<void> | undefined {
     const from = this.#next;
-    if (from >= this.#pauseEnd && this.#keys.length - from >= GAP_KEYS_MIN) {
+    const shortcut = this.#rows.shortcuts["first-taken"];
+    if (shortcut.isOn && from >= this.#pauseEnd && this.#keys.length - from >= GAP_KEYS_MIN) {
       this.#next = this.#endOfGap(from);
       if (this.#next - from < 2) this.#pauseEnd = from + PAUSE_KEYS;
-      if (this.#next > from) return undefined;
+      if (this.#next > from) {
+        shortcut.noteTaken();
+        return undefined;
+      }
     }
     const reading = this.#rows.readForWrite(this.#keys[from]!);
     if (reading instanceof Promise) return reading.then((row) => this.#decide(row !== undefined));

@@ -3,6 +3,7 @@ import {
   type CancelSignal,
   type Clock,
   type Random,
+  type Shortcuts,
   type Span,
   type TimeZones,
   type TurnBudget,
@@ -42,6 +43,7 @@ export interface RowAccess {
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
   readonly slowQueries: SlowQueryTable | undefined;
+  readonly shortcuts: Shortcuts;
   /** For the log. Absent outside a transaction. */
   readonly transactionId?: string;
   /** The newest timestamp that its reads see. */
@@ -159,6 +161,7 @@ export interface WriteScope {
 
 /** Rows as of one moment, with the writes of the transaction that it belongs to. Close it. */
 export interface RowView {
+  readonly shortcuts: Shortcuts;
   read(
     row: Uint8Array,
     query?: FilteredRead,

@@ -4,6 +4,7 @@ import {
   type Clock,
   ManyFields,
   type Random,
+  type Shortcuts,
   type Span,
   type TimeZones,
   type Trace,
@@ -58,6 +59,7 @@ export interface RowStoreDependencies {
   readonly transactions: Transactions;
   readonly sortSpace: SortSpace;
   readonly slowQueries?: SlowQueryTable | undefined;
+  readonly shortcuts: Shortcuts;
   readonly trace?: Trace;
   readonly log: Pick<CommitLog, "nowMs" | "requireNew">;
   readonly changes?: ChangeStage;
@@ -79,6 +81,7 @@ export class RowStore extends ManyFields implements RowAccess {
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
   readonly slowQueries: SlowQueryTable | undefined;
+  readonly shortcuts: Shortcuts;
   readonly trace: Trace;
   readonly transactions: Transactions;
   readonly #rows: RowSource;
@@ -100,6 +103,7 @@ export class RowStore extends ManyFields implements RowAccess {
     this.budget = TurnBudget.of(deps.clock);
     this.sortSpace = deps.sortSpace;
     this.slowQueries = deps.slowQueries;
+    this.shortcuts = deps.shortcuts;
     this.trace = deps.trace ?? noTrace;
     this.uuids = new UuidSource(deps.clock, deps.random);
     this.#rows = deps.rows;
@@ -198,6 +202,7 @@ export class RowStore extends ManyFields implements RowAccess {
     const snapshot = this.snapshot();
     const options = { snapshot };
     return {
+      shortcuts: this.shortcuts,
       read: (row) => this.#rows.read(row, options),
       walk: (range) => this.walk({ ...range, snapshot }),
       scan: (range) => this.scan({ ...range, snapshot }),

@@ -36,6 +36,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
   readonly slowQueries: RowAccess["slowQueries"];
+  readonly shortcuts: RowAccess["shortcuts"];
   created: RowAccess["created"] = undefined;
   readonly #rows: RowStore;
   readonly #transaction: Transaction;
@@ -57,6 +58,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
     this.budget = rows.budget;
     this.sortSpace = rows.sortSpace;
     this.slowQueries = rows.slowQueries;
+    this.shortcuts = rows.shortcuts;
     this.#transaction = transaction;
     const { isolation, mode } = transaction.options;
     this.#isChecked = mode === "optimistic" && isolation === "serializable";
@@ -163,9 +165,11 @@ export class TransactionRows extends ManyFields implements RowAccess {
 
   writeRow(row: Uint8Array, value: Uint8Array): Timestamp | Promise<Timestamp> {
     const transaction = this.#transaction;
-    if (transaction.options.mode === "optimistic" && !this.#isChecked) {
+    const shortcut = this.shortcuts["transaction-put"];
+    if (!shortcut.isOn || (transaction.options.mode === "optimistic" && !this.#isChecked)) {
       return this.write([row], () => [{ type: "put", key: row, value }]) as Promise<Timestamp>;
     }
+    shortcut.noteTaken();
     try {
       return transaction.write(row, value)?.then(() => this.#noteWrite()) ?? this.#noteWrite();
     } catch (error) {
@@ -276,6 +280,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
       budget,
       sortSpace,
       slowQueries: this.slowQueries,
+      shortcuts: this.shortcuts,
       transactionId: this.transactionId,
       publishedTs,
       nowMs: () => this.nowMs(),
@@ -331,6 +336,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
       read: (row, query) => this.#transaction.read(row, MAIN_TREE, snapshot, mark, query),
       walk: (range) => this.walk({ ...range, ...moment }),
       scan: (range) => this.#transaction.scanBatches({ ...range, ...moment }),
+      shortcuts: this.shortcuts,
       readFirst: (range, limit, query) =>
         this.#transaction.readFirst(range, limit, snapshot, query),
       noteFilter: isValidated ? (filter) => this.#transaction.noteFilter(filter) : undefined,

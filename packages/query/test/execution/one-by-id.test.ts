@@ -1,5 +1,5 @@
 import { encodeDocument } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
+import { isKvsError, noTestHooks, shortcutsOf } from "@kvs/env";
 import { decodeQuery } from "@kvs/protocol";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
@@ -22,7 +22,12 @@ test("the query of a write decodes as any query does, also where a byte is damag
       const bytes = encodeDocument({ filter: { _id }, ...more });
       if (change !== null) bytes[change[0] % bytes.length] = change[1];
 
-      expect(outcome(decodeWriteQuery, bytes)).toEqual(outcome(decodeQuery, bytes));
+      expect(
+        outcome(
+          (each) => decodeWriteQuery(each, shortcutsOf({ hooks: noTestHooks })["write-query"]),
+          bytes,
+        ),
+      ).toEqual(outcome(decodeQuery, bytes));
     }),
     { numRuns: 3000 },
   );

@@ -1,5 +1,5 @@
 import { type DocumentObject, encodeDocument, encodeKey } from "@kvs/codec";
-import { TurnBudget, createRandom } from "@kvs/env";
+import { TurnBudget, createRandom, noTestHooks, shortcutsOf } from "@kvs/env";
 import {
   type AnswerTo,
   type Cursor,
@@ -48,7 +48,8 @@ function source(count: number, chunk = 7): Source {
   }
   const { clock } = new InstantWorld(new SimStorage({ random: createRandom(1) })).environment;
   const read = (): undefined => undefined;
-  const rows = { scan, read, readFirst: read, close: read } as unknown as RowView;
+  const shortcuts = shortcutsOf({ hooks: noTestHooks });
+  const rows = { shortcuts, scan, read, readFirst: read, close: read } as unknown as RowView;
   const open = async (): Promise<CollectionView> =>
     new CollectionView(FIRST_SPACE, rows, new Catalogs({ clock } as never));
   const byId = async (asked: unknown): Promise<StoredDocument | undefined> =>
@@ -57,6 +58,7 @@ function source(count: number, chunk = 7): Source {
     database: "test",
     collection: "things",
     slowQueries: undefined,
+    shortcuts,
     expressionScope: () => ({ nowMs: 0 }),
   };
   const collection = new ExecutorCollection<DocumentObject>(

@@ -1,4 +1,5 @@
 import { ByteSlabs, encodeDocument, encodeKey } from "@kvs/codec";
+import { noTestHooks, shortcutsOf } from "@kvs/env";
 import { describe, expect, test, vi } from "vitest";
 import { type RowAccess } from "../../src/rows/row-access.ts";
 import { FIRST_SPACE, encodeDocumentRow, rowKey } from "../../src/rows/rows.ts";
@@ -8,10 +9,13 @@ import { namesOf } from "../../src/indexes/indexed-members.ts";
 import { IndexKeys, type KeyedEntry } from "../../src/indexes/index-keys.ts";
 import { multikeyFlag } from "../../src/indexes/index-rows.ts";
 
+const shortcuts = shortcutsOf({ hooks: noTestHooks });
+
 test("a flag that was only proposed when it was read is written again, whatever is published meanwhile", async () => {
   const index = compileIndex({ key: [["tags", 1]], name: "i" }, FIRST_SPACE + 1, "ready");
   const rows = {
     publishedTs: 1,
+    shortcuts,
     budget: { wait: () => undefined },
     readForWrite: () => {
       void Promise.resolve().then(() => (rows.publishedTs = 3));
@@ -35,7 +39,7 @@ async function changesBetween(
 ): Promise<string[]> {
   const ordered = compileIndex({ key: [["a", 1]], name: "i" }, FIRST_SPACE + 1, "ready");
   const index = { ...ordered, writeFields: undefined };
-  const rows = { budget: { wait: () => undefined } } as unknown as RowAccess;
+  const rows = { shortcuts, budget: { wait: () => undefined } } as unknown as RowAccess;
   const changes = new IndexChanges(rows, [index], namesOf([index]));
   const key = rowKey(FIRST_SPACE, encodeKey("a"));
   const [old, value] = [1, 2].map((a) =>

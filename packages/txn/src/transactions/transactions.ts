@@ -9,6 +9,7 @@ import {
   TurnBudget,
   assert,
   scheduleUpkeep,
+  shortcutsOf,
   sleep,
 } from "@kvs/env";
 import { MAIN_TREE } from "../batch-format.ts";
@@ -505,6 +506,7 @@ export class Transactions extends ManyFields {
     const { source, changes, callSite, readsNewest = false } = this.#options;
     return new CommitPipeline({
       clock: this.#environment.clock,
+      shortcuts: shortcutsOf(this.#environment),
       source,
       log,
       changes,

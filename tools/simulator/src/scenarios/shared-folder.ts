@@ -68,7 +68,11 @@ class SharedRun {
 
   constructor(seed: number, { wantsTrace = false }: SeedOptions) {
     const onTrace = (line: object): void => void this.#trace.push(JSON.stringify(line));
-    this.#simulation = new Simulation({ seed, ...(wantsTrace && { onTrace }) });
+    this.#simulation = new Simulation({
+      seed,
+      knobs: { shortcutsOff: "drawn" },
+      ...(wantsTrace && { onTrace }),
+    });
     this.#canFailDisks = seed % SEEDS_PER_FAILING_DISK === 0;
   }
 

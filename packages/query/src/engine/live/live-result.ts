@@ -29,7 +29,7 @@ import { isDate } from "../../language/filter/value-kind.ts";
 import { projectStored } from "../../language/projection/project-in-turns.ts";
 import { type SortKey, sortKeyInTurns, sortKeyOf } from "../../language/sort/sort-key.ts";
 import { type StoredDocument, headOf } from "../../language/sort/sorted-runs.ts";
-import { type ByteTest, NO, compileByteFilter } from "../../plans/byte-filter.ts";
+import { type ByteTest, NO, byteTestFor } from "../../plans/byte-filter.ts";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";
 import {
@@ -97,7 +97,7 @@ export class LiveResult {
   ) {
     this.plan = { ...run.plan, skip, limit, maxTimeMS: 0 };
     this.#execution = new QueryExecution(this.plan, deps.source, false);
-    this.#byteTest = compileByteFilter(this.plan.filter, this.plan.collation !== undefined);
+    this.#byteTest = byteTestFor(this.plan, deps.source.shortcuts);
     this.#keys = deps.keys;
     this.#bytesMax = deps.bytesMax;
     this.#order = orderOf(this.plan, run.plans);

@@ -204,18 +204,26 @@ export class Grouping {
 export function grouping(fields: Grouping, groupId: GroupId): Stage {
   const { call, inputs } = fields;
   const id = groupId.evaluate;
+  const { "row-grouping": ofRows, "column-groups": ofColumns } = call.run.shortcuts;
   // A collation's key of a text takes too long for a step that cannot pause.
-  const layout = call.within.collation ? undefined : layoutOf(groupId, inputs, call.compiler);
+  const layout =
+    call.within.collation || !ofRows.isOn ? undefined : layoutOf(groupId, inputs, call.compiler);
   return async function* (input) {
     const table = new GroupTable(fields);
     const byRows = layout && new RowGrouping(table, layout);
-    const sink: Sink = (bytes, at) => byRows !== undefined && byRows.take(bytes, at);
+    const sink: Sink = (bytes, at) => {
+      const isTaken = byRows !== undefined && byRows.take(bytes, at);
+      if (isTaken) ofRows.noteTaken();
+      return isTaken;
+    };
     // Made at the first bucket, so that other collections do not pay for it.
     let byColumns: { readonly grouping: ColumnGrouping | undefined } | undefined;
     sink.takesNoBytes = byRows === undefined;
     sink.takeColumns = (bucket, indexes) => {
-      byColumns ??= { grouping: ColumnGrouping.of(call, id, inputs) };
-      return byColumns.grouping?.take(table, bucket, indexes) ?? 0;
+      byColumns ??= { grouping: ofColumns.isOn ? ColumnGrouping.of(call, id, inputs) : undefined };
+      const takenCount = byColumns.grouping?.take(table, bucket, indexes) ?? 0;
+      if (takenCount > 0) ofColumns.noteTaken();
+      return takenCount;
     };
     if (call.within.collation === undefined) input.offerTo?.(sink);
     const add = (evaluation: Evaluation): Promise<void> | undefined =>

@@ -14,7 +14,7 @@ import {
   decodedSizeInTurns,
   encodeDocument,
 } from "@kvs/codec";
-import { KvsError, ManyFields, isKvsError } from "@kvs/env";
+import { KvsError, ManyFields, type Shortcuts, isKvsError } from "@kvs/env";
 import { type MemoryLimits, type RequestContext, protocolError } from "@kvs/protocol";
 import { CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
@@ -91,6 +91,10 @@ export class PipelineRun extends ManyFields implements Turns {
 
   get database(): string {
     return this.#documents.database;
+  }
+
+  get shortcuts(): Shortcuts {
+    return this.#documents.rows.shortcuts;
   }
 
   /** Of the stored documents that its queries hold between two steps. */

@@ -15,7 +15,7 @@ import type { EntryBatch, KeyInterval } from "@kvs/txn";
 import { fieldsOf } from "../../language/filter/filter-node.ts";
 import { bytesOfAll } from "../../language/sort/sorted-runs.ts";
 import type { DocumentReader } from "../../plans/access-path.ts";
-import { type ByteTest, MAYBE, NO, YES, compileByteFilter } from "../../plans/byte-filter.ts";
+import { type ByteTest, MAYBE, NO, YES, byteTestFor } from "../../plans/byte-filter.ts";
 import { conditionsOf } from "../../plans/field-bounds.ts";
 import type { PlanReaderDependencies, Step } from "../../plans/plan-reader.ts";
 import type { PlannedQuery } from "../../plans/plan-search.ts";
@@ -89,7 +89,7 @@ export class SeriesReader implements DocumentReader {
     this.#test =
       conditionsOf(query.filter).length === 0
         ? () => YES
-        : compileByteFilter(query.filter, query.collation !== undefined);
+        : byteTestFor(query, deps.view.rows.shortcuts);
     this.#fields = neededFields(query);
     const isLimited = order.isByTime && query.wanted <= CUTOFF_POINTS_MAX;
     this.#cutoff = isLimited ? new Cutoff(query, order.isReverse) : undefined;

@@ -61,7 +61,11 @@ export class AcrossRun {
 
   constructor(seed: number, { wantsTrace = false }: SeedOptions) {
     const onTrace = (line: object): void => void this.#trace.push(JSON.stringify(line));
-    this.#simulation = new Simulation({ seed, ...(wantsTrace && { onTrace }) });
+    this.#simulation = new Simulation({
+      seed,
+      knobs: { shortcutsOff: "drawn" },
+      ...(wantsTrace && { onTrace }),
+    });
     this.#clusters = { a: seed % 2 === 0 ? ["a1", "a2", "a3"] : ["a1"], b: ["b1"] };
     const blows: Blow[] = STEPS.flatMap((step) => HARMS.map((harm) => ({ step, ...harm })));
     for (const step of ["prepare", "commit", "applyDecision"] as const) {

@@ -81,6 +81,7 @@ export class ClusterRun {
     this.simulation = new Simulation({
       seed,
       knobs: {
+        shortcutsOff: "drawn",
         giveUpMs: 3000,
         traceLevel: wantsTrace ? "info" : "error",
         storage: {

@@ -82,7 +82,7 @@ export class DocumentsRun {
     const onTrace = (line: TraceLine): void => void this.#trace.push(JSON.stringify(line));
     const simulation = new Simulation({
       seed,
-      knobs: { storage: fileSystemOf(seed) },
+      knobs: { shortcutsOff: "drawn", storage: fileSystemOf(seed) },
       onHostFailure: (_host, error) => this.#failed(error),
       ...(options.wantsTrace === true && { onTrace }),
     });

@@ -82,6 +82,7 @@ export class StandbyRun {
     const simulation = new Simulation({
       seed,
       knobs: {
+        shortcutsOff: "drawn",
         giveUpMs: 3000,
         traceLevel: wantsTrace ? "info" : "error",
         storage: fileSystemOf(seed),

@@ -101,6 +101,7 @@ export class StorageRun {
     this.#simulation = new Simulation({
       seed,
       knobs: {
+        shortcutsOff: "drawn",
         storage: {
           ...fileSystemOf(seed),
           ...(totalBytes !== undefined && { totalBytes, overwritingTakesSpace }),

@@ -65,7 +65,7 @@ export class TransactionsRun {
     const onTrace = (line: TraceLine): void => void this.#trace.push(JSON.stringify(line));
     this.#simulation = new Simulation({
       seed,
-      knobs: { storage: fileSystemOf(seed) },
+      knobs: { shortcutsOff: "drawn", storage: fileSystemOf(seed) },
       onHostFailure: (host, error) => this.#failed(host, error),
       ...(options.wantsTrace === true ? { onTrace } : {}),
     });

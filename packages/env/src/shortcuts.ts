@@ -1,0 +1,85 @@
+/**
+ * A shortcut is a second way to do what general code does too, with the same answers and in less time. Each has a name and
+ * a switch, so that tests can compare the two ways, and so that whoever hunts a fault can rule a shortcut out.
+ */
+import { closestName } from "./closest-name.ts";
+import { quote } from "./describe-value.ts";
+import { KvsError } from "./kvs-error.ts";
+import { type TestHooks } from "./test-hooks.ts";
+
+/** The shortcuts, by name. */
+export const SHORTCUTS = {
+  "one-by-id": { does: "reads the document of an encoded findOne by _id without a plan" },
+  "few-by-equality": { does: "takes an equality straight to the index that served the last one" },
+  "equality-plan": { does: "plans an equality as the last one on its path was planned" },
+  "short-range": { does: "reads the first rows of a range without starting a scan" },
+  "byte-filter": { does: "tests simple conditions on a document without decoding it" },
+  "leaf-count": { does: "counts the rows of a leaf without reading them" },
+  "row-grouping": { does: "groups documents where they lie in their pages" },
+  "column-groups": { does: "groups the points of a time series by column" },
+  "write-query": {
+    does: "takes the _id out of the encoded query of a write without decoding the rest",
+  },
+  "write-by-id": { does: "writes a document by its _id without parsing a filter" },
+  "write-any-match": { does: "writes any one matching document without a transaction" },
+  "insert-list": { does: "writes a list of inserts without a transaction" },
+  "flat-update": { does: "applies $set and $inc of top-level fields without compiling them" },
+  "update-in-place": { does: "updates a document without putting its _id in and taking it out" },
+  "encoded-fields": { does: "makes index entries without decoding the document" },
+  "first-taken": { does: "finds that many new ids are free by one read of the gap around them" },
+  "entry-run": { does: "builds an index from sorted runs of entries, without locks" },
+  "transaction-put": { does: "adds a plain put to its transaction without evaluating it" },
+  "commit-at-once": { does: "takes a write to the log within its call, if nothing makes it wait" },
+  "commit-following": { does: "lets the next write of a key begin before the last one is durable" },
+  "blind-put": { does: "commits a plain put on a server without a lock" },
+  "batch-run": { does: "applies several short commits of a cluster with one log record" },
+  "bulk-insert": { does: "writes ascending rows as whole leaves" },
+  "leaf-lookahead": { does: "finds the leaves of several rows of a batch together" },
+  "page-directory": { does: "searches a much used interior page through a directory in memory" },
+} as const;
+
+export type ShortcutName = keyof typeof SHORTCUTS;
+
+/** The switch of one shortcut. */
+export interface Shortcut {
+  readonly isOn: boolean;
+  /** Call it where the shortcut has done the work. Tests hear of it as the probe `shortcut.NAME`. */
+  noteTaken(): void;
+}
+
+export type Shortcuts = Readonly<Record<ShortcutName, Shortcut>>;
+
+/** The switches of an `Environment`. A component reads them once, when it is made. */
+export function shortcutsOf(environment: {
+  readonly hooks: TestHooks;
+  readonly shortcutsOff?: readonly ShortcutName[] | undefined;
+}): Shortcuts {
+  const { hooks, shortcutsOff = [] } = environment;
+  const entries = shortcutNames().map((name): [ShortcutName, Shortcut] => {
+    const state = `shortcut.${name}`;
+    return [name, { isOn: !shortcutsOff.includes(name), noteTaken: () => hooks.probe(state) }];
+  });
+  return Object.fromEntries(entries) as Shortcuts;
+}
+
+/** The names of all shortcuts, in the order of the table. */
+export function shortcutNames(): ShortcutName[] {
+  return Object.keys(SHORTCUTS) as ShortcutName[];
+}
+
+/**
+ * The shortcuts that a person has named. The name `all` stands for all of them.
+ *
+ * @throws {KvsError} `BAD_OPTION` for an unknown name.
+ */
+export function parseShortcuts(given: readonly string[]): ShortcutName[] {
+  const names = shortcutNames();
+  const known = ["all", ...names];
+  const unknown = given.find((name) => !known.includes(name));
+  if (unknown === undefined)
+    return names.filter((name) => given.includes(name) || given.includes("all"));
+  const meant = closestName(unknown, known);
+  const advice = meant === undefined ? `use ${known.join(", ")}` : `did you mean ${quote(meant)}?`;
+  const message = `there is no shortcut ${quote(unknown)}; ${advice}`;
+  throw new KvsError("BAD_OPTION", message, { outcome: "none" });
+}
