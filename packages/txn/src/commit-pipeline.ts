@@ -527,9 +527,8 @@ export class CommitPipeline {
 
   #encodeNow(encode: (writer: ByteWriter) => void): Uint8Array {
     encode(this.#encoder);
-    const { position } = this.#encoder;
-    if (position > LONG_BATCH_BYTES) return this.#encoder.take();
-    return this.#deps.copies.copy(this.#encoder.buffer, 0, position);
+    if (this.#encoder.position > LONG_BATCH_BYTES) return this.#encoder.take();
+    return this.#deps.copies.copy(this.#encoder.buffer, 0, this.#encoder.position);
   }
 
   /**
