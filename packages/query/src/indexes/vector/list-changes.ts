@@ -165,7 +165,8 @@ export class ListChanges {
     const { keys, space } = this.#lists;
     for (const [at, { idKey }] of entries.entries())
       this.write(keys.place(idKey), encodeNumbers([list.number, list.slotCount + at]));
-    for (const part of partsOf(entries, bytesOfEntry, this.#limits.bytesMax)) {
+    const parts = partsOf(entries, bytesOfEntry, this.#limits.bytesMax);
+    for (const part of parts) {
       const key = keys.block(list.number, list.openSlot);
       let bytes = encodeBlock(part);
       if (list.openSlot < list.slotCount) {
@@ -176,7 +177,8 @@ export class ListChanges {
       this.write(key, bytes);
       list.slotCount += part.length;
       list.count += part.length;
-      if (bytes.length < this.#limits.openBytes) continue;
+      // Only the last block stays open: the next part would be joined with the stored block, which lacks this one.
+      if (bytes.length < this.#limits.openBytes && part === parts.at(-1)) continue;
       list.openSlot = list.slotCount;
       if (bytes.length < this.#limits.shortBytes || list.shortCount > 0) list.shortCount++;
       else list.shortSlot = list.slotCount;
