@@ -1882,6 +1882,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../../packages/env
+      '@kvs/geo':
+        specifier: workspace:*
+        version: link:../../packages/geo
       '@kvs/mutants-tool':
         specifier: workspace:*
         version: link:../mutants

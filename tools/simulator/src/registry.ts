@@ -2,19 +2,13 @@ import { type Scenario } from "./scenario.ts";
 import { acrossScenario } from "./scenarios/across.ts";
 import { backupScenario } from "./scenarios/backup.ts";
 import { clusterScenario } from "./scenarios/cluster.ts";
-import { documentsScenario } from "./scenarios/documents.ts";
 import { envScenario } from "./scenarios/env.ts";
 import { failoverScenario } from "./scenarios/failover.ts";
-import { geoScenario } from "./scenarios/geo.ts";
-import { liveScenario } from "./scenarios/live.ts";
+import { modelScenarios } from "./scenarios/model.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
-import { pastScenario } from "./scenarios/past.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
-import { cappedScenario } from "./scenarios/capped.ts";
-import { searchScenario } from "./scenarios/search.ts";
 import { sharedScenario } from "./scenarios/shared-folder.ts";
-import { seriesScenario } from "./scenarios/series.ts";
 import { standbyScenario } from "./scenarios/standby.ts";
 import { storageScenario } from "./scenarios/storage.ts";
 import { trafficScenario } from "./scenarios/traffic.ts";
@@ -25,16 +19,10 @@ export const scenarios: readonly Scenario[] = [
   envScenario,
   storageScenario,
   transactionsScenario,
-  documentsScenario,
+  ...modelScenarios,
   raftScenario,
   clusterScenario,
-  searchScenario,
-  cappedScenario,
-  seriesScenario,
-  geoScenario,
   sharedScenario,
-  pastScenario,
-  liveScenario,
   backupScenario,
   regionsScenario,
   standbyScenario,

@@ -70,3 +70,8 @@ export class DiskSpace {
     this.#simulation.after(1 + this.#random.below(FLOOD_MS_MAX), action);
   }
 }
+
+/** Whether any disk of a run has been full so far. */
+export function hasBeenFull(simulation: Simulation): boolean {
+  return Object.keys(simulation.result().faults).some((kind) => kind.includes("full"));
+}

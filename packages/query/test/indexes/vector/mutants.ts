@@ -1,6 +1,8 @@
 const SOURCES = "packages/query/src/indexes/vector";
 const TESTS = "packages/query/test/indexes/vector";
-const MODEL = { [`${TESTS}/vector-model.test.ts`]: "equal a scan through writes" };
+const MODEL = {
+  "tools/simulator/test/model.test.ts": "searches by words and vectors",
+};
 
 /** Deliberate bugs of vector indexes, and the tests that notice them. */
 export const mutants = [
@@ -19,6 +21,14 @@ export const mutants = [
     find: "for (const key of keys.slice(at + 1, (at += part.length))) this.write(key, undefined);",
     replace: "at += part.length;",
     tests: MODEL,
+  },
+  {
+    id: "vector-index.open-block",
+    breaks: "a short block stays open although the same step appends another",
+    file: `${SOURCES}/list-changes.ts`,
+    find: " && part === parts.at(-1)",
+    replace: "",
+    tests: { [`${TESTS}/list-changes.test.ts`]: "a short block is kept" },
   },
   {
     id: "vector-index.unhidden",

@@ -1,6 +1,7 @@
 import { pick, type Random } from "@kvs/env";
 import { type ReplicatedNodeOptions } from "@kvs/server";
 import { drawFaultPlan, type FaultPlan, NO_FAULTS } from "@kvs/sim";
+import { type FocusName } from "../model/focuses.ts";
 import { FULL_FOLLOWERS_MS } from "./full-followers.ts";
 
 /** All that one seed decides before anything happens. */
@@ -43,16 +44,8 @@ export interface ClusterKnobs {
   readonly requestBytes: number | undefined;
   /** Whether clients also write to collections with indexes, which is then most of what they do. */
   readonly hasIndexes: boolean;
-  /** The same for a collection with a search index and a vector index. Only the scenario `search` sets it. */
-  readonly hasSearch?: boolean;
-  /** The same for capped collections. Only the scenario `capped` sets it. */
-  readonly hasCapped?: boolean;
-  /** The same for time series. Only the scenario `series` sets it. */
-  readonly hasSeries?: boolean;
-  /** Whether clients also write to a collection with geospatial indexes. Only the scenario `geo` sets it, with `hasIndexes`. */
-  readonly hasPlaces?: boolean;
-  /** Whether clients also follow live queries. Only the scenario `live` sets it. */
-  readonly hasLive?: boolean;
+  /** What the model is about in those collections. Only the scenarios of the model set it. Default: `documents`. */
+  readonly focus?: FocusName;
   /** Whether clients also make many writes of one key at once. */
   readonly hasHotKeys: boolean;
   /** What a leader may have proposed and not committed. With little, it refuses some writes and takes the next. */

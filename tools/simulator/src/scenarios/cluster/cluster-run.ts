@@ -12,13 +12,8 @@ import { type RaftEvent } from "@kvs/raft";
 import { type Nemesis, QUIET_LINK, Simulation, startNemesis, type TraceLine } from "@kvs/sim";
 import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
 import { RaftJudge } from "../raft/raft-judge.ts";
-import { DiskSpace } from "../disk-space.ts";
-import { createIndexedWorkloads } from "../documents/workloads/indexed-workloads.ts";
-import { TailedLogs } from "../capped/tailed-logs.ts";
-import { createPlaceWorkloads } from "../documents/workloads/moving-places.ts";
-import { LiveBoards } from "../live/live-boards.ts";
-import { SearchedArticles } from "../search/searched-articles.ts";
-import { MirroredPoints } from "../series/mirrored-points.ts";
+import { DiskSpace, hasBeenFull } from "../disk-space.ts";
+import { createModelWorkloads } from "../model/model.ts";
 import { connect } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
 import { ClusterClient } from "./cluster-client.ts";
@@ -76,8 +71,9 @@ export class ClusterRun {
       void this.#trace.push(JSON.stringify(event));
     this.#random = createRandom(seed).split("cluster");
     const knobs = { ...drawClusterKnobs(this.#random.split("knobs")), ...overrides };
-    const { diskBytes, requestBytes, hasIndexes, hasSearch, hasCapped, hasSeries } = knobs;
-    this.#workloads = [...workloadsOf(knobs), ...(extension?.workloads ?? [])];
+    const { diskBytes, requestBytes, hasIndexes } = knobs;
+    const workloads = workloadsOf(knobs, seed, () => hasBeenFull(this.simulation));
+    this.#workloads = [...workloads, ...(extension?.workloads ?? [])];
     this.simulation = new Simulation({
       seed,
       knobs: {
@@ -94,8 +90,7 @@ export class ClusterRun {
     });
     const { simulation } = this;
     this.judge = new RaftJudge((state) => simulation.hooks.probe(state));
-    const kinds = [hasIndexes, hasSearch, hasCapped, hasSeries, knobs.hasLive];
-    const readsDisk = requestBytes !== undefined || kinds.includes(true); // these leave no room in the cache
+    const readsDisk = requestBytes !== undefined || hasIndexes; // these leave no room in the cache
     this.notes = new ClusterNotes(simulation, ({ code }) => readsDisk && code === "DISK_IO");
     this.driver = new RunDriver(simulation, this.notes, [this.judge]);
     this.#history = new ClusterHistory(() => simulation.nowMicros);
@@ -294,24 +289,11 @@ export class ClusterRun {
   }
 }
 
-function workloadsOf({
-  hasIndexes,
-  hasSearch,
-  hasCapped,
-  hasSeries,
-  hasPlaces,
-  hasLive,
-  requestBytes,
-  hasHotKeys,
-}: ClusterKnobs): Workload[] {
-  const indexed = [
-    ...(hasIndexes ? createIndexedWorkloads() : []),
-    ...(hasSearch === true ? [new SearchedArticles()] : []),
-    ...(hasCapped === true ? [new TailedLogs()] : []),
-    ...(hasSeries === true ? [new MirroredPoints()] : []),
-    ...(hasLive === true ? [new LiveBoards()] : []),
-    ...(hasPlaces === true ? createPlaceWorkloads() : []),
-  ];
+function workloadsOf(knobs: ClusterKnobs, seed: number, isFull: () => boolean): Workload[] {
+  const { hasIndexes, focus = "documents", requestBytes, hasHotKeys } = knobs;
+  const indexed = hasIndexes
+    ? createModelWorkloads({ focus, seed, isEmbedded: false, hasBeenFull: isFull })
+    : [];
   return [
     // Their prepared transactions are decided before the last of the others looks for any.
     ...createWorkloads().toSpliced(1, 0, ...indexed),

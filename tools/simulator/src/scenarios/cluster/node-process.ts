@@ -1,7 +1,7 @@
 import { type Environment, MemoryBudget } from "@kvs/env";
 import { ReplicatedNode, type ReplicatedNodeOptions, Server } from "@kvs/server";
 import { auditIndexes } from "../documents/audit-indexes.ts";
-import { auditRepeatedly, withTinyPacks } from "../search/tiny-packs.ts";
+import { auditRepeatedly, drawHistoryMs, withSmallThresholds } from "../model/small-thresholds.ts";
 import { runWorkers } from "./worker.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 
@@ -18,13 +18,15 @@ export async function runNode(
   name: string,
   world: Environment,
 ): Promise<void> {
-  const { knobs, observer, extension } = fleet.deps;
+  const { knobs, observer, extension, simulation } = fleet.deps;
   const { uncommittedMaxBytes } = knobs;
   const environment = withMemory(
     fleet,
     name,
-    (knobs.hasSearch ?? knobs.hasSeries) === true ? withTinyPacks(world) : world,
+    knobs.focus === undefined ? world : withSmallThresholds(world, simulation.seed),
   );
+  // History would fill a tight disk for good.
+  const hasHistory = knobs.focus !== undefined && knobs.diskBytes === undefined;
   fleet.forget(name);
   const stopped = Promise.withResolvers<void>();
   const options: ReplicatedNodeOptions = {
@@ -32,7 +34,7 @@ export async function runNode(
       nodeName: name,
       nodes: knobs.nodes.map((each) => ({ name: each, host: each, port: fleet.portOf(each) })),
     },
-    store: { path: "data", ...knobs.store },
+    store: { path: "data", ...knobs.store, ...(hasHistory && { historyMs: drawHistoryMs(world) }) },
     timing: {
       ...(knobs.leasers.includes(name) && { lease: LEASE }),
       ...(uncommittedMaxBytes !== undefined && { uncommittedMaxBytes }),
@@ -60,7 +62,7 @@ export async function runNode(
   });
   fleet.opened(name, node);
   if (knobs.hasIndexes) void auditIndexes(node.store, fleet.deps.notes, true); // what recovery has left
-  if (knobs.hasSearch === true) {
+  if (knobs.focus === "search") {
     const isBusy = (): boolean => fleet.isBusy && fleet.nodes.get(name) === node;
     void auditRepeatedly(world.clock, fleet.deps.notes, { storeNow: () => node.store, isBusy });
   }

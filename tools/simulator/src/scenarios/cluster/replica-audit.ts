@@ -16,8 +16,7 @@ export async function auditReplicas(fleet: ClusterFleet, clock: Clock): Promise<
   const { notes, knobs } = fleet.deps;
   for (const node of fleet.nodes.values()) {
     for (const { message } of await node.store.check()) notes.broke("stores are sound", message);
-    if (knobs.hasIndexes || (knobs.hasSearch ?? knobs.hasCapped ?? knobs.hasSeries) === true)
-      await auditIndexes(node.store, notes);
+    if (knobs.hasIndexes) await auditIndexes(node.store, notes);
   }
   for (;;) {
     const before = placesOf(fleet);

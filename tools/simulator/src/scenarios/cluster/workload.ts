@@ -4,8 +4,6 @@ import { type ClusterClient } from "./cluster-client.ts";
 export interface Workload {
   /** Share among the workloads of a run. */
   readonly weight: number;
-  /** Whether a run of one process is to pack a few documents at a time. Default: false. */
-  readonly hasTinyPacks?: boolean;
   /** Does one thing. @throws {KvsError} what the client is told. */
   step(client: ClusterClient): Promise<void>;
   /**

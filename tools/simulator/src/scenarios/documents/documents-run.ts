@@ -20,28 +20,27 @@ import { ClusterHistory } from "../cluster/cluster-history.ts";
 import { ClusterNotes } from "../cluster/cluster-notes.ts";
 import { drawWorkload } from "../cluster/worker.ts";
 import { type Workload } from "../cluster/workload.ts";
-import { SearchedArticles } from "../search/searched-articles.ts";
-import { auditRepeatedly, withTinyPacks } from "../search/tiny-packs.ts";
+import { hasBeenFull } from "../disk-space.ts";
+import { type FocusName } from "../model/focuses.ts";
+import { createModelWorkloads, keepsFewChanges } from "../model/model.ts";
+import { auditRepeatedly, drawHistoryMs, withSmallThresholds } from "../model/small-thresholds.ts";
 import { isDiskFailure } from "../transactions/transactions-life.ts";
 import { auditIndexes } from "./audit-indexes.ts";
 import { FeedReplica } from "./feed-replica.ts";
-import { createIndexedWorkloads } from "./workloads/indexed-workloads.ts";
 
 /** The fault of a log that has no room for a while: commits are left in doubt. */
 export const FULL_LOG_FAULT = "disk.log-full";
 /** Steps of all clients in one run. */
-const STEPS = 500;
-/** With search indexes, where a step and the packing after it cost twice as much. */
-const SEARCH_STEPS = 250;
-/** Faults end after so long, or so many processes, if the steps have not run out before. */
+const STEPS = 120;
+/** Faults end after so long, or so many processes, if the steps have not run out before. The other steps then run in peace. */
 const SAFETY_MS = 60_000;
 const LIVES_MAX = 30;
 /** A step ends within this time, whatever it waits for: each of its waits has a timeout of seconds. */
 const STEP_MS_MAX = 120_000;
 const AUDIT_MS = 120_000;
 const SUPERVISOR_MS = 50;
-/** From this seed on, every third run is watched. The lower ones, which mutants pin, have no change log. */
-const FIRST_WATCHED_SEED = 21;
+/** Every so many seeds, a feed of the whole database is followed. */
+const SEEDS_PER_REPLICA = 3;
 
 export class DocumentsRun {
   readonly #options: SeedOptions;
@@ -51,31 +50,19 @@ export class DocumentsRun {
   readonly #notes: ClusterNotes;
   readonly #history: ClusterHistory;
   readonly #knobs: DocumentKnobs;
-  readonly #hasSearch: boolean;
+  readonly #focus: FocusName;
   readonly #workloads: readonly Workload[];
   /** Absent in the runs that nobody watches. */
   readonly #replica: FeedReplica | undefined;
   readonly #trace: string[] = [];
-  #historyMsOf: ((environment: Environment) => number) | undefined;
   #steps = 0;
   #callsToCrash = 0;
   #fullUntilMicros = 0;
   #isHealed = false;
   #isDone = false;
 
-  /**
-   * @param hasSearch Whether the indexes are a search index and a vector index.
-   * @param workloads In place of the usual ones.
-   */
-  constructor(
-    seed: number,
-    options: SeedOptions,
-    hasSearch = false,
-    workloads?: readonly Workload[],
-  ) {
-    this.#hasSearch = hasSearch;
-    this.#workloads =
-      workloads ?? (hasSearch ? [new SearchedArticles()] : createIndexedWorkloads());
+  constructor(seed: number, options: SeedOptions, focus: FocusName) {
+    this.#focus = focus;
     this.#options = options;
     this.#random = createRandom(seed).split("documents");
     this.#knobs = drawKnobs(this.#random.split("knobs"));
@@ -89,23 +76,21 @@ export class DocumentsRun {
     this.#simulation = simulation;
     this.#notes = new ClusterNotes(simulation, isDiskFailure);
     this.#history = new ClusterHistory(() => simulation.nowMicros);
-    const hasBeenFull = (): boolean =>
-      Object.keys(simulation.result().faults).some((kind) => kind.includes("full"));
-    if (!hasSearch && workloads === undefined && seed >= FIRST_WATCHED_SEED && seed % 3 === 0)
-      this.#replica = new FeedReplica(this.#notes, hasBeenFull);
+    const isFull = (): boolean => hasBeenFull(simulation);
+    this.#workloads = createModelWorkloads({ focus, seed, isEmbedded: true, hasBeenFull: isFull });
+    if (seed % SEEDS_PER_REPLICA === 0 && !keepsFewChanges(seed))
+      this.#replica = new FeedReplica(this.#notes, isFull);
     this.#host = simulation.addHost("n1", {
       onDiskCall: ({ operation }) => {
         if (this.#isHealed) return undefined;
         if (--this.#callsToCrash === 0) simulation.after(0, () => this.#crash());
-        const isFull = operation === "writeDurableAt" && this.#isLogFull();
-        return isFull ? { type: "error", code: "DISK_FULL" } : undefined;
+        const isRefused = operation === "writeDurableAt" && this.#isLogFull();
+        return isRefused ? { type: "error", code: "DISK_FULL" } : undefined;
       },
     });
   }
 
-  /** @param historyMsOf The window of history of each process. */
-  async run(historyMsOf?: (environment: Environment) => number): Promise<SeedResult> {
-    this.#historyMsOf = historyMsOf;
+  async run(): Promise<SeedResult> {
     const random = this.#random.split("plan");
     const plan = drawFaultPlan(random, { canFailDisks: random.chance(0.2), canCrashAll: false });
     const calls = { ...plan.disk.calls, syncFailed: 0 }; // the machine would have to start anew
@@ -139,17 +124,17 @@ export class DocumentsRun {
   }
 
   get #hasSteps(): boolean {
-    return this.#steps < (this.#hasSearch ? SEARCH_STEPS : STEPS) && !this.#isHealed;
+    return this.#steps < STEPS;
   }
 
   /** One process. It opens the database again if its disk has failed. */
   async #live(environment: Environment): Promise<void> {
     const { crashCalls, clients } = this.#knobs;
-    const options = { ...this.#knobs.store, historyMs: this.#historyMsOf?.(environment) ?? 0 };
+    const options = { ...this.#knobs.store, historyMs: drawHistoryMs(environment) };
     this.#callsToCrash = crashCalls === undefined ? 0 : 1 + this.#random.below(crashCalls);
     const { engine, store } = await openEngine(this.#withHooks(environment), options);
     await auditIndexes(store, this.#notes, true);
-    if (this.#hasSearch) {
+    if (this.#focus === "search") {
       const busy = { storeNow: () => store, isBusy: () => this.#hasSteps };
       void auditRepeatedly(environment.clock, this.#notes, busy);
     }
@@ -179,7 +164,8 @@ export class DocumentsRun {
   }
 
   async #audit(environment: Environment): Promise<void> {
-    const opened = await openEngine(this.#withHooks(environment), this.#knobs.store);
+    const options = { ...this.#knobs.store, historyMs: AUDIT_MS };
+    const opened = await openEngine(this.#withHooks(environment), options);
     const { engine, store } = opened;
     await auditIndexes(store, this.#notes);
     const client = this.#client(environment, engine.database("default"), "auditor");
@@ -194,8 +180,7 @@ export class DocumentsRun {
   }
 
   #withHooks(environment: Environment): Environment {
-    const isTiny = this.#hasSearch || this.#workloads.some((each) => each.hasTinyPacks === true);
-    return isTiny ? withTinyPacks(environment) : environment;
+    return withSmallThresholds(environment, this.#simulation.seed);
   }
 
   #client(

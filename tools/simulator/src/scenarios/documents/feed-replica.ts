@@ -55,7 +55,10 @@ export class FeedReplica {
       const { version } = await database.kv.put(END, true);
       while (this.#version < version && this.#notes.violations.length === 0)
         await this.follow(database);
-      const names = (await database.collections()).map(({ name }) => name);
+      const collections = await database.collections();
+      const names = collections
+        .filter(({ options }) => !("viewOn" in options))
+        .map(({ name }) => name);
       const problems: string[] = [];
       for (const name of new Set([...names, ...this.#collections.keys()]))
         problems.push(...this.#differences(name, await database.collection(name).find().toArray()));

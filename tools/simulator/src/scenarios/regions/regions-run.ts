@@ -20,7 +20,8 @@ import { untilAnswered } from "../cluster/until-answered.ts";
 import { type Workload } from "../cluster/workload.ts";
 import { drawReadOptions, JournalReads } from "../cluster/workloads/journal-reads.ts";
 import { Journal } from "../cluster/workloads/journal.ts";
-import { LiveBoards, type Reading } from "../live/live-boards.ts";
+import { type Reading } from "../model/features/live.ts";
+import { Model } from "../model/model.ts";
 import { ReadReplicas } from "./read-replicas.ts";
 import { startRegionCuts } from "./region-cuts.ts";
 import {
@@ -100,7 +101,7 @@ class RegionsRun implements ClusterExtension {
       locations: this.#locations,
       tailBytes: this.#knobs.tailBytes,
       read: (environment, database) => {
-        if (knobs.hasLive === true) void this.#keepFollowing(environment, database);
+        if (knobs.focus === "live") void this.#keepFollowing(environment, database);
         return this.#keepReading("a replica", environment, database);
       },
     });
@@ -210,12 +211,12 @@ class RegionsRun implements ClusterExtension {
   /** Follows live queries on a replica. The cluster is not idle before the last has arrived at the final state. */
   async #keepFollowing(environment: Environment, database: Reading["database"]): Promise<void> {
     const { steps, deps } = this.#fleet;
-    const boards = deps.workloads.find((workload) => workload instanceof LiveBoards)!;
+    const model = deps.workloads.find((workload) => workload instanceof Model)!;
     const random = environment.random.split("live");
     const reading = { environment, database, notes: deps.notes, random };
     steps.add(reading);
     while (this.#fleet.isBusy) {
-      await boards.follow(reading).then(
+      await model.follow(reading).then(
         () => this.#probe("followed-on-a-replica"),
         (error: unknown) => deps.notes.refused(error),
       );

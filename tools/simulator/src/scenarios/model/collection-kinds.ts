@@ -1,0 +1,61 @@
+import { type Random, pick } from "@kvs/env";
+import { CASELESS, type CollectionKind } from "./feature.ts";
+import { VALID } from "./state.ts";
+
+/** The length of the windows of a time series. */
+export const WINDOW_SECONDS = 10;
+
+/** Every kind of collection, by name. Each draws its options. */
+export const COLLECTION_KINDS: ReadonlyMap<
+  string,
+  (random: Random) => Omit<CollectionKind, "name">
+> = new Map<string, (random: Random) => Omit<CollectionKind, "name">>([
+  ["ordinary", () => ({ options: {} })],
+  [
+    "time series",
+    (random) => ({ options: { timeseries: drawSeries(random), ...sometimesCaseless(random) } }),
+  ],
+  [
+    "capped",
+    (random) => ({ options: { capped: true, ...drawCap(random), ...sometimesCaseless(random) } }),
+  ],
+  ["crowded", () => ({ options: {}, isCrowded: true })],
+  ["collated", () => ({ options: { collation: CASELESS } })],
+  [
+    "crowded time series",
+    (random) => ({ options: { timeseries: drawSeries(random) }, isCrowded: true }),
+  ],
+  [
+    "insertion order",
+    (random) => ({
+      options: { insertionOrder: true, ...sometimesCaseless(random) },
+      isCrowded: random.chance(0.3),
+    }),
+  ],
+  [
+    "validated",
+    (random) =>
+      pick<Omit<CollectionKind, "name">>(random, [
+        { options: { validator: VALID } },
+        { options: { validator: VALID, validationLevel: "moderate" } },
+        { options: {}, schema: { properties: { n: { maximum: 11 } } } },
+      ]),
+  ],
+]);
+
+/** The limits of a capped collection: by documents, by bytes, or by whichever comes first. */
+export function drawCap(random: Random): { size: number; max: number } {
+  return {
+    size: pick(random, [1 << 30, 1 << 30, 1500, 6000]),
+    max: pick(random, [1, 4, 12, 30, 60]),
+  };
+}
+
+function drawSeries(random: Random) {
+  const window = { bucketMaxSpanSeconds: WINDOW_SECONDS, bucketRoundingSeconds: WINDOW_SECONDS };
+  return { timeField: "at", ...(random.chance(0.85) && { metaField: "m" }), ...window };
+}
+
+function sometimesCaseless(random: Random): object {
+  return random.chance(0.2) ? { collation: CASELESS } : {};
+}

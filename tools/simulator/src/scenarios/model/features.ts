@@ -1,0 +1,39 @@
+import type { Feature } from "./feature.ts";
+import { capped } from "./features/capped.ts";
+import { catalog } from "./features/catalog.ts";
+import { documents } from "./features/documents.ts";
+import { expiry } from "./features/expiry.ts";
+import { feeds } from "./features/feeds.ts";
+import { geo } from "./features/geo.ts";
+import { keys } from "./features/keys.ts";
+import { live } from "./features/live.ts";
+import { mixedValues } from "./features/mixed-values.ts";
+import { past } from "./features/past.ts";
+import { pipelines } from "./features/pipelines.ts";
+import { search } from "./features/search.ts";
+import { series } from "./features/series.ts";
+import { text } from "./features/text.ts";
+import { transactions } from "./features/transactions.ts";
+import { uniqueKeys } from "./features/unique-keys.ts";
+import { vectors } from "./features/vectors.ts";
+
+/** What every subject has. */
+export const CORE_FEATURES: readonly Feature[] = [documents, pipelines, transactions];
+
+/** What a subject may have. A new feature is a file in `features` and a line here. */
+export const FEATURES: readonly Feature[] = [
+  capped,
+  catalog,
+  expiry,
+  feeds,
+  geo,
+  keys,
+  live,
+  mixedValues,
+  past,
+  search,
+  series,
+  text,
+  uniqueKeys,
+  vectors,
+];

@@ -1,0 +1,159 @@
+/**
+ * Live queries that differ in one respect, and so must share nothing but their collection.
+ *
+ * 1. A result equals the model at its version.
+ * 2. The versions of one reader never go back, and its changes lead from each result to the next.
+ * 3. A reader leaves only once it has what a fresh query finds, with ties in the same order.
+ */
+import { CancelSource, isKvsError, pick, sleep } from "@kvs/env";
+import { type FindQuery, type LiveResult } from "@kvs/protocol";
+import { type ClusterClient } from "../../cluster/cluster-client.ts";
+import { endingWithId } from "../draws.ts";
+import { type Feature, isSeries } from "../feature.ts";
+import { judgeTexts } from "../judges.ts";
+import { type Turn, drawRequest, siblingOf } from "../turn.ts";
+import { type Fields, show, textOf } from "../values.ts";
+import { QUERY_RESPECTS, type Query, findQueryOf, hintedIndex, judgeQuery } from "./documents.ts";
+import { commitOrRollBack } from "./transactions.ts";
+
+/** What a reader needs of a client. A read replica has no more. */
+export type Reading = Pick<ClusterClient, "environment" | "database" | "notes" | "random">;
+
+const FOLLOW_MS_MAX = 1500;
+/** A slow reader pauses for up to this long after a result. */
+const SLOW_MS_MAX = 400;
+const LOOK_MS = 60;
+/** A reader that still differs from so many fresh queries is stuck. A node that is cut off is healed sooner. */
+const LOOKS_MAX = 600;
+
+/** Only a hint keeps the plan, and with it the order of ties, from changing. An index that is dropped would end the query. */
+function steady({ setup }: Turn, query: Query): Query {
+  const hasOnePlan =
+    typeof query.hint === "number" || hintedIndex(setup, query.hint)?.isFixed === true;
+  return hasOnePlan ? query : { ...query, hint: undefined, sort: endingWithId(query.sort) };
+}
+
+/** Follows one query until some writes have ended, and until it has arrived at their result. */
+async function follow(turn: Turn, query: Query, writes: Promise<unknown>): Promise<void> {
+  const { client, random, subject, setup } = turn;
+  const { clock } = client.environment;
+  const { collection } = turn.placeOf(turn.present);
+  const [given, consistency] = [
+    findQueryOf(setup, query),
+    pick(random, ["linearizable", "local"] as const),
+  ];
+  const leaving = new CancelSource();
+  let isSlow = random.chance(0.3);
+  let last: LiveResult<Fields> | undefined;
+  const read = async (): Promise<void> => {
+    await sleep(clock, pick(random, [0, 0, 20]));
+    subject.note(() => `live, ${consistency}: ${show(given)}`);
+    for await (const result of collection
+      .find(given, { consistency })
+      .live({ signal: leaving.signal })) {
+      turn.broke("a reader goes from result to result", problemAfter(last, result));
+      subject.deferred.push(() => judgeResult(turn, query, result));
+      if (last !== undefined)
+        for (const { type } of result.changes) turn.reach(`live document ${type}`);
+      last = result;
+      if (isSlow) await sleep(clock, random.below(SLOW_MS_MAX));
+    }
+  };
+  const arrive = async (): Promise<void> => {
+    await writes;
+    isSlow = false;
+    for (let left = LOOKS_MAX; !leaving.signal.aborted; left--) {
+      const problem = await differenceFromFresh(turn, given, last);
+      if (problem === undefined) return turn.reach("live");
+      if (left === 0)
+        return turn.broke("a reader arrives at the last state", `${show(given)} ${problem}`);
+      await sleep(clock, LOOK_MS);
+    }
+  };
+  try {
+    await Promise.race([read(), arrive()]);
+  } catch (error) {
+    // A follower may not have the index of the hint yet.
+    if (consistency !== "local" || !isKvsError(error, "QUERY_BAD_HINT")) throw error;
+  } finally {
+    leaving.cancel();
+  }
+}
+
+async function differenceFromFresh(
+  turn: Turn,
+  query: FindQuery,
+  last: LiveResult<Fields> | undefined,
+): Promise<string | undefined> {
+  if (last === undefined) return "has no result";
+  const fresh = await turn
+    .placeOf(turn.present)
+    .collection.find(query, { consistency: "linearizable" })
+    .toArray();
+  return judgeTexts(last.documents.map(textOf), fresh.map(textOf));
+}
+
+/** Rule 1. */
+function judgeResult(turn: Turn, query: Query, { documents, version }: LiveResult<Fields>): void {
+  const problems = turn.subject.timeline
+    .statesAt(version)
+    ?.map((state) => judgeQuery(documents, query, turn.viewOf(state)));
+  if (problems?.includes(undefined) === false)
+    turn.broke(
+      "a live result equals the model",
+      `${show(query)} at version ${version} ${problems.at(-1)}`,
+    );
+}
+
+/** Rule 2. */
+function problemAfter(
+  last: LiveResult<Fields> | undefined,
+  { version, documents, changes }: LiveResult<Fields>,
+): string | undefined {
+  if (last !== undefined && version < last.version)
+    return `version ${version} has followed ${last.version}`;
+  const list = [...(last?.documents ?? [])];
+  for (const change of changes) {
+    if (change.type === "moved") list.splice(change.to, 0, ...list.splice(change.from, 1));
+    else if (change.type === "left") list.splice(change.index, 1);
+    else list.splice(change.index, change.type === "changed" ? 1 : 0, change.document);
+  }
+  return textOf(list) === textOf(documents) ? undefined : `${show(changes)} do not give the result`;
+}
+
+/** For a reader that does not hold the subject, and follows whatever others write for a while. */
+export function followLive(turn: Turn): Promise<void> {
+  const query = { ...drawRequest(QUERY_RESPECTS, turn.drawFrom()), hint: undefined };
+  return follow(
+    turn,
+    steady(turn, query),
+    sleep(turn.client.environment.clock, turn.random.below(FOLLOW_MS_MAX)),
+  );
+}
+
+async function followWrites(turn: Turn): Promise<void> {
+  const { random, client } = turn;
+  const draw = turn.drawFrom();
+  const families = [0, 1]
+    .map(() => drawRequest(QUERY_RESPECTS, draw))
+    .flatMap((request) => {
+      const sibling = (): Query => siblingOf({ kind: { respects: QUERY_RESPECTS }, request }, draw);
+      return [request, random.chance(0.2) ? request : sibling(), sibling()];
+    });
+  const write = async (): Promise<void> => {
+    for (let left = 3 + random.below(8); left > 0; left--) {
+      await sleep(client.environment.clock, pick(random, [0, 0, 5, 60]));
+      await (random.chance(0.8) ? turn.write() : commitOrRollBack(turn));
+    }
+  };
+  const writes = write();
+  const readers = families.map((query) => follow(turn, steady(turn, query), writes));
+  for (const ended of await Promise.allSettled([writes, ...readers]))
+    if (ended.status === "rejected") throw ended.reason;
+}
+
+export const live: Feature = {
+  name: "live",
+  fits: (kind) => !isSeries(kind),
+  steps: [{ name: "live", weight: 4, take: followWrites }],
+};

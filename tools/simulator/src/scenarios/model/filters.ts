@@ -1,0 +1,194 @@
+/** Filters as data: a plain matcher for the operators that the model uses, and a generator whose operands are stored values. */
+import { type Random, pick } from "@kvs/env";
+import { drawSome } from "../documents/workloads/collections.ts";
+import type { Draw } from "./feature.ts";
+import { isInRegion } from "./regions.ts";
+import {
+  type Fields,
+  compare,
+  elementsAt,
+  isFields,
+  numberOf,
+  rankOf,
+  valuesAt,
+} from "./values.ts";
+
+export function matches(filter: Fields, document: unknown, isCaseless = false): boolean {
+  const holds = (part: Fields): boolean => matches(part, document, isCaseless);
+  return Object.entries(filter).every(([name, operand]) => {
+    if (name === "$and") return (operand as Fields[]).every(holds);
+    if (name === "$or") return (operand as Fields[]).some(holds);
+    if (name === "$nor") return !(operand as Fields[]).some(holds);
+    if (name === "$expr") return holdsExpression(operand as Fields, document as Fields);
+    if (name === "$text") return hasText(operand as Fields, document as Fields);
+    return passes(operand, valuesAt(document, name), isCaseless);
+  });
+}
+
+const ORDERS: Readonly<Record<string, (order: number) => boolean>> = {
+  $eq: (order) => order === 0,
+  $gt: (order) => order > 0,
+  $gte: (order) => order >= 0,
+  $lt: (order) => order < 0,
+  $lte: (order) => order <= 0,
+};
+
+type Test = (operand: never, values: unknown[], isCaseless: boolean) => boolean;
+
+const TESTS: Readonly<Record<string, Test>> = {
+  $ne: (operand, ...rest) => !passes({ $eq: operand }, ...rest),
+  $in: (list: unknown[], ...rest) => list.some((each) => passes({ $eq: each }, ...rest)),
+  $nin: (list: unknown[], ...rest) => !passes({ $in: list }, ...rest),
+  $all: (list: unknown[], ...rest) => list.every((each) => passes({ $eq: each }, ...rest)),
+  $not: (operand, ...rest) => !passes(operand, ...rest),
+  $exists: (wanted: boolean, values) => values.some((each) => each !== undefined) === wanted,
+  $size: (size: number, values) => values.some((it) => Array.isArray(it) && it.length === size),
+  $regex: (pattern: string, values) =>
+    values.flat().some((each) => typeof each === "string" && new RegExp(pattern, "u").test(each)),
+  $elemMatch: (operand, values, isCaseless) =>
+    values.some(
+      (list) => Array.isArray(list) && list.some((it) => passes(operand, [it], isCaseless)),
+    ),
+  $geoWithin: (region: Fields, values) => values.some((each) => isInRegion(each, "within", region)),
+  $geoIntersects: (region: Fields, values) =>
+    values.some((each) => isInRegion(each, "intersects", region)),
+};
+
+/** Whether the values at a path pass a condition: operators, or a value that one of them must equal. */
+function passes(condition: unknown, values: unknown[], isCaseless: boolean): boolean {
+  const isOperators = isFields(condition) && Object.keys(condition)[0]?.startsWith("$") === true;
+  return Object.entries(isOperators ? condition : { $eq: condition }).every(([name, operand]) => {
+    const holds = ORDERS[name];
+    if (holds === undefined) return TESTS[name]!(operand as never, values, isCaseless);
+    const fits = (value: unknown): boolean =>
+      rankOf(value) === rankOf(operand) && holds(compare(value, operand, isCaseless));
+    return values.some((value) => fits(value) || (Array.isArray(value) && value.some(fits)));
+  });
+}
+
+/** A comparison of a top-level field with a number. Unlike that of a filter, it compares across types. */
+function holdsExpression(expression: Fields, document: Fields): boolean {
+  const [name, [path, operand]] = Object.entries(expression)[0] as [string, [string, number]];
+  return ORDERS[name]!(compare(document[path.slice(1)], operand));
+}
+
+/** Words and excluded words, in the field `text`. */
+function hasText({ $search }: Fields, { text = "" }: Fields): boolean {
+  const words = (text as string).toLowerCase().split(" ");
+  const terms = ($search as string).split(" ");
+  const isExcluded = terms.some((term) => term.startsWith("-") && words.includes(term.slice(1)));
+  return !isExcluded && terms.some((term) => words.includes(term));
+}
+
+/** A filter of up to three conditions, without the scope of the subject. A lone equality, which has a fast path, is frequent. */
+export function drawFilter(draw: Draw): Fields {
+  const { random } = draw;
+  const one = (): Fields => drawCondition(draw);
+  return pick<() => Fields>(random, [
+    () => ({}),
+    () => drawEquality(draw),
+    one,
+    one,
+    one,
+    () => ({ ...drawEquality(draw), ...one() }),
+    () => ({ ...one(), ...one() }),
+    () => ({ $and: [one(), one()] }),
+    () => ({ $or: drawSome(random, 3, one) }),
+    () => ({ ...one(), [pick(random, ["$or", "$nor"])]: [one(), one()] }),
+  ])();
+}
+
+function drawPath({ random, setup }: Draw): string {
+  return pick(
+    random,
+    setup.features.flatMap(({ paths = [] }) => paths),
+  );
+}
+
+function drawEquality(draw: Draw): Fields {
+  const path = drawPath(draw);
+  return { [path]: drawOperand(draw, path) };
+}
+
+function drawCondition(draw: Draw): Fields {
+  const { random, setup } = draw;
+  const special = setup.features.flatMap(({ conditions = [] }) => conditions);
+  if (special.length > 0 && random.chance(0.25)) return pick(random, special)(draw);
+  const path = drawPath(draw);
+  const value = (): unknown => drawOperand(draw, path);
+  const bound = (): unknown => drawBound(draw, path);
+  const range = (): Fields => {
+    const [low, high] = [bound(), bound()].toSorted(compare);
+    return { [pick(random, ["$gt", "$gte"])]: low, [pick(random, ["$lt", "$lte"])]: high };
+  };
+  const comparison = (): Fields => ({ [pick(random, ["$gt", "$gte", "$lt", "$lte"])]: bound() });
+  const condition = pick<() => unknown>(random, [
+    value,
+    comparison,
+    comparison,
+    comparison,
+    range,
+    range,
+    () => ({ $in: drawSome(random, 5, value) }),
+    () => ({ $in: drawSome(random, 5, value) }),
+    () => ({ $ne: value() }),
+    () => pick(random, [{ $nin: drawSome(random, 3, value) }, { $not: comparison() }]),
+    () => ({ $exists: random.chance(0.7) }),
+  ])();
+  return { [path]: condition };
+}
+
+/** Mostly a value that a document has at this path, and otherwise one beside it. */
+export function drawOperand({ random, documents }: Draw, path: string): unknown {
+  if (documents.length === 0) return random.below(4);
+  const document = pick(random, documents);
+  const values = random.chance(0.1) ? valuesAt(document, path) : elementsAt(document, path);
+  // What null matches behind an array is a matter of the language, which the oracle covers.
+  const value =
+    (values.length > 0 ? pick(random, values) : null) ?? (path.includes(".") ? 0 : null);
+  return random.chance(0.25) ? neighbourOf(value, random.chance(0.5)) : value;
+}
+
+/** An operand of a range, which is a number, a string, a boolean or a date. */
+export function drawBound(draw: Draw, path: string): unknown {
+  const value = drawOperand(draw, path);
+  return value === null || Array.isArray(value) || isFields(value) ? draw.random.below(4) : value;
+}
+
+/** The value just above or below. For a string that may be the same letters in another case. */
+export function neighbourOf(value: unknown, isAbove: boolean): unknown {
+  const step = isAbove ? 1 : -1;
+  if (value instanceof Date) return new Date(value.getTime() + step);
+  if (typeof value === "boolean") return !value;
+  if (typeof value === "string") {
+    if (isAbove) return value === value.toLowerCase() ? `${value}0` : value.toLowerCase();
+    return value.length === 1 ? value.toUpperCase() : value.slice(0, -1);
+  }
+  const number = numberOf(value);
+  if (number === undefined) return value;
+  return number + (Number.isInteger(number) && number % 3 !== 0 ? step : step / 2);
+}
+
+/** The same filter with one operand moved to its neighbour, so that both have one shape; `undefined` if it has none. */
+export function nudged(filter: Fields, random: Random): Fields | undefined {
+  const names = Object.keys(filter).filter((name) => !FIXED_OPERANDS.has(name));
+  if (names.length === 0) return undefined;
+  const name = pick(random, names);
+  const nudge = (operand: unknown): unknown => {
+    if (isFields(operand)) return nudged(operand, random) ?? operand;
+    if (!Array.isArray(operand)) return neighbourOf(operand, random.chance(0.5));
+    const at = random.below(Math.max(1, operand.length));
+    return operand.map((each, place) => (place === at ? nudge(each) : each));
+  };
+  return { ...filter, [name]: nudge(filter[name]) };
+}
+
+/** The neighbour of such an operand may be invalid. */
+const FIXED_OPERANDS: ReadonlySet<string> = new Set([
+  "$size",
+  "$regex",
+  "$expr",
+  "$text",
+  "$geoWithin",
+  "$geoIntersects",
+]);

@@ -1,0 +1,45 @@
+/** What the processes of a run of the model differ in from production, so that a few dozen documents reach every state. */
+import { type Clock, type Environment, createRandom, pick, sleep } from "@kvs/env";
+import { type Store } from "@kvs/txn";
+import { type ClusterNotes } from "../cluster/cluster-notes.ts";
+import { auditIndexes } from "../documents/audit-indexes.ts";
+
+const AUDIT_EVERY_MS = 800;
+const WINDOWS_MS = [0, 100, 1000, 600_000, 600_000, 600_000, 600_000, 600_000];
+
+/** Most runs pack a few documents at a time, and build indexes in short slices. A site of `buggify` is seldom on by itself. */
+export function withSmallThresholds(environment: Environment, seed: number): Environment {
+  const { hooks } = environment;
+  const isOn = (name: string, share: number): boolean =>
+    createRandom(seed).split(name).chance(share);
+  const sites = new Map([
+    ["query.tiny-packs", isOn("packs", 0.9)],
+    ["query.short-slices", isOn("slices", 0.6)],
+  ]);
+  return {
+    ...environment,
+    hooks: {
+      buggify: (site) => sites.get(site) === true || hooks.buggify(site),
+      probe: (state) => hooks.probe(state),
+      hasMutant: (mutant) => hooks.hasMutant(mutant),
+    },
+  };
+}
+
+/** Each process keeps a window of history of its own, or none. */
+export function drawHistoryMs({ random }: Environment): number {
+  return pick(random, WINDOWS_MS);
+}
+
+/**
+ * Compares the rows of a store's indexes with its documents again and again. A search ranks vectors by their documents, so
+ * only this shows a stale one before the next write of that document hides it.
+ */
+export async function auditRepeatedly(
+  clock: Clock,
+  notes: ClusterNotes,
+  { storeNow, isBusy }: { readonly storeNow: () => Store; readonly isBusy: () => boolean },
+): Promise<void> {
+  for (await sleep(clock, AUDIT_EVERY_MS); isBusy(); await sleep(clock, AUDIT_EVERY_MS))
+    await auditIndexes(storeNow(), notes, true);
+}

@@ -1,0 +1,99 @@
+import { NO_FAULTS } from "@kvs/sim";
+import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
+import { type SeedResult } from "../src/scenario.ts";
+import { DocumentsRun } from "../src/scenarios/documents/documents-run.ts";
+import { COLLECTION_KINDS } from "../src/scenarios/model/collection-kinds.ts";
+import { CORE_FEATURES, FEATURES } from "../src/scenarios/model/features.ts";
+import { type FocusName } from "../src/scenarios/model/focuses.ts";
+import { isClusterSeed, runModelCluster } from "../src/scenarios/model.ts";
+
+const TIMEOUT_MS = 3_600_000;
+/** Runs go on for at most so many further seeds until they have reached every state. */
+const FURTHER_SEEDS = 20;
+
+/** Every kind of collection, write, read and step of the model's tables. */
+const EVERYTHING = [
+  ...Array.from(COLLECTION_KINDS.keys(), (name) => `${name} collection`),
+  ...[...CORE_FEATURES, ...FEATURES].flatMap(({ writes = [], reads = [], steps = [] }) => [
+    ...[...writes, ...reads].map(({ name }) => `${name} outside transactions`),
+    ...[...writes.filter(({ name }) => name !== "$merge"), ...reads].map(
+      ({ name }) => `${name} in a transaction`,
+    ),
+    ...steps.map(({ name }) => name),
+  ]),
+  ...[
+    "DUPLICATE_ID",
+    "DUPLICATE_KEY",
+    "SCHEMA_VIOLATION",
+    "VERSION_MISMATCH",
+    "MOMENT_TOO_OLD",
+  ].map((code) => `refusal with ${code}`),
+  "lost write with effect",
+  "lost write without effect",
+];
+
+function everywhere(...reads: string[]): string[] {
+  const places = ["in a transaction", "after a rollback to a savepoint", "in an old snapshot"];
+  return reads.flatMap((name) => places.map((place) => `${name} ${place}`));
+}
+
+/** For each scenario: its runs, and the states that they must reach together, beside those that each run requires. */
+const EMBEDDED: readonly (readonly [string, FocusName, number, readonly string[]])[] = [
+  ["all features together", "model", 9, EVERYTHING],
+  ["documents and indexes", "documents", 2, ["dropped index", ...everywhere("find")]],
+  ["searches by words and vectors", "search", 3, everywhere("$search", "vector search")],
+  ["capped collections", "capped", 2, ["tail overtaken by one", "tail nearly overtaken"]],
+  ["time series", "series", 3, everywhere("pipeline")],
+  ["places", "geo", 2, everywhere("near")],
+  ["reads of the past", "past", 1, ["find in the past"]],
+  ["live queries", "live", 2, ["live document changed", "live document moved"]],
+];
+
+function expectNoViolation({ violations }: SeedResult, replay: string): void {
+  if (violations.length > 0) expect.fail(`${violations.join("\n")}\nreplay: ${replay}`);
+}
+
+test.for(EMBEDDED)(
+  "%s equal the model in an embedded database that crashes",
+  { timeout: TIMEOUT_MS },
+  async ([, focus, count, states]) => {
+    const missing = new Set(states);
+    const { length } = seeds(count);
+
+    for (let seed = 1, runs = 0; runs < length + (missing.size > 0 ? FURTHER_SEEDS : 0); seed++) {
+      if (isClusterSeed(focus, seed)) continue;
+      const result = await new DocumentsRun(seed, {}, focus).run();
+      runs++;
+      expectNoViolation(result, `pnpm sim --scenario ${focus} --seed ${seed}`);
+      for (const probe of result.probes.keys()) missing.delete(probe.replace("cluster.model.", ""));
+    }
+
+    expect([...missing]).toEqual([]);
+  },
+);
+
+test.for<FocusName>(["model", "capped", "series", "past", "live"])(
+  "a cluster with faults equals the model in the scenario %s",
+  { timeout: TIMEOUT_MS },
+  async (focus) => {
+    for (const seed of seeds(1).map((each) => 4 * each))
+      expectNoViolation(
+        await runModelCluster(focus, seed, {}),
+        `pnpm sim --scenario ${focus} --seed ${seed}`,
+      );
+  },
+);
+
+test.for<FocusName>(["documents", "search"])(
+  "three nodes that restart in turn equal the model in the scenario %s",
+  { timeout: TIMEOUT_MS },
+  async (focus) => {
+    const overrides = { nodes: ["n1", "n2", "n3"], plan: NO_FAULTS, canRoll: true, safetyMs: 2000 };
+
+    const result = await runModelCluster(focus, 4, {}, overrides);
+
+    expectNoViolation(result, "this test");
+    expect([...result.probes.keys()]).toContain("cluster.indexes-checked");
+  },
+);
