@@ -26,7 +26,7 @@ class Tail {
   readonly #turn: Turn;
   readonly #filter: Fields;
   readonly #isCaseless: boolean;
-  readonly #cursor: AsyncGenerator<unknown>;
+  readonly #cursor: AsyncGenerator;
   #stepsLeft = Infinity;
   #waiting: Promise<unknown> | undefined;
 
