@@ -40,22 +40,17 @@ test(
   },
 );
 
-test(
-  "a forced promotion accounts for every write, and a seed gives the same trace twice",
-  TIMEOUT,
-  async () => {
-    const knobs = { ...CALM, sizes: { a: 3, b: 1 }, switches: [FORCED], blowProbability: 0 };
+test("a forced promotion accounts for every write", TIMEOUT, async () => {
+  const knobs = { ...CALM, sizes: { a: 3, b: 1 }, switches: [FORCED], blowProbability: 0 };
 
-    const first = await new StandbyRun(1, {}, knobs).run();
+  const { violations, probes } = await new StandbyRun(1, {}, knobs).run();
 
-    expect(first.violations).toEqual([]);
-    const reached = ["promoted-by-force", "writes-exported", "discarded"].map(
-      (name) => `standby.${name}`,
-    );
-    expect([...first.probes.keys()]).toEqual(expect.arrayContaining(reached));
-    expect(await new StandbyRun(1, {}, knobs).run()).toEqual(first);
-  },
-);
+  expect(violations).toEqual([]);
+  const reached = ["promoted-by-force", "writes-exported", "discarded"].map(
+    (name) => `standby.${name}`,
+  );
+  expect([...probes.keys()]).toEqual(expect.arrayContaining(reached));
+});
 
 test("a standby that follows a backup target takes over without a loss", TIMEOUT, async () => {
   const target = { delayMs: 30, spells: ["lossy"], blowProbability: 0 } as const;

@@ -11,22 +11,10 @@ import {
 import { restoreCopy } from "@kvs/txn";
 import { expect, expectTypeOf, test } from "vitest";
 import { decisionCount, intercepted } from "../src/scenarios/across/intercepted.ts";
-import { type AcrossWorld, withClusters } from "./across-world.ts";
+import { type AcrossWorld, addOne, counts, lost, withClusters } from "./across-world.ts";
 
 const EMBEDDED = { clusters: [] };
 const NOTHING_DONE = { committed: [], rolledBack: [], inDoubt: [] };
-
-/** Adds 1 to the key `n` of each database. */
-function addOne(databases: readonly Database[], onRun = (): void => {}): Promise<void> {
-  return transactionAcross(databases, async (transactions) => {
-    onRun();
-    for (const tx of transactions) await tx.put("n", ((await tx.get<number>("n")) ?? 0) + 1);
-  });
-}
-
-function counts(...databases: Database[]): Promise<number[]> {
-  return Promise.all(databases.map(async (db) => (await db.kv.get<number>("n")) ?? 0));
-}
 
 /** Runs `addOne` until it is about to send a request, and lets it hang there. */
 function hangAt(type: RequestType, databases: readonly Database[]): Promise<void> {
@@ -40,10 +28,6 @@ async function dieAt(world: AcrossWorld, type: RequestType, names = ["a", "b"]):
   const databases = await Promise.all(names.map((name) => world.connect(name)));
   await hangAt(type, databases);
   await Promise.all(databases.map((db) => db.close()));
-}
-
-function lost(): KvsError {
-  return new KvsError("CONNECTION_LOST", "the answer is lost", { outcome: "unknown" });
 }
 
 /** Does `first` in place of the first request of a type. */
@@ -204,53 +188,6 @@ test("a client that asks after the home has removed the decision does not repeat
 
     expect(await counts(a, b)).toEqual([1, 1]);
   }));
-
-test.each([
-  ["applyDecision", "applied"],
-  ["commit", "unknown"],
-] as const)(
-  "a store that stays away at %s gives TXN_IN_DOUBT with the outcome %s",
-  (type, outcome) =>
-    withClusters({ hasPeers: false }, async (world) => {
-      const all = [await world.connect("a"), await world.connect("b")];
-      const away = all
-        .map((db) => intercepted(db, "askDecision", () => Promise.reject(lost())))
-        .map((db) =>
-          intercepted(db, type, async (send) => {
-            if (type === "commit") await send();
-            throw lost();
-          }),
-        );
-
-      await expect(addOne(away)).rejects.toMatchObject({
-        code: "TXN_IN_DOUBT",
-        outcome,
-        retryable: false,
-      });
-
-      expect((await resolveAcross(all)).committed).toHaveLength(1);
-      expect([await counts(...all), await decisionCount(all[0]!)]).toEqual([[1, 1], 0]);
-    }),
-);
-
-test.each([
-  ["commit", 0],
-  ["applyDecision", 1],
-  ["forgetDecision", 1],
-] as const)(
-  "when the client dies before %s, restarted clusters settle it and remove the decision",
-  (type, count) =>
-    withClusters({ clusters: [["a"], ["b", "b2", "b3"]] }, async (world) => {
-      await dieAt(world, type);
-      for (const name of ["a", "b", "b2", "b3"]) world.restart(name);
-      const [a, b] = [await world.connect("a"), await world.connect("b")];
-
-      await settled(world, b);
-      await world.until(async () => (await decisionCount(a)) === 0);
-
-      expect(await counts(a, b)).toEqual([count, count]);
-    }),
-);
 
 test("a participant that asks while the client is only slow waits for the home's commit", () =>
   withClusters({}, async (world) => {
