@@ -42,4 +42,20 @@ export const mutants = [
         "nodes of both sites that were down during the switch",
     },
   },
+  {
+    id: "server.standby-one-acceptance",
+    breaks: "a promotion counts as decided although only one of three nodes has accepted it",
+    file: "packages/server/src/standby/promotion.ts",
+    find: 'isMajority(grants.length, count) ? { type: "promoted"',
+    replace: 'grants.length > 0 ? { type: "promoted"',
+    tests: { "packages/server/test/standby/promotion.test.ts": "three nodes decide a switch once" },
+  },
+  {
+    id: "server.standby-deaf-to-promotion",
+    breaks: "a node that was down during a promotion never joins the new cluster",
+    file: "packages/server/src/standby/standby-site.ts",
+    find: "if (role.site.promotion !== undefined) return this.#join(role);",
+    replace: "",
+    tests: { "packages/server/test/standby/crashes.test.ts": "a forced promotion happens once" },
+  },
 ];

@@ -1,15 +1,18 @@
-import { type Environment, createRandom } from "@kvs/env";
+import { type Environment, createRandom, isKvsError } from "@kvs/env";
+import { everyChoiceAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { Acceptor, type AcceptorDependencies } from "../../src/standby/acceptor.ts";
 import {
   type BallotResult,
   type Intent,
   decidedAmong,
   runBallot,
 } from "../../src/standby/promotion.ts";
-import { type PeerAnswer } from "../../src/standby/site-peers.ts";
+import { type PeerAnswer, type PeerRequest } from "../../src/standby/site-peers.ts";
 import {
   FIRST_EPOCH,
   type Promotion,
+  type SiteRecord,
   type StandbyRecord,
   asStandby,
 } from "../../src/standby/site-record.ts";
@@ -111,4 +114,80 @@ test("a promotion is decided only if a majority has accepted it under one ballot
 
   expect(decidedAmong(recordsOf(1, 2), 3)).toBeUndefined();
   expect(decidedAmong(recordsOf(2, 2), 3)?.forkTs).toBe(50);
+});
+
+/** A node at the fence, of which only what it has saved outlasts a request. */
+class Voter {
+  site: SiteRecord = asStandby(FIRST_EPOCH, {});
+  readonly #id: number;
+
+  constructor(id: number) {
+    this.#id = id;
+  }
+
+  async setSite(site: SiteRecord): Promise<void> {
+    this.site = site;
+  }
+
+  async answer(request: PeerRequest): Promise<PeerAnswer> {
+    const { position } = node(this.#id, 50);
+    const clock = { monotonicMs: () => 0, schedule: () => ({ cancel: () => {} }) };
+    const follower = { position, pause: () => {}, resume: () => {}, reach: async () => position };
+    const deps = { environment: { clock }, file: this, follower, sources: () => [] };
+    const acceptor = new Acceptor(deps as unknown as AcceptorDependencies);
+    const isGranted = "ballot" in request && (await acceptor.vote(request));
+    return { ...node(this.#id, 50, this.site.standby), isGranted };
+  }
+}
+
+test("three nodes decide a switch once, whichever of them miss whichever step of two ballots", async () => {
+  const environment = { random: createRandom(1) } as Environment;
+  const intents: Intent[] = [
+    { type: "promote", fenceTs: 50, isForced: false },
+    { type: "cancel", fenceTs: 50 },
+  ];
+  const seen = new Set<string>();
+
+  await everyChoiceAsync(async (choices) => {
+    const voters = [1, 2, 3].map((id) => new Voter(id));
+    const decisions = new Set<number | string>();
+    const results: string[] = [];
+    for (const ballot of [1, 2, 3]) {
+      const ask = async (request: PeerRequest): Promise<PeerAnswer[]> => {
+        // The last ballot is the recovery, which all nodes hear.
+        const up = voters.filter(() => ballot === 3 || choices.flag());
+        const answers = await Promise.all(up.map((voter) => voter.answer(request)));
+        // A node that finds a majority of acceptances acts on it, also if the driver dies before it hears of them.
+        const decided = decidedAmong(
+          voters.map(({ site }) => site.standby!),
+          3,
+        );
+        if (decided !== undefined) decisions.add(decided.clusterId);
+        return answers;
+      };
+      const intent = ballot === 3 ? intents[0]! : choices.pick(intents);
+      const result = await runBallot(
+        environment,
+        { count: 3, epoch: 0, ballot, ask },
+        intent,
+      ).catch((error: unknown) => {
+        if (!isKvsError(error, "PROMOTION_REFUSED")) throw error;
+        return { type: "refused" } as const;
+      });
+      if (result.type === "promoted") decisions.add(result.promotion.clusterId);
+      else if (result.type === "canceled" || ballot === 3) decisions.add("called off");
+      results.push(result.type);
+    }
+
+    expect(decisions.size, results.join()).toBe(1);
+    seen.add(results.slice(1).join());
+  });
+
+  expect([...seen].toSorted()).toEqual([
+    "canceled,refused",
+    "promoted,promoted",
+    "refused,refused",
+    "undecided,promoted",
+    "undecided,refused",
+  ]);
 });
