@@ -1,53 +1,10 @@
-import { type Environment, type KeyProvider, KvsError, sleep } from "@kvs/env";
-import { type Database, ExecutorDatabase } from "@kvs/protocol";
+import { type KeyProvider, KvsError, sleep } from "@kvs/env";
 import { type FolderRequest, openEngine } from "@kvs/query/engine";
-import { type DiskCall, type DiskVerdict, type SimHost, Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { greetOwner } from "../src/local-connection.ts";
 import { readNote } from "../src/owner-note.ts";
 import { SharedFolder } from "../src/shared-folder.ts";
-
-const STORE = { path: "data", memoryBytes: 1 << 20, segmentBytes: 64 << 10 };
-const REQUEST: FolderRequest = { store: STORE, identify: () => "folder" };
-
-/** Three processes of one machine. */
-class Machine {
-  readonly simulation = new Simulation({ seed: 1, knobs: { buggify: false } });
-  onDiskCall: ((call: DiskCall) => DiskVerdict | undefined) | undefined;
-  readonly a: SimHost = this.simulation.addHost("a", {
-    onDiskCall: (call) => this.onDiskCall?.(call),
-  });
-  readonly b: SimHost = this.simulation.addHost("b", { beside: this.a });
-  readonly c: SimHost = this.simulation.addHost("c", { beside: this.a });
-
-  get nowMs(): number {
-    return this.simulation.nowMicros / 1000;
-  }
-
-  /** Runs the world until the work has settled. */
-  async until<T>(work: Promise<T>): Promise<T> {
-    const state = { isSettled: false };
-    void Promise.allSettled([work]).then(() => (state.isSettled = true));
-    for (let atMs = this.nowMs, endMs = atMs + 600_000; !state.isSettled; atMs += 10) {
-      if (atMs > endMs) throw new Error("the work does not end");
-      await this.simulation.run({ untilMs: atMs });
-    }
-    return work;
-  }
-
-  open({ environment }: SimHost, request: Partial<FolderRequest> = {}): Promise<Database> {
-    return this.until(
-      SharedFolder.open(environment, { ...REQUEST, ...request }).then((folder) =>
-        databaseOf(environment, folder),
-      ),
-    );
-  }
-}
-
-async function databaseOf({ clock, random }: Environment, folder: SharedFolder): Promise<Database> {
-  const executor = await folder.executor("default");
-  return new ExecutorDatabase("default", { clock, random, executor, close: () => folder.close() });
-}
+import { Machine, REQUEST, STORE, databaseOf } from "./machine.ts";
 
 function providerOf(key: number): KeyProvider {
   return {
@@ -174,8 +131,10 @@ test("an owner whose disk fails leaves the folder to another process", async () 
   const counters = joined.collection<{ _id: string; total: number }>("counters");
   await machine.until(counters.insert({ _id: "c", total: 0 }));
 
-  machine.onDiskCall = ({ operation }) =>
-    operation === "writeDurableAt" ? { type: "error", code: "DISK_SYNC_FAILED" } : undefined;
+  machine.onDiskCall = ({ operation }, process) =>
+    process === "a" && operation === "writeDurableAt"
+      ? { type: "error", code: "DISK_SYNC_FAILED" }
+      : undefined;
   await machine.until(counters.updateOne({ _id: "c" }, { $inc: { total: 1 } }));
 
   expect(await machine.until(counters.get("c"))).toMatchObject({ total: 1 });
