@@ -9,9 +9,10 @@ import {
   type Environment,
   type HttpRequest,
   type HttpResponse,
-  type KvsError,
+  KvsError,
   type Outcome,
   isKvsError,
+  withoutCode,
 } from "@kvs/env";
 import {
   DEFAULT_DATABASE,
@@ -177,7 +178,9 @@ class Gateway implements HttpGateway {
       condition,
     };
     try {
-      return responseOf(await this.#run(route, asked, isKeyed));
+      return responseOf(
+        await this.#run(route, asked, isKeyed).finally(() => requireLogin(route, asked)),
+      );
     } catch (error) {
       if (isBound) throw error;
       return afterRefusal(exchange, route, error);
@@ -214,6 +217,18 @@ class Gateway implements HttpGateway {
       run: async () => committed(0),
     });
   }
+}
+
+/**
+ * A request that has waited for a lock shows what the lock's holder has committed. The guards check its rights again, but they
+ * do not notice that a token was logged out, or that a credential has expired, during the wait.
+ */
+function requireLogin({ requests, isWrite }: CompleteRoute, { caller }: Asked): void {
+  if (!requests.includes("modify") && !requests.includes("getForUpdate")) return;
+  const { refusal } = caller;
+  if (refusal === undefined) return;
+  const options = { outcome: isWrite ? "unknown" : "none", details: refusal.details } as const;
+  throw new KvsError(refusal.code, withoutCode(refusal), options);
 }
 
 /** The network leaves the body out of what it answers to a HEAD. */
