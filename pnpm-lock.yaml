@@ -495,6 +495,9 @@ importers:
         specifier: 'catalog:'
         version: 0.2.2
     devDependencies:
+      '@kvs/mongodb':
+        specifier: workspace:*
+        version: link:../../packages/mongodb
       '@types/cli-progress':
         specifier: 'catalog:'
         version: 3.11.6

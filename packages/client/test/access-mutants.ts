@@ -1,5 +1,6 @@
 const ACCESS = "packages/server/src/access";
 const REVOCATION = "packages/client/test/access/revocation.test.ts";
+const TABLE = "apps/kvsctl/test/rights/rights.test.ts";
 
 /** Deliberate bugs in the check of rights, and the tests that notice them. */
 export const mutants = [
@@ -54,5 +55,32 @@ export const mutants = [
     tests: {
       "packages/client/test/access/what-shows.test.ts": "another principal can neither read",
     },
+  },
+  {
+    id: "access.write-shows-after-revocation",
+    breaks:
+      "a write that has waited for a lock returns its document to a caller that may no longer read",
+    file: `${ACCESS}/rights-guard.ts`,
+    find: 'if (refusal !== undefined) throw withOutcome(refusal, "unknown");',
+    replace:
+      'if (refusal !== undefined && !this.#rights?.hasAny) throw withOutcome(refusal, "unknown");',
+    tests: { [TABLE]: "data show as granted" },
+  },
+  {
+    id: "access.any-collection-will-do",
+    breaks: "a caller that may read one collection reads the others",
+    file: `${ACCESS}/rights.ts`,
+    find: 'if (scope === "anyPart") return',
+    replace: 'if (scope !== "database") return',
+    tests: { [TABLE]: "data show as granted" },
+  },
+  {
+    id: "access.write-outlives-logout",
+    breaks:
+      "a write that has waited for a lock returns its document after its token was logged out",
+    file: "packages/http/src/gateway.ts",
+    find: 'if (!requests.includes("modify") && !requests.includes("getForUpdate")) return;',
+    replace: "return;",
+    tests: { [TABLE]: "data show as granted" },
   },
 ];

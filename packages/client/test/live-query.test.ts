@@ -2,7 +2,7 @@ import { type Connection } from "@kvs/env";
 import { type Database, type LiveResult, protocolError, writeError } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { connectWith } from "../src/connect-with.ts";
-import { codeOf, withAccess } from "./access/access-world.ts";
+import { codeOf } from "./access/access-world.ts";
 import { NODES, withReplicas } from "./replicated-world.ts";
 import { idOf, message, welcome } from "./script.ts";
 import { SERVER_URL, withScript } from "./world.ts";
@@ -103,19 +103,6 @@ test("close does not wait for a poll, and ends the query", () =>
 
     expect((await waiting).done).toBe(true);
     expect(clock.monotonicMs() - startMs).toBeLessThan(100);
-  }));
-
-test("a live query needs the right to find, and ends once that is revoked", () =>
-  withAccess({}, async (world) => {
-    await world.users.setRole("viewer", [{ access: "read", database: "app", collection: "c" }]);
-    const ann = await world.user("ann", "viewer", "read@other");
-    const reading = codeOf((await followIds(world.root, ann)).next());
-    expect(await codeOf(ann.collection("d").find().live().next())).toBe("FORBIDDEN");
-
-    await world.users.revoke("ann", "viewer");
-    await world.root.collection("c").insert({});
-
-    expect(await reading).toBe("FORBIDDEN");
   }));
 
 test.each([

@@ -12,7 +12,6 @@ import {
   WITH_ROOT,
   type World,
   basic,
-  openEvents,
   outcomeOf,
   startWorld,
 } from "./world.ts";
@@ -182,30 +181,6 @@ describe("roles", () => {
     }
     expect(await outcome(`POST /cursors/${cursor}`, jwtFor({ roles: ["readWrite"] }))).toBe("200");
     expect(await outcome(`POST ${SHOP}/transactions/${transaction}/commit`, owner)).toBe("200");
-  });
-
-  test("a revoked right reaches an open cursor, transaction and stream", async () => {
-    const app = await keyFor("app", { roles: ["readWrite@shop"] });
-    const { cursor } = (
-      await world.ask(`GET ${SHOP}/collections/c/documents?pageSize=1`, undefined, app)
-    ).body;
-    const { transaction } = (await world.ask(`POST ${SHOP}/transactions`, {}, app)).body;
-    await world.ask(`PUT ${SHOP}/keys/revoked?transaction=${transaction}`, 1, app);
-    const events = await openEvents(`${world.url}${SHOP}/changes`, app);
-
-    await world.ask("PATCH /apiKeys/app", { revoke: ["readWrite@shop"] }, ROOT);
-    await world.ask(`PUT ${SHOP}/keys/secret`, 1, ROOT);
-
-    expect(await allOf(events)).toMatchObject([
-      { event: "failure", data: { error: { code: "FORBIDDEN" } } },
-    ]);
-    expect(await outcome(`POST /cursors/${cursor}`, app)).toBe("403 FORBIDDEN");
-    expect(await outcome(`POST ${SHOP}/transactions/${transaction}/commit`, app)).toMatch(
-      /^4(?:03|10)/,
-    );
-    expect(await outcome(`GET ${SHOP}/keys/revoked`, ROOT)).toBe("404 HTTP_NOT_FOUND");
-    await world.ask("DELETE /apiKeys/app", undefined, ROOT);
-    expect(await outcome("GET /me", app)).toBe("401 UNAUTHENTICATED");
   });
 
   test("the kept answer of an idempotency key is not repeated after the right to read is revoked", async () => {

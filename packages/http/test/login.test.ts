@@ -73,21 +73,6 @@ test("a token with the claims of another is refused", async () => {
   expect(await me(bearer("kvt_"))).toBe("401 UNAUTHENTICATED");
 });
 
-test.each([
-  ["a new password", "PATCH", { password: "another password" }],
-  ["disabling its user", "PATCH", { isDisabled: true }],
-  ["removing its user", "DELETE", undefined],
-])("a token ends with %s", async (why, method, change) => {
-  const name = why.replaceAll(" ", "-");
-  await addUser(name);
-  const token = await logIn(name);
-  expect(await me(token)).toBe("200");
-
-  await world.ask(`${method} /users/${name}`, change, ROOT);
-
-  expect(await me(token)).toBe("401 UNAUTHENTICATED");
-});
-
 test("a logout ends one token and its streams, and is recorded", async () => {
   await addUser("bob");
   const [ended, kept] = await Promise.all([logIn("bob"), logIn("bob")]);

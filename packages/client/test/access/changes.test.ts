@@ -1,6 +1,6 @@
 import { type ChangeFeed, type DatabaseChange } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { THREE, codeOf, withAccess } from "./access-world.ts";
+import { THREE, withAccess } from "./access-world.ts";
 
 /** Collects the values of a feed until it has this many. */
 async function valuesOf(feed: ChangeFeed<DatabaseChange>, count: number): Promise<unknown[]> {
@@ -41,20 +41,4 @@ test("a token is valid on a node that has its data from a snapshot", () =>
     const database = await world.node("n4").open("app");
 
     expect(await valuesOf(database.watch({ from }), 2)).toEqual(["first", "later"]);
-  }));
-
-test("a feed that waits is refused once its right is revoked, and shows nothing later", () =>
-  withAccess({}, async (world) => {
-    await world.users.setRole("watcher", [{ access: "read", database: "app", collection: "c" }]);
-    const ann = await world.user("ann", "watcher", "read@other");
-    const feed = ann.collection("c").watch();
-    await feed.token();
-    const reading = codeOf(feed[Symbol.asyncIterator]().next());
-    expect(await codeOf(ann.watch().token())).toBe("FORBIDDEN");
-    await world.sleep(100);
-
-    await world.users.revoke("ann", "watcher");
-    await world.root.collection("c").insert({});
-
-    expect(await reading).toBe("FORBIDDEN");
   }));
