@@ -11,6 +11,8 @@ import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
 
 /** Choices from a fixed list, and the names and addresses of nodes. */
 const SHOWN_SETTINGS: ReadonlySet<string> = new Set([
+  "engine.hot_keys",
+  "engine.shortcuts_off",
   "audit.data",
   "cluster.nodes",
   "cluster.preferred_region",

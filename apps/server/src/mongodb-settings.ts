@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type GatewayHost } from "@kvs/protocol";
-import { choice, flagValue, portOrOff, text } from "./setting-schemas.ts";
+import { choice, duration, flagValue, portOrOff, text } from "./setting-schemas.ts";
 import type { Setting } from "./settings.ts";
 
 export interface MongodbConfig {
@@ -13,6 +13,8 @@ export interface MongodbConfig {
   readonly mongodbOtherSite?: string;
   readonly mongodbIsolation?: "snapshot" | "serializable";
   readonly mongodbInsertionOrder?: boolean;
+  /** In milliseconds; 0: no write waits. */
+  readonly mongodbCommitDelay?: number;
   readonly mongodbTestCommands?: boolean;
 }
 
@@ -67,6 +69,14 @@ export const MONGODB_SETTINGS: {
     schema: flagValue,
     fallback: false,
   },
+  mongodbCommitDelay: {
+    path: "mongodb.commit_delay",
+    variable: "KVS_MONGODB_COMMIT_DELAY",
+    flag: "--mongodb-commit-delay <time>",
+    description: "how long a write of those drivers may wait to share a commit; 0: none waits",
+    schema: duration(0, 100),
+    fallback: 2,
+  },
   mongodbTestCommands: {
     path: "mongodb.test_commands",
     variable: "KVS_MONGODB_TEST_COMMANDS",
@@ -98,7 +108,8 @@ export async function loadGateway(
   const setName = mongodbReplicaSet === "" ? undefined : mongodbReplicaSet;
   const { mongodbIsolation: isolation, mongodbTestCommands: testCommands } = config;
   const otherSite = otherGatewaysOf(config);
-  const insertionOrder = config.mongodbInsertionOrder;
+  const { mongodbInsertionOrder: insertionOrder, mongodbCommitDelay: commitDelayMs } = config;
   const options = { port, address, setName, otherSite, isolation, insertionOrder, testCommands };
-  return async (host) => (await Gateway.start(environment, { host, ...options })).port;
+  return async (host) =>
+    (await Gateway.start(environment, { host, commitDelayMs, ...options })).port;
 }

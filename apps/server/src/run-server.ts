@@ -28,6 +28,7 @@ import {
 import { auditOptionsOf } from "./audit-settings.ts";
 import { isEverywhere } from "./contradictions.ts";
 import { RecentLog, describeProgram } from "./diagnostics.ts";
+import { withEngineSettings } from "./engine-settings.ts";
 import { consoleFilesOf, httpGatewayOf } from "./http-settings.ts";
 import { limitOptions } from "./limit-settings.ts";
 import { loadAcrossPeers } from "./load-across-peers.ts";
@@ -84,7 +85,8 @@ export async function runServer(
   beforeServing?: () => void,
 ): Promise<RunningServer> {
   const slowQueries = { count: 0 };
-  const environment = { ...world, trace: RecentLog.of(world.trace), slowQueries };
+  const trace = RecentLog.of(world.trace);
+  const environment = { ...withEngineSettings({ ...world, trace }, given), trace, slowQueries };
   const config = { ...given, memory: splitMemory(given).cacheBytes };
   const backup = await loadBackup(config);
   const secure = await openTls(environment, config);

@@ -134,7 +134,8 @@ export function withSynonyms<Name extends string>(
   return z.pipe(meant, schema);
 }
 
-function fail(context: z.core.ParsePayload, message: string): never {
+/** Refuses a value. The message follows the name of its setting. */
+export function fail(context: z.core.ParsePayload, message: string): never {
   context.issues.push({ code: "custom", message, input: context.value });
   return z.NEVER;
 }

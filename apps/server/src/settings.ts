@@ -2,6 +2,7 @@ import { type TraceLevel } from "@kvs/env";
 import type * as z from "zod/mini";
 import { AUDIT_SETTINGS, type AuditConfig } from "./audit-settings.ts";
 import { BACKUP_SETTINGS, type BackupConfig } from "./backup-settings.ts";
+import { ENGINE_SETTINGS, type EngineConfig } from "./engine-settings.ts";
 import { keySource } from "./key-settings.ts";
 import { LIMIT_SETTINGS, type LimitConfig } from "./limit-settings.ts";
 import {
@@ -47,6 +48,7 @@ export interface ServerConfig
   extends
     AuditConfig,
     BackupConfig,
+    EngineConfig,
     HttpConfig,
     StandbyConfig,
     AcrossConfig,
@@ -318,6 +320,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     schema: flagValue,
     fallback: false,
   },
+  ...ENGINE_SETTINGS,
   mode: {
     path: "node.mode",
     variable: "KVS_MODE",

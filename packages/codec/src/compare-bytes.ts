@@ -16,6 +16,13 @@ export function compareBytes(left: Uint8Array, right: Uint8Array): number {
   return left.length - right.length;
 }
 
+/** Whether `bytes` has all of `part` at the offset `from`. With 0, whether `part` is a prefix. */
+export function hasBytesAt(bytes: Uint8Array, from: number, part: Uint8Array): boolean {
+  if (from + part.length > bytes.length) return false;
+  for (let at = 0; at < part.length; at++) if (bytes[from + at] !== part[at]) return false;
+  return true;
+}
+
 /** Whether all bytes are 0. For long arrays: it is one `memcmp`, of each byte with the next. */
 export function isAllZero(bytes: Uint8Array): boolean {
   if ((bytes[0] ?? 0) !== 0) return false;

@@ -5,7 +5,7 @@ export { ByteWriter, type ByteWriterOptions, WRITER_MAX_BYTES } from "./byte-wri
 export { chunksOf } from "./chunked-array.ts";
 export { adviceAgainst } from "./class-instance.ts";
 export { type CodecErrorCode } from "./codec-error.ts";
-export { compareBytes, isAllZero } from "./compare-bytes.ts";
+export { compareBytes, hasBytesAt, isAllZero } from "./compare-bytes.ts";
 export { compareStrings } from "./compare-strings.ts";
 export { concatBytes } from "./concat-bytes.ts";
 export { crc32, crc32Range } from "./crc32.ts";

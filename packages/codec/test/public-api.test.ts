@@ -110,6 +110,7 @@ test("the package exports these names", () => {
       "fromHex",
       "fromJson",
       "fromJsonOrText",
+      "hasBytesAt",
       "hasValuesAtMost",
       "hexdump",
       "instantiateWasm",

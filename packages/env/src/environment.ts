@@ -32,6 +32,8 @@ export interface Environment {
   readonly hooks: TestHooks;
   /** The shortcuts that components leave aside: see shortcuts.ts. Absent: they take all. */
   readonly shortcutsOff?: readonly ShortcutName[] | undefined;
+  /** Whether transactions follow the rules for hot keys, which let the readers of such a key commit before its writers. Absent: they do. */
+  readonly hasHotKeys?: boolean | undefined;
   /** Samples the requests of a client or a server. Absent: no request is traced. */
   readonly tracer?: Tracer | undefined;
   /** Absent: nobody can log in. `hashesOf` says so. */

@@ -7,35 +7,79 @@ import { quote } from "./describe-value.ts";
 import { KvsError } from "./kvs-error.ts";
 import { type TestHooks } from "./test-hooks.ts";
 
-/** The shortcuts, by name. */
+/** The shortcuts, by name. `savedPercent` is the share of the processor time that one saves in its best case: `pnpm bench shortcuts`. */
 export const SHORTCUTS = {
-  "one-by-id": { does: "reads the document of an encoded findOne by _id without a plan" },
-  "few-by-equality": { does: "takes an equality straight to the index that served the last one" },
-  "equality-plan": { does: "plans an equality as the last one on its path was planned" },
-  "short-range": { does: "reads the first rows of a range without starting a scan" },
-  "byte-filter": { does: "tests simple conditions on a document without decoding it" },
-  "leaf-count": { does: "counts the rows of a leaf without reading them" },
-  "row-grouping": { does: "groups documents where they lie in their pages" },
-  "column-groups": { does: "groups the points of a time series by column" },
-  "write-query": {
-    does: "takes the _id out of the encoded query of a write without decoding the rest",
+  "few-by-equality": {
+    savedPercent: 50,
+    does: "takes an equality straight to the index that served the last one",
   },
-  "write-by-id": { does: "writes a document by its _id without parsing a filter" },
-  "write-any-match": { does: "writes any one matching document without a transaction" },
-  "insert-list": { does: "writes a list of inserts without a transaction" },
-  "flat-update": { does: "applies $set and $inc of top-level fields without compiling them" },
-  "update-in-place": { does: "updates a document without putting its _id in and taking it out" },
-  "encoded-fields": { does: "makes index entries without decoding the document" },
-  "first-taken": { does: "finds that many new ids are free by one read of the gap around them" },
-  "entry-run": { does: "builds an index from sorted runs of entries, without locks" },
-  "transaction-put": { does: "adds a plain put to its transaction without evaluating it" },
-  "commit-at-once": { does: "takes a write to the log within its call, if nothing makes it wait" },
-  "commit-following": { does: "lets the next write of a key begin before the last one is durable" },
-  "blind-put": { does: "commits a plain put on a server without a lock" },
-  "batch-run": { does: "applies several short commits of a cluster with one log record" },
-  "bulk-insert": { does: "writes ascending rows as whole leaves" },
-  "leaf-lookahead": { does: "finds the leaves of several rows of a batch together" },
-  "page-directory": { does: "searches a much used interior page through a directory in memory" },
+  "equality-plan": {
+    savedPercent: 14,
+    does: "plans an equality as the last one on its path was planned",
+  },
+  "short-range": {
+    savedPercent: 83,
+    does: "reads the first rows of a range without starting a scan",
+  },
+  "byte-filter": {
+    savedPercent: 89,
+    does: "tests simple conditions on a document without decoding it",
+  },
+  "leaf-count": { savedPercent: 91, does: "counts the rows of a leaf without reading them" },
+  "row-grouping": { savedPercent: 85, does: "groups documents where they lie in their pages" },
+  "column-groups": { savedPercent: 95, does: "groups the points of a time series by column" },
+  "write-by-id": {
+    savedPercent: 24,
+    does: "writes a document by its _id without parsing a filter",
+  },
+  "write-any-match": {
+    savedPercent: 56,
+    does: "writes any one matching document without a transaction",
+  },
+  "insert-list": { savedPercent: 64, does: "writes a list of inserts without a transaction" },
+  "flat-update": {
+    savedPercent: 25,
+    does: "applies $set and $inc of top-level fields without compiling them",
+  },
+  "update-in-place": {
+    savedPercent: 28,
+    does: "updates a document without putting its _id in and taking it out",
+  },
+  "encoded-fields": { savedPercent: 52, does: "makes index entries without decoding the document" },
+  "first-taken": {
+    savedPercent: 20,
+    does: "finds that many new ids are free by one read of the gap around them",
+  },
+  "entry-run": {
+    savedPercent: 46,
+    does: "builds an index from sorted runs of entries, without locks",
+  },
+  "transaction-put": {
+    savedPercent: 9,
+    does: "adds a plain put to its transaction without evaluating it",
+  },
+  "commit-at-once": {
+    savedPercent: 10,
+    does: "takes a write to the log within its call, if nothing makes it wait",
+  },
+  "commit-following": {
+    savedPercent: 81,
+    does: "lets the next write of a key begin before the last one is durable",
+  },
+  "blind-put": { savedPercent: 28, does: "commits a plain put on a server without a lock" },
+  "batch-run": {
+    savedPercent: 49,
+    does: "applies several short commits of a cluster with one log record",
+  },
+  "bulk-insert": { savedPercent: 51, does: "writes ascending rows as whole leaves" },
+  "leaf-lookahead": {
+    savedPercent: -6,
+    does: "finds the leaves of several rows of a batch together",
+  },
+  "page-directory": {
+    savedPercent: 1,
+    does: "searches a much used interior page through a directory in memory",
+  },
 } as const;
 
 export type ShortcutName = keyof typeof SHORTCUTS;

@@ -9,8 +9,10 @@
  */
 import type { Clock, Timer } from "@kvs/env";
 
+/** The delay, unless the gateway is given another. */
 export const COMMIT_DELAY_MS = 2;
-const IDLE_MS_MIN: number = 4 * COMMIT_DELAY_MS;
+/** Of rule 2. */
+const IDLE_FACTOR = 4;
 /** The rate of writes is taken over at least this time. */
 const WINDOW_MS = 20;
 const WRITES_PER_MS_MIN = 1;
@@ -19,14 +21,17 @@ const WAITING_MAX = 32;
 
 export class CommitDelay {
   readonly #clock: Clock;
+  readonly #delayMs: number;
   #windowStartMs: number;
   #windowWrites = 0;
   /** Whether the last window had the rate of rule 1. */
   #isBusy = false;
   #waiting: Waiting | undefined;
 
-  constructor(clock: Clock) {
+  /** @param delayMs With 0, no write waits. */
+  constructor(clock: Clock, delayMs: number = COMMIT_DELAY_MS) {
     this.#clock = clock;
+    this.#delayMs = delayMs;
     this.#windowStartMs = clock.monotonicMs();
   }
 
@@ -36,17 +41,18 @@ export class CommitDelay {
    * @param idleSinceMs When its connection finished its last command.
    */
   wait(idleSinceMs: number): Promise<void> | undefined {
+    if (this.#delayMs === 0) return undefined;
     const nowMs = this.#clock.monotonicMs();
     this.#count(nowMs);
     const isFull = this.#waiting?.count === WAITING_MAX - 1;
-    if (!this.#isBusy || nowMs - idleSinceMs < IDLE_MS_MIN || isFull) {
+    if (!this.#isBusy || nowMs - idleSinceMs < IDLE_FACTOR * this.#delayMs || isFull) {
       this.#release();
       return undefined;
     }
     this.#waiting ??= {
       count: 0,
       over: Promise.withResolvers(),
-      timer: this.#clock.schedule(COMMIT_DELAY_MS, () => this.#release()),
+      timer: this.#clock.schedule(this.#delayMs, () => this.#release()),
     };
     this.#waiting.count++;
     return this.#waiting.over.promise;

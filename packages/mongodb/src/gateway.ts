@@ -33,6 +33,8 @@ export interface GatewayConfig {
   readonly isolation?: "snapshot" | "serializable" | undefined;
   /** Whether the collections that drivers create keep their documents in the order of insertion. Default: false. */
   readonly insertionOrder?: boolean | undefined;
+  /** How long a write of a busy gateway may wait for others to share its commit. With 0, none waits. Default: 2. */
+  readonly commitDelayMs?: number | undefined;
   /** Whether administrators may make commands fail, by `configureFailPoint`. For tests only. Default: false. */
   readonly testCommands?: boolean | undefined;
   /** For tests only: with them, administrators may use `setParameter`. Default: the gateway has no such command. */
@@ -88,7 +90,7 @@ export class Gateway implements AsyncDisposable {
     };
     const failPoints =
       options.testCommands === true ? new FailPoints(environment, handlers) : undefined;
-    const commitDelay = new CommitDelay(environment.clock);
+    const commitDelay = new CommitDelay(environment.clock, options.commitDelayMs);
     const deps: GatewayDependencies = {
       environment,
       handlers,

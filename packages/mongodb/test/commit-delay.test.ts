@@ -11,12 +11,15 @@ class Fixture {
   released = 0;
 
   /** Begins after 30 ms in which a write came at each such interval. */
-  constructor(intervalMs: number) {
+  constructor(intervalMs: number, commitDelayMs?: number) {
     const schedule = (delayMs: number, action: () => void): object => {
       this.timers.set(action, delayMs);
       return { cancel: () => this.timers.delete(action) };
     };
-    this.delay = new CommitDelay({ monotonicMs: () => this.nowMs, schedule } as Clock);
+    this.delay = new CommitDelay(
+      { monotonicMs: () => this.nowMs, schedule } as Clock,
+      commitDelayMs,
+    );
     for (; this.nowMs < 30; this.nowMs += intervalMs) this.write(0);
   }
 
@@ -65,3 +68,18 @@ test("32 writes begin without the timer", async () => {
 
   expect([waits.indexOf(false), fixture.released, fixture.timers.size]).toEqual([31, 31, 0]);
 });
+
+test.each([
+  [0, 100, []],
+  [10, 39, []],
+  [10, 40, [10]],
+])(
+  "with a delay of %i ms, a write after %i idle ms sets the timers %j",
+  (delayMs, idleMs, timers) => {
+    const fixture = new Fixture(0.5, delayMs);
+
+    fixture.write(idleMs);
+
+    expect([...fixture.timers.values()]).toEqual(timers);
+  },
+);

@@ -15,6 +15,7 @@ import {
   chooseCacheBytes,
   openDatabase,
   readOpenOptions,
+  shortcutsOffOf,
 } from "../src/engine/open-database.ts";
 import { type FileUrl, canonicalPath, folderOf } from "./folder-path.ts";
 import { openHandle } from "./open-handle.ts";
@@ -49,13 +50,14 @@ export async function openWith(
   path: string | FileUrl,
   options?: OpenOptions,
 ): Promise<EmbeddedDatabase> {
+  const given = readOpenOptions(options);
   const environment: Environment = {
     ...createNodeEnvironment(),
     sortMemory: SORT_MEMORY,
     whenLost,
     canonicalPath,
+    shortcutsOff: shortcutsOffOf(given),
   };
-  const given = readOpenOptions(options);
   if (path !== IN_MEMORY) {
     const folder = folderOf(path);
     if (given.database !== undefined) checkDatabaseName(given.database);

@@ -17,7 +17,12 @@ import {
   type FolderStore,
 } from "../src/engine/folder-store.ts";
 import { HandleExecutor } from "../src/engine/handle-executor.ts";
-import { type BackupPlan, type OpenOptions, historyMsOf } from "../src/engine/open-database.ts";
+import {
+  type BackupPlan,
+  type OpenOptions,
+  historyMsOf,
+  shortcutsOffOf,
+} from "../src/engine/open-database.ts";
 import { canonicalPath, identifyFile } from "./folder-path.ts";
 import { openHandle } from "./open-handle.ts";
 
@@ -179,6 +184,7 @@ class SharedStore implements JoinableStore {
       mayBlock: true,
       shared: false,
       compression: {},
+      shortcutsOff: [],
       ...this.#options,
     });
     for (const [name, value] of Object.entries(settingsOf(options))) {
@@ -249,6 +255,7 @@ function settingsOf(options: OpenOptions): Readonly<Record<string, unknown>> {
     checkpointLogBytes,
     checkpointIntervalMs,
     history: options.history === undefined ? undefined : historyMsOf(options),
+    shortcutsOff: shortcutsOffOf(options)?.join(),
     mayBlock,
     archive,
     isReplicated,

@@ -10,6 +10,7 @@ import { describeMachine } from "./machine.ts";
 import { type Report, toJson, toText } from "./report.ts";
 import { listRows } from "./row-list.ts";
 import { rowIdsOf, runMeasures } from "./runner.ts";
+import { withShortcutsOff } from "./shortcuts-off.ts";
 import { type Suite } from "./suite.ts";
 
 /** Where the command writes, and where it was called. */
@@ -38,7 +39,9 @@ export async function bench(
       console.print(listRows(suite, (id) => matchesFilters(id, request.filters)));
       return 0;
     }
-    const report = await runRequest(request, suite, console);
+    const report = await withShortcutsOff(request.shortcutsOff, () =>
+      runRequest(request, suite, console),
+    );
     console.print(toText(report));
     if (request.jsonPath !== undefined) writeFileSync(request.jsonPath, toJson(report));
     return 0;

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { closestName } from "@kvs/env";
+import { closestName, shortcutNames } from "@kvs/env";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 
 /** What the user asked for, checked as far as it can be without running anything. */
@@ -18,6 +18,8 @@ export interface BenchRequest {
   readonly losses: number | undefined;
   /** A factor for the size of the data, in the suites `search`, `recall` and `places`. */
   readonly scale: number | undefined;
+  /** The shortcuts that KVS leaves aside in this run. */
+  readonly shortcutsOff: readonly string[];
   /** Rows to run, as patterns; empty means all. */
   readonly filters: readonly string[];
 }
@@ -65,6 +67,7 @@ export function parseArguments(
     losses?: number;
     scale?: number;
     filter?: string;
+    shortcutsOff?: string;
   }>();
   return {
     suite,
@@ -75,6 +78,7 @@ export function parseArguments(
     samples: options.samples,
     losses: options.losses,
     scale: options.scale,
+    shortcutsOff: parseShortcutList(options.shortcutsOff ?? ""),
     filters: splitList(options.filter ?? ""),
   };
 }
@@ -121,6 +125,7 @@ function describeCommand(
       parseScale,
     )
     .option("--filter <ids>", "only these rows: ids, beginnings of ids, or patterns with *")
+    .option("--shortcuts-off <list>", 'measure KVS without these shortcuts, by name, or "all"')
     .addHelpText("after", `\nSuites:\n${list.join("\n")}`)
     .showSuggestionAfterError()
     .exitOverride();
@@ -149,6 +154,14 @@ function parseScale(text: string): number {
 function parsePeers(list: string): string[] {
   const names = splitList(list);
   return names.includes("none") ? [] : names;
+}
+
+function parseShortcutList(list: string): string[] {
+  const known = ["all", ...shortcutNames()];
+  const names = splitList(list);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new UsageError(unknownName("shortcut", unknown, known));
+  return names;
 }
 
 function splitList(list: string): string[] {

@@ -16,6 +16,7 @@ import { recallSuite } from "./suites/recall.ts";
 import { recoverySuite } from "./suites/recovery.ts";
 import { searchSuite } from "./suites/search.ts";
 import { serverSuite } from "./suites/server.ts";
+import { shortcutsSuite } from "./suites/shortcuts.ts";
 import { simSuite } from "./suites/sim.ts";
 import { workloadsSuite } from "./suites/workloads.ts";
 
@@ -40,4 +41,5 @@ export const suites: readonly Suite[] = [
   failoverSuite,
   disasterSuite,
   cloudSuite,
+  shortcutsSuite,
 ];

@@ -1,9 +1,10 @@
 /** What each row measures, for `pnpm bench SUITE --list`. */
+import { BEST_CASES } from "./best-cases.ts";
 import { rowIdsOf } from "./runner.ts";
 import { type Suite } from "./suite.ts";
 
 const LEGEND = `A number at the end of a name counts the callers. "@peer" compares KVS with that peer, and
-"@plain" with a KVS server without the feature. A ratio above 1 means that KVS is better.`;
+"@plain" with a KVS server without the feature. "@off" is KVS without the shortcut. A ratio above 1 means that KVS is better.`;
 
 /** Returns the wanted rows of a suite, each with its unit and description. Nothing is measured. */
 export function listRows(suite: Suite, wantsRow: (id: string) => boolean): string {
@@ -92,6 +93,11 @@ const LONG_REQUESTS = {
 };
 
 const DESCRIPTIONS: Readonly<Record<string, string>> = {
+  ...prefixed(
+    "shortcuts.",
+    Object.fromEntries(Object.entries(BEST_CASES).map(([name, { does }]) => [name, does])),
+    "processor time of ",
+  ),
   "sim.events-per-s": "events of a simulation of three hosts",
   ...prefixed("node.", {
     "echo-per-s": "round trips of 64-byte frames on one connection",

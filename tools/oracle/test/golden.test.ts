@@ -10,8 +10,13 @@ import { show } from "../src/show.ts";
 
 const { recordings } = readGolden(GOLDEN_FILE);
 
-test.each(KIND_NAMES)("KVS gives MongoDB's recorded answers: %s", async (kind) => {
-  await using database = await open(":memory:");
+const RUNS = KIND_NAMES.flatMap((kind) => [
+  [kind, kind, []] as const,
+  [`without shortcuts, ${kind}`, kind, ["all"]] as const,
+]);
+
+test.each(RUNS)("KVS gives MongoDB's recorded answers: %s", async (_name, kind, shortcutsOff) => {
+  await using database = await open(":memory:", { shortcutsOff });
   const cases: string[] = [];
   let comparisons = 0;
 

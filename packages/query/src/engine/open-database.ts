@@ -1,4 +1,4 @@
-import { type Environment, KvsError, durationMsOf, quote } from "@kvs/env";
+import { type Environment, KvsError, durationMsOf, parseShortcuts, quote } from "@kvs/env";
 import {
   DEFAULT_DATABASE,
   type HostedDatabase,
@@ -41,12 +41,15 @@ export interface OpenOptions
   readonly shared?: boolean | undefined;
   /** How long `at` can read the past: milliseconds, or a time such as `"1h"`. At most a year. Default: 0, which is off. */
   readonly history?: number | string;
+  /** The fast paths to turn off while hunting a fault, by their names in docs/shortcuts.md, or `["all"]`. Default: none. */
+  readonly shortcutsOff?: readonly string[] | undefined;
 }
 
 const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions("open", {
   database: true,
   shared: true,
   history: true,
+  shortcutsOff: true,
   memoryBytes: true,
   segmentBytes: true,
   checkpointLogBytes: true,
@@ -94,6 +97,7 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
   checkAmount("checkpointLogBytes", read.checkpointLogBytes);
   checkAmount("checkpointIntervalMs", read.checkpointIntervalMs);
   historyMsOf(read);
+  shortcutsOffOf(read);
   checkListener("onProgress", read.onProgress);
   checkListener("onFailure", read.onFailure);
   COMPRESSION.read(read.compression);
@@ -127,6 +131,15 @@ export function historyMsOf({ history = 0 }: OpenOptions): number {
   const expected =
     'history is a time of at most a year, such as "30m" or "7d", or whole milliseconds';
   throw badArgument("history", `${expected}, not ${describeGiven(history)}`);
+}
+
+/** The shortcuts that these options turn off; `undefined` if they do not say. @throws {KvsError} `BAD_OPTION`. */
+export function shortcutsOffOf({ shortcutsOff: names }: OpenOptions): Environment["shortcutsOff"] {
+  if (names === undefined) return undefined;
+  if (Array.isArray(names) && names.every((name) => typeof name === "string"))
+    return parseShortcuts(names);
+  const expected = 'shortcutsOff is a list of names, such as ["all"]';
+  throw badArgument("shortcutsOff", `${expected}, not ${describeGiven(names)}`);
 }
 
 /** Some number that may be infinite: no end, or never. */
@@ -239,7 +252,12 @@ export async function openDatabase(
       'backupTo needs a database that open has in a folder, and not ":memory:"',
     );
   }
-  const opened = await openEngine(environment, {
+  const shortcutsOff = shortcutsOffOf(storeOptions);
+  // A copy would read every member, and an environment without a network may throw for that one.
+  const world =
+    shortcutsOff &&
+    (Object.create(environment, { shortcutsOff: { value: shortcutsOff } }) as Environment);
+  const opened = await openEngine(world ?? environment, {
     ...storeOptions,
     historyMs: historyMsOf(storeOptions),
     path,

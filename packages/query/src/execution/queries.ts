@@ -19,7 +19,6 @@ import {
   type Batch,
   type Batches,
   type DataRequest,
-  Encoded,
   type FoundDocument,
   type QueryFields,
   type RequestContext,
@@ -42,9 +41,8 @@ import { type StoredDocument, bytesOfAll, headOf } from "../language/sort/sorted
 import { type DocumentSource, isInTransaction } from "../plans/collection-view.ts";
 import { describeIdOf } from "../rows/document-id.ts";
 import { FewByEquality } from "./few-by-equality.ts";
-import { OneById } from "./one-by-id.ts";
 import { QueryExecution } from "./query-execution.ts";
-import { equalityIn, isOneById } from "./short-queries.ts";
+import { equalityIn } from "./short-queries.ts";
 import { TailStep } from "./tail.ts";
 
 type Queries = {
@@ -63,8 +61,6 @@ export const QUERIES: Queries = {
       return new FoundDocuments(execution, execution.found("projected"), source, decodes);
     };
     const { shortcuts } = source;
-    if (shortcuts["one-by-id"].isOn && query instanceof Encoded && isOneById(query.bytes))
-      return new OneById(query.bytes, source, general);
     if (!shortcuts["few-by-equality"].isOn || isInTransaction(source)) return general();
     const equality = equalityIn(query);
     return equality === undefined ? general() : new FewByEquality(equality, source, general);

@@ -1,37 +1,27 @@
 /**
  * Recognises the most frequent queries of applications: those for one `_id`, and those for one value of one field. Decoding
- * and planning them take longer than their reads, so they have ways of their own (one-by-id.ts, few-by-equality.ts and
+ * and planning them take longer than their reads, so they have ways of their own (few-by-equality.ts and
  * write-operation.ts). Every other query, an invalid one included, takes the general way, which also reports what is wrong.
  */
 import {
   type DocumentValue,
   ObjectId,
-  decodeExact,
   encodeDocument,
+  hasBytesAt,
   isEncodedObject,
   tokenEnd,
 } from "@kvs/codec";
 import { type Shortcut } from "@kvs/env";
 import { Encoded, type FindQuery, decodeQuery, isDocumentId } from "@kvs/protocol";
+import { isPlainObject } from "../language/filter/value-kind.ts";
 
 /** Longer queries and texts are rare, and take the general way. */
 const QUERY_BYTES_MAX = 256;
 
-/** Encoded queries, cut where their value or path stands. */
-const ONE_BY_ID = around({ filter: { _id: null }, limit: 1 });
-const WRITE_BY_ID = around({ filter: { _id: null } });
+/** An encoded equality begins so, and its path follows. A limit changes the first byte, which counts the members. */
 const EQUALITY = encodeDocument({ filter: { a: null } }).slice(0, -3);
-const EQUALITY_WITH_LIMIT = encodeDocument({ filter: { a: null }, limit: 1 }).slice(
-  0,
-  EQUALITY.length,
-);
+const FILTER = EQUALITY.subarray(1);
 const LIMIT = encodeDocument("limit");
-
-/** The bytes of a query before and behind its one value. */
-interface Template {
-  readonly before: Uint8Array;
-  readonly behind: Uint8Array;
-}
 
 type Value = string | number | boolean | ObjectId;
 
@@ -40,23 +30,6 @@ export interface EqualityQuery {
   readonly path: string;
   readonly value: Value;
   readonly limit: number | undefined;
-}
-
-/** Whether an encoded query is `{ filter: { _id }, limit: 1 }`, with an id of one token. */
-export function isOneById(query: Uint8Array): boolean {
-  return fits(query, ONE_BY_ID);
-}
-
-/** The id in a query for which `isOneById` holds. */
-export function idOfOne(query: Uint8Array): DocumentValue {
-  return valueIn(query, ONE_BY_ID);
-}
-
-/** As `decodeQuery`, for the query of a write, which mostly is `{ filter: { _id } }`. */
-export function decodeWriteQuery(query: Uint8Array, shortcut: Shortcut): FindQuery {
-  if (!shortcut.isOn || !fits(query, WRITE_BY_ID)) return decodeQuery(query);
-  shortcut.noteTaken();
-  return { filter: { _id: valueIn(query, WRITE_BY_ID) } };
 }
 
 /** The `_id` of a query that asks for nothing else, if it is of a usual type. Such a query needs no plan. */
@@ -75,7 +48,7 @@ export function soleId(query: FindQuery, shortcut: Shortcut): DocumentValue | un
 /** `undefined` unless it is an equality on another path than `_id`. Nothing of the query is kept, so its caller may change it. */
 export function equalityIn(query: FindQuery | Encoded): EqualityQuery | undefined {
   if (query instanceof Encoded) return equalityInBytes(query.bytes);
-  if (!isLiteral(query) || hasOtherOptions(query)) return undefined;
+  if (!isPlainObject(query) || hasOtherOptions(query)) return undefined;
   const { filter, limit } = query;
   const path = soleName(filter);
   if (path === undefined || path === "_id") return undefined;
@@ -83,11 +56,15 @@ export function equalityIn(query: FindQuery | Encoded): EqualityQuery | undefine
   return isValue(value) ? { path, value, limit } : undefined;
 }
 
-/** Other queries are told by their bytes, so that they are not decoded twice. */
+/**
+ * Most other queries are told by their bytes, and so are decoded only by the general way. An equality on `_id`, or with
+ * null or an array, is decoded here as well.
+ */
 function equalityInBytes(query: Uint8Array): EqualityQuery | undefined {
   if (query.length > QUERY_BYTES_MAX) return undefined;
-  const hasLimit = hasBytesAt(query, 0, EQUALITY_WITH_LIMIT);
-  if (!hasLimit && !hasBytesAt(query, 0, EQUALITY)) return undefined;
+  if (!hasBytesAt(query, 1, FILTER)) return undefined;
+  const hasLimit = query[0] === EQUALITY[0]! + 1;
+  if (!hasLimit && query[0] !== EQUALITY[0]) return undefined;
   try {
     const valueFrom = tokenEnd(query, EQUALITY.length);
     if (isEncodedObject(query, valueFrom)) return undefined;
@@ -110,42 +87,11 @@ function hasOtherOptions(query: FindQuery): boolean {
 
 /** The name of a filter's member, if it has exactly one. */
 function soleName(filter: unknown): string | undefined {
-  const names = isLiteral(filter) ? Object.keys(filter) : undefined;
+  const names = isPlainObject(filter) ? Object.keys(filter) : undefined;
   return names?.length === 1 ? names[0] : undefined;
-}
-
-/** Whether it is an object literal of this realm, which inherits no members. */
-function isLiteral(value: unknown): value is object {
-  return (
-    typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
-  );
 }
 
 function isValue(value: unknown): value is Value {
   if (typeof value === "string") return value.length <= QUERY_BYTES_MAX && value.isWellFormed();
   return Number.isFinite(value) || typeof value === "boolean" || value instanceof ObjectId;
-}
-
-/** @param query Its value is `null`. */
-function around(query: DocumentValue): Template {
-  const bytes = encodeDocument(query);
-  const at = bytes.indexOf(encodeDocument(null)[0]!);
-  return { before: bytes.slice(0, at), behind: bytes.slice(at + 1) };
-}
-
-/** Whether a query is the template with a value of one token. */
-function fits(query: Uint8Array, { before, behind }: Template): boolean {
-  const valueTo = query.length - behind.length;
-  if (valueTo <= before.length || query.length > QUERY_BYTES_MAX) return false;
-  if (!hasBytesAt(query, 0, before) || !hasBytesAt(query, valueTo, behind)) return false;
-  return tokenEnd(query, before.length) === valueTo;
-}
-
-function valueIn(query: Uint8Array, { before, behind }: Template): DocumentValue {
-  return decodeExact(query.subarray(before.length, query.length - behind.length));
-}
-
-function hasBytesAt(query: Uint8Array, from: number, bytes: Uint8Array): boolean {
-  for (let at = 0; at < bytes.length; at++) if (query[from + at] !== bytes[at]) return false;
-  return true;
 }

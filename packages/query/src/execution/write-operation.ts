@@ -18,6 +18,7 @@ import {
   type Modification,
   type ModifyRequest,
   QUERY_VALUES_MAX,
+  decodeQuery,
   decodeQueryInTurns,
   protocolError,
 } from "@kvs/protocol";
@@ -35,7 +36,7 @@ import { FlatUpdate } from "../language/update/flat-update.ts";
 import { splitReplacement, splitReplacementInTurns } from "../rows/document-input.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
-import { decodeWriteQuery, soleId } from "./short-queries.ts";
+import { soleId } from "./short-queries.ts";
 
 /** An update, replacement or removal of the documents that a query finds, checked and compiled. */
 export class WriteOperation {
@@ -126,8 +127,7 @@ export class WriteOperation {
     const make = (decoded: FindQuery): WriteOperation =>
       new WriteOperation(given, decoded, means, returns);
     if (!(query instanceof Encoded)) return make(query);
-    if (query.bytes.length <= SHORT_DOCUMENT_BYTES)
-      return make(decodeWriteQuery(query.bytes, means.shortcuts["write-query"]));
+    if (query.bytes.length <= SHORT_DOCUMENT_BYTES) return make(decodeQuery(query.bytes));
     return decodeQueryInTurns(query.bytes, means.budget).then(make);
   }
 

@@ -1,3 +1,4 @@
+import { hasBytesAt } from "@kvs/codec";
 import { ManyFields } from "@kvs/env";
 import type { Bucket } from "@kvs/series";
 import { type Entry, type ScanRange } from "@kvs/txn";
@@ -21,14 +22,7 @@ import {
 } from "./index-plan.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import type { Choice } from "./planner.ts";
-import {
-  type InPage,
-  type RowReader,
-  type Rows,
-  hasPrefix,
-  isWithin,
-  readerOf,
-} from "./range-reader.ts";
+import { type InPage, type RowReader, type Rows, isWithin, readerOf } from "./range-reader.ts";
 import { SamplingReader } from "./sampling-reader.ts";
 import { SeenIds } from "./seen-ids.ts";
 import { SkippingReader } from "./skipping-reader.ts";
@@ -198,10 +192,10 @@ export class PlanReader extends ManyFields {
 
   #runOfNext(): Uint8Array | undefined {
     const [entry, following] = [this.#entries[this.#at]!, this.#entries[this.#at + 1]];
-    if (this.#run !== undefined && hasPrefix(entry.key, this.#run)) return this.#run;
+    if (this.#run !== undefined && hasBytesAt(entry.key, 0, this.#run)) return this.#run;
     const prefix = orderedPrefixOf(this.#plan.index, entry);
     if (prefix === undefined || following === undefined) return prefix;
-    return hasPrefix(following.key, prefix) ? prefix : undefined;
+    return hasBytesAt(following.key, 0, prefix) ? prefix : undefined;
   }
 
   #read(): Rows | Promise<Rows> {

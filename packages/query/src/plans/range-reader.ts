@@ -247,10 +247,6 @@ export function isWithin(key: Uint8Array, { index, bounds, rangeFields }: IndexP
   return true;
 }
 
-export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
-  return compareBytes(key.subarray(0, prefix.length), prefix) === 0;
-}
-
 /** The next key. With ff: a key behind all whose fields begin with these, since no value key begins with ff. */
 export function behindKey(key: Uint8Array, last = 0): Uint8Array {
   const next = new Uint8Array(key.length + 1);

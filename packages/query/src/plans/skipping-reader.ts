@@ -1,4 +1,4 @@
-import { compareBytes } from "@kvs/codec";
+import { compareBytes, hasBytesAt } from "@kvs/codec";
 import { type Entry, type KeyInterval } from "@kvs/txn";
 import { type RowView } from "../rows/row-access.ts";
 import { isCovering, orderedPrefixOf } from "../indexes/index-rows.ts";
@@ -10,7 +10,6 @@ import {
   behindKey,
   entriesOf,
   fieldsEnd,
-  hasPrefix,
   isWithin,
 } from "./range-reader.ts";
 
@@ -106,7 +105,7 @@ export class SkippingReader implements RowReader {
   /** @returns Whether the entry repeats the current value. */
   #take(entry: Entry, found: Entry[]): boolean {
     const plan = this.#plan;
-    const isRepeat = this.#prefix !== undefined && hasPrefix(entry.key, this.#prefix);
+    const isRepeat = this.#prefix !== undefined && hasBytesAt(entry.key, 0, this.#prefix);
     if (!isRepeat) this.#endValue(found);
     if (plan.testsKeys && !isWithin(entry.key, plan)) return isRepeat;
     if (isRepeat) this.#last = entry;

@@ -1,15 +1,13 @@
-import { type DocumentObject, Long, ObjectId, encodeDocument } from "@kvs/codec";
+import { type DocumentObject, Long, ObjectId } from "@kvs/codec";
 import { type TraceFields, createRandom } from "@kvs/env";
 import {
   type Collection,
-  Encoded,
   type FindQuery,
   type HostedDatabase,
   hostedExecutor,
 } from "@kvs/protocol";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
-import { equalityIn } from "../../src/execution/short-queries.ts";
 import { openDatabase } from "../../src/index.ts";
 import { Planner } from "../../src/plans/planner.ts";
 import { newStorage } from "../fixture.ts";
@@ -26,14 +24,19 @@ interface Fixture {
   readonly logged: () => TraceFields;
 }
 
-function withThings(body: (fixture: Fixture) => Promise<void>): Promise<void> {
+function withThings<T>(
+  body: (fixture: Fixture) => Promise<T>,
+  shortcutsOff: readonly string[] = [],
+): Promise<T> {
   return new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
     let fields: TraceFields = {};
     const event = (_level: string, component: string, _message: string, told = {}): void => {
       if (component === "query.plan") fields = { ...told, timeMs: 0 };
     };
     const trace = { isEnabled: () => true, event };
-    const database = await openDatabase(Object.assign(given, { slowQueryMs: 0, trace }), "data");
+    const database = await openDatabase(Object.assign(given, { slowQueryMs: 0, trace }), "data", {
+      shortcutsOff,
+    });
     const things = database.collection<DocumentObject>("things");
     using choose = vi.spyOn(Planner.prototype, "choose");
     const run: Fixture["run"] = async (query) => {
@@ -41,8 +44,13 @@ function withThings(body: (fixture: Fixture) => Promise<void>): Promise<void> {
       const found = await things.find(query).toArray();
       return { found, isPlanned: choose.mock.calls.length > 0 };
     };
-    await body({ database, things, run, logged: () => fields });
+    return await body({ database, things, run, logged: () => fields });
   });
+}
+
+interface Played {
+  readonly outcomes: readonly unknown[];
+  readonly plannedCount: number;
 }
 
 test.each([
@@ -50,30 +58,38 @@ test.each([
   [{ "a.b": -1 }, {}],
   [{ "a.b": 1, n: -1 }, {}],
   [{ "a.b": 1, n: 1 }, { unique: true }],
-] as const)("an equality on %j %j gives and logs what the general way does", (key, options) =>
-  withThings(async ({ things, run, logged }) => {
-    const random = createRandom(7);
-    const stored = [...VALUES, null, new Long(1n), { c: 1 }];
-    const draw = () => ({ b: stored[random.below(stored.length)]! });
-    await things.createIndex(key, options);
-    await things.insertMany(Array.from({ length: 400 }, (_, n) => ({ _id: n, n, a: draw() })));
-    let plannedCount = 0;
-    for (let round = 0; round < 300; round++) {
-      const _id = random.below(400);
-      if (random.chance(0.1)) await things.deleteOne({ _id });
-      else await things.updateOne({ _id }, { $set: { a: draw() } });
-      const filter = { "a.b": VALUES[random.below(VALUES.length)] };
-      const query = random.chance(0.5) ? { filter } : { filter, limit: 1 + random.below(40) };
-      const general = [(await run({ ...query, skip: 0 })).found, logged()];
+] as const)(
+  "an equality on %j %j gives and logs what the general way does",
+  async (key, options) => {
+    const play = async ({ things, run, logged }: Fixture): Promise<Played> => {
+      const outcomes: unknown[] = [];
+      const random = createRandom(7);
+      const stored = [...VALUES, null, new Long(1n), { c: 1 }];
+      const draw = () => ({ b: stored[random.below(stored.length)]! });
+      await things.createIndex(key, options);
+      await things.insertMany(Array.from({ length: 400 }, (_, n) => ({ _id: n, n, a: draw() })));
+      let plannedCount = 0;
+      for (let round = 0; round < 300; round++) {
+        const _id = random.below(400);
+        if (random.chance(0.1)) await things.deleteOne({ _id });
+        else await things.updateOne({ _id }, { $set: { a: draw() } });
+        const filter = { "a.b": VALUES[random.below(VALUES.length)] };
+        const query = random.chance(0.5) ? { filter } : { filter, limit: 1 + random.below(40) };
+        const { found, isPlanned } = await run(query);
+        outcomes.push([found, logged()]);
+        plannedCount += Number(isPlanned);
+      }
+      return { outcomes, plannedCount };
+    };
 
-      const { found, isPlanned } = await run(query);
+    const on = await withThings(play);
+    const off = await withThings(play, ["few-by-equality"]);
 
-      expect([found, logged()]).toEqual(general);
-      plannedCount += Number(isPlanned);
-    }
-    expect(plannedCount).toBeGreaterThan(0); // two values have more than 32 matches
-    expect(plannedCount).toBeLessThan(100);
-  }),
+    expect(on.outcomes).toEqual(off.outcomes);
+    expect(off.plannedCount).toBe(off.outcomes.length);
+    expect(on.plannedCount).toBeGreaterThan(0); // two values have more than 32 matches
+    expect(on.plannedCount).toBeLessThan(100);
+  },
 );
 
 test("a unique index is read directly, until it meets an array or is dropped", () =>
@@ -124,32 +140,3 @@ test("long documents come in several steps, all as of the first, and count as on
     const { indexes } = await hostedExecutor(database).execute(request, {});
     expect(indexes[1]).toMatchObject({ name: "n_1", count: 2 });
   }));
-
-test("only a plain equality with a positive limit is recognised, as an object and as bytes", () => {
-  const others = [
-    {},
-    { filter: {} },
-    { filter: { _id: 1 } },
-    { filter: { a: 1, b: 1 } },
-    { filter: { a: null } },
-    { filter: { a: Number.NaN } },
-    { filter: { a: [1] } },
-    { filter: { a: { $gt: 1 } } },
-    { filter: { a: "x".repeat(300) } },
-    { filter: { a: 1 }, limit: 0 },
-    { filter: { a: 1 }, limit: 1.5 },
-    { filter: { a: 1 }, sort: { b: 1 } },
-    { filter: { a: 1 }, limit: 1, skip: 1 },
-  ];
-  const both = (query: FindQuery) =>
-    [query, new Encoded(encodeDocument(query as DocumentObject))].map((each) => equalityIn(each));
-
-  for (const query of others) expect(both(query as FindQuery)).toEqual([undefined, undefined]);
-  const equality = { path: "a.b", value: ID, limit: 3 };
-  expect(both({ filter: { "a.b": ID }, limit: 3 })).toEqual([equality, equality]);
-  const unlimited = { path: "a", value: "text", limit: undefined };
-  expect(both({ filter: { a: "text" } })).toEqual([unlimited, unlimited]);
-  const cut = encodeDocument({ filter: { name: "value" } });
-  for (let end = 0; end < cut.length; end++)
-    expect(equalityIn(new Encoded(cut.subarray(0, end)))).toBeUndefined();
-});

@@ -58,6 +58,8 @@ export interface HotKeysDependencies {
   readonly clock: Clock;
   readonly locks: LockTable;
   readonly window: ConflictWindow;
+  /** If false, no key becomes hot, so neither rule applies. */
+  readonly isOn: boolean;
 }
 
 export class HotKeys {
@@ -72,6 +74,7 @@ export class HotKeys {
 
   /** A transaction has failed because this key, which it had read, was written. */
   noteConflict(lockKey: string): void {
+    if (!this.#deps.isOn) return;
     const key = this.#recent(lockKey) ?? {
       conflictCount: 0,
       lastConflictMs: 0,

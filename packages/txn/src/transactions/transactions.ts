@@ -143,7 +143,7 @@ export class Transactions extends ManyFields {
 
   constructor(environment: Environment, options: TransactionsConfig | TransactionsOptions) {
     super();
-    const { clock, random, memory } = environment;
+    const { clock, random, memory, hasHotKeys: isOn = true } = environment;
     const { source, preparedTree: tree } = options;
     const log = "pipe" in options ? commitLogOf(options.pipe, clock, source) : options.log;
     this.#environment = environment;
@@ -156,7 +156,7 @@ export class Transactions extends ManyFields {
       beforeAsking: () => this.#pipeline.lockBlindWrites(),
     });
     this.#retries = this.#makeRetries();
-    this.#hotKeys = new HotKeys({ clock, locks: this.#locks, window: this.#window });
+    this.#hotKeys = new HotKeys({ clock, locks: this.#locks, window: this.#window, isOn });
     this.#order = log.appliesBeforeSync ? new WriteOrder() : undefined;
     this.#writeMemory = memory && new WriteMemory(memory, clock);
     // Writes in order wait for earlier ones, which must not wait for their memory.

@@ -65,7 +65,7 @@ async function until(clock: Clock, holds: () => boolean): Promise<void> {
 
 function withShop(
   body: (shop: Shop) => Promise<void>,
-  { conflicts = 4, isEmbedded = false } = {},
+  { conflicts = 4, isEmbedded = false, hasHotKeys = true } = {},
 ): Promise<void> {
   return withStore(newStorage(), async (store, environment) => {
     const replicated = simpleCommitLog(environment.clock, store, ({ batch }) =>
@@ -73,7 +73,8 @@ function withShop(
     );
     const preparedTree = await store.openTree("prepared");
     const options = { source: store, log: isEmbedded ? store.commitLog : replicated, preparedTree };
-    const shop: Shop = new Shop(await Transactions.open(environment, options), environment.clock);
+    const world = Object.assign(environment, { hasHotKeys });
+    const shop: Shop = new Shop(await Transactions.open(world, options), environment.clock);
     await shop.conflict(conflicts);
     await body(shop);
     expect(shop.transactions.stats()).toMatchObject({ open: 0, locks: 0, waits: 0 });
@@ -359,3 +360,16 @@ test("beside steady writers most readers commit, and each has read what the last
     }
     expect(state.failures).toBeLessThan(60);
   }));
+
+test("with hot keys off, a reader whose key has changed fails only at its commit", () =>
+  withShop(
+    async (shop) => {
+      const reader = await shop.reader();
+      await shop.put();
+
+      await reader.get(OTHER);
+
+      await expect(reader.commit()).rejects.toEqual(codeIs("TXN_CONFLICT"));
+    },
+    { hasHotKeys: false },
+  ));

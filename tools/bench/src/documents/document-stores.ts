@@ -8,6 +8,7 @@ import { type Database } from "@kvs/protocol";
 import { open } from "@kvs/query";
 import type { Db, MongoClient, MongoClientOptions } from "mongodb";
 import { KvsServer } from "../servers/kvs-server.ts";
+import { shortcutsOff } from "../shortcuts-off.ts";
 import { CACHE_BYTES } from "../stores/embedded-store.ts";
 import { type Subject } from "../subjects.ts";
 import { type RunContext } from "../suite.ts";
@@ -82,7 +83,7 @@ export const openKvsServer: OpenDocuments = inNewFolder(async (folder) => {
 });
 
 export const openKvsEmbedded: OpenDocuments = inNewFolder(async (folder) => {
-  const database = await open(folder, { memoryBytes: CACHE_BYTES });
+  const database = await open(folder, { memoryBytes: CACHE_BYTES, shortcutsOff: shortcutsOff() });
   return {
     create: withNewNames((name) => kvsPlaces(database, name)),
     close: () => database.close(),

@@ -2,12 +2,12 @@ import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { type Random, assert, createRandom } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
 import { Store, type StoreOptions, storePaths } from "@kvs/txn";
 import { cpuMicrosOf } from "../cpu.ts";
 import { runCallers, runCallersUntil } from "../load.ts";
 import { type LoopDelay, LoopDelayWatch } from "../loop-delay.ts";
 import { type Sample } from "../sample.ts";
+import { storeEnvironment } from "../shortcuts-off.ts";
 import { type EmbeddedStore } from "../stores/embedded-store.ts";
 import { toEmbedded } from "../stores/kvs-store.ts";
 import { openLmdbWith } from "../stores/lmdb-store.ts";
@@ -111,7 +111,7 @@ export class EngineTasks {
   /** Opens the store; recovers it, if its process was killed. */
   async open(options: Omit<StoreOptions, "path">): Promise<Opened> {
     assert(this.#embedded === undefined, "a process has one store");
-    const host = createNodeEnvironment({ root: this.#folder });
+    const host = storeEnvironment(this.#folder);
     const disk = this.#written === undefined ? host.disk : countingDisk(host.disk, this.#written);
     const environment = { ...host, disk };
     const cpuBefore = cpuMicrosOf();

@@ -1,8 +1,8 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { assert, createRandom } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
 import { Store, type Transaction, Transactions } from "@kvs/txn";
+import { storeEnvironment } from "../shortcuts-off.ts";
 import { keyOf, randomValues } from "../stores/sample-pairs.ts";
 import { type Measure, type RunContext } from "../suite.ts";
 
@@ -27,7 +27,7 @@ export function versionBytes(): Measure {
 }
 
 async function overheadPerWrite(context: RunContext): Promise<number> {
-  const environment = createNodeEnvironment({ root: mkdtempSync(join(context.folder, "open-")) });
+  const environment = storeEnvironment(mkdtempSync(join(context.folder, "open-")));
   await using store = await Store.open(environment, { path: "kvs", memoryBytes: 16 << 20 });
   const transactions = await Transactions.open(environment, {
     source: store,

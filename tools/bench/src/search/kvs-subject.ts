@@ -9,6 +9,7 @@ import { open } from "@kvs/query";
 import { cpuMicrosOf } from "../cpu.ts";
 import { type Sample } from "../sample.ts";
 import { KvsServer } from "../servers/kvs-server.ts";
+import { shortcutsOff } from "../shortcuts-off.ts";
 import { CACHE_BYTES } from "../stores/embedded-store.ts";
 import { type Subject } from "../subjects.ts";
 import { type RunContext } from "../suite.ts";
@@ -34,7 +35,7 @@ export async function openKvs(
   const sandbox = Sandbox.create();
   sandbox.later(() => rmSync(folder, { recursive: true, force: true }));
   if (form === "embedded") {
-    const database = await open(folder, { memoryBytes: CACHE_BYTES });
+    const database = await open(folder, { memoryBytes: CACHE_BYTES, shortcutsOff: shortcutsOff() });
     const close = (): Promise<void> => database.close().finally(() => sandbox.clean());
     return { database, pid: undefined, note: undefined, close };
   }

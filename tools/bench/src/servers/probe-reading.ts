@@ -6,4 +6,6 @@ export interface ProbeReading {
   readonly turnCpuMaxMs: number;
   /** The most memory that was resident at any time since its start. */
   readonly rssMaxMb: number;
+  /** The processor time of all its threads since its start. Unlike that in /proc, it is exact. */
+  readonly cpuMicros: number;
 }

@@ -27,11 +27,13 @@ process.on("message", (message) => {
     watchTurns();
     return;
   }
+  const { maxRSS, userCPUTime, systemCPUTime } = process.resourceUsage();
   /** @type {import("./probe-reading.ts").ProbeReading} */
   const reading = {
     loopDelayMaxMs: Math.max(0, delays.max / NS_PER_MS - RESOLUTION_MS),
     turnCpuMaxMs,
-    rssMaxMb: process.resourceUsage().maxRSS / 1024,
+    rssMaxMb: maxRSS / 1024,
+    cpuMicros: userCPUTime + systemCPUTime,
   };
   delays.reset();
   turnCpuMaxMs = 0;

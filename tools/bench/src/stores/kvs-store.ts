@@ -1,5 +1,5 @@
-import { createNodeEnvironment } from "@kvs/node";
 import { Store, type StoreOptions } from "@kvs/txn";
+import { storeEnvironment } from "../shortcuts-off.ts";
 import { CACHE_BYTES, type EmbeddedStore, type Pair } from "./embedded-store.ts";
 
 /** Ours. */
@@ -12,7 +12,7 @@ export async function openKvsWith(
   folder: string,
   options: Omit<StoreOptions, "path">,
 ): Promise<EmbeddedStore> {
-  const environment = createNodeEnvironment({ root: folder });
+  const environment = storeEnvironment(folder);
   return toEmbedded(await Store.open(environment, { path: "kvs", ...options }));
 }
 

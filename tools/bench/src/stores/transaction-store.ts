@@ -1,6 +1,7 @@
 import { type Database } from "@kvs/protocol";
 import { open } from "@kvs/query";
 import { DatabaseSync } from "node:sqlite";
+import { shortcutsOff } from "../shortcuts-off.ts";
 import { CACHE_BYTES } from "./embedded-store.ts";
 import { keyTextOf, randomValues } from "./sample-pairs.ts";
 
@@ -19,7 +20,7 @@ export interface TransactionSubject {
 
 /** Ours, as programs open it, with a million keys or as many as said; those of a run share one. */
 export async function openTransactions(path: string, keys: number): Promise<TransactionSubject> {
-  const db = await open(path, { memoryBytes: CACHE_BYTES });
+  const db = await open(path, { memoryBytes: CACHE_BYTES, shortcutsOff: shortcutsOff() });
   const values = randomValues(VALUE_BYTES);
   if ((await db.kv.get(keyTextOf(keys - 1))) === undefined) await load(db, keys, values, 1);
   await load(db, keys, values, SETTLE_STEP);

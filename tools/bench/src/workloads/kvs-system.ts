@@ -3,6 +3,7 @@ import { type Database, type Collection as Handle, type Transaction } from "@kvs
 import { open } from "@kvs/query";
 import { inNewFolder } from "../documents/document-stores.ts";
 import { KvsServer } from "../servers/kvs-server.ts";
+import { shortcutsOff } from "../shortcuts-off.ts";
 import {
   CACHE_MB,
   type Collection,
@@ -26,7 +27,7 @@ export const openKvsServer: OpenSystem = inNewFolder(async (folder) => {
 });
 
 export const openKvsEmbedded: OpenSystem = inNewFolder(async (folder) =>
-  systemOn(await open(folder, { memoryBytes: CACHE_MB * 2 ** 20 })),
+  systemOn(await open(folder, { memoryBytes: CACHE_MB * 2 ** 20, shortcutsOff: shortcutsOff() })),
 );
 
 /** Transactions have the defaults: they are serializable, and lock what they write. */

@@ -24,7 +24,7 @@ export function isObject(value: DocumentValue | undefined): value is AnyDocument
  * Whether something from outside is an object literal: its prototype is null or one that has none,
  * as `Object.prototype` of any realm. Instances of classes are not, arrays neither.
  */
-function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
+export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;

@@ -1,0 +1,58 @@
+import { type Environment, isKvsError, parseShortcuts, withoutCode } from "@kvs/env";
+import * as z from "zod/mini";
+import { choice, fail, withSynonyms } from "./setting-schemas.ts";
+import type { Setting } from "./settings.ts";
+
+/** Settings that change how long requests take, and never what they may answer. */
+export interface EngineConfig {
+  readonly hotKeys?: "on" | "off";
+  /** Names of shortcuts with commas between them, or `all`; "" for none. */
+  readonly shortcutsOff?: string;
+}
+
+export const ENGINE_SETTINGS: {
+  readonly [Name in keyof EngineConfig]-?: Setting<Required<EngineConfig>[Name]>;
+} = {
+  hotKeys: {
+    path: "engine.hot_keys",
+    variable: "KVS_HOT_KEYS",
+    flag: "--hot-keys <when>",
+    description: "transactions that write a hot key let its readers commit first: on or off",
+    schema: withSynonyms(choice("on", "off"), { true: "on", false: "off" }),
+    fallback: "on",
+  },
+  shortcutsOff: {
+    path: "engine.shortcuts_off",
+    variable: "KVS_SHORTCUTS_OFF",
+    flag: "--shortcuts-off <list>",
+    description: "fast paths to turn off while hunting a fault: name,…, or all",
+    schema: shortcutList(),
+    fallback: "",
+  },
+};
+
+/** The environment with these settings. It warns of shortcuts that are off, because they are easily forgotten. */
+export function withEngineSettings(world: Environment, config: EngineConfig): Environment {
+  const shortcutsOff = parseShortcuts(namesIn(config.shortcutsOff ?? ""));
+  const environment = { ...world, hasHotKeys: config.hotKeys !== "off" };
+  if (shortcutsOff.length === 0) return environment;
+  const fields = { shortcuts: shortcutsOff.join() };
+  world.trace.event("warn", "server", "shortcuts are off, so some requests are slower", fields);
+  return { ...environment, shortcutsOff };
+}
+
+function shortcutList(): z.ZodMiniType<string> {
+  return z.transform((value: unknown, context) => {
+    try {
+      parseShortcuts(namesIn(String(value)));
+      return String(value);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return fail(context, `is a list of shortcuts, but ${withoutCode(error)}`);
+    }
+  });
+}
+
+function namesIn(list: string): string[] {
+  return list === "" ? [] : list.split(",").map((name) => name.trim());
+}
