@@ -49,7 +49,7 @@ export function soleId(query: FindQuery, shortcut: Shortcut): DocumentValue | un
 export function equalityIn(query: FindQuery | Encoded): EqualityQuery | undefined {
   if (query instanceof Encoded) return equalityInBytes(query.bytes);
   if (!isPlainObject(query) || hasOtherOptions(query)) return undefined;
-  const { filter, limit } = query;
+  const { filter, limit } = query as FindQuery;
   const path = soleName(filter);
   if (path === undefined || path === "_id") return undefined;
   const value = (filter as Readonly<Record<string, unknown>>)[path];
