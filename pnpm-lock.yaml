@@ -556,6 +556,9 @@ importers:
       linkedom:
         specifier: 'catalog:'
         version: 0.18.15
+      publint:
+        specifier: 'catalog:'
+        version: 0.3.25
       react:
         specifier: 'catalog:'
         version: 19.3.1
@@ -1621,6 +1624,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 15.1.0
+      rolldown:
+        specifier: 'catalog:'
+        version: 1.2.19
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -1992,9 +1998,6 @@ importers:
       oxlint-tsgolint:
         specifier: 'catalog:'
         version: 7.0.2007
-      publint:
-        specifier: 'catalog:'
-        version: 0.3.25
       turbo:
         specifier: 'catalog:'
         version: 2.11.11

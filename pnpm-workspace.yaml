@@ -16,7 +16,6 @@ publicHoistPattern:
     "oxfmt",
     "oxlint",
     "oxlint-tsgolint",
-    "publint",
     "turbo",
     "typescript",
     "vitest",

@@ -1,4 +1,4 @@
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import type { ViteUserConfig } from "vitest/config";
 
 /** How many times as many seeds as usual are tried. */
@@ -8,47 +8,14 @@ if (!/^[1-9]\d*$/.test(SEEDS_FACTOR)) {
   throw new Error(`TEST_SEEDS is "${SEEDS_FACTOR}": give a whole number from 1`);
 }
 
-/** What `npm run test:quick` leaves out of the packages' tests: sweeps, clusters, processes, and long rows of cases. */
-const SLOW_TESTS = [
-  "**/*{cluster,conformance,crash,damage,failover,fault,full-disk,fuzz,memory,model}*",
-  "**/{access,fuzz,replication}/**",
-  "review-*",
-  // By package: codec, wal, pager, btree, node, level, sim, raft, txn, query, server, mongodb, client.
-  "{document-encode,document-scan}.*",
-  "{log-cursor,torn-record,wal}.*",
-  "{concurrency,frame-cache,free-space,replacement,tail-trimmer}.*",
-  "{bulk-load,cursor,insert-order,page-miss,range-estimate,tree-fill,tree-merge}.*",
-  "{file-lock,http-service,threaded-network,ws-connection}.*",
-  "abstract-level.*",
-  "{check/linearizability,nemesis,shrink-scenario}.*",
-  "{frame-codec,raft-node,replica-life}.*",
-  "{bounded-log,hundred-nodes,images,multi-raft,overload,random,readme}.*",
-  "{equal-answers,four-frames,hot-copy,live-undo,reliability,replicated-writes,space-return}.*",
-  "{archive,batch-application,batch-queue,checkpoint-schedule,recovery,space-reclaimer,value-move}.*",
-  "transactions/{levels,many-keys,prepared,two-phase-commit,write-order}.*",
-  "execution/aggregate/{aggregate,rewrite-stages,sliding-fold}.*",
-  "engine/{aggregate-into,changes/change-log,default-times,index-builder}.*",
-  "{language/sort/external-sorter,plans/law,plans/sequences,rows/expiry,rows/session-rows,shared-store}.*",
-  "{loopback,slow-frames,warm-up}.*",
-  "commands/{parallel-writes,situations}.*",
-  "sessions/{cursor-lifetimes,forwarded-writes,sessions}.*",
-  "{client-login,compression,connect,exactly-once,hot-key,login-handshake,read-consistency,remote-database,write-order}.*",
-];
-
-/** The projects whose tests turbo starts late and that run longest. With one worker they would end alone, beside an idle core. */
-const LONG_PROJECTS = ["simulator", "kvsctl"];
-const sharesCores =
-  process.env["TURBO_HASH"] !== undefined && !LONG_PROJECTS.includes(basename(process.cwd()));
-
 /**
  * The tests of one package: `vitest run --config ../../vitest.config.ts`, started in its folder.
  *
- * `test-report.json` is what `npm test` sums; turbo caches it with the task.
+ * `test-report.json` is what `npm test` reads.
  */
 export default {
   test: {
     include: ["test/**/*.test.ts"],
-    exclude: process.env["TEST_QUICK"] === "1" ? SLOW_TESTS.map((each) => `test/${each}`) : [],
     setupFiles: [join(import.meta.dirname, "vitest.setup.ts")],
     reporters: ["default", "json"],
     outputFile: { json: "test-report.json" },
@@ -75,8 +42,8 @@ export default {
     },
     // No package has module-level mutable state, so files may share a process: half the start-up.
     isolate: false,
-    // Turbo runs several packages at a time. A second worker would load and optimize the same code again.
-    maxWorkers: sharesCores ? 1 : 2,
+    // `npm test` runs several projects at a time, and gives each a single worker.
+    maxWorkers: 2,
     allowOnly: false,
     // A missing snapshot is a failure; `-u` writes it.
     update: "none",
@@ -90,10 +57,20 @@ export default {
 } satisfies ViteUserConfig;
 
 /**
- * The seeds of a test that repeats one experiment: 1 to `count`, the same on every commit. For a soak,
+ * The seeds of a test that repeats one experiment: 1 to `count`, the same on every commit. In the deep run,
  * `TEST_SEEDS=10` makes them ten times as many.
  */
 export function seeds(count: number): number[] {
   if (!Number.isInteger(count) || count < 1) throw new Error(`${count} seeds would try nothing`);
   return Array.from({ length: count * Number(SEEDS_FACTOR) }, (_, at) => at + 1);
+}
+
+/** How often a test repeats an experiment that needs no seed of its own: `count`, and ten times that in the deep run. */
+export function repeats(count: number): number {
+  return seeds(count).length;
+}
+
+/** The size of the fixture of a sweep, which tries every byte or call of it: `usual`, and `deep` in the deep run. */
+export function fixtureSize(usual: number, deep: number): number {
+  return repeats(1) === 1 ? usual : deep;
 }

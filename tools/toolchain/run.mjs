@@ -19,6 +19,7 @@ import { installToolchain, pinnedNode, toolchainEnvironment } from "./install.mj
 const COMMANDS = {
   verify: ["tools/tidy/src/verify.ts"],
   quick: ["tools/tidy/src/verify.ts", "--quick"],
+  deep: ["tools/tidy/src/verify.ts", "--deep"],
   rigs: ["node_modules/vitest/vitest.mjs", "run", "--config", "rigs.config.ts"],
 };
 

@@ -21,11 +21,15 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { type Options, publint } from "publint";
+import { formatMessage } from "publint/utils";
 import { checkPacked, entriesOf } from "./check-packed.ts";
 import { tryVersions } from "./try-versions.ts";
 
 /** Libraries whose types those of ours name. */
 const TYPED_LIBRARIES = ["@types", "abstract-level"];
+/** These can be packed as the layers are, but a release has them only inside `kvsdb`. */
+const UNRELEASED_APPS = ["apps/kvsctl", "apps/server"];
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const { values: options } = parseArgs({
@@ -62,6 +66,10 @@ const entries = packages.flatMap((file) => {
   return entriesOf(folder).map((entry) => `${name}${entry.slice(1)}`);
 });
 checkTypes(entries);
+for (const layer of readdirSync(join(unpacked, "node_modules", "@kvs"))) {
+  findings.push(...(await lintPackage(join(unpacked, "node_modules", "@kvs", layer), false)));
+}
+for (const app of UNRELEASED_APPS) findings.push(...(await lintPackage(join(root, app), "pnpm")));
 if (options.versions) {
   findings.push(...tryVersions(root, join(into, `kvsdb-${version}.tgz`), unpacked));
 }
@@ -104,6 +112,16 @@ function forgetLayers(file: string): void {
     2,
   );
   writeFileSync(file, `${text}\n`);
+}
+
+/**
+ * What publint finds in a package, such as an entry that some loaders cannot resolve.
+ *
+ * @param pack The program that packs the folder first, or `false` if the folder is an unpacked archive.
+ */
+async function lintPackage(folder: string, pack: NonNullable<Options["pack"]>): Promise<string[]> {
+  const { messages, pkg } = await publint({ pkgDir: folder, pack, strict: true, level: "error" });
+  return messages.map((message) => `${pkg["name"]}: ${formatMessage(message, pkg)}`);
 }
 
 /** Compiles a program that imports everything, and all declarations with it. */

@@ -12,7 +12,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "..", "..", "..");
-const LEFT_OUT = /^\/release$|\/(?:node_modules|dist|coverage|\.git|\.turbo|kvs-data)$/;
+/** What running an example in the checkout leaves in its folder. */
+const LEFT_OUT = /[\\/](?:node_modules|dist|data|kvs-data|node-[123])$/;
 
 /** Answers nothing that npm could use, and keeps what was asked for. */
 const asked: string[] = [];
@@ -41,18 +42,15 @@ let folder = "";
 /** A project of a user's own, into which all that a release consists of is installed. */
 let user = "";
 
-/** A copy of the checkout as a clone has it; what was built before only saves time. */
+/** Under `npm test`, the release has been built already, into `RELEASE_DIR`. */
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvs-release-"));
   user = join(folder, "user");
   await mkdir(user);
-  const clone = join(folder, "clone");
-  const filter = (path: string): boolean => !LEFT_OUT.test(path.slice(root.length));
-  await cp(root, clone, { recursive: true, filter });
-  await run("node", ["tools/toolchain/prepare.mjs"], { cwd: clone });
-  const env = { TURBO_CACHE_DIR: join(root, ".turbo", "cache"), ...process.env };
-  const release = ["apps/kvsdb/release/main.ts", "--dry-run", "--into", join(folder, "release")];
-  await run("node", release, { cwd: clone, env });
+  const [built, into] = [process.env["RELEASE_DIR"], join(folder, "release")];
+  await (built === undefined
+    ? run("node", ["apps/kvsdb/release/main.ts", "--dry-run", "--into", into], { cwd: root })
+    : cp(built, into, { recursive: true }));
 
   await once(registry.listen(0, "127.0.0.1"), "listening");
   const { port } = registry.address() as AddressInfo;
@@ -188,7 +186,7 @@ const USER_VARIABLES = Object.fromEntries(
  */
 async function installExample(name: string, packages: readonly string[]): Promise<string> {
   const own = await mkdtemp(join(folder, `${name}-`));
-  await cp(join(folder, "clone", "examples", name), own, { recursive: true });
+  await cp(join(EXAMPLES, name), own, { recursive: true, filter: (path) => !LEFT_OUT.test(path) });
   const { dependencies, devDependencies } = JSON.parse(
     await readFile(join(own, "package.json"), "utf8"),
   );

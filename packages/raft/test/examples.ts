@@ -27,7 +27,7 @@ export async function withExample<T>(
   source: string,
   body: (file: string) => Promise<T>,
 ): Promise<T> {
-  const folder = await mkdtemp(join(here, "example-"));
+  const folder = await mkdtemp(join(here, ".scratch-"));
   try {
     const file = join(folder, "example.ts");
     await writeFile(file, source);

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { diskBytesOf } from "../src/measures/space.ts";
 
 test("files count with the blocks that they take, in folders too, and holes do not", () => {
-  const folder = mkdtempSync(join(import.meta.dirname, "space-"));
+  const folder = mkdtempSync(join(import.meta.dirname, ".scratch-"));
   try {
     mkdirSync(join(folder, "deep"));
     writeFileSync(join(folder, "deep", "file"), new Uint8Array(100_000));

@@ -79,7 +79,7 @@ test("docs/api.md has every call, option and result, and its examples compile", 
   const calls = await readApiCalls();
   const examples = await readApiExamples();
   expect(calls.length).toBeGreaterThan(40);
-  const folder = await mkdtemp(join(import.meta.dirname, "api-page-"));
+  const folder = await mkdtemp(join(import.meta.dirname, ".scratch-"));
   try {
     const compilerOptions = { noUnusedLocals: false, rewriteRelativeImportExtensions: false };
     const config = { extends: "../tsconfig.json", compilerOptions, include: ["."] };

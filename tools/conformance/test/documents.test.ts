@@ -16,7 +16,7 @@ let server: ServerProcess;
 
 beforeAll(async () => {
   data = await mkdtemp(join(tmpdir(), "kvs-documents-"));
-  folder = await mkdtemp(join(here, "documents-"));
+  folder = await mkdtemp(join(here, ".scratch-"));
   server = await ServerProcess.start(data);
 });
 

@@ -1,6 +1,6 @@
 /** The file that `kvsdb/web` is built to, on the WebSocket of Node.js. tools/devtools has rigs for browsers, Deno and Bun. */
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { type AddressInfo, createConnection, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import { type ConnectedDatabase, connect } from "@kvs/client";
 import type * as Web from "@kvs/client/web";
+import { bundled } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { ALL_CASES } from "../src/all-cases.ts";
 import { readExamples } from "../src/api-page.ts";
@@ -38,8 +39,11 @@ let server: ServerProcess;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvs-web-"));
-  const { bundleWeb } = await import(pathToFileURL(BUILD).href);
-  ({ code } = await bundleWeb());
+  const built = bundled("web.js");
+  code =
+    built === undefined
+      ? (await (await import(pathToFileURL(BUILD).href)).bundleWeb()).code
+      : await readFile(built, "utf8");
   await writeFile(join(folder, "web.mjs"), code);
   web = await import(pathToFileURL(join(folder, "web.mjs")).href);
   server = await ServerProcess.start(

@@ -1,7 +1,7 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { promisify } from "node:util";
 
 const TOOL = join(import.meta.dirname, "..");
@@ -47,7 +47,10 @@ export class UserProject {
     const project = new UserProject(await mkdtemp(join(TOOL, "dist", "project-")));
     const installed = project.path("node_modules/kvsdb");
     await cp(programs, project.#folder, { recursive: true });
-    await project.node(".", [join(ROOT, "apps/kvsdb/build.mjs"), installed]);
+    const built = process.env["BUNDLE_DIR"];
+    await (built === undefined
+      ? project.node(".", [join(ROOT, "apps/kvsdb/build.mjs"), installed])
+      : cp(built, join(installed, "dist"), { recursive: true, filter: isBuilt }));
     await cp(join(ROOT, "package.json"), join(installed, "package.json"));
     return project;
   }
@@ -122,4 +125,9 @@ export class UserProject {
   remove(): Promise<void> {
     return rm(this.#folder, { recursive: true, maxRetries: 5 });
   }
+}
+
+/** Servers of other tests save their bytecode beside the built files, at any moment and under temporary names. */
+function isBuilt(path: string): boolean {
+  return !basename(path).includes(".cache");
 }

@@ -11,7 +11,7 @@ const BUNDLER = "rolldown";
 const NODE_RANGE = ">=22.18";
 const PUBLISHED_FILES = ["dist", "src", "README.md", "CHANGELOG.md"];
 const PACKAGE_FILES = ["README.md", "tsconfig.json", "tsconfig.build.json"];
-const PACKAGE_SCRIPTS = ["build", "package"];
+const PACKAGE_SCRIPTS = ["build"];
 const TEST_SCRIPT = "vitest run --config ../../vitest.config.ts";
 const COVERAGE_SCRIPT = `${TEST_SCRIPT} --coverage --coverage.thresholds.lines=90 --coverage.thresholds.branches=90`;
 /** Packages whose tests must reach 90 % of lines and branches. */

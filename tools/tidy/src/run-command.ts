@@ -15,10 +15,12 @@ export interface CommandOptions {
   readonly stop?: AbortSignal;
   /** Beside those of this process. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** The names of the variables of this process that the command gets. Default: all. */
+  readonly inherited?: RegExp;
 }
 
-/** A step that takes longer hangs, on the slowest machine: on two idle cores all of `npm test` takes less than half of that. */
-const COMMAND_MAX_MS = 60 * 60_000;
+/** A step that takes longer hangs, also in the deep run on a slow machine. */
+const COMMAND_MAX_MS = 120 * 60_000;
 
 /** What would make the same check print or decide differently on another machine. */
 const DROPPED_VARIABLES = ["CI", "FORCE_COLOR", "NODE_OPTIONS"];
@@ -29,7 +31,14 @@ export function runCommand(
   programArguments: readonly string[],
   options: CommandOptions,
 ): Promise<CommandResult> {
-  const environment: NodeJS.ProcessEnv = { ...process.env, ...options.variables, NO_COLOR: "1" };
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => options.inherited?.test(name) ?? true,
+  );
+  const environment: NodeJS.ProcessEnv = {
+    ...Object.fromEntries(inherited),
+    ...options.variables,
+    NO_COLOR: "1",
+  };
   for (const name of DROPPED_VARIABLES) delete environment[name];
   return new Promise((resolve) => {
     const script = findWindowsScript(program);

@@ -1,9 +1,9 @@
-import { readFile, rm } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { readFile } from "node:fs/promises";
+import { basename, relative } from "node:path";
 import { type StepResult } from "./run-steps.ts";
 
 /** Where each project's vitest leaves its counts; see vitest.config.ts. */
-const REPORT_FILE = "test-report.json";
+export const REPORT_FILE = "test-report.json";
 
 /** The fields we read of vitest's JSON report. */
 interface TestReport {
@@ -20,51 +20,37 @@ interface TestFile {
     readonly status: string;
     readonly fullName: string;
     readonly failureMessages: readonly string[] | null;
+    /** Set by vitest.setup.ts. */
+    readonly meta?: { readonly processorMs?: number };
   }[];
 }
 
-/** Removes reports of earlier runs: after a crash they would pass for this run's. */
-export async function removeTestReports(root: string, projects: readonly string[]): Promise<void> {
-  await Promise.all(
-    projects.map((project) => rm(join(root, project, REPORT_FILE), { force: true })),
-  );
-}
-
 /**
- * Sums the reports of `projects`, and names each test that failed with the first line of its reason. A project without a report, or whose run failed although no test
- * did (a file that does not load, no test at all), counts as one failure. The note names the tests that were
- * skipped: their names say what they lack.
+ * Reads the report of one project, and names each test that failed with the first line of its reason. A missing report, or a run
+ * that failed although no test did (a file that does not load, no test at all), counts as one failure. The note names the tests
+ * that were skipped: their names say what they lack.
  */
-export async function sumTestReports(
-  root: string,
-  projects: readonly string[],
-): Promise<StepResult> {
-  let passed = 0;
-  let failed = 0;
-  const remarks: string[] = [];
-  const skipped: string[] = [];
-  for (const project of projects) {
-    const report = await readReport(join(root, project, REPORT_FILE));
-    if (report === undefined) {
-      remarks.push(`${project}: the run left no ${REPORT_FILE}`);
-      failed += 1;
-      continue;
-    }
-    passed += report.numPassedTests;
-    failed += report.numFailedTests;
-    remarks.push(...nameFailures(report));
-    skipped.push(...nameSkipped(report));
-    if (!report.success && report.numFailedTests === 0) {
-      remarks.push(`${project}: the run failed although no test did`);
-      failed += 1;
-    }
+export async function readTestReport(root: string, file: string): Promise<StepResult> {
+  const report = await parseReport(file);
+  if (report === undefined) {
+    return { passed: 0, failed: 1, output: `the run left no ${REPORT_FILE}` };
   }
-  const counted = `${passed + failed} tests in ${projects.length} projects`;
-  const note = [counted, ...skipped.map((name) => `skipped: ${name}`)].join("\n");
-  return { passed, failed, note, output: remarks.join("\n") };
+  const { numPassedTests: passed, numFailedTests: failed, testResults } = report;
+  const skipped = nameSkipped(report).map((name) => `skipped: ${name}`);
+  const note = [`${passed + failed} tests`, ...skipped].join("\n");
+  const tests = testResults.flatMap(({ name, assertionResults }) =>
+    assertionResults.map(({ fullName, meta }) => ({
+      file: relative(root, name).replaceAll("\\", "/"),
+      name: fullName,
+      processorMs: meta?.processorMs ?? 0,
+    })),
+  );
+  return !report.success && failed === 0
+    ? { passed, failed: 1, note, tests, output: "the run failed although no test did" }
+    : { passed, failed, note, tests, output: nameFailures(report).join("\n") };
 }
 
-async function readReport(file: string): Promise<TestReport | undefined> {
+async function parseReport(file: string): Promise<TestReport | undefined> {
   try {
     const report = JSON.parse(await readFile(file, "utf8")) as Partial<TestReport>;
     const { success, numPassedTests, numFailedTests = 0, testResults = [] } = report;

@@ -30,7 +30,6 @@ function check(
 
 const WAL_SCRIPTS = {
   build: "tsc",
-  package: "publint",
   types: "tsc",
   test: "vitest run --config ../../vitest.config.ts",
   "test:coverage":

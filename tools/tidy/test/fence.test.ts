@@ -11,7 +11,7 @@ let root = "";
 
 // Inside the repository, where the compiler finds Node's types if a project asks for them.
 beforeEach(async () => {
-  root = await mkdtemp(join(import.meta.dirname, ".fence-"));
+  root = await mkdtemp(join(import.meta.dirname, ".scratch-"));
 });
 
 afterEach(async () => {

@@ -1,8 +1,9 @@
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { removeTestReports, sumTestReports } from "../src/test-reports.ts";
+import { type StepResult } from "../src/run-steps.ts";
+import { readTestReport } from "../src/test-reports.ts";
 
 let root = "";
 
@@ -14,80 +15,56 @@ afterEach(async () => {
   await rm(root, { recursive: true });
 });
 
-async function report(project: string, text: string): Promise<void> {
-  await mkdir(join(root, project), { recursive: true });
-  await writeFile(join(root, project, "test-report.json"), text);
+async function read(text: string): Promise<StepResult> {
+  await writeFile(join(root, "test-report.json"), text);
+  return readTestReport(root, join(root, "test-report.json"));
 }
 
-function counts(passed: number, failed: number, success: boolean): string {
-  return JSON.stringify({ numPassedTests: passed, numFailedTests: failed, success });
+function report(passed: number, failed: number, success: boolean, ...tests: object[]): string {
+  const testResults = [{ name: join(root, "a", "a.test.ts"), assertionResults: tests }];
+  return JSON.stringify({ numPassedTests: passed, numFailedTests: failed, success, testResults });
 }
 
-test("the tests of all projects are summed", async () => {
-  await report("a", counts(3, 0, true));
-  await report("b", counts(2, 1, false));
+test("the tests are counted, and each has its file and its processor time", async () => {
+  const timed = { status: "passed", fullName: "runs", meta: { processorMs: 7 } };
 
-  const result = await sumTestReports(root, ["a", "b"]);
-
-  expect(result).toMatchObject({ passed: 5, failed: 1, note: "6 tests in 2 projects" });
+  expect(await read(report(2, 1, false, timed))).toMatchObject({
+    passed: 2,
+    failed: 1,
+    note: "3 tests",
+    tests: [{ file: "a/a.test.ts", name: "runs", processorMs: 7 }],
+  });
 });
 
 test("tests that were skipped are named", async () => {
-  const assertionResults = [
-    { status: "passed", fullName: "runs", failureMessages: [] },
-    { status: "skipped", fullName: "there is no history: runs", failureMessages: [] },
-  ];
-  const tests = {
-    numPassedTests: 1,
-    success: true,
-    testResults: [{ name: "a", assertionResults }],
-  };
-  await report("a", JSON.stringify(tests));
+  const skipped = { status: "skipped", fullName: "there is no history: runs" };
 
-  const { note } = await sumTestReports(root, ["a"]);
+  const { note } = await read(report(1, 0, true, skipped));
 
-  expect(note).toBe("1 tests in 1 projects\nskipped: there is no history: runs");
+  expect(note).toBe("1 tests\nskipped: there is no history: runs");
 });
 
 test("a project without a report is a failure", async () => {
-  await report("a", counts(3, 0, true));
+  const result = await readTestReport(root, join(root, "test-report.json"));
 
-  const result = await sumTestReports(root, ["a", "b"]);
-
-  expect(result).toMatchObject({ passed: 3, failed: 1 });
-  expect(result.output).toContain("b: the run left no");
+  expect(result).toEqual({ passed: 0, failed: 1, output: "the run left no test-report.json" });
 });
 
 test("a run that failed without a failing test is a failure", async () => {
-  await report("a", counts(3, 0, false));
-
-  expect(await sumTestReports(root, ["a"])).toMatchObject({ passed: 3, failed: 1 });
+  expect(await read(report(3, 0, false))).toMatchObject({ passed: 3, failed: 1 });
 });
 
 test("half a report is a failure", async () => {
-  await report("a", '{ "numPassedTests": 3');
-
-  expect(await sumTestReports(root, ["a"])).toMatchObject({ passed: 0, failed: 1 });
-});
-
-test("a removed report counts no more", async () => {
-  await report("a", counts(3, 0, true));
-
-  await removeTestReports(root, ["a", "never-there"]);
-
-  expect(await sumTestReports(root, ["a"])).toMatchObject({ passed: 0, failed: 1 });
+  expect(await read('{ "numPassedTests": 3')).toMatchObject({ passed: 0, failed: 1 });
 });
 
 test("a test that failed is named, with the first line of its reason", async () => {
-  const assertionResults = [
+  const tests = [
     { status: "passed", fullName: "one holds", failureMessages: [] },
     { status: "failed", fullName: "two holds", failureMessages: ["Error: it is 3\n    at …"] },
   ];
-  const testResults = [{ name: "/somewhere/test/a.test.ts", assertionResults }];
-  const counted = { numPassedTests: 1, numFailedTests: 1, success: false, testResults };
-  await report("a", JSON.stringify(counted));
 
-  const { output } = await sumTestReports(root, ["a"]);
+  const { output } = await read(report(1, 1, false, ...tests));
 
   expect(output).toBe("a.test.ts: two holds: Error: it is 3");
 });

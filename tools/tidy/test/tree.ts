@@ -27,7 +27,6 @@ export function manifestOf(name: string, changes: Readonly<Record<string, unknow
     },
     scripts: {
       build: "tsc -p tsconfig.build.json",
-      package: "publint --strict --pack pnpm",
       types: "tsc -p . && tsc -p test",
       test: "vitest run --config ../../vitest.config.ts",
     },
