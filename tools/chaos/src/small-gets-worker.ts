@@ -1,11 +1,16 @@
 import { parentPort, workerData } from "node:worker_threads";
-import { type ClientOptions, connect } from "@kvs/client";
-import { type SmallGetsReport } from "./small-gets.ts";
+import type * as Client from "@kvs/client";
+import type { SmallGetsReport } from "./small-gets.ts";
 
 // Another client of a server under load, in a thread of its own: what it waits is not the load's own doing. It keeps
 // the figures itself, for the thread that loads the server may be too busy to hear of them in time.
 const PAUSE_MS = 20;
-const { url, options } = workerData as { readonly url: string; readonly options: ClientOptions };
+const { client, url, options } = workerData as {
+  readonly client: string;
+  readonly url: string;
+  readonly options: Client.ClientOptions;
+};
+const { connect } = (await import(client)) as typeof Client;
 const failures: string[] = [];
 let count = 0;
 let longestMs = 0;

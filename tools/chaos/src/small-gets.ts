@@ -1,6 +1,8 @@
 import { once } from "node:events";
+import { pathToFileURL } from "node:url";
 import { Worker } from "node:worker_threads";
 import type { ClientOptions } from "@kvs/client";
+import { bundled } from "@kvs/server-app/testing";
 
 /** What another client met. */
 export interface SmallGetsReport {
@@ -19,8 +21,11 @@ export class SmallGets {
     url: string,
     options: ClientOptions = { timeoutMs: 60_000, connectTimeoutMs: 60_000 },
   ) {
+    // The built client loads in a third of the time of its sources.
+    const built = bundled("index.js");
+    const client = built === undefined ? "@kvs/client" : pathToFileURL(built).href;
     this.#worker = new Worker(new URL("./small-gets-worker.ts", import.meta.url), {
-      workerData: { url, options },
+      workerData: { client, url, options },
     });
     this.begun = once(this.#worker, "message");
     this.begun.catch(() => undefined); // told by `stop`

@@ -1,11 +1,12 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { type StoreFiles, damage } from "../src/hostile-files.ts";
 import { HostileStores } from "../src/hostile-store.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { hostile } from "../src/scenarios/hostile.ts";
 
-const ROUNDS = 100;
+const ROUNDS = repeats(100);
 
 test(`${ROUNDS} stores with changed bytes answer what was written, or say what is wrong`, async () => {
   const sandbox = Sandbox.create();

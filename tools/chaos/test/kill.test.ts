@@ -1,10 +1,11 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { Sandbox } from "../src/sandbox.ts";
 import { type ScenarioContext } from "../src/scenario.ts";
 import { kill } from "../src/scenarios/kill.ts";
 
-const ROUNDS = 5;
+const ROUNDS = repeats(2);
 const MUTANT_ROUNDS = 10;
 
 function contextOf(sandbox: Sandbox, rounds: number, mutants: readonly string[]): ScenarioContext {

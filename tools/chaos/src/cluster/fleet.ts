@@ -8,7 +8,8 @@ import { type Environment, isKvsError } from "@kvs/env";
 import { changedEnvironment, changesOf } from "@kvs/mutants-tool";
 import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
 import { type HealthReport } from "@kvs/server";
-import { ServerProcess } from "@kvs/server-app/testing";
+import { ServerProcess, bundled } from "@kvs/server-app/testing";
+import { bundleProgram } from "../bundle-program.ts";
 import { type Sandbox } from "../sandbox.ts";
 import { openWorld } from "./host-world.ts";
 import { LOOPBACK } from "./delaying-proxy.ts";
@@ -23,6 +24,7 @@ export const CLIENTS = ["c1", "c2", "c3"] as const;
 export const WITNESS = "witness";
 
 const PROGRAM = fileURLToPath(new URL("../cluster-node-main.ts", import.meta.url));
+const BUNDLE_FOLDER = fileURLToPath(new URL("../../node_modules/.cache/node", import.meta.url));
 /** A server has the thread from four cores on. Leadership moves, so the faults meet leaders and followers of both kinds. */
 const NETWORK_THREADS = { n1: "on", n2: "off", n3: "on", r1: "off", r2: "on" } as const;
 const POLL_MS = 50;
@@ -132,7 +134,12 @@ export class Fleet {
       dataDir: this.folderOf(name),
       spawned: (server) =>
         void server.ended.then(this.#sandbox.later(() => server.signal("SIGKILL"))),
-      program: [PROGRAM, JSON.stringify(settings), "--network-thread", NETWORK_THREADS[name]],
+      program: [
+        await findProgram(mutants),
+        JSON.stringify(settings),
+        "--network-thread",
+        NETWORK_THREADS[name],
+      ],
       ...(changes.length > 0 && {
         variables: changedEnvironment(changes, {
           NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
@@ -291,6 +298,14 @@ export class Fleet {
     this.wires.lead(name, undefined);
     return node;
   }
+}
+
+let bundledProgram: Promise<string> | undefined;
+
+/** A run that takes built programs takes a built node too, unless mutants are to change its sources. */
+async function findProgram(mutants: readonly string[]): Promise<string> {
+  if (bundled("main.js") === undefined || mutants.length > 0) return PROGRAM;
+  return (bundledProgram ??= bundleProgram(PROGRAM, BUNDLE_FOLDER));
 }
 
 export function regionOf(host: string): Region {
