@@ -2,9 +2,12 @@
  * Runs commands of kvsctl one after the other in this process, each with output, variables, folder and exit
  * code of its own, as if the process were its own, too. Its parent asks by messages.
  */
+import { randomUUID } from "node:crypto";
 import { Writable } from "node:stream";
-import { main } from "../src/run.ts";
 import type { HostAnswer, HostRequest } from "./warm-kvsctl.ts";
+
+/** The URL of the program's entry, which runs one command when it is imported. */
+const ENTRY = process.argv[2]!;
 
 /** A stream that a command writes to. */
 class Written extends Writable {
@@ -25,7 +28,8 @@ async function run(request: HostRequest): Promise<HostAnswer> {
   process.env = { ...request.variables };
   process.chdir(request.cwd);
   process.exitCode = 0;
-  await main();
+  // Under a new URL the entry runs again, while the modules that it imports stay loaded.
+  await import(`${ENTRY}?${randomUUID()}`);
   const { exitCode } = process as { readonly exitCode: number };
   process.exitCode = 0;
   return { exitCode, stdout: streams.stdout.text, stderr: streams.stderr.text };

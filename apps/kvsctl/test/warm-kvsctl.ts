@@ -1,7 +1,8 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Ending } from "@kvs/server-app/testing";
+import { MAIN } from "./real-kvsctl.ts";
 
 const HOST = fileURLToPath(new URL("./warm-host.ts", import.meta.url));
 
@@ -19,7 +20,7 @@ export type HostAnswer = Ending;
  * a second to begin. For signals, pipes and what a process does at its end there is `runKvsctl`.
  */
 export class WarmKvsctl {
-  readonly #child: ChildProcess = fork(HOST, {
+  readonly #child: ChildProcess = fork(HOST, [pathToFileURL(MAIN).href], {
     env: { NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] },
     execArgv: [],
     stdio: ["ignore", "inherit", "inherit", "ipc"],
