@@ -73,7 +73,7 @@ export interface RunContext {
 }
 
 /** A quick sample does this fraction of a full one's operations. */
-const QUICK_FRACTION = 1 / 100;
+const QUICK_FRACTION = 1 / 1000;
 /** A warm-up does this fraction of a sample's operations: enough to compile the hot paths. */
 const WARM_UP_FRACTION = 1 / 4;
 

@@ -117,7 +117,7 @@ test("what was prepared is undone, also when a sample fails", async () => {
   expect(existsSync(folder)).toBe(false);
 });
 
-test("a quick run takes one sample of a hundredth of the size, cold", async () => {
+test("a quick run takes one sample of a thousandth of the size, cold", async () => {
   const sizes: number[] = [];
   const measure: Measure = {
     id: "s.m",
@@ -131,7 +131,7 @@ test("a quick run takes one sample of a hundredth of the size, cold", async () =
   await runMeasures([measure], { ...everything, isQuick: true });
   await runMeasures([measure], everything);
 
-  expect(sizes).toEqual([10, 250, 1000, 1000, 1000, 1000, 1000]);
+  expect(sizes).toEqual([1, 250, 1000, 1000, 1000, 1000, 1000]);
 });
 
 test("a measure may ask for fewer samples, and one long sample tells its own spread", async () => {

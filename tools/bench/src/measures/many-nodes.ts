@@ -12,7 +12,7 @@ import { median, spreadOf } from "../statistics.ts";
 import { type Measure, type RunContext } from "../suite.ts";
 
 const FULL = { voters: 5, replicas: 95, rounds: 3, puts: 10_000, reads: 20_000, idleMs: 10_000 };
-const QUICK = { voters: 1, replicas: 1, rounds: 1, puts: 2000, reads: 200, idleMs: 100 };
+const QUICK = { voters: 1, replicas: 1, rounds: 1, puts: 500, reads: 64, idleMs: 100 };
 type Sizes = typeof FULL;
 
 const REPLICA_COUNTS = [1, 3, 9, 27];

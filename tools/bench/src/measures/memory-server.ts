@@ -6,7 +6,6 @@ import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { assert } from "@kvs/env";
 import type * as MemoryServers from "@kvs/memory-server-app";
@@ -14,6 +13,7 @@ import type { Collection } from "mongodb";
 import { connectDriver } from "../documents/document-stores.ts";
 import { type Place, readPlaces } from "../documents/places.ts";
 import { type Sample } from "../sample.ts";
+import { builtFile } from "../servers/built-package.ts";
 import { median } from "../statistics.ts";
 import { type Contender, type Measure, type Prepared, type RunContext } from "../suite.ts";
 
@@ -65,9 +65,9 @@ export const memoryServerMeasures: readonly Measure[] = [
   },
 ];
 
-/** A quick run takes the sources: the build would be most of its time. */
+/** A quick run takes the same classes from the package `kvsdb`, which is built already. */
 async function findOurs({ folder, isQuick }: RunContext): Promise<string> {
-  if (isQuick) return fileURLToPath(import.meta.resolve("@kvs/memory-server-app"));
+  if (isQuick) return builtFile("index.cjs");
   const built = join(folder, "memory-server");
   if (!existsSync(built)) await run(process.execPath, [BUILD, built]);
   return built;

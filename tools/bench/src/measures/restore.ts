@@ -24,7 +24,7 @@ import { type Measure, type Peer, type RunContext } from "../suite.ts";
 
 /** An order has about 1,000 bytes as BSON, so these are 1 GB. */
 const ORDERS_FULL = 1_000_000;
-const ORDERS_QUICK = 2000;
+const ORDERS_QUICK = 200;
 const LOG_SHARE = 0.1;
 const BATCH_ORDERS = 500;
 const ORDERS = "orders";

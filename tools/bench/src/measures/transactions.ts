@@ -14,7 +14,7 @@ import { type Contender, type Measure, type RunContext } from "../suite.ts";
 
 const CALLERS = 64;
 const KEYS = 1_000_000;
-const KEYS_QUICK = 5000;
+const KEYS_QUICK = 1000;
 /** Steps over the keys in an order that looks random and comes to each of them: a large prime. */
 const STRIDE = 7_368_787;
 const READS = 10;

@@ -12,11 +12,11 @@ import { type Subject } from "../subjects.ts";
 import { type RunContext } from "../suite.ts";
 import { EtcdClient, buildEtcdClient } from "./etcd-client.ts";
 import { EtcdCluster } from "./etcd-cluster.ts";
+import { builtFile } from "./built-package.ts";
 import { KvsCluster, leaderOf } from "./kvs-cluster.ts";
 import { KvsServer } from "./kvs-server.ts";
 import { RedisServer } from "./redis-server.ts";
 
-const KVSCTL = join(import.meta.dirname, "../../../../apps/kvsctl/bin/kvsctl.js");
 const KEYS_FULL = 100_000;
 const KEYS_QUICK = 1000;
 /** What each key has. */
@@ -187,7 +187,13 @@ export const openTlsKvs: OpenKeyValues = async (context) => {
   const certificates = `${folder}-certificates`;
   const isLoaded = existsSync(folder);
   for (const words of existsSync(certificates) ? [] : [["authority"], ["node", "n1"]]) {
-    execFileSync(process.execPath, [KVSCTL, "certificates", ...words, "--dir", certificates]);
+    execFileSync(process.execPath, [
+      builtFile("kvsctl.js"),
+      "certificates",
+      ...words,
+      "--dir",
+      certificates,
+    ]);
   }
   const server = await KvsServer.start(
     folder,

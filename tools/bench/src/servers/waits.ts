@@ -22,7 +22,7 @@ interface Loaded extends Subject {
   readonly clients: readonly ConnectedDatabase[];
   /** The same database through MongoDB's driver. */
   readonly driver: () => Promise<Db>;
-  /** Sizes are a hundredth in a quick run. */
+  /** Sizes are a thousandth in a quick run. */
   readonly scale: (full: number) => number;
 }
 
@@ -201,7 +201,7 @@ async function openLoaded(context: RunContext): Promise<Loaded> {
     server,
     clients,
     driver: async () => (await (driver ??= connectDriver(server.mongodbUrl))).db("app"),
-    scale: (full) => (context.isQuick ? Math.ceil(full / 100) : full),
+    scale: (full) => (context.isQuick ? Math.ceil(full / 1000) : full),
     close: async () => {
       await Promise.all(clients.map((client) => client.close()));
       await (await driver)?.close();

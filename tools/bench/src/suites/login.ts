@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
@@ -54,7 +55,7 @@ interface Subject {
   readonly other: ConnectedDatabase;
   /** Has another process connect, log in and close, again and again. */
   readonly logIn: (logins: Logins) => Promise<void>;
-  readonly stop: () => Promise<void>;
+  readonly close: () => Promise<void>;
 }
 
 function measure(id: string, unit: string, samples: number, run: Run): Measure {
@@ -64,9 +65,9 @@ function measure(id: string, unit: string, samples: number, run: Run): Measure {
     unit,
     better: "less",
     samples,
-    prepare: async ({ folder }) => {
-      subject = await startSubject(join(folder, id));
-      return { type: "ready", dispose: subject.stop };
+    prepare: async (context) => {
+      subject = await context.subjects.open(startSubject, context);
+      return { type: "ready", dispose: () => context.subjects.release(subject) };
     },
     run: (context) => run(subject, context),
   };
@@ -80,12 +81,12 @@ function control(id: string, samples: number, run: Run): Measure {
     unit: "1",
     better: "less",
     samples,
-    prepare: async ({ folder }) => {
-      const here = await startSubject(join(folder, id));
-      const elsewhere = await startSubject(join(folder, `${id}-other`));
+    prepare: async (context) => {
+      const here = await context.subjects.open(startSubject, context);
+      const elsewhere = await context.subjects.open(startOtherSubject, context);
       subject = { ...here, logIn: elsewhere.logIn };
       const dispose = async (): Promise<void> => {
-        await Promise.all([here.stop(), elsewhere.stop()]);
+        await Promise.all([here, elsewhere].map((each) => context.subjects.release(each)));
       };
       return { type: "ready", dispose };
     },
@@ -93,8 +94,13 @@ function control(id: string, samples: number, run: Run): Measure {
   };
 }
 
-async function startSubject(dataFolder: string): Promise<Subject> {
-  const server = await KvsServer.start(dataFolder);
+/** A function of its own, because a quick run keeps one subject for each function. */
+function startOtherSubject(context: RunContext): Promise<Subject> {
+  return startSubject(context);
+}
+
+async function startSubject({ folder }: RunContext): Promise<Subject> {
+  const server = await KvsServer.start(mkdtempSync(join(folder, "login-")));
   const url = server.url("default");
   const other = await connect(url, { ...ADMIN, setupCode: "" });
   const [users, strangers] = [startCrowd(url), startCrowd(url, STRANGERS_ADDRESS)];
@@ -103,15 +109,15 @@ async function startSubject(dataFolder: string): Promise<Subject> {
   await other.kv.put("key", 1);
   await logIn({ ...RIGHT, count: 1 });
   await logIn({ ...WRONG, count: 1 });
-  const stop = async (): Promise<void> => {
-    await Promise.all([users.stop(), strangers.stop()]);
+  const close = async (): Promise<void> => {
+    await Promise.all([users.close(), strangers.close()]);
     await other.close();
     await server.stop();
   };
-  return { server, other, logIn, stop };
+  return { server, other, logIn, close };
 }
 
-function startCrowd(url: string, ...source: string[]): Pick<Subject, "logIn" | "stop"> {
+function startCrowd(url: string, ...source: string[]): Pick<Subject, "logIn" | "close"> {
   const crowd = startChild(process.execPath, [CROWD, ...source], {
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });
@@ -121,7 +127,7 @@ function startCrowd(url: string, ...source: string[]): Pick<Subject, "logIn" | "
     const [answer] = await Promise.race([once(crowd, "message"), ended]);
     if (answer !== "done") throw new Error("the process that logs in has ended");
   };
-  return { logIn, stop: () => endChild(crowd) };
+  return { logIn, close: () => endChild(crowd) };
 }
 
 function besideWrong(subject: Subject, context: RunContext): Promise<Sample> {
