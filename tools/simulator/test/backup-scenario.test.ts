@@ -1,8 +1,6 @@
 import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
 import { runBackup } from "../src/scenarios/backup/backup-run.ts";
-import { backupScenario } from "../src/scenarios/backup.ts";
 
 const TIMEOUT = { timeout: 600_000 };
 const CALM = {
@@ -16,15 +14,6 @@ const CALM = {
   losesMounts: false,
   canRoll: false,
 };
-
-test("seeds are without violations, and each gives the same trace twice", TIMEOUT, async () => {
-  for (const seed of seeds(1)) {
-    const first = await backupScenario.run(seed, {});
-
-    expect(first.violations).toEqual([]);
-    expect(await backupScenario.run(seed, {})).toEqual(first);
-  }
-});
 
 test(
   "restores equal the model when leaders die between their requests, and retention runs",

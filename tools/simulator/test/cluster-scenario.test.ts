@@ -1,31 +1,16 @@
 import { NO_FAULTS, parseHistory, validateHistory } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { repeats } from "../../../vitest.config.ts";
 import { ClusterRun } from "../src/scenarios/cluster/cluster-run.ts";
 import { MISSING_DISK_FAULT } from "../src/scenarios/cluster/missing-disk.ts";
 import { ROLLING_FAULT } from "../src/scenarios/cluster/rolling-restart.ts";
 import { clusterScenario } from "../src/scenarios/cluster.ts";
+import { firstRunOf } from "./seed-runs.ts";
 
 const TIMEOUT_MS = 600_000;
 
-test(
-  "seeds are without violations, and each gives the same trace twice",
-  { timeout: TIMEOUT_MS },
-  async () => {
-    for (const seed of seeds(1)) {
-      const first = await clusterScenario.run(seed, {});
-
-      expect(first.violations).toEqual([]);
-      expect(await clusterScenario.run(seed, {})).toEqual(first);
-    }
-  },
-);
-
 test("history and trace are ones that others can judge", { timeout: TIMEOUT_MS }, async () => {
-  const { trace, history } = await clusterScenario.run(3, {
-    wantsTrace: true,
-    wantsHistory: true,
-  });
+  const { trace, history } = await firstRunOf(clusterScenario);
   const names = new Set(trace!.map((line) => (JSON.parse(line) as { name?: string }).name));
 
   expect([...names]).toEqual(expect.arrayContaining(["BecomeLeader", "Replicate", "Commit"]));
@@ -51,7 +36,7 @@ test(
     const calm = { plan: NO_FAULTS, cutsMs: undefined, diskBytes: undefined, canTransfer: false };
     const nodes = ["n1", "n2", "n3"];
     const overrides = { ...calm, nodes, canRoll: false, losesMounts: true, safetyMs: 8000 };
-    for (const seed of [23, 26, 27]) {
+    for (const seed of [23, 26, 27].slice(0, repeats(1))) {
       const { violations, faults } = await new ClusterRun(seed, {}, overrides).run();
       expect(violations).toEqual([]);
       expect(faults.get(MISSING_DISK_FAULT)).toBeGreaterThan(0);

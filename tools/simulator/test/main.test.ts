@@ -4,6 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { runJobs } from "../src/jobs.ts";
+import { scenarios } from "../src/registry.ts";
+import { simulate } from "../src/simulate.ts";
 import { type Summary } from "../src/tally.ts";
 
 const run = promisify(execFile);
@@ -20,7 +23,10 @@ function summaryOf(output: string): Summary {
 test("two processes count what one counts", async () => {
   const given = ["--scenario", "env", "--seed", "7", "--seeds", "2", "--json"];
 
-  const alone = summaryOf(await sim(given));
+  let output = "";
+  const print = (text: string): void => void (output += text);
+  await simulate(given, scenarios, { folder: tmpdir(), print, warn: print }, runJobs);
+  const alone = summaryOf(output);
   const shared = summaryOf(await sim([...given, "--jobs", "2"]));
 
   expect(alone.seeds).toBe(2);

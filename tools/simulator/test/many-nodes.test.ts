@@ -4,6 +4,7 @@ import { argumentsOf } from "../src/jobs.ts";
 import { scenarios } from "../src/registry.ts";
 import { Tally } from "../src/tally.ts";
 import { demoScenario } from "./demo-scenario.ts";
+import { firstRunOf } from "./seed-runs.ts";
 
 const SIZED = scenarios.filter(({ hasNodes }) => hasNodes === true);
 
@@ -11,7 +12,7 @@ test.each(SIZED)(
   "the scenario $name makes its faults with four nodes, and finds no violation",
   { timeout: 600_000 },
   async (scenario) => {
-    const { violations, faults, operations } = await scenario.run(1, { nodes: 4 });
+    const { violations, faults, operations } = await firstRunOf(scenario);
 
     expect(violations).toEqual([]);
     expect(scenario.faultKinds.filter((kind) => !faults.has(kind))).toEqual([]);

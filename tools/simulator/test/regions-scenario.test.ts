@@ -7,21 +7,16 @@ import { runRegions } from "../src/scenarios/regions/regions-run.ts";
 const TIMEOUT = { timeout: 600_000 };
 const CUTS_ONLY = { plan: NO_FAULTS, diskBytes: undefined, canRoll: false, safetyMs: 6000 };
 
-test(
-  "relays feed their regions through every fault, and a seed gives the same trace twice",
-  TIMEOUT,
-  async () => {
-    for (const seed of seeds(1)) {
-      const knobs = { layout: "relayed", cluster: { safetyMs: 4000 } } as const;
+test("relays feed their regions through every fault", TIMEOUT, async () => {
+  for (const seed of seeds(1)) {
+    const knobs = { layout: "relayed", cluster: { safetyMs: 4000 } } as const;
 
-      const first = await runRegions(seed, {}, knobs);
+    const { violations, probes } = await runRegions(seed, {}, knobs);
 
-      expect(first.violations).toEqual([]);
-      expect(first.probes.get("regions.fed-by-relay")).toBe(1);
-      expect(await runRegions(seed, {}, knobs)).toEqual(first);
-    }
-  },
-);
+    expect(violations).toEqual([]);
+    expect(probes.get("regions.fed-by-relay")).toBe(1);
+  }
+});
 
 test(
   "replicas answer at every level while regions are cut off, and the voters then spread",

@@ -1,28 +1,33 @@
 import { type StoreOptions } from "@kvs/txn";
+import { fixtureSize } from "../../../vitest.config.ts";
 import { type CrashSubject } from "../src/scenarios/storage/crash-explorer.ts";
 import { Script, type ScriptStep, deletes, range } from "../src/scenarios/storage/script.ts";
-
-/** Four frames, fewer than the largest batch fills; segments that a few batches fill. */
-const STORE: StoreOptions = {
-  path: "store",
-  memoryBytes: 4 * 4096,
-  segmentBytes: 8192,
-  startPosition: 2 ** 32 - 6000,
-};
 
 /**
  * One operation of each kind: a put, splits in a batch that does not fit into memory, a checkpoint beside a write, a long
  * value, a group of writes, merges, vacuum, a clean close, a second tree. A sweep runs a script once for each of its disk
  * calls, so its time grows with the square of the script's length.
  */
-export const SMALL_SCRIPT: CrashSubject = {
-  store: STORE,
-  run: async (environment, model, hooks, more) => {
-    const script = new Script({ environment, store: { ...STORE, ...more }, model, hooks });
-    await script.run(STEPS);
-    return script;
-  },
-};
+export const SMALL_SCRIPT: CrashSubject = smallScriptWith(fixtureSize(16_384, 8192));
+
+/** @param segmentBytes A few batches fill a segment. Smaller segments make more disk calls. */
+export function smallScriptWith(segmentBytes: number): CrashSubject {
+  // Four frames are fewer than the largest batch fills.
+  const store: StoreOptions = {
+    path: "store",
+    memoryBytes: 4 * 4096,
+    segmentBytes,
+    startPosition: 2 ** 32 - 6000,
+  };
+  return {
+    store,
+    run: async (environment, model, hooks, more) => {
+      const script = new Script({ environment, store: { ...store, ...more }, model, hooks });
+      await script.run(STEPS);
+      return script;
+    },
+  };
+}
 
 const STEPS: readonly ScriptStep[] = [
   (script) => script.put(0, 20),

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { exploreCrashes } from "../src/scenarios/storage/crash-explorer.ts";
 import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
-import { SMALL_SCRIPT } from "./small-script.ts";
+import { smallScriptWith } from "./small-script.ts";
 import { summaryOf } from "./storage-report.ts";
 
 const TIMEOUT_MS = 600_000;
@@ -31,7 +31,7 @@ test(
   "nor does one amid splits, merges, long values, undo and checkpoints",
   { timeout: TIMEOUT_MS },
   async () => {
-    const report = await exploreCrashes(SMALL_SCRIPT, {
+    const report = await exploreCrashes(smallScriptWith(8192), {
       images: (storage, random) => [storage.worstCase(), storage.sampleCrashImage(random)],
       crashesRecovery: (_, { recoveries }) => recoveries % 200 === 100,
     });

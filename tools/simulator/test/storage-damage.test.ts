@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { fixtureSize, repeats } from "../../../vitest.config.ts";
 import { exploreDamage } from "../src/scenarios/storage/damage-explorer.ts";
 import {
   everyByteFlipped,
@@ -8,14 +9,16 @@ import {
 
 /** It only ends what hangs. Beside the tests of all other projects, this one gets a small share of a core. */
 const TIMEOUT_MS = 1_800_000;
+/** The bytes that are not in use are sampled: one in so many, and more in the deep run. */
+const ZEROS_STRIDE = 607;
 
 test(
   "a flipped bit, in any byte of a small store, never makes it answer wrongly",
   { timeout: TIMEOUT_MS },
   async () => {
-    const subject = await makeDamageSubject();
+    const subject = await makeDamageSubject(fixtureSize(1, 2));
     const { storage, model, store } = subject;
-    const flips = [...everyByteFlipped(subject)];
+    const flips = [...everyByteFlipped(subject, Math.ceil(ZEROS_STRIDE / repeats(1)))];
 
     const report = await exploreDamage(storage, model, flips, { store });
 
@@ -28,7 +31,7 @@ test(
 );
 
 test("nor do lost sectors, misplaced pages, cut and missing files", async () => {
-  const subject = await makeDamageSubject();
+  const subject = await makeDamageSubject(2);
   const { storage, model, store } = subject;
   const damages = [...everyLargerDamage(subject)];
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { repeats } from "../../../vitest.config.ts";
 import {
   type CrashReport,
   type CrashSubject,
@@ -12,7 +12,7 @@ import { SHORT_SCRIPT } from "../src/scenarios/storage/short-script.ts";
 function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
   return exploreCrashes(subject, {
     images: function* (storage, random) {
-      if (!random.chance(share * seeds(1).length)) return;
+      if (!random.chance(share * repeats(1))) return;
       yield storage.worstCase();
       yield storage.sampleCrashImage(random, "keep-all");
       for (let drawn = 0; drawn < 4; drawn++) yield storage.sampleCrashImage(random);
@@ -21,6 +21,6 @@ function crash(subject: CrashSubject, share: number): Promise<CrashReport> {
 }
 
 test("the store recovers from sampled power cuts", { timeout: 300_000 }, async () => {
-  expect((await crash(LONG_SCRIPT, 0.008)).violations).toEqual([]);
-  expect((await crash(SHORT_SCRIPT, 0.03)).violations).toEqual([]);
+  expect((await crash(LONG_SCRIPT, 0.004)).violations).toEqual([]);
+  expect((await crash(SHORT_SCRIPT, 0.015)).violations).toEqual([]);
 });

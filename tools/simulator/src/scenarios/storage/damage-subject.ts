@@ -21,7 +21,7 @@ const SEGMENT_BYTES = 4096;
  * Fills a store of some pages: rows, long values, deletes; a checkpoint in the middle, then a crash,
  * so that pages and log both matter.
  */
-export async function makeDamageSubject(): Promise<DamageSubject> {
+export async function makeDamageSubject(longValues: number): Promise<DamageSubject> {
   const store = { path: "store", memoryBytes: 8 * 4096, segmentBytes: SEGMENT_BYTES };
   const storage = new SimStorage({ random: createRandom(1) });
   const model = new StoreModel(MAIN);
@@ -32,7 +32,7 @@ export async function makeDamageSubject(): Promise<DamageSubject> {
     const note = (): void => void ends.push(open.store.stats().wal.endLsn);
     note();
     await open.batch(range(0, 8, 40)).then(note);
-    await open.batch(range(10, 12, 1400)).then(note);
+    await open.batch(range(10, 10 + longValues, 1400)).then(note);
     await open.store.checkpoint();
     await open.batch([...range(3, 5, 60), ...deletes(6, 7)]).then(note);
     await open.batch(range(1, 2, 60)).then(note);
@@ -42,13 +42,15 @@ export async function makeDamageSubject(): Promise<DamageSubject> {
   return { store, storage, model, ends };
 }
 
-/** In stretches of zeros, one byte in so many is damaged: what is there is not in use. */
-const ZEROS_STRIDE = 61;
-/** Zeros this far around a byte make it part of such a stretch. */
+/** Zeros this far around a byte show that it is not in use. */
 const ZEROS_AROUND = 32;
 
-/** One flipped bit in every byte that is in use, and in some that are not. */
-export function* everyByteFlipped(subject: DamageSubject, stride = 1): Generator<Damage> {
+/**
+ * One flipped bit in every byte that is in use, and in some that are not.
+ *
+ * @param zerosStride In stretches of zeros, one byte in so many is damaged.
+ */
+export function* everyByteFlipped(subject: DamageSubject, zerosStride: number): Generator<Damage> {
   const random = createRandom(2);
   const { storage } = subject;
   for (const path of storage.files()) {
@@ -57,7 +59,7 @@ export function* everyByteFlipped(subject: DamageSubject, stride = 1): Generator
       const isUsed = bytes
         .subarray(Math.max(0, at - ZEROS_AROUND), at + ZEROS_AROUND)
         .some(Boolean);
-      if (at % (isUsed ? stride : ZEROS_STRIDE) !== 0) continue;
+      if (!isUsed && at % zerosStride !== 0) continue;
       const bit = 8 * at + random.below(8);
       yield {
         name: `a bit of byte ${at} of ${path}`,

@@ -1,0 +1,67 @@
+/** Runs of whole scenarios that several tests look at. A seed takes seconds, so each runs once in a process. */
+import { expect } from "vitest";
+import { type Scenario, type SeedOptions, type SeedResult } from "../src/scenario.ts";
+
+/**
+ * For each scenario, few seeds that together reach the rare states that its test asks for. Others begin with seed 1. When a change
+ * moves those states, `runUntil` searches on and prints the seeds to list here.
+ */
+const LISTED_SEEDS: Readonly<Record<string, readonly number[]>> = {
+  env: [46, 45, 13, 41, 29],
+  storage: [19, 20],
+  transactions: [20, 21, 22, 24, 25, 27, 28],
+  raft: [10],
+  cluster: [3],
+};
+
+/** The seeds that a search tries at most. */
+const SEARCHED_SEEDS = 100;
+
+/** The first seed of each scenario runs with these. */
+export const RECORDING: SeedOptions = { nodes: 4, wantsTrace: true, wantsHistory: true };
+
+const firstRuns = new Map<Scenario, Promise<SeedResult>>();
+
+export function firstSeedOf({ name }: Scenario): number {
+  return LISTED_SEEDS[name]?.[0] ?? 1;
+}
+
+/** The run of the scenario's first seed, with its trace and its history. */
+export function firstRunOf(scenario: Scenario): Promise<SeedResult> {
+  if (!firstRuns.has(scenario)) {
+    firstRuns.set(scenario, scenario.run(firstSeedOf(scenario), RECORDING));
+  }
+  return firstRuns.get(scenario)!;
+}
+
+/**
+ * Runs the listed seeds, and further ones until each of `states` has come. No seed may find a violation.
+ *
+ * @param states Names of probes and of faults.
+ * @returns How often each probe and fault came.
+ */
+export async function runUntil(
+  scenario: Scenario,
+  states: readonly string[],
+): Promise<Map<string, number>> {
+  const listed = LISTED_SEEDS[scenario.name] ?? [1];
+  const searched = Array.from({ length: SEARCHED_SEEDS }, (_, at) => at + listed[0]!);
+  const counts = new Map<string, number>();
+  const missing = (): string[] => states.filter((state) => (counts.get(state) ?? 0) === 0);
+  for (const seed of new Set([...listed, ...searched])) {
+    const before = missing();
+    if (before.length === 0 && !listed.includes(seed)) break;
+    const run = seed === listed[0] ? firstRunOf(scenario) : scenario.run(seed, {});
+    const { violations, probes, faults } = await run;
+    expect(violations, `seed ${seed}`).toEqual([]);
+    for (const [name, count] of [...probes, ...faults]) {
+      counts.set(name, (counts.get(name) ?? 0) + count);
+    }
+    const reached = before.filter((state) => !missing().includes(state));
+    if (!listed.includes(seed) && reached.length > 0) {
+      console.log(`List seed ${seed} of ${scenario.name}, which reaches: ${reached.join(", ")}`);
+    }
+  }
+  expect(missing()).toEqual([]);
+  return counts;
+}
