@@ -10,6 +10,7 @@ import {
   validateHistory,
 } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { type World, withServer } from "./world.ts";
 
 const KEYS = ["a", "b", "c"];
@@ -172,7 +173,7 @@ function pauses(world: World, random: Random): void {
 }
 
 const FAULTS = { resets, kills, pauses };
-const SEEDS = Array.from({ length: 2 }, (_, seed) => seed + 1);
+const SEEDS = seeds(2);
 
 test.each(["resets", "kills", "pauses"] as const)(
   "serializable over connections and servers that break (%s): no anomaly, real time included",

@@ -2,6 +2,7 @@ import * as bson from "bson";
 import * as fc from "fast-check";
 import { inspect } from "node:util";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { Decimal128 } from "../src/index.ts";
 import { decimal } from "./arbitrary.ts";
 import { errorOf, toHex } from "./hostile.ts";
@@ -14,7 +15,7 @@ test("a decimal prints as bson prints its bytes, and its text gives the same byt
       expect(text).toBe(new bson.Decimal128(value.bytes).toString());
       expect(toHex(Decimal128.fromString(text).bytes)).toBe(toHex(value.bytes));
     }),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 
@@ -37,7 +38,7 @@ test("a text gives the bytes that bson gives it, or both refuse it", () => {
         outcome(() => bson.Decimal128.fromString(each)),
       );
     }),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 

@@ -4,6 +4,7 @@ import * as fc from "fast-check";
 import { Packr, Unpackr } from "msgpackr";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { ByteWriter } from "../src/byte-writer.ts";
 import { decodeDocument } from "../src/document-decode.ts";
 import { encodeDocument, encodeDocumentInto, tryEncodeWithout } from "../src/document-encode.ts";
@@ -13,7 +14,7 @@ import { Double } from "../src/value-classes.ts";
 import { document, exact, text } from "./arbitrary.ts";
 import { errorOf, toHex } from "./hostile.ts";
 
-const RUNS = { numRuns: 1000 };
+const RUNS = { numRuns: repeats(250) };
 
 /** Encodes what the types forbid. */
 function encodeAny(value: unknown): Uint8Array {

@@ -1,6 +1,7 @@
 import { deepStrictEqual } from "node:assert/strict";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import {
   type AnyDocument,
   Binary,
@@ -58,7 +59,7 @@ test("every exact value comes back as it was, by every way of decoding it", asyn
       expectSame(walk.exactValue(), value);
       expect(encodedValueEnd(around, 3)).toBe(walk.memberFrom);
     }),
-    { numRuns: 300 },
+    { numRuns: repeats(200) },
   );
 });
 
@@ -67,7 +68,7 @@ test("toPlain gives what plain decoding gives", () => {
     fc.property(exact, (value) => {
       deepStrictEqual(toPlain(value), decodeDocument(encodeDocument(value)));
     }),
-    { numRuns: 300 },
+    { numRuns: repeats(200) },
   );
 });
 

@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { Unpackr } from "msgpackr";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import {
   Binary,
   type DocumentValue,
@@ -31,7 +32,7 @@ test("a document uses new types exactly if it holds a value of one", () => {
     fc.property(exact, (value) => {
       expect(usesNewTypes(encodeDocument(value))).toBe(holdsNewType(value));
     }),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 
@@ -89,6 +90,6 @@ test("new types that are cut short or have a bit flipped are decoded, or refused
 
       expect(errorOf(() => decodeDocument(bytes))).toBe(errorOf(() => checkDocument(bytes)));
     }),
-    { numRuns: 300 },
+    { numRuns: repeats(200) },
   );
 });

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { compareBytes } from "../src/compare-bytes.ts";
 import { type Key, type KeyPart, compareKeys } from "../src/key.ts";
 import { keyPrefixRange } from "../src/key-prefix.ts";
@@ -26,7 +27,7 @@ function beginsWith(candidate: Key, prefix: Key): boolean {
   return compareKeys((candidate as readonly KeyPart[]).slice(0, parts.length), parts) === 0;
 }
 
-const RUNS = { numRuns: 1000 };
+const RUNS = { numRuns: repeats(250) };
 
 test("the range holds exactly the keys that begin with the prefix", () => {
   fc.assert(

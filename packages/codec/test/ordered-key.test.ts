@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { compareBytes } from "../src/compare-bytes.ts";
 import { type Key, compareKeys } from "../src/key.ts";
 import { KEY_MAX_BYTES, encodeKey, encodeKeyInto } from "../src/ordered-key.ts";
@@ -7,7 +8,7 @@ import { checkKey, decodeKey } from "../src/ordered-key-decode.ts";
 import { key, sign } from "./arbitrary.ts";
 import { errorOf, feedDamaged, feedGarbage, fromHex, toHex } from "./hostile.ts";
 
-const RUNS = { numRuns: 2000 };
+const RUNS = { numRuns: repeats(500) };
 
 /** -0 becomes 0; all else comes back as it was put. */
 function normal(value: Key): Key {

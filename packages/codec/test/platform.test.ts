@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import * as chosen from "#platform";
+import { repeats } from "../../../vitest.config.ts";
 import * as node from "../src/platform/node.ts";
 import * as portableFunctions from "../src/platform/portable.ts";
 
@@ -15,7 +16,7 @@ function expectSame<T>(
     fc.property(inputs, (input) => {
       expect(call(portable, input)).toEqual(call(node, input));
     }),
-    { numRuns: 200 },
+    { numRuns: repeats(200) },
   );
 }
 

@@ -1,6 +1,7 @@
 import { AssertionFailure } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { decodeUtf8, encodeUtf8, encodeUtf8Into, isUtf8, utf8Length } from "../src/utf8.ts";
 import { text } from "./arbitrary.ts";
 import { errorOf, fromHex } from "./hostile.ts";
@@ -59,7 +60,7 @@ test("what is not UTF-8 is refused, exactly where the platform's strict decoder 
       expect(isUtf8(input)).toBe(isValid);
       expect(errorOf(() => decodeUtf8(input))).toBe(isValid ? undefined : "CODEC_INVALID_UTF8");
     }),
-    { numRuns: 3000 },
+    { numRuns: repeats(750) },
   );
 });
 

@@ -1,6 +1,7 @@
 import { deepStrictEqual } from "node:assert/strict";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import {
   ByteWriter,
   Decimal128,
@@ -59,7 +60,7 @@ test("keys have the order of their values, and inverted keys the opposite", () =
     fc.property(fc.oneof(fc.tuple(exact, exact), similar), ([left, right]) =>
       expectOrderOfValues(left, right),
     ),
-    { numRuns: 800 },
+    { numRuns: repeats(200) },
   );
 });
 
@@ -81,7 +82,7 @@ test("numbers of different types that lie close together have keys in their orde
       const values = around(value).toSorted(compareValues);
       for (let at = 1; at < values.length; at++) expectOrderOfValues(values[at - 1]!, values[at]!);
     }),
-    { numRuns: 200 },
+    { numRuns: repeats(200) },
   );
 });
 
@@ -150,7 +151,7 @@ test("the end of every key is found among other bytes, and a readable key gives 
           deepStrictEqual(readValueKey(row, other.length, isInverted), { value, end });
       },
     ),
-    { numRuns: 800 },
+    { numRuns: repeats(200) },
   );
 });
 

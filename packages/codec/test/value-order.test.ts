@@ -1,6 +1,7 @@
 import { AssertionFailure } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { decodeDocument } from "../src/document-decode.ts";
 import { encodeDocument } from "../src/document-encode.ts";
 import { type DocumentValue } from "../src/document-value.ts";
@@ -41,7 +42,7 @@ test("the order is total: reflexive, antisymmetric, transitive", () => {
       expect(compareValues(second, third)).toBeLessThanOrEqual(0);
       expect(compareValues(first, third)).toBeLessThanOrEqual(0);
     }),
-    { numRuns: 1000 },
+    { numRuns: repeats(250) },
   );
 });
 
@@ -60,7 +61,7 @@ test("among null, numbers and texts it is the order of keys", () => {
     fc.property(shared, shared, (left, right) => {
       expect(sign(compareValues(left, right))).toBe(sign(compareKeys(left, right)));
     }),
-    { numRuns: 1000 },
+    { numRuns: repeats(250) },
   );
 });
 

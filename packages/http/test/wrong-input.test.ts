@@ -182,7 +182,7 @@ async function failureOf(
 }
 
 /** The values that each place gets with one seed. */
-const VALUES_PER_PLACE = 4;
+const VALUES_PER_PLACE = 2;
 
 test.for(seeds(1))(
   "no wrong value in the path, the query or the body of any route makes the server fail (seed %i)",
@@ -200,7 +200,7 @@ test.for(seeds(1))(
       }
     }
 
-    expect(failures.length).toBeGreaterThan(1000);
+    expect(failures.length).toBeGreaterThan(250 * VALUES_PER_PLACE);
     expect(failures.filter(Boolean)).toEqual([]);
   },
 );

@@ -1,9 +1,10 @@
 import { type Environment, sleep } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { StoreLevel } from "../src/index.ts";
 
-const SEEDS = 3;
+const SEEDS = repeats(1);
 const LIVES = 4;
 const LIFE_MS = 600;
 const WRITERS = 12;

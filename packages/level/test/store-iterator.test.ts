@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { inMemory } from "./databases.ts";
 
 /** Short keys over two letters, so that keys, bounds and targets meet. */
@@ -63,7 +64,7 @@ test("a walk in any range and direction, from any target, gives what a sorted li
         expect(found).toEqual(expected.map((each) => [each, `${each}!`]));
       },
     ),
-    { numRuns: 300 },
+    { numRuns: repeats(200) },
   );
 });
 

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { type CsvTable, type CsvWishes, readCsvStream } from "../src/read-csv.ts";
 import { type SourceRecord } from "../src/source-record.ts";
 import { TransferFailure } from "../src/transfer-failure.ts";
@@ -383,5 +384,5 @@ test("what is written as CSV is read as it was", async () => {
 
     expect(found.map(({ document }) => document)).toEqual(wanted);
   });
-  await fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: repeats(200) });
 });

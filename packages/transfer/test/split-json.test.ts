@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { splitJson, splitLines } from "../src/split-json.ts";
 import { type RecordText } from "../src/record-text.ts";
 import { bytesOf, collect, inChunks } from "./chunks.ts";
@@ -110,7 +111,7 @@ test("every list of values is cut where its values end, however it is written an
       );
     },
   );
-  await fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: repeats(200) });
 });
 
 test("garbage never hangs and never throws", async () => {
@@ -118,5 +119,5 @@ test("garbage never hangs and never throws", async () => {
     await split(bytes);
     await lines(bytes);
   });
-  await fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: repeats(200) });
 });

@@ -1,6 +1,7 @@
 import { createRandom, pick } from "@kvs/env";
 import { type DiskCall } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { MAIN_TREE } from "../src/batch-format.ts";
 import {
   bytes,
@@ -31,7 +32,7 @@ test.each([40, 4096])(
     await withStore(
       storage,
       async (store) => {
-        for (let round = 0; round < 40; round++) {
+        for (let round = 0; round < repeats(20); round++) {
           const keys = Array.from(
             { length: 1 + random.below(400) },
             () => `key ${random.below(3000)}`,

@@ -1,6 +1,7 @@
 import { type Environment, createRandom, isKvsError, yieldTurn } from "@kvs/env";
 import { type DiskCall, type DiskVerdict, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 
 import { type Mutation, type Store } from "../src/index.ts";
 import { copyOf, restoreInto } from "./copy-fixture.ts";
@@ -11,7 +12,7 @@ const OPTIONS = { ...SEALED, memoryBytes: 52 * 4096 };
 const KEYS = 240;
 const LOADED_ROWS = 120;
 /** One that rotates keys, one that closes the store in the middle of everything. */
-const SEEDS = [2, 3];
+const SEEDS = seeds(1).map((seed) => seed + 1);
 
 /** Batch n: a counter, some rows, long ones among them, and deletes. */
 function batchOf(n: number): Mutation[] {

@@ -5,11 +5,12 @@ import { expect, test } from "vitest";
 import { connect } from "@kvs/client";
 import { type Database } from "@kvs/protocol";
 import { freePorts } from "@kvs/server-app/testing";
+import { repeats } from "../../../vitest.config.ts";
 import { kvsctl } from "../src/programs.ts";
 import { ServerProcess } from "../src/server-process.ts";
 import { collect, wait } from "../src/walks.ts";
 
-const ROUNDS = 2;
+const ROUNDS = repeats(2);
 const CLIENTS = 32;
 /** Documents of one insertion: all are there, or none. */
 const PARTS = 3;

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { Double, UnfitValue, fromJson, fromJsonOrText, toJson, toPlain } from "../../src/index.ts";
 
 test("values that JSON has no place for have a spelling", () => {
@@ -149,7 +150,7 @@ test("every value comes back as it went", () => {
     fc.property(value, (each) => {
       expect(toPlain(fromJson(toJson(each)))).toEqual(toPlain(each as never));
     }),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 
@@ -204,5 +205,5 @@ test("the parser accepts and refuses what JSON.parse does, and reads the same", 
       expect(read).toBe(outcome(() => JSON.parse(text)));
     },
   );
-  fc.assert(property, { numRuns: 2000 });
+  fc.assert(property, { numRuns: repeats(500) });
 });

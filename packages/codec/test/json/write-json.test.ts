@@ -1,6 +1,7 @@
 import { EJSON } from "bson";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import {
   Binary,
   Decimal128,
@@ -63,7 +64,7 @@ test("every value comes back from the canonical form with the same bytes", () =>
       );
     },
   );
-  fc.assert(property, { numRuns: 300 });
+  fc.assert(property, { numRuns: repeats(200) });
 });
 
 test("bson reads the canonical form that is written here, and what it writes is read here", () => {
@@ -73,7 +74,7 @@ test("bson reads the canonical form that is written here, and what it writes is 
     expect(bytesOf(read)).toBe(bytesOf(document));
     expect(bytesOf(fromJson(EJSON.stringify(read, { relaxed: false })))).toBe(bytesOf(document));
   });
-  fc.assert(property, { numRuns: 300 });
+  fc.assert(property, { numRuns: repeats(200) });
 });
 
 test("the relaxed form loses nothing but the width of a long that fits an int", () => {
@@ -84,7 +85,7 @@ test("the relaxed form loses nothing but the width of a long that fits an int", 
       bytesOf(isSmall ? Number(value) : value),
     );
   });
-  fc.assert(property, { numRuns: 300 });
+  fc.assert(property, { numRuns: repeats(200) });
 });
 
 test("the own spelling loses nothing but that a whole number beyond 32 bits was a double", () => {
@@ -95,7 +96,7 @@ test("the own spelling loses nothing but that a whole number beyond 32 bits was 
       bytesOf(isWide ? BigInt(value as number) : value),
     );
   });
-  fc.assert(property, { numRuns: 300 });
+  fc.assert(property, { numRuns: repeats(200) });
 });
 
 test.each([

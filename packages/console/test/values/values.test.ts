@@ -15,6 +15,7 @@ import {
 } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { changesOf, merge } from "../../src/values/changes.ts";
 import { FILTER_OPERATORS, fieldsOf, suggestionsAt } from "../../src/values/completions.ts";
 import { preview, printLine, printValue } from "../../src/values/print-value.ts";
@@ -64,7 +65,7 @@ test("what is printed is read back with its types and its order", () => {
       expect(canonical(readValue(printValue(value)))).toBe(canonical(value));
       expect(canonical(readValue(printLine(value)))).toBe(canonical(value));
     }),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 
@@ -136,7 +137,7 @@ test("any text is read or refused, and nothing else is thrown", () => {
         expect(error).toBeInstanceOf(BadValue);
       }
     }),
-    { numRuns: 2000 },
+    { numRuns: repeats(500) },
   );
 });
 

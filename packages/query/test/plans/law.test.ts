@@ -9,7 +9,7 @@ import {
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type FindQuery, type HostedDatabase } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../vitest.config.ts";
 import { collate, parseCollation } from "../../src/language/collation/collation.ts";
 import { compileFilter } from "../../src/language/filter/compile-filter.ts";
 import { parseFilter } from "../../src/language/filter/parse-filter.ts";
@@ -19,7 +19,7 @@ import { newStorage, withDatabase } from "../fixture.ts";
 import { Generated } from "./generated.ts";
 
 /** `PLAN_SEEDS=2000` tries more. */
-const SEEDS = Number(process.env["PLAN_SEEDS"] ?? seeds(3).length);
+const SEEDS = Number(process.env["PLAN_SEEDS"] ?? repeats(2));
 const FIRST_SEED = Number(process.env["PLAN_FIRST_SEED"] ?? 1);
 const DOCUMENTS = 40;
 const QUERIES = 25;

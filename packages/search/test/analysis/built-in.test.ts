@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { BUILT_IN } from "../../src/analysis/built-in.ts";
 import { asciiFolded, fullyFolded, lowerCase } from "../../src/analysis/folding.ts";
 import {
@@ -142,7 +143,7 @@ test("any text gives valid tokens in order, and the same ones in slices", () => 
         ).toBe(true);
       }
     }),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 

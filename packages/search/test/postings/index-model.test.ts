@@ -1,5 +1,6 @@
 import type { Turns } from "@kvs/codec";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import {
   type AnalyzedDocument,
   type AnalyzedField,
@@ -15,7 +16,7 @@ import {
 import { MapIndex, idOf, numberOf, randomOf, rowsOf } from "./index-fixture.ts";
 import { compareTerms, naiveScores } from "./naive-search.ts";
 
-const SEEDS = 8 * Number(process.env["TEST_SEEDS"] ?? 1);
+const SEEDS = repeats(8);
 const LETTERS = ["a", "b", "c", "é", "\uff21", "𝒳"];
 const FIELDS = ["body", "body", "body", "bodyé", "tag"];
 

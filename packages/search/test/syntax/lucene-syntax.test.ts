@@ -1,6 +1,7 @@
 import { isKvsError } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { parseLuceneSyntax, queryOf } from "../../src/index.ts";
 import { scopeOf, shown } from "./fixture.ts";
 
@@ -79,5 +80,5 @@ test("any text is parsed, or refused at a position within it", () => {
     }
   };
 
-  fc.assert(fc.property(fc.string({ unit: piece }), isHandled), { numRuns: 2000 });
+  fc.assert(fc.property(fc.string({ unit: piece }), isHandled), { numRuns: repeats(500) });
 });

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import {
   type Analyzer,
   type Query,
@@ -82,6 +83,6 @@ test("any text gives a query within the limit of terms", () => {
       const query = JSON.stringify(parsed(text, { ...each, termsMax: 8 }));
       expect(query.split('"field":').length - 1).toBeLessThanOrEqual(8);
     }),
-    { numRuns: 300 },
+    { numRuns: repeats(200) },
   );
 });

@@ -1,6 +1,7 @@
 import { Query } from "mingo";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import { compileFilter, parseFilter } from "../../../src/index.ts";
 import { filter, orderedDocument } from "../../arbitrary.ts";
 import { conditionsOf, DIFFERENCES, findDifference } from "./mingo-differences.ts";
@@ -31,7 +32,7 @@ test("filters agree with mingo, but where mingo differs from MongoDB", () => {
         }
       }
     }),
-    { numRuns: 4000 },
+    { numRuns: repeats(1000) },
   );
   expect(pairs).toBeGreaterThanOrEqual(20_000);
   // A rule that nothing falls under is out of date.

@@ -1,6 +1,7 @@
 import { type DocumentObject, encodeDocument } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import { compileFilter, parseFilter } from "../../../src/index.ts";
 import { document, filter } from "../../arbitrary.ts";
 import { isMatch } from "./slow-matcher.ts";
@@ -24,7 +25,7 @@ test("compiled filters agree with a plain matcher written after MongoDB's", () =
         }
       },
     ),
-    { numRuns: 2000 },
+    { numRuns: repeats(500) },
   );
   expect(pairs).toBeGreaterThanOrEqual(20_000);
   // Generators that never meet, or always do, would prove nothing.

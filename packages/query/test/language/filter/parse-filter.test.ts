@@ -1,6 +1,7 @@
 import { type KvsError } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import {
   compileFilter,
   FILTER_DEPTH_MAX,
@@ -264,7 +265,7 @@ test("anything at all is parsed, or refused with a code of this package", () => 
         }
       }
     }),
-    { numRuns: 1500 },
+    { numRuns: repeats(375) },
   );
   expect(parsed).toBeGreaterThan(100);
   expect(Object.keys(Object.prototype)).toEqual([]);

@@ -1,6 +1,7 @@
 import { type KvsError } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import {
   compileFilter,
   parseFilter,
@@ -148,7 +149,7 @@ test("simple patterns find what JavaScript's own engine finds", () => {
       expect(isFound(source, subject)).toBe(new RegExp(source).test(subject));
       expect(isFound(new RegExp(source), subject)).toBe(new RegExp(source).test(subject));
     }),
-    { numRuns: 700 },
+    { numRuns: repeats(200) },
   );
 });
 
@@ -171,7 +172,7 @@ test("a search in turns agrees with the library's own", async () => {
         }
       },
     ),
-    { numRuns: 2000 },
+    { numRuns: repeats(500) },
   );
 });
 

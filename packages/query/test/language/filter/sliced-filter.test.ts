@@ -1,6 +1,7 @@
 import { decodeListedInTurns, encodeDocument } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import { SlicedFilter } from "../../../src/language/filter/sliced-filter.ts";
 import { compileFilter, parseFilter } from "../../../src/index.ts";
 import { document, filter } from "../../arbitrary.ts";
@@ -15,7 +16,7 @@ test("a sliced filter agrees with the compiled one", async () => {
         expect(await sliced.matches(node, each, 1000)).toBe(matches(each));
       }
     }),
-    { numRuns: 600 },
+    { numRuns: repeats(200) },
   );
 });
 

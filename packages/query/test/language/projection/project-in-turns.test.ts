@@ -1,6 +1,7 @@
 import { type DocumentObject, decodeDocument, decodeObjectInto, encodeDocument } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import { applyProjection, parseProjection } from "../../../src/index.ts";
 import { projectInTurns } from "../../../src/language/projection/project-in-turns.ts";
 import { document } from "../../arbitrary.ts";
@@ -23,7 +24,7 @@ test("a projection in turns gives the same document as one at once", async () =>
       const [inTurns, atOnce] = await project(given, { [path]: isKept });
       expect(decodeDocument(inTurns)).toEqual(decodeDocument(atOnce));
     }),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import { DocumentSorter, parseSort, type SorterOptions } from "../../../src/index.ts";
 
 interface Numbered {
@@ -27,7 +28,7 @@ test("the sort is stable, with and without a limit", () => {
       expect(sort(subjects, { limit })).toEqual(expected.slice(0, limit));
       expect(sort(subjects, { skip, limit })).toEqual(expected.slice(skip, skip + limit));
     }),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 

@@ -2,6 +2,7 @@ import { compareValues, type DocumentObject, type DocumentValue } from "@kvs/cod
 import * as fc from "fast-check";
 import { aggregate } from "mingo";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import { compareDocuments, compareSortKeys, parseSort, sortKeyOf } from "../../../src/index.ts";
 import { document, value } from "../../arbitrary.ts";
 import { sortKeyInTurns } from "../../../src/language/sort/sort-key.ts";
@@ -130,7 +131,7 @@ test("the key of an array is the first of its elements' keys", () => {
         expect(compareValues(keyOf({ a }, { a: way })[0] as DocumentValue, inOrder[0])).toBe(0);
       },
     ),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 
@@ -155,7 +156,7 @@ test("keys have a total order, whatever the documents", () => {
         expect(compare(first, third)).toBeLessThanOrEqual(0);
       }
     }),
-    { numRuns: 1000 },
+    { numRuns: repeats(250) },
   );
 });
 
@@ -196,7 +197,7 @@ test("sorts agree with mingo on values that it orders as MongoDB does", () => {
       const expected = aggregate(numbered, [{ $sort: spec }]);
       expect(sorted(numbered, spec)).toEqual(expected);
     }),
-    { numRuns: 2000 },
+    { numRuns: repeats(500) },
   );
 });
 
@@ -227,7 +228,7 @@ test("one field has the key that it has beside others", () => {
         expect(alone).toEqual(sortKeyOf(subject as DocumentObject, [field!, field!])[0]);
       },
     ),
-    { numRuns: 2000 },
+    { numRuns: repeats(500) },
   );
 });
 

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import { TopK } from "../../../src/index.ts";
 
 const ascending = (left: number, right: number): number => left - right;
@@ -18,7 +19,7 @@ test("it keeps the first items of any sequence", () => {
       expect(top.toSorted()).toEqual(expected.slice(0, count));
       expect(refused.toSorted(ascending)).toEqual(expected.slice(count));
     }),
-    { numRuns: 500 },
+    { numRuns: repeats(200) },
   );
 });
 
