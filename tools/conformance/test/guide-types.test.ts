@@ -1,0 +1,117 @@
+/** The examples of the manual compile as they would in a reader's project under `strict`. */
+import { spawnSync } from "node:child_process";
+import { globSync, readFileSync } from "node:fs";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { bundled } from "@kvs/server-app/testing";
+import { beforeAll, expect, test } from "vitest";
+
+const ROOT = join(import.meta.dirname, "../../..");
+const EXAMPLES = /^```tsx?\n(.*?)^```$/gms;
+const IMPORTS = /^import [^;]*;/gm;
+
+/** The examples of docs/api.md are programs of their own, which api-page.test.ts compiles. */
+const PAGES = globSync(["README.md", "docs/*.md", "docs/operating/*.md"], { cwd: ROOT })
+  .map((page) => page.replaceAll("\\", "/"))
+  .filter((page) => page !== "docs/api.md" && examplesOf(page).length > 0)
+  .toSorted();
+
+/** What the text of a page takes for granted, beside an open database `db`. */
+const GIVEN: Readonly<Record<string, string>> = {
+  "docs/aggregation.md": `${collections("orders", "readings", "books")}
+    declare const question: string, embedding: number[];`,
+  "docs/changes.md": `${collections("orders")}
+    declare let savedToken: string | undefined;
+    declare function ship(order: unknown): Promise<void>;`,
+  "docs/indexes.md": collections("users", "products", "sessions"),
+  "docs/live-queries.md": `type Task = { owner: string; due: Date };
+    declare function TaskRow(properties: { task: Task }): null;`,
+  "docs/plans.md": collections("cities", "readings"),
+  "docs/query-language.md": collections("people", "items"),
+  "docs/updates.md": collections("pages"),
+};
+
+/** Right examples that the types refuse today: the line of each, without its indentation. */
+const REFUSED: Readonly<Record<string, readonly string[]>> = {
+  // An insert may give an `_id` that the type of the documents does not name.
+  "docs/history.md": ['{ _id: "a", total: 30 },', '{ _id: "b", total: 12 },'],
+  "docs/schemas.md": [
+    'await users.insert({ _id: "ada", email: "ada@example.com", age: 36 });',
+    // An index beside a schema may have options.
+    'const users = db.collection("users", { schema: User, indexes: [{ key: { email: 1 }, unique: true }] });',
+  ],
+};
+
+/** The compiler's complaints, by page. */
+const complaints = new Map<string, { readonly line: string; readonly message: string }[]>();
+
+beforeAll(async () => {
+  const folder = await mkdtemp(join(import.meta.dirname, ".scratch-"));
+  try {
+    const programs = PAGES.map(programOf);
+    for (const [at, program] of programs.entries()) {
+      await writeFile(join(folder, `${at}.tsx`), program);
+      complaints.set(PAGES[at]!, []);
+    }
+    await writeFile(join(folder, "tsconfig.json"), JSON.stringify(readersConfig()));
+    const { stdout } = spawnSync("tsc", ["--pretty", "false"], { cwd: folder, encoding: "utf8" });
+    for (const complaint of stdout.split(/\n(?=\S)/).filter((each) => each.trim() !== "")) {
+      const [, at, line, message] = /^(\d+)\.tsx\((\d+),\d+\): (.*)/s.exec(complaint) ?? [];
+      if (message === undefined) throw new Error(complaint);
+      const text = programs[Number(at)]!.split("\n")[Number(line) - 1]!.trim();
+      complaints.get(PAGES[Number(at)]!)!.push({ line: text, message });
+    }
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});
+
+test.each(PAGES)("the examples of %s compile", (page) => {
+  const refused = REFUSED[page] ?? [];
+
+  const found = complaints.get(page)!;
+
+  expect(found.filter(({ line }) => !refused.includes(line))).toEqual([]);
+  expect(refused.filter((known) => found.every(({ line }) => line !== known))).toEqual([]);
+});
+
+/** A page as one program. Each example is a block inside the one before it, so it sees their names and may declare them again. */
+function programOf(page: string): string {
+  const examples = examplesOf(page);
+  const imports = new Set(examples.flatMap((example) => example.match(IMPORTS) ?? []));
+  const blocks = examples.map((example) => `{\n${example.replaceAll(IMPORTS, "")}`);
+  const given = `declare const db: import("kvsdb").ConnectedDatabase;\n${GIVEN[page] ?? ""}`;
+  return [...imports, given, ...blocks, "}".repeat(blocks.length), "export {};"].join("\n");
+}
+
+function examplesOf(page: string): string[] {
+  const text = readFileSync(join(ROOT, page), "utf8");
+  return Array.from(text.matchAll(EXAMPLES), ([, example]) => example!);
+}
+
+function collections(...names: string[]): string {
+  return names.map((name) => `const ${name} = db.collection("${name}");`).join("\n");
+}
+
+function readersConfig(): object {
+  const entryOf = (name: string): string[] => [
+    bundled(`types/${name}.d.ts`) ?? join(ROOT, `apps/kvsdb/src/${name}.ts`),
+  ];
+  const entries = ["web", "react", "level", "keyv"].map((name) => [`kvsdb/${name}`, entryOf(name)]);
+  const react = join(ROOT, "apps/kvsdb/node_modules/@types/react");
+  return {
+    compilerOptions: {
+      strict: true,
+      noEmit: true,
+      target: "es2024",
+      lib: ["es2024", "esnext.disposable"],
+      module: "esnext",
+      moduleResolution: "bundler",
+      jsx: "react-jsx",
+      types: ["node"],
+      skipLibCheck: true,
+      allowImportingTsExtensions: true,
+      paths: { kvsdb: entryOf("index"), ...Object.fromEntries(entries), "react/*": [`${react}/*`] },
+    },
+  };
+}
