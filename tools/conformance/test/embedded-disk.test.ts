@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { open } from "@kvs/query";
-import { testSubject } from "./test-subject.ts";
+import { SMALL_STORE, testSubject } from "./test-subject.ts";
 
 let folder = "";
 
@@ -14,6 +14,6 @@ testSubject({
   stop: () => rm(folder, { recursive: true }),
   newStore: async (caseNumber) => ({
     database: "default",
-    open: (database) => open(join(folder, String(caseNumber)), { database, segmentBytes: 1 << 20 }),
+    open: (database) => open(join(folder, String(caseNumber)), { database, ...SMALL_STORE }),
   }),
 });

@@ -1,10 +1,10 @@
 import { open } from "@kvs/query";
-import { testSubject } from "./test-subject.ts";
+import { SMALL_STORE, testSubject } from "./test-subject.ts";
 
 testSubject({
   offers: [],
   newStore: async () => ({
     database: "default",
-    open: () => open(":memory:", { shortcutsOff: ["all"] }),
+    open: () => open(":memory:", { ...SMALL_STORE, shortcutsOff: ["all"] }),
   }),
 });
