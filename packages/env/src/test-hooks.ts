@@ -30,6 +30,11 @@ export interface TestHooks {
    * the tests of applications sets it, and may change its answer at any time. Default: 0.
    */
   readonly expiryPauseMs?: () => number;
+  /**
+   * The value of a size at which a component goes another way to the same answer: a whole number from 1 to `usual`. Ask
+   * once, when the component is made. Default: `usual`.
+   */
+  readonly threshold?: (name: string, usual: number) => number;
 }
 
 /** No rare branches, no probes, no deliberate bugs: production. */

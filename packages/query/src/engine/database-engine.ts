@@ -31,6 +31,7 @@ import { SpaceList } from "../indexes/space-list.ts";
 import { storageBytesOf } from "./storage-bytes.ts";
 import { type StoreTimeline } from "./store-timeline.ts";
 import { StoredAnswers } from "../rows/stored-answers.ts";
+import { thresholdsOf } from "../rows/thresholds.ts";
 
 /** What sorts may hold where the environment has no budget. */
 const MEMORY_BYTES: number = 64 << 20;
@@ -118,6 +119,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       sortSpace,
       slowQueries,
       shortcuts: shortcutsOf(environment),
+      thresholds: thresholdsOf(environment.hooks),
       log,
       changes,
       enable,

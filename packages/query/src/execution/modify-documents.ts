@@ -53,8 +53,7 @@ import {
 } from "../rows/write-parts.ts";
 import { withMeta } from "../language/document-meta.ts";
 
-/** Documents that are evaluated together, and their bytes with those of the update. */
-const CHUNK_DOCUMENTS = 256;
+/** Of the documents that are evaluated together, with those of the update. */
 const CHUNK_BYTES: number = 1 << 20;
 /** The limit of a document counts its `_id`. A result of this length fits with any, and is copied within a turn. */
 const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
@@ -450,7 +449,8 @@ export class ModifyDocuments {
     operation: WriteOperation,
   ): Promise<Iterable<Uint8Array[]>> {
     const source = this.#source(documents);
-    const found = new FoundKeys(operation.given.content?.length ?? 0);
+    const { chunkDocuments } = documents.rows.thresholds;
+    const found = new FoundKeys(operation.given.content?.length ?? 0, chunkDocuments);
     for await (const some of new QueryExecution(operation.plan, source, false).found()) {
       for (const document of some)
         found.add(rowKeyOfId(space, idOf(document))!, document.data.length);
@@ -769,10 +769,12 @@ function tooLarge(cause?: KvsError): Error {
 class FoundKeys {
   readonly #writer = new ByteWriter({ initialBytes: 128 });
   readonly #updateBytes: number;
+  readonly #chunkDocuments: number;
   #chunk = { count: 0, bytes: 0 };
 
-  constructor(updateBytes: number) {
+  constructor(updateBytes: number, chunkDocuments: number) {
     this.#updateBytes = updateBytes;
+    this.#chunkDocuments = chunkDocuments;
   }
 
   /** @throws {KvsError} `TXN_TOO_LARGE` if the keys alone exceed a batch. */
@@ -781,7 +783,7 @@ class FoundKeys {
     this.#writer.varint(key.length);
     this.#writer.bytes(key);
     this.#chunk.bytes += documentBytes + this.#updateBytes;
-    if (++this.#chunk.count < CHUNK_DOCUMENTS && this.#chunk.bytes < CHUNK_BYTES) return;
+    if (++this.#chunk.count < this.#chunkDocuments && this.#chunk.bytes < CHUNK_BYTES) return;
     this.#writer.varint(0);
     this.#chunk = { count: 0, bytes: 0 };
   }

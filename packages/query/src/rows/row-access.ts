@@ -28,6 +28,7 @@ import {
 } from "@kvs/txn";
 import { type SlowQueryTable } from "./slow-query-table.ts";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
+import type { Thresholds } from "./thresholds.ts";
 
 /**
  * How keys and documents reach their rows: each write by itself (`RowStore`), or within a transaction
@@ -44,6 +45,7 @@ export interface RowAccess {
   readonly sortSpace: SortSpace;
   readonly slowQueries: SlowQueryTable | undefined;
   readonly shortcuts: Shortcuts;
+  readonly thresholds: Thresholds;
   /** For the log. Absent outside a transaction. */
   readonly transactionId?: string;
   /** The newest timestamp that its reads see. */
@@ -162,6 +164,7 @@ export interface WriteScope {
 /** Rows as of one moment, with the writes of the transaction that it belongs to. Close it. */
 export interface RowView {
   readonly shortcuts: Shortcuts;
+  readonly thresholds: Thresholds;
   read(
     row: Uint8Array,
     query?: FilteredRead,

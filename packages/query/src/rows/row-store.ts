@@ -33,6 +33,7 @@ import { inChunks } from "./in-chunks.ts";
 import { ImplicitTransactions } from "./implicit-transactions.ts";
 import { type RowAccess, type RowView, type WriteOrigin, type WriteScope } from "./row-access.ts";
 import { type SlowQueryTable } from "./slow-query-table.ts";
+import { type Thresholds, thresholdsOf } from "./thresholds.ts";
 
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
@@ -60,6 +61,8 @@ export interface RowStoreDependencies {
   readonly sortSpace: SortSpace;
   readonly slowQueries?: SlowQueryTable | undefined;
   readonly shortcuts: Shortcuts;
+  /** Default: those of production. */
+  readonly thresholds?: Thresholds;
   readonly trace?: Trace;
   readonly log: Pick<CommitLog, "nowMs" | "requireNew">;
   readonly changes?: ChangeStage;
@@ -82,6 +85,7 @@ export class RowStore extends ManyFields implements RowAccess {
   readonly sortSpace: SortSpace;
   readonly slowQueries: SlowQueryTable | undefined;
   readonly shortcuts: Shortcuts;
+  readonly thresholds: Thresholds;
   readonly trace: Trace;
   readonly transactions: Transactions;
   readonly #rows: RowSource;
@@ -104,6 +108,7 @@ export class RowStore extends ManyFields implements RowAccess {
     this.sortSpace = deps.sortSpace;
     this.slowQueries = deps.slowQueries;
     this.shortcuts = deps.shortcuts;
+    this.thresholds = deps.thresholds ?? thresholdsOf();
     this.trace = deps.trace ?? noTrace;
     this.uuids = new UuidSource(deps.clock, deps.random);
     this.#rows = deps.rows;
@@ -203,6 +208,7 @@ export class RowStore extends ManyFields implements RowAccess {
     const options = { snapshot };
     return {
       shortcuts: this.shortcuts,
+      thresholds: this.thresholds,
       read: (row) => this.#rows.read(row, options),
       walk: (range) => this.walk({ ...range, snapshot }),
       scan: (range) => this.scan({ ...range, snapshot }),

@@ -37,6 +37,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
   readonly sortSpace: SortSpace;
   readonly slowQueries: RowAccess["slowQueries"];
   readonly shortcuts: RowAccess["shortcuts"];
+  readonly thresholds: RowAccess["thresholds"];
   created: RowAccess["created"] = undefined;
   readonly #rows: RowStore;
   readonly #transaction: Transaction;
@@ -59,6 +60,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
     this.sortSpace = rows.sortSpace;
     this.slowQueries = rows.slowQueries;
     this.shortcuts = rows.shortcuts;
+    this.thresholds = rows.thresholds;
     this.#transaction = transaction;
     const { isolation, mode } = transaction.options;
     this.#isChecked = mode === "optimistic" && isolation === "serializable";
@@ -281,6 +283,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
       sortSpace,
       slowQueries: this.slowQueries,
       shortcuts: this.shortcuts,
+      thresholds: this.thresholds,
       transactionId: this.transactionId,
       publishedTs,
       nowMs: () => this.nowMs(),
@@ -337,6 +340,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
       walk: (range) => this.walk({ ...range, ...moment }),
       scan: (range) => this.#transaction.scanBatches({ ...range, ...moment }),
       shortcuts: this.shortcuts,
+      thresholds: this.thresholds,
       readFirst: (range, limit, query) =>
         this.#transaction.readFirst(range, limit, snapshot, query),
       noteFilter: isValidated ? (filter) => this.#transaction.noteFilter(filter) : undefined,

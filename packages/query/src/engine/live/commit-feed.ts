@@ -15,8 +15,6 @@ import { type RowSource, type RowStore } from "../../rows/row-store.ts";
 import { SPACE_BYTES, SPACE_CATALOG, SPACE_LIST, spaceAt } from "../../rows/rows.ts";
 import { textOfBytes } from "./query-dispatch.ts";
 
-/** Of the rows that wait, here and for each query that runs: some 20,000 short documents. */
-export const WAITING_BYTES_MAX: number = 8 << 20;
 /** About what a row takes beside its bytes. */
 const ROW_BYTES = 300;
 
@@ -145,7 +143,7 @@ export class CommitFeed {
     if (commit.rows === undefined) return;
     const { bytes: batch, keyFrom, keyTo, valueFrom, valueTo, type } = this.#reader;
     const bytes = ROW_BYTES + valueTo - keyFrom;
-    if (this.#queuedBytes + bytes > WAITING_BYTES_MAX)
+    if (this.#queuedBytes + bytes > this.#rows.thresholds.liveWaitingBytes)
       return this.#noteGap(subscription, timestamp);
     const key = this.#copies.copy(batch, keyFrom, keyTo);
     const value =

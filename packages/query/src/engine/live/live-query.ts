@@ -40,7 +40,7 @@ import { type QueryPlan, planOf } from "../../plans/query-plan.ts";
 import { idKeyOf, idOf } from "../../rows/document-id.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { rowKey, sequenceOf } from "../../rows/rows.ts";
-import { type CollectionCommit, type CommitFeed, WAITING_BYTES_MAX } from "./commit-feed.ts";
+import { type CollectionCommit, type CommitFeed } from "./commit-feed.ts";
 import {
   type DocumentChange,
   type LiveCollection,
@@ -198,7 +198,8 @@ export class LiveQuery extends ManyFields {
   /** Keeps a commit that is delivered while the query runs. */
   postpone(commit: CollectionCommit): void {
     this.#postponedBytes += commit.bytes;
-    if (this.#postponedBytes <= WAITING_BYTES_MAX) this.#postponed.push(commit);
+    if (this.#postponedBytes <= this.#deps.rows.thresholds.liveWaitingBytes)
+      this.#postponed.push(commit);
     else {
       const beforeTs = (this.#postponed[0] ?? commit).beforeTs;
       this.#postponed = [{ beforeTs, timestamp: commit.timestamp, rows: undefined, bytes: 0 }];
@@ -309,7 +310,11 @@ export class LiveQuery extends ManyFields {
       const result = await this.#readAt(moment, given);
       this.#version = moment.view.timestamp!;
       if (this.#history === undefined)
-        this.#history = new ResultHistory(result.visible(), this.#version);
+        this.#history = new ResultHistory(
+          result.visible(),
+          this.#version,
+          this.#deps.rows.thresholds.liveHistoryBytes,
+        );
       else this.#history.advance(result.visible(), this.#version);
       this.#formerBytes = 0;
       this.#charge();
@@ -322,7 +327,12 @@ export class LiveQuery extends ManyFields {
 
   async #readAt(moment: Moment, given: QueryPlan): Promise<LiveResult> {
     const plan = (moment.collation && given.under?.(moment.collation)) ?? given;
-    const wider = { ...plan, skip: 0, limit: LiveResult.capacityOf(plan), under: undefined };
+    const wider = {
+      ...plan,
+      skip: 0,
+      limit: LiveResult.capacityOf(plan, this.#deps.rows.thresholds.liveSpareDocuments),
+      under: undefined,
+    };
     const run = new QueryExecution(wider, moment.source, false);
     for await (const documents of run.found()) {
       const result = this.#resultOf(plan, run);
@@ -343,6 +353,7 @@ export class LiveQuery extends ManyFields {
     return (this.#result ??= new LiveResult(plan, run, {
       source: this.#source,
       bytesMax: this.#resultBytesMax,
+      spareMin: this.#deps.rows.thresholds.liveSpareDocuments,
       keys: {
         add: (key) => dispatch.addHolder(this, key),
         delete: (key) => dispatch.deleteHolder(this, key),

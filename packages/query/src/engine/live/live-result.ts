@@ -40,8 +40,7 @@ import {
   orderOf,
 } from "./result-order.ts";
 
-/** A query with a limit holds as many documents again, within these bounds. */
-const SPARE_MIN = 16;
+/** A query with a limit holds as many documents again, but no more than these. */
 const SPARE_MAX = 256;
 /** About what a held document takes beside its bytes: its objects, and its entries in two maps. */
 const HELD_BYTES = 400;
@@ -81,24 +80,31 @@ export class LiveResult {
   #order: ResultOrder | undefined;
   /** The members that the order reads. */
   readonly #names: MemberNames;
+  readonly #capacity: number;
   #boundary: Place | undefined;
   #bytes = 0;
 
   /** How many matches a run has to find. */
-  static capacityOf({ skip, limit }: QueryPlan): number {
-    return skip + limit + Math.min(Math.max(limit, SPARE_MIN), SPARE_MAX);
+  static capacityOf({ skip, limit }: QueryPlan, spareMin: number): number {
+    return skip + limit + Math.min(Math.max(limit, spareMin), SPARE_MAX);
   }
 
   /** @param run A run of the query that has chosen its plan. Give its documents to `append`. */
   constructor(
     { skip, limit }: QueryPlan,
     run: QueryExecution,
-    deps: { readonly source: DocumentSource; readonly keys: HeldKeys; readonly bytesMax: number },
+    deps: {
+      readonly source: DocumentSource;
+      readonly keys: HeldKeys;
+      readonly bytesMax: number;
+      readonly spareMin: number;
+    },
   ) {
     this.plan = { ...run.plan, skip, limit, maxTimeMS: 0 };
     this.#execution = new QueryExecution(this.plan, deps.source, false);
     this.#byteTest = byteTestFor(this.plan, deps.source.shortcuts);
     this.#keys = deps.keys;
+    this.#capacity = LiveResult.capacityOf(this.plan, deps.spareMin);
     this.#bytesMax = deps.bytesMax;
     this.#order = orderOf(this.plan, run.plans);
     const paths = [...this.plan.sort, ...(this.#order?.ties ?? [])].map(({ path }) => path.names);
@@ -195,12 +201,9 @@ export class LiveResult {
     this.#byKey.set(document.key, document);
     this.#keys.add(document.key);
     this.#bytes += document.bytes;
-    if (held.length === LiveResult.capacityOf(this.plan)) this.#boundary = held.at(-1);
+    if (held.length === this.#capacity) this.#boundary = held.at(-1);
     const wanted = Math.max(1, this.plan.skip + this.plan.limit);
-    while (
-      held.length > LiveResult.capacityOf(this.plan) ||
-      (held.length > wanted && this.#bytes > this.#bytesMax)
-    ) {
+    while (held.length > this.#capacity || (held.length > wanted && this.#bytes > this.#bytesMax)) {
       this.#remove(held.length - 1);
       this.#boundary = held.at(-1);
     }

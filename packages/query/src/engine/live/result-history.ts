@@ -2,8 +2,6 @@ import { compareBytes } from "@kvs/codec";
 import { type LiveDocument, type LiveEdit, type LiveStep } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 
-/** Some thousand steps of short documents. A reader that is further behind gets the whole result. */
-const HISTORY_BYTES_MAX: number = 256 << 10;
 /** About what a step and an edit take beside their documents. */
 const STEP_BYTES = 100;
 const EDIT_BYTES = 50;
@@ -14,11 +12,14 @@ export class ResultHistory {
   /** The result as edits of an empty list, once a reader has needed that. */
   #whole: readonly LiveEdit[] | undefined;
   readonly #steps: LiveStep[] = [];
+  readonly #bytesMax: number;
   /** The steps lead on from every version since this one. */
   #fromTs: Timestamp;
   #bytes = 0;
 
-  constructor(documents: readonly LiveDocument[], version: Timestamp) {
+  /** @param bytesMax Of the steps that it keeps. */
+  constructor(documents: readonly LiveDocument[], version: Timestamp, bytesMax: number) {
+    this.#bytesMax = bytesMax;
     this.#documents = documents;
     this.#fromTs = version;
   }
@@ -59,7 +60,7 @@ export class ResultHistory {
     const step = { version, edits: editsBetween(before, documents, precedes ?? byKeys(documents)) };
     this.#steps.push(step);
     this.#bytes += bytesOf(step);
-    while (this.#bytes > HISTORY_BYTES_MAX && this.#steps.length > 1) this.#forgetOldest();
+    while (this.#bytes > this.#bytesMax && this.#steps.length > 1) this.#forgetOldest();
     return true;
   }
 

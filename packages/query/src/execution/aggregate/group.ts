@@ -210,7 +210,8 @@ export function grouping(fields: Grouping, groupId: GroupId): Stage {
     call.within.collation || !ofRows.isOn ? undefined : layoutOf(groupId, inputs, call.compiler);
   return async function* (input) {
     const table = new GroupTable(fields);
-    const byRows = layout && new RowGrouping(table, layout);
+    const byRows =
+      layout && new RowGrouping(table, layout, call.run.thresholds.groupCacheDocuments);
     const sink: Sink = (bytes, at) => {
       const isTaken = byRows !== undefined && byRows.take(bytes, at);
       if (isTaken) ofRows.noteTaken();

@@ -35,6 +35,7 @@ import { writeInTurns } from "../../language/update/pipeline-update.ts";
 import { Rewrite } from "../../language/update/rewrite.ts";
 import { PipelineMemory } from "./pipeline-memory.ts";
 import { metaOf, withMeta } from "../../language/document-meta.ts";
+import type { Thresholds } from "../../rows/thresholds.ts";
 
 /** A value, or a promise of it if something had to be waited for. */
 export type Soon<T> = T | Promise<T>;
@@ -91,6 +92,10 @@ export class PipelineRun extends ManyFields implements Turns {
 
   get database(): string {
     return this.#documents.database;
+  }
+
+  get thresholds(): Thresholds {
+    return this.#documents.rows.thresholds;
   }
 
   get shortcuts(): Shortcuts {

@@ -13,8 +13,6 @@ import { type GroupsInMemory } from "./column-groups.ts";
 
 /** Each path walks through the document once, within one turn for a whole batch. */
 const PATHS_MAX = 16;
-/** Fewer documents do not pay for making the cache. */
-const CACHED_FROM_DOCUMENTS = 256;
 
 /** What a stage groups by. */
 export interface GroupId {
@@ -46,9 +44,11 @@ export class RowGrouping {
   /** Where the current document has each source, or `MISSING`. */
   readonly #offsets: number[];
   #cache: GroupCache | undefined;
-  #uncachedCount = 0;
+  /** The documents until the cache is made. */
+  #uncachedLeft: number;
 
-  constructor(groups: GroupsInMemory, { sources, names }: RowLayout) {
+  constructor(groups: GroupsInMemory, { sources, names }: RowLayout, uncachedCount: number) {
+    this.#uncachedLeft = uncachedCount;
     this.#groups = groups;
     this.#sources = sources;
     this.#names = names;
@@ -82,8 +82,7 @@ export class RowGrouping {
   #find(bytes: Uint8Array): readonly Accumulator[] {
     const { accumulators } = this.#groups.groupOf(this.#idOf(bytes));
     this.#cache?.add(accumulators);
-    if (++this.#uncachedCount === CACHED_FROM_DOCUMENTS)
-      this.#cache = new GroupCache(this.#idCount);
+    if (--this.#uncachedLeft === 0) this.#cache = new GroupCache(this.#idCount);
     return accumulators;
   }
 

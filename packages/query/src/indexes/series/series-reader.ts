@@ -34,6 +34,7 @@ import {
   readBucketKey,
   windowOf,
 } from "./series-rows.ts";
+import type { Thresholds } from "../../rows/thresholds.ts";
 
 export interface ReadOrder {
   /** Whether the query's sort begins with the time. */
@@ -54,10 +55,6 @@ export interface SeriesReaderDependencies extends PlanReaderDependencies {
 const FIRST_ROWS = 8;
 /** A longer point is tested in a way that can pause. */
 const BYTE_TEST_BYTES_MAX = 1024;
-/** The appended points of one step. */
-const STEP_POINTS = 1024;
-/** The open buckets of a group that wait for its full ones. */
-const OPEN_BUCKETS_MAX = 32;
 
 type Steps = AsyncGenerator<Step, void, undefined>;
 
@@ -71,6 +68,7 @@ export class SeriesReader implements DocumentReader {
   isAtEnd = false;
   readonly isScanning = true;
   readonly #deps: SeriesReaderDependencies;
+  readonly #thresholds: Thresholds;
   readonly #steps: Steps;
   readonly #test: ByteTest | undefined;
   /** The top-level fields that the query reads; `undefined` for all. */
@@ -85,6 +83,7 @@ export class SeriesReader implements DocumentReader {
   constructor(deps: SeriesReaderDependencies) {
     const { query, order } = deps;
     this.#deps = deps;
+    this.#thresholds = deps.view.rows.thresholds;
     this.#steps = this.#read();
     this.#test =
       conditionsOf(query.filter).length === 0
@@ -150,8 +149,8 @@ export class SeriesReader implements DocumentReader {
       this.#waiting.pop();
       begin(number);
       if (isReverse) points.reverse();
-      for (let from = 0; from < points.length; from += STEP_POINTS)
-        yield this.#stepOfPoints(points.slice(from, from + STEP_POINTS));
+      for (let from = 0; from < points.length; from += this.#thresholds.stepPoints)
+        yield this.#stepOfPoints(points.slice(from, from + this.#thresholds.stepPoints));
     }
     begin(window);
   }
@@ -180,7 +179,7 @@ export class SeriesReader implements DocumentReader {
         for (let at = 0; at < batch.count; at++) {
           const row = { key: readBucketKey(series, batch.key(at)), value: batch.value(at) };
           if (open.length > 0 && !isSameGroup(open[0]!.key, row.key)) found.push(...open.splice(0));
-          const isLater = !reverse && !row.key.isFull && open.length < OPEN_BUCKETS_MAX;
+          const isLater = !reverse && !row.key.isFull && open.length < this.#thresholds.openBuckets;
           (isLater ? open : found).push(row);
         }
         yield found;
@@ -315,7 +314,7 @@ export class SeriesReader implements DocumentReader {
         while (records.next()) {
           if (!records.isLive || !filter.admits(records)) continue;
           examined.documentsExamined++;
-          if (points.push(records.point) < STEP_POINTS) continue;
+          if (points.push(records.point) < this.#thresholds.stepPoints) continue;
           yield points;
           points = [];
         }

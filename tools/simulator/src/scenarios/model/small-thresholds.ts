@@ -5,9 +5,12 @@ import { type ClusterNotes } from "../cluster/cluster-notes.ts";
 import { auditIndexes } from "../documents/audit-indexes.ts";
 
 const AUDIT_EVERY_MS = 800;
+/** Each threshold has one of these values for a whole run. */
+const SMALL_COUNTS = [1, 2, 3, 7, Infinity];
+const SMALL_BYTES = [500, 3000, Infinity];
 const WINDOWS_MS = [0, 100, 1000, 600_000, 600_000, 600_000, 600_000, 600_000];
 
-/** Most runs pack a few documents at a time, and build indexes in short slices. A site of `buggify` is seldom on by itself. */
+/** Most runs pack a few documents at a time, build indexes in short slices, and have low thresholds. A site of `buggify` is seldom on by itself. */
 export function withSmallThresholds(environment: Environment, seed: number): Environment {
   const { hooks } = environment;
   const isOn = (name: string, share: number): boolean =>
@@ -22,6 +25,13 @@ export function withSmallThresholds(environment: Environment, seed: number): Env
       buggify: (site) => sites.get(site) === true || hooks.buggify(site),
       probe: (state) => hooks.probe(state),
       hasMutant: (mutant) => hooks.hasMutant(mutant),
+      threshold(name, usual) {
+        const small = pick(
+          createRandom(seed).split(name),
+          name.endsWith("Bytes") ? SMALL_BYTES : SMALL_COUNTS,
+        );
+        return Math.min(usual, small);
+      },
     },
   };
 }

@@ -1,0 +1,29 @@
+import { type TestHooks } from "@kvs/env";
+
+/** Sizes at which the engine goes another way to the same answer. Simulations lower them, so that few documents cross them. */
+const USUAL = {
+  /** The documents of a write by a filter that are evaluated together. */
+  chunkDocuments: 256,
+  /** The documents after which a `$group` makes a cache of its groups. Fewer do not pay for that. */
+  groupCacheDocuments: 256,
+  /** The appended points that one step of a reader of a time series gives. */
+  stepPoints: 1024,
+  /** The open buckets of a group that wait for its full ones. */
+  openBuckets: 32,
+  /** A live query with a limit holds as many documents again, and at least so many. */
+  liveSpareDocuments: 16,
+  /** The steps that a live query keeps: some thousand of short documents. A reader that is further behind gets the whole result. */
+  liveHistoryBytes: 262_144,
+  /** The rows that wait for live queries, and for each query that runs: some 20,000 short documents. Beyond it, queries run again. */
+  liveWaitingBytes: 8_388_608,
+} as const;
+
+export type Thresholds = Readonly<Record<keyof typeof USUAL, number>>;
+
+export function thresholdsOf(hooks?: TestHooks): Thresholds {
+  const entries = Object.entries(USUAL).map(([name, usual]) => [
+    name,
+    hooks?.threshold?.(`query.${name}`, usual) ?? usual,
+  ]);
+  return Object.fromEntries(entries) as Thresholds;
+}
