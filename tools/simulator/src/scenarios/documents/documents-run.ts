@@ -21,7 +21,7 @@ import { ClusterNotes } from "../cluster/cluster-notes.ts";
 import { drawWorkload } from "../cluster/worker.ts";
 import { type Workload } from "../cluster/workload.ts";
 import { hasBeenFull } from "../disk-space.ts";
-import { type FocusName } from "../model/focuses.ts";
+import { FOCUSES, type FocusName } from "../model/focuses.ts";
 import { createModelWorkloads, keepsFewChanges } from "../model/model.ts";
 import { auditRepeatedly, drawHistoryMs, withSmallThresholds } from "../model/small-thresholds.ts";
 import { isDiskFailure } from "../transactions/transactions-life.ts";
@@ -124,7 +124,7 @@ export class DocumentsRun {
   }
 
   get #hasSteps(): boolean {
-    return this.#steps < STEPS;
+    return this.#steps < (FOCUSES[this.#focus].steps ?? STEPS);
   }
 
   /** One process. It opens the database again if its disk has failed. */

@@ -18,6 +18,8 @@ export interface Focus {
   readonly otherShare: number;
   /** Features that no collection has. */
   readonly without?: readonly string[];
+  /** The steps of all clients in an embedded run, if they are more than usual because most are races. */
+  readonly steps?: number;
   /** The states that every run must reach. */
   readonly required: readonly string[];
   /** Workloads in which clients race for the same documents, so that no exact model holds. Each has invariants of its own. */
@@ -53,6 +55,7 @@ export const FOCUSES: Readonly<Record<FocusName, Focus>> = {
     kinds: ["crowded", ...INDEXED],
     features: ["mixed values", "unique keys", "keys", "catalog"],
     otherShare: 0,
+    steps: 300,
     required: ["transaction", "built index", "find in a transaction"],
     races: () => [
       new SharedTallies(),

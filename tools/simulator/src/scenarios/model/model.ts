@@ -56,13 +56,14 @@ export function keepsFewChanges(seed: number): boolean {
 }
 
 export class Model implements Workload {
-  readonly weight = 100;
+  readonly weight: number;
   readonly #options: ModelOptions;
   readonly #shared: Shared;
   readonly #subjects: Subject[] = [];
 
   constructor(options: ModelOptions) {
     this.#options = options;
+    this.weight = FOCUSES[options.focus].races === undefined ? 100 : 40;
     this.#shared = {
       reached: new Set(),
       recent: [],

@@ -28,15 +28,17 @@ export async function setUp({ client: { database }, subject, setup }: Turn): Pro
   const { name, kind, indexes } = setup;
   const collection = collectionOf(database, name);
   subject.note(() => "set up");
-  try {
-    await database.createCollection(name, kind.options);
-  } catch (error) {
-    // After a drop, the build of an index may have made a collection without options.
-    if (!isKvsError(error, "COLLECTION_EXISTS") || subject.timeline.state.rows.size > 0)
-      throw error;
-    await collection.drop();
-    await database.createCollection(name, kind.options);
-  }
+  const create = (): Promise<boolean> =>
+    database.createCollection(name, kind.options).then(
+      () => true,
+      (error: unknown) => {
+        if (!isKvsError(error, "COLLECTION_EXISTS") || subject.timeline.state.rows.size > 0)
+          throw error;
+        return false;
+      },
+    );
+  // After each drop, the build of an index may make a collection without options.
+  while (!(await create())) await collection.drop();
   if (kind.schema !== undefined) await collection.setSchema(kind.schema);
   for (const index of indexes)
     if (index.isFixed)

@@ -203,6 +203,22 @@ function byFilter(action: Action, isMany: boolean, weight: number): WriteKind {
   };
 }
 
+/** Deletes or updates these very documents. */
+export function writeOfDocuments(draw: Draw, documents: readonly Doc[]): Write {
+  const filter = scoped(draw.setup, { _id: { $in: documents.map(({ _id }) => _id) } });
+  const update = draw.random.chance(0.5) ? undefined : drawUpdate(draw);
+  return {
+    request: [filter, update],
+    apply: (draft) =>
+      applyOperation(draft, { filter, isMany: true, ...(update && { update }), options: {} })
+        .matched.length,
+    call: async ({ collection }) =>
+      update === undefined
+        ? (await collection.deleteMany(filter)).deletedCount
+        : (await collection.updateMany(filter, update)).matchedCount,
+  };
+}
+
 /** `findOneAndUpdate`, `findOneAndReplace` and `findOneAndDelete`. */
 function returning(action: Action, name: string): WriteKind {
   return {

@@ -13,7 +13,7 @@ const LOOK_MS = 250;
 
 /** Documents whose date has passed go. The others stay, also if their date was moved while expiry waited for them. */
 export class ExpiringDocuments implements Workload {
-  readonly weight = 4;
+  readonly weight = 8;
   readonly #staying: string[] = [];
   #count = 0;
   #hasIndex = false;

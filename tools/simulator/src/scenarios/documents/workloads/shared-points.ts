@@ -9,7 +9,7 @@ const timeseries = { timeField: "at", bucketMaxSpanSeconds: 10, bucketRoundingSe
 
 /** Clients add to the same few points of a time series while it is packed. No answered insert or increment is lost or applied twice. */
 export class SharedPoints implements Workload {
-  readonly weight = 60;
+  readonly weight = 15;
   /** By `_id`: the increments that were answered, and those that were asked for. */
   readonly #increments = new Map<number, { answered: number; asked: number }>();
   #ids = 0;

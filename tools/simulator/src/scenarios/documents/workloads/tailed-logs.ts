@@ -25,7 +25,7 @@ interface Inserted {
  * 3. A capped collection never has more than `max` documents.
  */
 export class TailedLogs implements Workload {
-  readonly weight = 40;
+  readonly weight = 20;
   readonly #inserted: Inserted[] = [];
   readonly #followed: unknown[][] = [];
   readonly #problems: string[] = [];

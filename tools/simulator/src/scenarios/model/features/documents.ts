@@ -1,6 +1,7 @@
 /** What every collection has: a number, a string, ordinary indexes on them, all writes, and queries. */
 import { type Random, pick } from "@kvs/env";
 import { type FindQuery } from "@kvs/protocol";
+import { changeIndex } from "../change-indexes.ts";
 import { drawCollation, drawKnownId, drawLimit, drawSkip, drawSort, scoped } from "../draws.ts";
 import {
   CASELESS,
@@ -288,6 +289,19 @@ async function writeAndRead(turn: Turn): Promise<void> {
   turn.reach("writes and reads");
 }
 
+/** Writes without a pause for as long as an index is being dropped and built. */
+async function writeDuringBuild(turn: Turn): Promise<void> {
+  const build = { hasEnded: false };
+  const write = async (): Promise<void> => {
+    for (let left = 12; left > 0 && !build.hasEnded; left--) await turn.write();
+  };
+  const built = changeIndex(turn).finally(() => (build.hasEnded = true));
+  for (const ended of await Promise.allSettled([built, write()]))
+    if (ended.status === "rejected") throw ended.reason;
+  turn.reach("writes during a build");
+  await turn.readFamily();
+}
+
 /** Some of these indexes, of which about half are fixed. */
 export function drawIndexes(
   random: Random,
@@ -340,6 +354,7 @@ export const documents: Feature = {
   reads: [find, findEqual, count, distinct, get],
   steps: [
     { name: "writes and reads", weight: 12, take: writeAndRead },
+    { name: "writes during a build", weight: 2, take: writeDuringBuild },
     { name: "cursor across writes", weight: 1, take: readAcrossWrites },
   ],
 };

@@ -10,10 +10,18 @@ import { type FindQuery, type LiveResult } from "@kvs/protocol";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
 import { endingWithId } from "../draws.ts";
 import { type Feature, isSeries } from "../feature.ts";
-import { judgeTexts } from "../judges.ts";
+import { judgeTexts, orderOf } from "../judges.ts";
 import { type Turn, drawRequest, siblingOf } from "../turn.ts";
 import { type Fields, show, textOf } from "../values.ts";
-import { QUERY_RESPECTS, type Query, findQueryOf, hintedIndex, judgeQuery } from "./documents.ts";
+import { writeOfDocuments } from "../writes.ts";
+import {
+  QUERY_RESPECTS,
+  type Query,
+  findQueryOf,
+  hintedIndex,
+  judgeQuery,
+  matchesOf,
+} from "./documents.ts";
 import { commitOrRollBack } from "./transactions.ts";
 
 /** What a reader needs of a client. A read replica has no more. */
@@ -131,6 +139,17 @@ export function followLive(turn: Turn): Promise<void> {
   );
 }
 
+/** Writes the first documents of a result, and sometimes those that the query holds in reserve behind them. */
+function writeFirstResults(turn: Turn, query: Query): Promise<void> {
+  const draw = turn.drawFrom();
+  const sorted = matchesOf(turn.viewOf(draw.state), query).toSorted(orderOf(query.sort ?? {}));
+  const count = pick(turn.random, [1, 2, 2 * (query.limit ?? 1) + 3]);
+  return turn.write({
+    name: "write of results",
+    write: writeOfDocuments(draw, sorted.slice(0, count)),
+  });
+}
+
 async function followWrites(turn: Turn): Promise<void> {
   const { random, client } = turn;
   const draw = turn.drawFrom();
@@ -143,7 +162,8 @@ async function followWrites(turn: Turn): Promise<void> {
   const write = async (): Promise<void> => {
     for (let left = 3 + random.below(8); left > 0; left--) {
       await sleep(client.environment.clock, pick(random, [0, 0, 5, 60]));
-      await (random.chance(0.8) ? turn.write() : commitOrRollBack(turn));
+      if (random.chance(0.35)) await writeFirstResults(turn, steady(turn, pick(random, families)));
+      else await (random.chance(0.8) ? turn.write() : commitOrRollBack(turn));
     }
   };
   const writes = write();

@@ -15,6 +15,7 @@ import {
 import {
   type Draw,
   type Feature,
+  type ReadKind,
   type Setup,
   type View,
   isCaseless,
@@ -378,5 +379,18 @@ const aggregate = readKind<Request, unknown[]>({
     return judgeTexts(has!, needs!);
   },
 });
+
+/** Totals that the columns of a time series can give, which a drawn pipeline seldom is. */
+export const groupsOfPoints: ReadKind = {
+  ...aggregate,
+  name: "groups of points",
+  weight: 12,
+  respects: {
+    ...aggregate.respects,
+    shape: () => "totals",
+    filter: (draw) => (draw.random.chance(0.6) ? {} : drawFilter(draw)),
+    collation: () => undefined,
+  },
+};
 
 export const pipelines: Feature = { name: "pipelines", reads: [aggregate] };

@@ -4,6 +4,7 @@ import { pick, sleep } from "@kvs/env";
 import { WINDOW_SECONDS } from "../collection-kinds.ts";
 import { type Draw, type Feature, isSeries } from "../feature.ts";
 import { drawBound, drawOperand } from "../filters.ts";
+import { groupsOfPoints } from "./pipelines.ts";
 import { compareAll } from "../settle.ts";
 import type { Turn } from "../turn.ts";
 
@@ -59,5 +60,6 @@ export const series: Feature = {
     }),
     (draw) => ({ at: { $gte: drawTime(draw), $lt: drawTime(draw) } }),
   ],
+  reads: [groupsOfPoints],
   steps: [{ name: "packed points", weight: 8, take: readPacked }],
 };
