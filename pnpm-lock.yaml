@@ -1833,6 +1833,9 @@ importers:
 
   tools/released:
     dependencies:
+      '@kvs/archive':
+        specifier: workspace:*
+        version: link:../../packages/archive
       '@kvs/client':
         specifier: workspace:*
         version: link:../../packages/client
@@ -1861,6 +1864,9 @@ importers:
         specifier: workspace:*
         version: link:../../packages/txn
     devDependencies:
+      '@kvs/chaos-tool':
+        specifier: workspace:*
+        version: link:../chaos
       '@kvs/kvsctl-app':
         specifier: workspace:*
         version: link:../../apps/kvsctl

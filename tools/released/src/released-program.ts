@@ -22,8 +22,14 @@ export const RELEASES: readonly Release[] = [
 ];
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
-/** What is taken of the release. */
-const FOLDERS = ["packages", "apps", "tools/conformance"];
+/** What is taken of the release. A bundler reads the settings of TypeScript. */
+const PATHS = [
+  "packages",
+  "apps",
+  "tools/conformance",
+  "pnpm-workspace.yaml",
+  ":(glob)tsconfig*.json",
+];
 
 /** Why there is no program of a release here; `undefined` if there is one. */
 export async function whyAbsent({ name, commit }: Release): Promise<string | undefined> {
@@ -53,7 +59,7 @@ export class ReleasedProgram {
     // An index of its own: that of the working tree stays as it is.
     const env = { ...process.env, GIT_INDEX_FILE: join(folder, "index") };
     await git(["read-tree", commit], env);
-    const { stdout } = await git(["ls-files", "-z", "--", "pnpm-workspace.yaml", ...FOLDERS], env);
+    const { stdout } = await git(["ls-files", "-z", "--", ...PATHS], env);
     const files = stdout.split("\0").filter((file) => file !== "" && !/\/test\//.test(file));
     await git(["checkout-index", `--prefix=${folder}/`, "--", ...files], env);
     const versions = catalogOf(join(folder, "pnpm-workspace.yaml"));

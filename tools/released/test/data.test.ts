@@ -2,7 +2,6 @@ import { execFile } from "node:child_process";
 import { createReadStream, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { encodeDocument, encodeKey } from "@kvs/codec";
 import { type Environment } from "@kvs/env";
@@ -17,9 +16,7 @@ import { checkAccounts, checkFeatures, writeWithFeatures } from "../src/features
 import { unpackFixture } from "../src/fixture.ts";
 import { ALONE, type Manifest } from "../src/make-data.ts";
 import { RELEASES } from "../src/released-program.ts";
-import { whoeverLeads } from "./running-nodes.ts";
-
-const KVSCTL = fileURLToPath(new URL("../../../apps/kvsctl/bin/kvsctl.js", import.meta.url));
+import { KVSCTL, whoeverLeads } from "./running-nodes.ts";
 
 let folder: string;
 

@@ -1,12 +1,18 @@
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { connect } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import { type ClusterNode } from "@kvs/server";
-import { ServerProcess, freePorts } from "@kvs/server-app/testing";
+import { ServerProcess, bundled, freePorts } from "@kvs/server-app/testing";
 
-/** The file of a server's program, or `undefined` for today's. */
-export type ServerFile = string | undefined;
+/** What Node.js is given to start the server of a release: its own flags, and the file. */
+export type ServerProgram = readonly [string, ...string[]];
+
+/** Today's kvsctl. */
+export const KVSCTL: string =
+  bundled("kvsctl.js") ??
+  fileURLToPath(new URL("../../../apps/kvsctl/bin/kvsctl.js", import.meta.url));
 
 /** Repeats what met a change of the leader: on a busy machine leadership may move at any moment. */
 export async function whoeverLeads<T>(act: () => Promise<T>): Promise<T> {
@@ -20,7 +26,10 @@ export async function whoeverLeads<T>(act: () => Promise<T>): Promise<T> {
   }
 }
 
-/** A cluster of real processes on this machine, whose nodes can be started with one program and then with another. */
+/**
+ * A cluster of real processes on this machine, whose nodes can be started with one program and then with another.
+ * Where no program is given, today's runs.
+ */
 export class RunningNodes implements AsyncDisposable {
   readonly #folder: string;
   readonly #ports: Map<string, number>;
@@ -36,12 +45,12 @@ export class RunningNodes implements AsyncDisposable {
   static async start(
     folder: string,
     names: readonly string[],
-    file?: ServerFile,
+    program?: ServerProgram,
   ): Promise<RunningNodes> {
     const free = await freePorts(names.length);
     const ports = new Map(names.map((name, at) => [name, free[at]!]));
     const nodes = new RunningNodes(folder, ports);
-    await Promise.all(names.map((name) => nodes.start(name, file)));
+    await Promise.all(names.map((name) => nodes.start(name, program)));
     return nodes;
   }
 
@@ -69,26 +78,29 @@ export class RunningNodes implements AsyncDisposable {
   }
 
   /** Lets the cluster take a new node in. @param more Further flags. */
-  async join(name: string, file?: ServerFile, more: readonly string[] = []): Promise<void> {
+  async join(name: string, program?: ServerProgram, more: readonly string[] = []): Promise<void> {
     await using database = await connect(this.url, { timeoutMs: PATIENCE_MS });
     const { token } = await database.cluster().addNode({ name });
     const seeds = [...this.#ports.values()].map((port) => `127.0.0.1:${port}`).join();
     this.#invitations.set(name, ["--join", seeds, "--join-token", token, ...more]);
     this.#ports.set(name, (await freePorts(1, [...this.#ports.values()]))[0]!);
-    await this.start(name, file);
+    await this.start(name, program);
   }
 
   /** Starts a node that does not run. @param more Further flags. */
-  async start(name: string, file?: ServerFile, more: readonly string[] = []): Promise<void> {
+  async start(name: string, program?: ServerProgram, more: readonly string[] = []): Promise<void> {
     const nodes = [...this.#ports].map(([each, port]) => `${each}=127.0.0.1:${port}`).join();
     const port = String(this.#ports.get(name));
     const who = this.#invitations.get(name) ?? ["--cluster-nodes", nodes];
     const flags = ["--port", port, "--node-id", name, "--log-entries", "100", ...who, ...more];
     // Released nodes and clients must not be sent what they cannot read.
-    if (file === undefined) flags.push("--network-compression", "fast", "--network-thread", "on");
+    if (program === undefined)
+      flags.push("--network-compression", "fast", "--network-thread", "on");
     const options = { dataDir: this.pathOf(name), flags };
-    const program = file === undefined ? {} : { program: [file] as const };
-    this.#processes.set(name, await ServerProcess.start({ ...options, ...program }));
+    this.#processes.set(
+      name,
+      await ServerProcess.start({ ...options, ...(program && { program }) }),
+    );
   }
 
   async stop(name: string, signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { bundleProgram } from "@kvs/chaos-tool/bundle-program";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
 import { type DocumentValue, Double, ObjectId, newestFormat } from "@kvs/codec";
 import { noTestHooks } from "@kvs/env";
@@ -13,7 +13,7 @@ import * as protocol from "@kvs/protocol";
 import { type Database } from "@kvs/protocol";
 import { Server } from "@kvs/server";
 import { EngineDatabases } from "@kvs/server/testing";
-import { ServerProcess } from "@kvs/server-app/testing";
+import { NODE_FLAGS, ServerProcess } from "@kvs/server-app/testing";
 import {
   afterAll,
   afterEach,
@@ -29,15 +29,19 @@ import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "../src/features.ts";
 import { type RunningNode, startNode } from "../src/make-data.ts";
 import { RELEASES, type Release, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
-import { PATIENCE_MS, RunningNodes, whoeverLeads } from "./running-nodes.ts";
+import {
+  KVSCTL,
+  PATIENCE_MS,
+  RunningNodes,
+  type ServerProgram,
+  whoeverLeads,
+} from "./running-nodes.ts";
 
 type Open = (path: string) => Promise<Database>;
 type Connect = (url: string, options?: ClientOptions) => Promise<ConnectedDatabase>;
 
-const KVSCTL = fileURLToPath(new URL("../../../apps/kvsctl/bin/kvsctl.js", import.meta.url));
-
 let released: ReleasedProgram;
-let releasedServer: string;
+let releasedServer: ServerProgram;
 let connectReleased: Connect;
 let openReleased: Open;
 let folder: string;
@@ -57,7 +61,8 @@ for (const release of RELEASES) {
     () => {
       beforeAll(async () => {
         released = await ReleasedProgram.unpack(release);
-        releasedServer = released.pathOf("apps/server/src/main.ts");
+        const main = released.pathOf("apps/server/src/main.ts");
+        releasedServer = [...NODE_FLAGS, await bundleProgram(main, released.pathOf("bundle"))];
         ({ connect: connectReleased } = released.load("packages/client/wiring/index.ts") as {
           readonly connect: Connect;
         });
@@ -195,7 +200,7 @@ function testHandshakes(): void {
 
 function testRefusalsOfFirstRelease(): void {
   test("a released server answers a new query rightly, or refuses it", async () => {
-    const server = await ServerProcess.start({ dataDir: folder, program: [releasedServer] });
+    const server = await ServerProcess.start({ dataDir: folder, program: releasedServer });
     onTestFinished(() => endAll([server]));
     const database = await connect(server.url, { timeoutMs: PATIENCE_MS });
     const things = database.collection("things");
@@ -215,7 +220,7 @@ function testRefusalsOfFirstRelease(): void {
   });
 
   test("kvsctl sets and removes members on a released server, which has no updates", async () => {
-    const server = await ServerProcess.start({ dataDir: folder, program: [releasedServer] });
+    const server = await ServerProcess.start({ dataDir: folder, program: releasedServer });
     onTestFinished(() => endAll([server]));
     await using database = await connect(server.url, { timeoutMs: PATIENCE_MS });
     await database.collection("things").insert({ _id: "a", n: 1, note: "x" });
@@ -270,7 +275,7 @@ function testClientsAndData({ format }: Release): void {
   test("clients and servers of both understand each other, and open each other's data", async () => {
     const today = { dataDir: join(folder, "today") };
     const before = { dataDir: join(folder, "released") };
-    const program = [releasedServer] as const;
+    const program = releasedServer;
     const servers = await Promise.all([
       ServerProcess.start({ ...today, flags: ["--network-compression", "zstd"] }),
       ServerProcess.start({ ...before, program }),
@@ -326,10 +331,14 @@ function testClusters({ format }: Release): void {
     ];
     const untilAllWrote = (): Promise<unknown> =>
       Promise.all(writers.map((writer) => writer.until(writer.written + 10)));
-    const exchange = async (name: string, file?: string, isKilled = false): Promise<void> => {
+    const exchange = async (
+      name: string,
+      program?: ServerProgram,
+      isKilled = false,
+    ): Promise<void> => {
       await nodes.stop(name, isKilled ? "SIGKILL" : "SIGTERM");
       await untilAllWrote();
-      await nodes.start(name, file);
+      await nodes.start(name, program);
       await nodes.whenWhole();
       await untilAllWrote();
     };
@@ -518,7 +527,7 @@ function testNewerFormats(): void {
 
     for (const name of names) {
       const flags = ["--node-id", name];
-      const options = { dataDir: nodes.pathOf(name), flags, program: [releasedServer] as const };
+      const options = { dataDir: nodes.pathOf(name), flags, program: releasedServer };
       const { exitCode, stderr } = await ServerProcess.run(options);
       expect([exitCode, stderr]).toEqual([1, expect.stringContaining("another version")]);
       await expect(openReleased(nodes.pathOf(name))).rejects.toThrow("PAGER_UNKNOWN_VERSION");

@@ -43,7 +43,7 @@ export const THREAD_FLAGS: readonly string[] = [
 ];
 
 /** Without these flags, main.ts restarts the process to set them. */
-const NODE_FLAGS = ["--max-semi-space-size=16", "--v8-pool-size=1"];
+export const NODE_FLAGS = ["--max-semi-space-size=16", "--v8-pool-size=1"] as const;
 
 /** The file that starts the server. Beside this file's folder there is a source, or what was built from it. */
 export const SERVER_MAIN: string =
