@@ -126,8 +126,15 @@ function numbersOf(documents: readonly Doc[], name: string): number[] {
   return documents.map((document) => numberOf(document[name])).filter((each) => each !== undefined);
 }
 
+/** It keeps what each addition rounds away, as the database does. A plain sum of large and small numbers would differ. */
 function sumOf(numbers: readonly number[]): number {
-  return numbers.reduce((sum, each) => sum + each, 0);
+  let [sum, lost] = [0, 0];
+  for (const each of numbers) {
+    const next = sum + each;
+    lost += Math.abs(sum) >= Math.abs(each) ? sum - next + each : each - next + sum;
+    sum = next;
+  }
+  return sum + lost;
 }
 
 function pageStages({ skip, limit }: Request): Fields[] {
@@ -338,7 +345,7 @@ function joinedField(key: unknown): string {
 function spell(value: unknown, caseless: boolean): string {
   const text = textOf(value).replaceAll(
     /-?\d+\.\d+(?:e-\d+)?/gu,
-    (number) => `${Number(Number(number).toFixed(6))}`,
+    (number) => `${Number(Number(number).toFixed(Math.abs(Number(number)) < 1e6 ? 6 : 3))}`,
   );
   return caseless ? text.toLowerCase() : text;
 }
