@@ -44,7 +44,10 @@ export interface ExecutedWrite {
 }
 
 /** Small files: a fixture is some ten kilobytes. */
-const SMALL_FILES = { memoryBytes: 4 << 20, segmentBytes: 64 << 10 };
+export const SMALL_FILES: { readonly memoryBytes: number; readonly segmentBytes: number } = {
+  memoryBytes: 4 << 20,
+  segmentBytes: 64 << 10,
+};
 /** A server by itself. */
 export const ALONE: readonly ClusterNode[] = [{ name: "node-1", host: "127.0.0.1", port: 0 }];
 
@@ -342,7 +345,7 @@ async function writeNumbered(database: HostedDatabase): Promise<readonly Execute
 }
 
 /** Ends the process as a crash does: nothing is closed. */
-function crash(): void {
+export function crash(): void {
   process.kill(process.pid, "SIGKILL");
 }
 
@@ -388,7 +391,7 @@ async function kvsctl(...words: readonly string[]): Promise<void> {
   await promisify(execFile)(process.execPath, [program, ...words]);
 }
 
-function freePort(): Promise<number> {
+export function freePort(): Promise<number> {
   return new Promise((resolve) => {
     const listener = createServer().listen(0, "127.0.0.1", () => {
       const { port } = listener.address() as { readonly port: number };

@@ -19,6 +19,7 @@ export interface Release {
 export const RELEASES: readonly Release[] = [
   { name: "30e44e9", commit: "30e44e99bfa7431d2691f9f47b8b721d07ad608a", format: 1 },
   { name: "fabda1a8", commit: "fabda1a8fe48a7aa66b8fa17e7bfcf158e263e11", format: 2 },
+  { name: "3f42e9e0", commit: "3f42e9e07183282fe6aa178c03bfb38d13db0374", format: 16 },
 ];
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));

@@ -16,6 +16,7 @@ import { checkAccounts, checkFeatures, writeWithFeatures } from "../src/features
 import { unpackFixture } from "../src/fixture.ts";
 import { ALONE, type Manifest } from "../src/make-data.ts";
 import { RELEASES } from "../src/released-program.ts";
+import { environmentAt } from "./environment-at.ts";
 import { KVSCTL, whoeverLeads } from "./running-nodes.ts";
 
 let folder: string;
@@ -163,37 +164,6 @@ function withoutVersions(collections: DatabaseContent["collections"]): unknown {
 function unpackManifest(name: string): Manifest {
   unpackFixture(name, folder);
   return JSON.parse(readFileSync(join(folder, "manifest.json"), "utf8")) as Manifest;
-}
-
-/**
- * The real world a moment after the data were made, so that nothing in them has expired.
- *
- * @param ports Where servers listen now, by where the data say.
- */
-function environmentAt(
-  { createdMs }: Manifest,
-  ports: ReadonlyMap<number, number> = new Map(),
-): Environment {
-  const { clock, network, ...environment } = createNodeEnvironment();
-  const startedMs = clock.monotonicMs();
-  return {
-    ...environment,
-    clock: {
-      monotonicMs: () => clock.monotonicMs(),
-      wallMs: () => createdMs + Math.ceil(clock.monotonicMs() - startedMs),
-      schedule: (delayMs, action) => clock.schedule(delayMs, action),
-      defer: (action) => clock.defer(action),
-    },
-    network: {
-      listen: (options) => network.listen(options),
-      request: (url, options) => network.request(url, options),
-      connect(url, options) {
-        const place = new URL(url);
-        place.port = String(ports.get(Number(place.port)) ?? 1); // nobody listens on port 1
-        return network.connect(place.href, options);
-      },
-    },
-  };
 }
 
 function openNode(

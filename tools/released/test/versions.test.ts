@@ -13,7 +13,7 @@ import * as protocol from "@kvs/protocol";
 import { type Database } from "@kvs/protocol";
 import { Server } from "@kvs/server";
 import { EngineDatabases } from "@kvs/server/testing";
-import { NODE_FLAGS, ServerProcess } from "@kvs/server-app/testing";
+import { NODE_FLAGS, ServerProcess, THREAD_FLAGS } from "@kvs/server-app/testing";
 import {
   afterAll,
   afterEach,
@@ -62,7 +62,9 @@ for (const release of RELEASES) {
       beforeAll(async () => {
         released = await ReleasedProgram.unpack(release);
         const main = released.pathOf("apps/server/src/main.ts");
-        releasedServer = [...NODE_FLAGS, await bundleProgram(main, released.pathOf("bundle"))];
+        const bundle = await bundleProgram(main, released.pathOf("bundle"));
+        // The first release has no network thread.
+        releasedServer = [...NODE_FLAGS, bundle, ...(release.format > 1 ? THREAD_FLAGS : [])];
         ({ connect: connectReleased } = released.load("packages/client/wiring/index.ts") as {
           readonly connect: Connect;
         });
