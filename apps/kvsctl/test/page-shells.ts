@@ -92,8 +92,8 @@ export class Shells {
     }
   }
 
-  async stop(): Promise<void> {
-    for (const { child } of this.#started) child.kill("SIGKILL");
+  async stop(signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
+    for (const { child } of this.#started) child.kill(signal);
     await Promise.all(this.#started.map(({ ended }) => ended));
   }
 

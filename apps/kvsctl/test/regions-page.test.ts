@@ -34,8 +34,8 @@ class Sites {
     await shells.start(`exec ${line}`, READY);
   }
 
-  async kill(site: Site): Promise<void> {
-    await this.#running.get(site)?.stop();
+  async kill(site: Site, signal?: NodeJS.Signals): Promise<void> {
+    await this.#running.get(site)?.stop(signal);
   }
 }
 
@@ -73,7 +73,10 @@ test.skipIf(process.platform === "win32")(
     await sites.start("kvs-server --data-dir east");
     await follow(planned);
     await untilShown('kvsctl standby status --url "$WEST"', "…\n… standby │ following │ …\n…\n");
-    await sites.kill("west");
+    // A standby follows before it has the new primary's first commit. Without that commit, the fork would lie before the primary's log.
+    await check(`kvsctl insert notes '{"_id":"switched"}' --url "$EAST"`, "…\n");
+    await untilShown('kvsctl find notes --json --url "$WEST"', '{"_id":"switched"}\n');
+    await sites.kill("west", "SIGTERM");
     await check(`kvsctl insert orders '{"_id":"A-2"}' --url "$EAST"`, "…\n");
     await sites.kill("east");
     await sites.start('kvs-server --data-dir west --standby-of "$EAST"');
