@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { repeats } from "../../../vitest.config.ts";
 import { StoreLevel } from "../src/index.ts";
 
-const SEEDS = repeats(1);
+const SEEDS = repeats(3);
 const LIVES = 4;
 const LIFE_MS = 600;
 const WRITERS = 12;

@@ -82,7 +82,7 @@ test("docs/api.md has every call, option and result, and its examples compile", 
   const folder = await mkdtemp(join(import.meta.dirname, ".scratch-"));
   try {
     const compilerOptions = { noUnusedLocals: false, rewriteRelativeImportExtensions: false };
-    const config = { extends: "../tsconfig.json", compilerOptions, include: ["."] };
+    const config = { extends: "../tsconfig.json", compilerOptions, include: ["*.ts"] };
     await writeFile(join(folder, "tsconfig.json"), JSON.stringify(config));
     const page = `${NAMES}\n${questions(calls).join("\n")}\n`;
     await writeFile(join(folder, "page.ts"), withSources(page));

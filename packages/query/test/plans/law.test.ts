@@ -18,7 +18,7 @@ import { parseSort } from "../../src/language/sort/sort-spec.ts";
 import { newStorage, withDatabase } from "../fixture.ts";
 import { Generated } from "./generated.ts";
 
-const SEEDS = repeats(2);
+const SEEDS = repeats(3);
 const FIRST_SEED = Number(process.env["PLAN_FIRST_SEED"] ?? 1);
 const DOCUMENTS = 40;
 const QUERIES = 25;

@@ -16,9 +16,9 @@ export type Place = {
 /** So 10,063 of the 171,075 cities are in one zone. */
 export const ZONES = 17;
 
-/** All cities; in a quick run three in a thousand. */
+/** All cities; in a quick run one in a hundred. */
 export function readPlaces(isQuick: boolean): Place[] {
-  return readCities(isQuick ? 0.003 : 1).map((city, number) => ({
+  return readCities(isQuick ? 0.01 : 1).map((city, number) => ({
     ...city,
     lat: Number(city.lat),
     lng: Number(city.lng),

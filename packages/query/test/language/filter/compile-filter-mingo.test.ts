@@ -34,7 +34,7 @@ test("filters agree with mingo, but where mingo differs from MongoDB", () => {
     }),
     { numRuns: repeats(1000) },
   );
-  expect(pairs).toBeGreaterThanOrEqual(20_000);
+  expect(pairs).toBeGreaterThanOrEqual(repeats(5000));
   // A rule that nothing falls under is out of date.
   for (const [name, count] of left)
     expect({ name, isUsed: count > 0 }).toEqual({ name, isUsed: true });

@@ -27,7 +27,7 @@ test("compiled filters agree with a plain matcher written after MongoDB's", () =
     ),
     { numRuns: repeats(500) },
   );
-  expect(pairs).toBeGreaterThanOrEqual(20_000);
+  expect(pairs).toBeGreaterThanOrEqual(repeats(5000));
   // Generators that never meet, or always do, would prove nothing.
   expect(matches).toBeGreaterThan(pairs / 10);
   expect(matches).toBeLessThan(pairs / 2);
