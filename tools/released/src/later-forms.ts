@@ -147,7 +147,7 @@ export async function writeForm(open: OpenDatabase, form: Form): Promise<void> {
   await collection.deleteMany({ n: 10 });
 }
 
-/** The definitions of the forms, a hash of their documents, and what their queries find. */
+/** The definitions of the forms, their documents, and what their queries find. */
 export async function readForms(open: OpenDatabase, forms: readonly Form[]): Promise<FormAnswers> {
   const answers: Record<string, unknown> = {};
   for (const form of forms) {

@@ -112,7 +112,7 @@ export const LATER_DATA_MAKERS: Readonly<Record<string, (folder: string) => Prom
     await until(() => isArchived(primary));
     writeManifest(folder, formats, await readForms(openDatabase, FORMS));
     await primary.close();
-    await backupTarget.close();
+    backupTarget.close();
   },
 };
 

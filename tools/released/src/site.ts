@@ -1,4 +1,5 @@
-import { type Environment, type ObjectStore } from "@kvs/env";
+import { type ObjectStore } from "@kvs/archive";
+import { type Environment } from "@kvs/env";
 import { NodeSource, ReplicatedNode, Server, SiteNode } from "@kvs/server";
 import { clusterBackup } from "@kvs/server/backup";
 import { ALONE, SMALL_FILES } from "./make-data.ts";

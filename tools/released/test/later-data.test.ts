@@ -1,11 +1,11 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { openTarget, restoreBackup, verifyBackup } from "@kvs/archive";
+import { type ObjectStore, openTarget, restoreBackup, verifyBackup } from "@kvs/archive";
 import { connect } from "@kvs/client";
-import { type Environment, type ObjectStore } from "@kvs/env";
+import { type Environment } from "@kvs/env";
 import { resolveAcross } from "@kvs/protocol";
-import { openWith } from "@kvs/query";
+import { open } from "@kvs/query";
 import { checkIndexes, openEngine } from "@kvs/query/engine";
 import { ReplicatedNode, type SiteNode } from "@kvs/server";
 import { freePorts } from "@kvs/server-app/testing";
@@ -56,8 +56,8 @@ describe.each(releases)("the later stored forms of $name", (release) => {
     const environment = environmentAt(manifest);
     await restoreBackup(environment, { target: backupTarget(), path: at("restored") });
     // The unpacked folder is a copy, and a copy may not continue the backup of its original.
-    const database = await openWith(environment, at("data"));
-    const till = await openWith(environment, at("till"));
+    const database = await open(at("data"));
+    const till = await open(at("till"));
     const both = [database, till] as const;
     const read = (key: string): Promise<unknown> => Promise.all(both.map(({ kv }) => kv.get(key)));
 
@@ -70,9 +70,9 @@ describe.each(releases)("the later stored forms of $name", (release) => {
     for (const path of [at("data"), at("restored")]) {
       const opened = await openEngine(environment, { path });
       const { store, engine } = opened;
-      const open = only(engine.database("default"));
-      expect(await readForms(open, EMBEDDED_FORMS)).toEqual(manifest.answers);
-      await writeWithForms(open, EMBEDDED_FORMS);
+      const openDatabase = only(engine.database("default"));
+      expect(await readForms(openDatabase, EMBEDDED_FORMS)).toEqual(manifest.answers);
+      await writeWithForms(openDatabase, EMBEDDED_FORMS);
       expect([await checkIndexes(store), await store.check()]).toEqual([[], []]);
       await opened.close();
     }
@@ -154,10 +154,10 @@ async function placesOf(
 /** A primary has the last commit of the release, each form answers and takes writes, and the tenants are as they were. */
 async function expectWhole(manifest: LaterManifest, site: SiteNode, port: number): Promise<void> {
   const node = primaryOf(site);
-  const open: OpenDatabase = (name) => node.open(name);
-  expect(await (await open("default")).kv.get("the standby")).toBe("has stopped");
-  expect(await readForms(open, FORMS)).toEqual(manifest.answers);
-  await writeWithForms(open, FORMS);
+  const openDatabase: OpenDatabase = (name) => node.open(name);
+  expect(await (await openDatabase("default")).kv.get("the standby")).toBe("has stopped");
+  expect(await readForms(openDatabase, FORMS)).toEqual(manifest.answers);
+  await writeWithForms(openDatabase, FORMS);
   await expectTenants(`kvs://127.0.0.1:${port}`);
   expect([await checkIndexes(node.store), await node.store.check()]).toEqual([[], []]);
 }
