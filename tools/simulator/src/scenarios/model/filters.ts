@@ -156,7 +156,7 @@ export function drawBound(draw: Draw, path: string): unknown {
 }
 
 /** The value just above or below. For a string that may be the same letters in another case. */
-export function neighbourOf(value: unknown, isAbove: boolean): unknown {
+function neighbourOf(value: unknown, isAbove: boolean): unknown {
   const step = isAbove ? 1 : -1;
   if (value instanceof Date) return new Date(value.getTime() + step);
   if (typeof value === "boolean") return !value;

@@ -90,7 +90,7 @@ export interface Hit {
 /** Scores are computed in floats of 32 bits. */
 const SCORE_TOLERANCE = 2e-5;
 
-export function isClose(left: number, right: number): boolean {
+function isClose(left: number, right: number): boolean {
   return (
     Math.abs(left - right) <= SCORE_TOLERANCE * Math.max(Math.abs(left), Math.abs(right), 0.05)
   );

@@ -61,7 +61,7 @@ export function sumOf(scorers: readonly Scorer[], least = 1): Scorer {
 }
 
 /** The fewest changes, insertions, deletions and swaps of neighbours that turn one word into another. */
-export function editsBetween(one: string, other: string): number {
+function editsBetween(one: string, other: string): number {
   const rows = Array.from({ length: one.length + 1 }, (_, at) => [at]);
   for (let at = 0; at <= one.length; at++) {
     for (let to = 1; to <= other.length; to++) {

@@ -36,7 +36,7 @@ import { type Doc, type Fields, compare, present, textOf } from "../values.ts";
 import { drawText, drawWords, wordsOf } from "../words.ts";
 import { matchesOf } from "./documents.ts";
 
-export const SEARCH_INDEX = "words";
+const SEARCH_INDEX = "words";
 
 function drawSomeFilter(draw: Draw): Fields {
   return draw.random.chance(0.6) ? {} : drawFilter(draw);
@@ -56,11 +56,7 @@ function corporaOf({ setup, documents }: View): Corpus[] {
 }
 
 /** The matches of a search with their scores, for each definition that the index may have. */
-export function rankingsOf(
-  view: View,
-  filter: Fields,
-  scorerIn: (corpus: Corpus) => Scorer,
-): Hit[][] {
+function rankingsOf(view: View, filter: Fields, scorerIn: (corpus: Corpus) => Scorer): Hit[][] {
   return corporaOf(view)
     .map(scorerIn)
     .map((scorer) =>
@@ -179,7 +175,7 @@ export interface Typed {
   readonly fields: readonly string[] | undefined;
 }
 
-export function drawTypedWords(draw: Draw): string[] {
+function drawTypedWords(draw: Draw): string[] {
   return [...new Set(drawWords(draw, 1 + draw.random.below(3)))];
 }
 
@@ -196,7 +192,7 @@ function typedOptions({ words, form, fields }: Typed): { text: string } & Fields
   return present({ ...forms[form], fields });
 }
 
-export function typedScorer({ words, form, fields = TEXT_PATHS }: Typed, corpus: Corpus): Scorer {
+function typedScorer({ words, form, fields = TEXT_PATHS }: Typed, corpus: Corpus): Scorer {
   const inFields = (phrase: readonly string[]): Scorer =>
     sumOf(fields.map((path) => phraseScorer(corpus, path, phrase)));
   const each = words.map((word) => inFields([word]));
