@@ -1,6 +1,7 @@
 import { assert } from "@kvs/env";
 import { ByteWriter } from "./byte-writer.ts";
 import { malformed, truncated } from "./codec-error.ts";
+import { hasBytesAt } from "./compare-bytes.ts";
 import { CheckedDecoder, SlicedDecoder, decodeExactAt } from "./document-decode.ts";
 import { encodeDocument, encodeDocumentInto, tryWriteShortAscii } from "./document-encode.ts";
 import { SLICE_VALUES, type Turns } from "./document-scan.ts";
@@ -38,7 +39,7 @@ export class MemberNames {
     if (this.#names.size > FEW_NAMES) return this.#names.has(decodeUtf8(bytes, from, to));
     this.#encoded ??= Array.from(this.#names, (name) => encodeUtf8(name));
     for (const name of this.#encoded) {
-      if (name.length === to - from && isAt(bytes, from, name)) return true;
+      if (name.length === to - from && hasBytesAt(bytes, from, name)) return true;
     }
     return false;
   }
@@ -460,11 +461,4 @@ function writeObjectHeader(writer: ByteWriter, count: number): void {
     writer.u8(Token.MAP_32);
     writer.u32be(count);
   }
-}
-
-function isAt(bytes: Uint8Array, from: number, name: Uint8Array): boolean {
-  for (let at = 0; at < name.length; at++) {
-    if (bytes[from + at] !== name[at]) return false;
-  }
-  return true;
 }

@@ -1,5 +1,5 @@
 /** Points on their way into and out of the rows of a time series. */
-import { decodeExactAt } from "@kvs/codec";
+import { decodeExactAt, hasBytesAt } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { Bucket, PointFields } from "@kvs/series";
 import { isPendingKey } from "../packed/pending-rows.ts";
@@ -52,17 +52,13 @@ export class PointPlacer {
     let hash = 0;
     for (let at = from; at < to; at++) hash = Math.imul(hash ^ bytes[at]!, 0x0100_0193);
     const known = this.#known.get(hash >> 2);
-    if (known?.meta.length === to - from && isAt(bytes, from, known.meta)) return known.series;
+    if (known?.meta.length === to - from && hasBytesAt(bytes, from, known.meta))
+      return known.series;
     const series = seriesOf(from === to ? undefined : decodeExactAt(bytes, from));
     if (this.#known.size < KNOWN_SERIES_MAX)
       this.#known.set(hash >> 2, { meta: bytes.subarray(from, to), series });
     return series;
   }
-}
-
-function isAt(bytes: Uint8Array, from: number, wanted: Uint8Array): boolean {
-  for (let at = 0; at < wanted.length; at++) if (bytes[from + at] !== wanted[at]) return false;
-  return true;
 }
 
 /** The points of a bucket of this series, by time. */
