@@ -2,7 +2,7 @@ import { type DocumentValue, type Key } from "@kvs/codec";
 import { type Database, type KeyEntry, type KeyRangeOptions } from "@kvs/protocol";
 import { forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { repeats } from "../../../vitest.config.ts";
 import { type WorldOptions, failureOf, withServer } from "./world.ts";
 
 /** Runs with rare branches on in some runs, and reads that wait in others. */
@@ -10,7 +10,7 @@ async function overSeeds(
   body: (db: Database) => Promise<void>,
   options: WorldOptions = {},
 ): Promise<void> {
-  await forEachSeedAsync({ seeds: seeds(6).length }, async ({ seed }) => {
+  await forEachSeedAsync({ seeds: repeats(6) }, async ({ seed }) => {
     const memory = { readsLater: seed % 2 === 0, commitMs: seed % 3 };
     await withServer({ seed, memory, ...options }, async ({ connect }) => {
       await using db = await connect({ connections: 1 + (seed % 2) });

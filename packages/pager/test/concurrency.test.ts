@@ -1,7 +1,7 @@
 import { type Environment, sleep } from "@kvs/env";
 import { Simulation, forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { repeats } from "../../../vitest.config.ts";
 import {
   PAGE_LEAF,
   type PageId,
@@ -164,7 +164,7 @@ test("readers and a writer end, and see what was written, with four frames and a
 });
 
 test("while the disk is full, readers share the frames that are clean", async () => {
-  await forEachSeedAsync({ seeds: seeds(10).length }, async ({ seed }) => {
+  await forEachSeedAsync({ seeds: repeats(10) }, async ({ seed }) => {
     let isFull = false;
     const simulation = new Simulation({ seed });
     let done = 0;
