@@ -58,8 +58,11 @@ export interface RunOptions {
 
 const NAME_COLUMNS = 22;
 const LONGEST_TESTS = 30;
-/** A step that uses less than this share of a core is one that mostly waits. */
-const COMPUTING_SHARE = 0.6;
+/**
+ * A step that uses less than this share of a core is one that mostly waits. Times are recorded with three lanes on two cores,
+ * where a step that never waits gets only a half to two thirds of a core.
+ */
+const COMPUTING_SHARE = 0.45;
 
 /**
  * Runs the steps, each whatever the others found. Prints a line as each ends, then the longest tests, and the closing line last.
