@@ -13,8 +13,23 @@ const LOOK_MS = 100;
 /** How long a build takes before its caller looks for what holds it up. */
 const PATIENCE_MS = 2000;
 
-/** Mostly it builds an index that is missing. One that it drops is mostly built again at once. */
+/**
+ * Changes one index. The manual lets that fail if the collection is repeatedly dropped or renamed meanwhile. `setUp` can do
+ * so: each try of a build makes the collection without its options, and `setUp` drops it again.
+ */
 export async function changeIndex(turn: Turn): Promise<void> {
+  const { subject } = turn;
+  const { moveCount } = subject;
+  try {
+    await changeSomeIndex(turn);
+  } catch (error) {
+    if (!isKvsError(error, "COLLECTION_MOVED") || subject.moveCount - moveCount < 2) throw error;
+    turn.reach("change of an index that gives way to repeated drops");
+  }
+}
+
+/** Mostly it builds an index that is missing. One that it drops is mostly built again at once. */
+async function changeSomeIndex(turn: Turn): Promise<void> {
   const { client, random, setup, subject } = turn;
   const collection = collectionOf(client.database, setup.name);
   const changing = setup.indexes.filter(({ isFixed }) => !isFixed);

@@ -38,7 +38,10 @@ export async function setUp({ client: { database }, subject, setup }: Turn): Pro
       },
     );
   // After each drop, the build of an index may make a collection without options.
-  while (!(await create())) await collection.drop();
+  while (!(await create())) {
+    subject.moveCount++;
+    await collection.drop();
+  }
   if (kind.schema !== undefined) await collection.setSchema(kind.schema);
   for (const index of indexes)
     if (index.isFixed)

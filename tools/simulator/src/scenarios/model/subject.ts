@@ -35,6 +35,8 @@ export class Subject {
   /** The process of the client that has it. */
   holder: Environment | undefined;
   pending: Pending | undefined;
+  /** The drops, renames and replacements of its collection that have been sent. */
+  moveCount = 0;
   /** The rest of a change that takes several requests. Each holder runs it until it has succeeded once. */
   repair: ((turn: Turn) => Promise<void>) | undefined;
   /** Checks that wait until the versions of the newest moments are known. */

@@ -24,6 +24,7 @@ async function dropAndCreate(turn: Turn): Promise<void> {
   // Only a drop that is answered is known to have removed the options and indexes too.
   subject.repair = async (next) => {
     subject.isSetUp = false;
+    subject.moveCount++;
     await next.commit(
       [dropped(next)],
       async () => (await next.placeOf(next.present).collection.drop(), true),
@@ -46,6 +47,7 @@ async function renameTwice(turn: Turn): Promise<void> {
   subject.kept.delete("feeds");
   subject.repair = async (next) => {
     if (subject.timeline.state.rows.size > 0) return;
+    subject.moveCount++;
     await next.commit(
       [state],
       async () => (
@@ -54,6 +56,7 @@ async function renameTwice(turn: Turn): Promise<void> {
       ),
     );
   };
+  subject.moveCount++;
   await turn.commit(
     [dropped(turn)],
     async () => (await client.database.renameCollection(name, away), true),
@@ -101,6 +104,7 @@ async function out(turn: Turn): Promise<void> {
   const rows = new Map(Array.from(draft.state.rows, ([id, row]) => [id, { ...row, version: NaN }]));
   const pipeline = [{ $match: filter }, { $out: setup.name }];
   subject.note(() => show(pipeline));
+  subject.moveCount++;
   const hint = isOrdered(setup.kind) ? { hint: { $natural: 1 } as const } : {};
   await turn.commit(
     [{ ...draft.state, rows }],
