@@ -83,9 +83,7 @@ export class InstantWorld {
           else void now.then(action);
         },
       }),
-      get network(): never {
-        throw new AssertionFailure("an instant world has no network");
-      },
+      network: { listen: refuseNetwork, connect: refuseNetwork, request: refuseNetwork },
       ciphers: toyCiphers,
       compressors: toyCompressors,
       hashes: toyHashes,
@@ -205,4 +203,8 @@ function stuck(nowMs: number): KvsError<SimErrorCode> {
       details: { virtualMs: nowMs },
     },
   );
+}
+
+function refuseNetwork(): never {
+  throw new AssertionFailure("an instant world has no network");
 }

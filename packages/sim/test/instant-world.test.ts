@@ -123,7 +123,7 @@ test("latency, faults and sabotage are as asked for", async () => {
 
   await expect(run).rejects.toMatchObject({ code: "DISK_SYNC_FAILED" });
   expect(Math.floor(world.nowMs)).toBe(4);
-  expect(() => world.environment.network).toThrow("no network");
+  expect(() => world.environment.network.connect("ws://n1:5000")).toThrow("no network");
 });
 
 for (const { name, run } of clockConformance()) {

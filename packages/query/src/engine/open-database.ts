@@ -253,11 +253,8 @@ export async function openDatabase(
     );
   }
   const shortcutsOff = shortcutsOffOf(storeOptions);
-  // A copy would read every member, and an environment without a network may throw for that one.
-  const world =
-    shortcutsOff &&
-    (Object.create(environment, { shortcutsOff: { value: shortcutsOff } }) as Environment);
-  const opened = await openEngine(world ?? environment, {
+  const world = shortcutsOff === undefined ? environment : { ...environment, shortcutsOff };
+  const opened = await openEngine(world, {
     ...storeOptions,
     historyMs: historyMsOf(storeOptions),
     path,

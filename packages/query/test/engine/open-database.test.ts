@@ -98,6 +98,12 @@ test.each([
   [{ encryption: "secret" }, /a provider of master keys: \{provider: fileKeyProvider\(\S+\)\}$/],
   [{ compression: true }, "the options of compression are an object, not true"],
   [{ onFailure: true }, "onFailure is a function, not true"],
+  [{ shortcutsOff: ["all", "blind-puts"] }, 'no shortcut "blind-puts"; did you mean "blind-put"?'],
+  [{ shortcutsOff: [""] }, /there is no shortcut ""; use all, /],
+  [{ shortcutsOff: "all" }, 'shortcutsOff is a list of names, such as ["all"], not "all"'],
+  [{ shortcutsOff: true }, 'shortcutsOff is a list of names, such as ["all"], not true'],
+  [{ shortcutsOff: null }, 'shortcutsOff is a list of names, such as ["all"], not null'],
+  [{ shortcutsOff: ["all", 1] }, "shortcutsOff is a list of names"],
 ])("%o is no way to open a database, and nothing is made", async (options, message) => {
   await inWorld(async (environment) => {
     const refused = openDatabase(environment, "data", options as unknown as OpenOptions);
