@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { closestName, shortcutNames } from "@kvs/env";
+import { closestName, isKvsError, parseShortcuts, withoutCode } from "@kvs/env";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 
 /** What the user asked for, checked as far as it can be without running anything. */
@@ -67,7 +67,7 @@ export function parseArguments(
     losses?: number;
     scale?: number;
     filter?: string;
-    shortcutsOff?: string;
+    shortcutsOff?: string[];
   }>();
   return {
     suite,
@@ -78,7 +78,7 @@ export function parseArguments(
     samples: options.samples,
     losses: options.losses,
     scale: options.scale,
-    shortcutsOff: parseShortcutList(options.shortcutsOff ?? ""),
+    shortcutsOff: options.shortcutsOff ?? [],
     filters: splitList(options.filter ?? ""),
   };
 }
@@ -125,7 +125,11 @@ function describeCommand(
       parseScale,
     )
     .option("--filter <ids>", "only these rows: ids, beginnings of ids, or patterns with *")
-    .option("--shortcuts-off <list>", 'measure KVS without these shortcuts, by name, or "all"')
+    .option(
+      "--shortcuts-off <list>",
+      'measure KVS without these shortcuts, by name, or "all"',
+      asArgument((names) => parseShortcuts(splitList(names))),
+    )
     .addHelpText("after", `\nSuites:\n${list.join("\n")}`)
     .showSuggestionAfterError()
     .exitOverride();
@@ -138,6 +142,17 @@ function captureOutput(command: Command): string[] {
   };
   command.configureOutput({ writeOut: write, writeErr: write });
   return output;
+}
+
+/** Makes the refusals of one of KVS's parsers mistakes in the call. */
+function asArgument<T>(parse: (text: string) => T): (text: string) => T {
+  return (text) => {
+    try {
+      return parse(text);
+    } catch (error) {
+      throw isKvsError(error) ? new InvalidArgumentError(withoutCode(error)) : error;
+    }
+  };
 }
 
 function parseCount(text: string): number {
@@ -154,14 +169,6 @@ function parseScale(text: string): number {
 function parsePeers(list: string): string[] {
   const names = splitList(list);
   return names.includes("none") ? [] : names;
-}
-
-function parseShortcutList(list: string): string[] {
-  const known = ["all", ...shortcutNames()];
-  const names = splitList(list);
-  const unknown = names.find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new UsageError(unknownName("shortcut", unknown, known));
-  return names;
 }
 
 function splitList(list: string): string[] {

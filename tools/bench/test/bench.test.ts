@@ -95,6 +95,7 @@ test.each([
   [["demmo"], 'Did you mean "demo"?'],
   [["demo", "--jason", "x"], "Did you mean --json?"],
   [["demo", "--filter", "demo.gett.1"], 'Did you mean "demo.get.1"?'],
+  [["demo", "--shortcuts-off", "all,blind-puts"], 'did you mean "blind-put"?'],
   [["demo", "--peers", "pear"], 'Did you mean "peer"?'],
   [["demo", "--json"], "argument missing"],
   [[], "missing required argument"],
