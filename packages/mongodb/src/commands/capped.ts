@@ -28,7 +28,7 @@ export function cappedChanges(members: Members): CollectionChanges {
   return limitsOf(members, "cappedSize", "cappedMax");
 }
 
-/** The copy has the options of its source, and no other index than that of `_id`. It stays empty if copying fails. */
+/** As in MongoDB, the copy has the options of its source, also its `max`, and only the index of `_id`. It stays empty if copying fails. */
 export async function cloneCollectionAsCapped(
   command: Command,
   { executor, context }: Scope,
@@ -38,7 +38,7 @@ export async function cloneCollectionAsCapped(
   const collection = members.text("toCollection") ?? members.missing("toCollection");
   const [source] = await executor.execute({ type: "collections", name }, context);
   if (source === undefined) throw noCollection(command);
-  const { uuid: _uuid, clusteredName: _name, size: _size, max: _max, ...kept } = source.options;
+  const { uuid: _uuid, clusteredName: _name, size: _size, ...kept } = source.options;
   if ((kept.viewOn ?? kept.timeseries) !== undefined)
     throw mongoError("CommandNotSupportedOnView", `${quote(name)} is a view or a time series`);
   const options = encodeCatalogOptions({

@@ -1,5 +1,6 @@
-import { type Document } from "mongodb";
+import { type Document, Long } from "mongodb";
 import { afterAll, expect, test } from "vitest";
+import { RawClient } from "../raw-client.ts";
 import { startGateway } from "../world.ts";
 
 const world = await startGateway({
@@ -100,6 +101,104 @@ test("cloneCollectionAsCapped keeps the newest documents and the validator", asy
   await expect(clone("source")).rejects.toMatchObject({ codeName: "NamespaceExists" });
   await expect(clone("absent")).rejects.toMatchObject({ codeName: "NamespaceNotFound" });
 });
+
+const VALIDATION = {
+  validator: { n: null },
+  validationLevel: "moderate",
+  validationAction: "warn",
+};
+
+// MongoDB 8.3 gives these answers too, except that its copy of a clustered collection is clustered.
+test.each<[string, Document, Document, number[]]>([
+  ["no options", {}, {}, [1, 2, 4, 5, 6]],
+  ["a size", { capped: true, size: 4096 }, {}, [1, 2, 4, 5, 6]],
+  ["a max", { capped: true, size: 4096, max: 3 }, { max: 3 }, [4, 5, 6]],
+  ["a validator", VALIDATION, VALIDATION, [1, 2, 4, 5, 6]],
+  [
+    "a collation",
+    { collation: { locale: "en", strength: 2 } },
+    { collation: expect.objectContaining({ locale: "en", strength: 2 }) },
+    [1, 2, 4, 5, 6],
+  ],
+  ["a clustered index", { clusteredIndex: { key: { _id: 1 }, unique: true } }, {}, [2, 3, 4, 5, 6]],
+])(
+  "the capped copy of a collection with %s has its own size, and the other options of its source",
+  async (name, options, kept, ids) => {
+    const toCollection = `copy of ${name}`;
+    await db.createCollection(name, options);
+    await named(name).insertMany([3, 1, 2].map((_id) => ({ _id })));
+    await named(name).createIndex({ n: 1 });
+    const before = [await optionsOf(name), await idsOf(name)];
+
+    await db.command({ cloneCollectionAsCapped: name, toCollection, size: 70 });
+    await named(toCollection).insertMany([4, 5, 6].map((_id) => ({ _id })));
+
+    expect(await optionsOf(toCollection)).toEqual({ capped: true, size: 70, ...kept });
+    expect(await idsOf(toCollection)).toEqual(ids);
+    expect(await named(toCollection).indexes()).toMatchObject([{ name: "_id_" }]);
+    expect([await optionsOf(name), await idsOf(name)]).toEqual(before);
+  },
+);
+
+/** The options of a tailable `find`. With `isFiltered`, it asks for the documents with odd ids. */
+const TAILS = [0, 1, 3].flatMap((skip) =>
+  [0, 1, 3].flatMap((limit) =>
+    [2, 100].flatMap((batchSize) =>
+      [false, true].map((isFiltered) => ({ skip, limit, batchSize, isFiltered })),
+    ),
+  ),
+);
+
+test.for([[12], [0, 12], [1, 1, 2, 8]].map((arrivals) => ({ arrivals })))(
+  "tailable cursors give what skip and limit select from documents that arrive as $arrivals",
+  async ({ arrivals }) => {
+    const name = `tailed ${arrivals.join()}`;
+    await db.createCollection(name, { capped: true, size: 4096 });
+    const raw = await RawClient.at(world);
+    const tails = TAILS.map((options) => ({
+      options,
+      id: undefined as unknown,
+      seen: [] as number[],
+    }));
+    const readOn = async (tail: (typeof tails)[number]): Promise<void> => {
+      const { isFiltered, ...options } = tail.options;
+      const { batchSize } = options;
+      const filter = isFiltered ? { _id: { $mod: [2, 1] } } : {};
+      for (let isDry = false; !isDry && tail.id !== 0;) {
+        const command =
+          tail.id === undefined
+            ? { find: name, filter, tailable: true, ...options }
+            : { getMore: Long.fromValue(tail.id as number), collection: name, batchSize };
+        const { cursor } = await raw.ask({ ...command, $db: "app" });
+        const batch = (cursor.firstBatch ?? cursor.nextBatch) as { _id: number }[];
+        expect(batch.length).toBeLessThanOrEqual(batchSize);
+        tail.seen.push(...batch.map(({ _id }) => _id));
+        tail.id = cursor.id;
+        isDry = batch.length === 0;
+      }
+    };
+    const inserted: number[] = [];
+
+    for (const count of arrivals) {
+      const ids = Array.from({ length: count }, (_, at) => 100 - inserted.length - at);
+      if (count > 0) await named(name).insertMany(ids.map((_id) => ({ _id })));
+      inserted.push(...ids);
+
+      for (const tail of tails) {
+        await readOn(tail);
+
+        const { skip, limit, isFiltered } = tail.options;
+        const matching = inserted.filter((id) => !isFiltered || id % 2 === 1);
+        const expected = matching.slice(skip, limit === 0 ? undefined : skip + limit);
+        const isEnded = limit > 0 && expected.length === limit;
+        expect([tail.seen, tail.id === 0], JSON.stringify(tail.options)).toEqual([
+          expected,
+          isEnded,
+        ]);
+      }
+    }
+  },
+);
 
 test("a tailable cursor waits for later documents, and fails when it is overtaken", async () => {
   await db.createCollection("queue", { capped: true, size: 1000, max: 2 });
