@@ -1,6 +1,8 @@
 import type { Clock } from "@kvs/env";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { COMMIT_DELAY_MS, CommitDelay } from "../src/commit-delay.ts";
+import { RawClient } from "./raw-client.ts";
+import { memoryEnvironment, startGateway } from "./world.ts";
 
 /** A delay on a clock whose timers the test fires. */
 class Fixture {
@@ -83,3 +85,28 @@ test.each([
     expect([...fixture.timers.values()]).toEqual(timers);
   },
 );
+
+test.each([
+  [undefined, [COMMIT_DELAY_MS]],
+  [7, [7]],
+  [0, []],
+])("a gateway with the delay %s lets a write wait for %j ms", async (commitDelayMs, expected) => {
+  const environment = memoryEnvironment();
+  const { clock } = environment;
+  await using world = await startGateway({ environment, gateway: { commitDelayMs } });
+  const client = await RawClient.at(world);
+  const insert = (): Promise<unknown> => client.ask({ insert: "c", documents: [{}], $db: "app" });
+  // The clock stands still, so the writes are frequent however slow the machine is.
+  const startMs = clock.monotonicMs() + 100;
+  using now = vi.spyOn(clock, "monotonicMs").mockReturnValue(startMs);
+  for (let count = 0; count < 40; count++) await insert();
+  now.mockReturnValue(startMs + 30);
+  using schedule = vi.spyOn(clock, "schedule");
+
+  expect(await insert()).toMatchObject({ n: 1 });
+
+  const delays = schedule.mock.calls.map(([delayMs]) => delayMs);
+  expect(delays.filter((delayMs) => delayMs === COMMIT_DELAY_MS || delayMs === 7)).toEqual(
+    expected,
+  );
+});
