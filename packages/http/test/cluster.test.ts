@@ -209,10 +209,79 @@ test("writes with different keys do not lose each other, and a key keeps its fir
     expect((await ask(leader, `GET ${SHOP}/keys`)).body.items).toEqual([
       { key: "k", value: 1, ...put.body },
     ]);
-    expect(outcomeOf(await keyed("put", `PUT ${SHOP}/keys/k`, 2))).toBe("422 HTTP_KEY_REUSED");
-    expect(outcomeOf(await keyed("put", `PUT ${SHOP}/keys/l`, 1))).toBe("422 HTTP_KEY_REUSED");
     expect(outcomeOf(await keyed("drop", `DELETE ${SHOP}`))).toBe("400 HTTP_BAD_REQUEST");
   }));
+
+type Write = readonly [line: string, body?: unknown, headers?: Headers];
+
+const CONDITIONS: readonly Headers[] = [
+  { "if-none-match": "*" },
+  { "if-match": "*" },
+  { "if-match": '"1"' },
+  { "if-match": '"2"' },
+];
+
+/** In each group, the first write differs from each of the others in a single part. */
+const NEIGHBOURS: Readonly<Record<string, readonly Write[]>> = {
+  keys: [
+    [`PUT ${SHOP}/keys/1`, 1],
+    [`PUT ${SHOP}/keys/2`, 1],
+    [`PUT ${SHOP}/keys/1`, 2],
+    [`PUT ${SHOP}/keys/1`, "1"],
+    [`PUT ${SHOP}/keys/1?type=json`, 1],
+    [`PUT ${SHOP}/keys/1?ttlMs=3600000`, 1],
+    [`PUT ${SHOP}/keys/1?ttlMs=3600001`, 1],
+    ...CONDITIONS.map((headers): Write => [`PUT ${SHOP}/keys/1`, 1, headers]),
+  ],
+  documents: [
+    [`DELETE ${SHOP}/collections/c/documents/1`],
+    [`DELETE ${SHOP}/collections/d/documents/1`],
+    [`DELETE ${SHOP}/collections/c/documents/2`],
+    [`DELETE ${SHOP}/collections/c/documents/1?type=json`],
+    ...CONDITIONS.map((headers): Write => [
+      `DELETE ${SHOP}/collections/c/documents/1`,
+      undefined,
+      headers,
+    ]),
+  ],
+  updates: [
+    [`POST ${COUNTER}`, INCREMENT],
+    [`POST ${COUNTER}?format=canonical`, INCREMENT],
+    [`POST ${COUNTER}`, { ...INCREMENT, returnDocument: "before" }],
+  ],
+  routes: ["deleteOne", "deleteMany", "findOneAndDelete"].map((route) => [
+    `POST ${SHOP}/collections/c/${route}`,
+    { filter: {} },
+  ]),
+};
+
+test.each(Object.entries(NEIGHBOURS))(
+  "a key answers only the request that it came with, among writes of %s that differ in one part",
+  (_, writes) =>
+    withCluster({ names: ["n1"] }, async ({ ask, roles }) => {
+      const [node] = await roles();
+      const stored = async (): Promise<string[]> => [
+        (await ask(node, `GET ${SHOP}/keys`)).text,
+        (await ask(node, `POST ${SHOP}/collections/c/find`, {})).text,
+      ];
+
+      for (const [at, first] of writes.entries()) {
+        const send = ([line, body, headers]: Write) =>
+          ask(node, line, body, { ...headers, "idempotency-key": `${at}` });
+        await ask(node, `PUT ${SHOP}/collections/c/documents/1`, {});
+        const answer = await send(first);
+        const before = await stored();
+
+        for (const other of writes.filter((each) => each !== first))
+          expect(outcomeOf(await send(other)), JSON.stringify([first, other])).toBe(
+            "422 HTTP_KEY_REUSED",
+          );
+
+        expect(await send(first)).toEqual(answer);
+        expect(await stored()).toEqual(before);
+      }
+    }),
+);
 
 test("a commit with a key tells its outcome after its leader is gone", () =>
   withCluster({}, async ({ ask, roles, crash }) => {

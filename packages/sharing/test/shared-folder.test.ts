@@ -80,12 +80,11 @@ test("a folder that is open without sharing is refused with that reason", async 
   await expect(machine.open(machine.b)).rejects.toThrow(/DISK_LOCKED.*did not open it as shared/);
 });
 
-test("a live query and the past outlive a killed owner, and no process joins with another history", async () => {
+test("a live query and the past outlive a killed owner", async () => {
   const machine = new Machine();
   const store = { ...STORE, historyMs: 3_600_000 };
   await machine.open(machine.a, { store });
   const joined = await machine.open(machine.b, { store });
-  await expect(machine.open(machine.c)).rejects.toThrow("another setting of history");
   const { version } = await machine.until(joined.kv.put("key", "old"));
   await machine.until(joined.kv.put("key", "new"));
   const results = joined.collection("people").find().live()[Symbol.asyncIterator]();
@@ -99,6 +98,54 @@ test("a live query and the past outlive a killed owner, and no process joins wit
   expect((await machine.until(next)).value).toMatchObject({ documents: [{ name: "Ada" }] });
   expect(await machine.until(joined.at(version).kv.get("key"))).toBe("old");
 });
+
+/** A backup that uploads nothing. */
+const IDLE_BACKUP: ReturnType<NonNullable<FolderRequest["backup"]>["plan"]> = {
+  holdBytes: 1 << 20,
+  start: async () => ({
+    status: () => ({ state: "ok" }) as never,
+    flush: () => Promise.resolve(),
+    close: () => Promise.resolve(),
+  }),
+};
+
+/** The options that all processes must agree on, each with values that are close to each other. */
+const COMMON_OPTIONS: Readonly<Record<string, readonly Partial<FolderRequest>[]>> = {
+  history: [0, 1, 3_600_000, 3_600_001].map((historyMs) => ({ store: { ...STORE, historyMs } })),
+  backupTo: [
+    {},
+    ...["s3://backups/shop", "s3://backups/shop2", "s3://backups/Shop"].map((url) => ({
+      backup: { url, plan: () => IDLE_BACKUP },
+    })),
+  ],
+};
+
+test.each(Object.entries(COMMON_OPTIONS))(
+  "a process joins only with the owner's %s, also after a takeover, until all have stopped",
+  async (name, values) => {
+    const machine = new Machine();
+
+    for (const own of values) {
+      const expectOthersRefused = async (): Promise<void> => {
+        for (const other of values.filter((each) => each !== own))
+          await expect(machine.open(machine.c, other)).rejects.toThrow(
+            `another setting of ${name}`,
+          );
+      };
+      const [owner, joined] = [
+        await machine.open(machine.a, own),
+        await machine.open(machine.b, own),
+      ];
+      await expectOthersRefused();
+
+      await machine.until(owner.close());
+      await machine.until(joined.kv.put("key", 1));
+
+      await expectOthersRefused();
+      await machine.until(joined.close());
+    }
+  },
+);
 
 test("the note of another folder leads nowhere", async () => {
   const machine = new Machine();
