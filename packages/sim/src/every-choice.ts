@@ -157,3 +157,31 @@ class AnswerSheet implements Choices {
     );
   }
 }
+
+/** All subsets of some parties but the empty one. The last has all parties. */
+export function subsetsOf<T>(parties: readonly T[]): T[][] {
+  const subsets: T[][] = [];
+  everyChoice((choices) => void subsets.push(parties.filter(() => choices.flag())));
+  return subsets.slice(1);
+}
+
+/**
+ * The subsets that fail at one step of a protocol, where trying every subset at every step takes too long. Together, the
+ * steps have every subset.
+ *
+ * @param scale Turns the fewest subsets that a step needs into the number that it gets. No step gets a subset twice.
+ */
+export function subsetsInTurn<T, Step>(
+  parties: readonly T[],
+  steps: readonly Step[],
+  step: Step,
+  scale: (count: number) => number,
+): T[][] {
+  const all = subsetsOf(parties);
+  const own = steps.indexOf(step);
+  // The subsets are dealt out like cards, since neighbours in the list have most parties in common.
+  const distanceOf = (subset: T[]): number =>
+    (all.indexOf(subset) + steps.length - own) % steps.length;
+  const count = scale(Math.ceil(all.length / steps.length));
+  return all.toSorted((a, b) => distanceOf(a) - distanceOf(b)).slice(0, count);
+}

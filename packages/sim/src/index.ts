@@ -159,6 +159,8 @@ export {
   type EveryChoiceOptions,
   everyChoice,
   everyChoiceAsync,
+  subsetsInTurn,
+  subsetsOf,
 } from "./every-choice.ts";
 export {
   type ForEachSeedOptions,

@@ -1,5 +1,12 @@
 import { expect, test } from "vitest";
-import { type Choices, CHOICES_MAX, everyChoice, everyChoiceAsync } from "../src/every-choice.ts";
+import {
+  type Choices,
+  CHOICES_MAX,
+  everyChoice,
+  everyChoiceAsync,
+  subsetsInTurn,
+  subsetsOf,
+} from "../src/every-choice.ts";
 
 test("every combination is run once, in lexicographic order, and questions may depend on answers", () => {
   const seen: string[] = [];
@@ -113,3 +120,21 @@ test("bodies that wait run one at a time", async () => {
     everyChoiceAsync((choices) => Promise.reject(new Error(`no ${choices.choose(2)}`))),
   ).rejects.toThrow("run 1 fails: no 0");
 });
+
+test.each([1, 2, 3, 7, 9])(
+  "%i steps together try every subset, and each does if it may",
+  (count) => {
+    const parties = ["a", "b", "c"];
+    const steps = Array.from({ length: count }, (_, at) => at);
+    const all = ["a", "ab", "abc", "ac", "b", "bc", "c"];
+    const namesOf = (subsets: string[][]): string[] =>
+      subsets.map((each) => each.join("")).toSorted();
+
+    const few = steps.flatMap((step) => subsetsInTurn(parties, steps, step, (share) => share));
+
+    expect(namesOf(subsetsOf(parties))).toEqual(all);
+    expect([...new Set(namesOf(few))]).toEqual(all);
+    for (const step of steps)
+      expect(namesOf(subsetsInTurn(parties, steps, step, (share) => 10 * share))).toEqual(all);
+  },
+);

@@ -53,6 +53,8 @@ test("the package exports these names", () => {
       "simulatedCertificate",
       "simulatedCredentials",
       "startNemesis",
+      "subsetsInTurn",
+      "subsetsOf",
       "toyCiphers",
       "toyCompressors",
       "transactionsOf",

@@ -6,9 +6,9 @@
  * promotion.test.ts tries all subsets at all steps of the ballots alone.
  */
 import { isKvsError } from "@kvs/env";
-import { everyChoice } from "@kvs/sim";
+import { subsetsInTurn, subsetsOf } from "@kvs/sim";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { seeds } from "../../../../vitest.config.ts";
+import { repeats } from "../../../../vitest.config.ts";
 import { NodeFile } from "../../src/replication/node-file.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 
@@ -66,20 +66,6 @@ const SWITCH: readonly Moment[] = [
   { step: "demoted", count: 1 },
 ];
 const STANDBY = ["b1", "b2", "b3"];
-
-/** All subsets but the empty one. */
-function subsetsOf(hosts: readonly string[]): string[][] {
-  const subsets: string[][] = [];
-  everyChoice((choices) => void subsets.push(hosts.filter(() => choices.flag())));
-  return subsets.slice(1);
-}
-
-/** The subsets of a moment. Together, the moments have every subset. */
-function turnOf(moments: readonly Moment[], moment: Moment, hosts: readonly string[]): string[][] {
-  const all = subsetsOf(hosts);
-  const turns = seeds(Math.ceil(all.length / moments.length)).slice(0, all.length);
-  return turns.map((turn) => all[(moments.indexOf(moment) + turn * moments.length) % all.length]!);
-}
 
 /** Starts a promotion of a site, and cuts the power of the victims at a moment. It throws if that moment does not come. */
 async function crashAt(
@@ -166,7 +152,7 @@ test.each(SWITCH)(
       void watchPrimaries(sites);
       let timelines = sites.status("a1")!.history.length;
 
-      for (const subset of turnOf(SWITCH, moment, allHosts(sites))) {
+      for (const subset of subsetsInTurn(allHosts(sites), SWITCH, moment, repeats)) {
         for (const to of ["b", "a"]) {
           // The single node of site a decides alone, so only the primary's steps have several parties on the way back.
           const isSwept = to === "b" || moment.step === "fenced" || moment.step === "demoted";
@@ -188,7 +174,7 @@ test.each(BALLOT)(
     withSites({ a: 1, b: 3 }, async (sites) => {
       let timelines = sites.status("a1")!.history.length;
 
-      for (const victims of turnOf(BALLOT, moment, STANDBY)) {
+      for (const victims of subsetsInTurn(STANDBY, BALLOT, moment, repeats)) {
         sites.kill("a1");
         await crashAt(sites, { to: "b", isForced: true }, moment, victims);
         // A majority finishes the promotion, and takes a write, without the node that is down.

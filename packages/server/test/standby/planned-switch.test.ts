@@ -1,5 +1,7 @@
 import { encodeUtf8 } from "@kvs/codec";
+import { subsetsOf } from "@kvs/sim";
 import { describe, expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { NodeSource, ReplicatedNode, amongNodes } from "../../src/index.ts";
 import { type Sites, tlsOf, withSites } from "./sites-world.ts";
 
@@ -157,6 +159,60 @@ test("a fence is for one standby", async () => {
   });
 });
 
+const STANDBY = ["b1", "b2", "b3"];
+
+/** A fence names the disks of the nodes that were up when it was asked for. Others may be up when the switch goes on. */
+test.each(["finished without the primary", "called off"])(
+  "a switch is %s if its fence names any node that is up",
+  (end) =>
+    withSites({ a: 1, b: 3 }, async (sites) => {
+      const disksOf = (hosts: readonly string[]): string[] =>
+        hosts.map((host) => sites.status(host)!.disks![0]!);
+      const fenceFor = (hosts: readonly string[]): Promise<unknown> =>
+        sites
+          .site("a1")
+          .fence({ timeline: sites.status("a1")!.history.at(-1)!.id, disks: disksOf(hosts) });
+      const isRefused = (command: Promise<unknown>): Promise<boolean> =>
+        command.then(
+          () => false,
+          (error: unknown) => (expect(error).toMatchObject(REFUSED), true),
+        );
+
+      for (const down of STANDBY.toReversed().slice(0, repeats(1))) {
+        const up = STANDBY.filter((host) => host !== down);
+        // The two nodes that stay up have the same part, so the fence need not name the second without the first.
+        const fences = subsetsOf(STANDBY).filter(
+          (named) => named.includes(up[0]!) || !named.includes(up[1]!),
+        );
+        for (const named of fences) {
+          await fenceFor(named);
+          for (const asking of subsetsOf(STANDBY)) {
+            const isKnown = asking.some((host) => named.includes(host));
+            expect(await isRefused(fenceFor(asking)), `${named.join()} for ${asking.join()}`).toBe(
+              !isKnown,
+            );
+          }
+          await sites.until(() =>
+            STANDBY.every((host) => sites.status(host)!.version === sites.status("a1")!.version),
+          );
+          sites.crash(down);
+          const link = end === "called off" ? undefined : sites.cut();
+          const command = () => sites.promote(end === "called off" ? "a1" : up[1]!);
+
+          const wasRefused = await isRefused(command());
+
+          expect(wasRefused, `${named.join()} without ${down}`).toBe(named.join() === down);
+          await sites.restart(down);
+          if (wasRefused) await sites.until(async () => !(await isRefused(command())));
+          link?.heal();
+          if (link !== undefined)
+            await sites.expectPrimary("b", "a").then(() => sites.promote("a1"));
+          await sites.expectPrimary("a", "b");
+        }
+      }
+    }),
+);
+
 test.each([1, 3])(
   "commands on all nodes of both sites at once leave one primary, seed %i",
   async (seed) => {
@@ -229,7 +285,7 @@ test("a node that lost its disk after the promotion does not come back as the me
   });
 });
 
-test("one node of a standby pulls over the remote link, and the next one takes over", async () => {
+test("one node of a standby pulls over the remote link, and the next one takes over, whichever nodes lose power", async () => {
   await withSites({ a: 1, b: 3 }, async (sites) => {
     const { network } = sites.simulation;
     const pullers = async (): Promise<string[]> => {
@@ -246,10 +302,17 @@ test("one node of a standby pulls over the remote link, and the next one takes o
     };
 
     expect(await pullers()).toEqual(["b1"]);
-    sites.crash("b1");
-    expect(await pullers()).toEqual(["b2"]);
-    await sites.restart("b1");
+    for (const victims of subsetsOf(STANDBY)) {
+      await sites.write("a"); // the commit is on its way to the standby
+      for (const host of victims) sites.crash(host);
+      expect(await pullers()).toEqual(
+        STANDBY.filter((host) => !victims.includes(host)).slice(0, 1),
+      );
+      for (const host of victims) await sites.restart(host);
+    }
     expect(await pullers()).toEqual(["b1"]);
+    await (await sites.app("a1")).kv.delete("large");
+    await sites.expectPrimary("a", "b");
   });
 });
 
