@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
-import { isKvsError } from "@kvs/env";
+import { type Clock, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import {
   type DataRequest,
@@ -87,7 +87,7 @@ async function lineOfPage(command: string): Promise<string> {
 }
 
 async function createTenant(name: string): Promise<{ user: string; password: string }> {
-  const { password, verifier } = await newLogin();
+  const { password, verifier } = await newLogin(createNodeEnvironment());
   const change = { action: "create", name, verifier } as const;
   await executorOf(roots.old).execute({ type: "changeTenant", change }, {});
   return { user: name, password };
@@ -117,14 +117,24 @@ async function move(
   hook: Hook = () => {},
   onPause: (end: () => void) => void = () => {},
 ): Promise<Moved> {
+  const environment = createNodeEnvironment();
+  const pauseMsMax = 120_000;
+  const { clock: real } = environment;
+  const clock: Clock = {
+    monotonicMs: () => real.monotonicMs(),
+    wallMs: () => real.wallMs(),
+    defer: (action) => real.defer(action),
+    schedule: (ms, end) =>
+      ms === pauseMsMax ? (onPause(end), { cancel: () => {} }) : real.schedule(ms, end),
+  };
   return moveTenant({
+    environment: { ...environment, clock },
     name,
     source: hooked(await open("old", name), hook),
     target: hooked(roots.new, hook),
     connectAs: async (user, password) => hooked(await open("new", name, { user, password }), hook),
     address: `kvs://${hostOf("new")}`,
-    pauseMsMax: 120_000,
-    clock: { schedule: (_ms, end) => (onPause(end), { cancel: () => {} }) },
+    pauseMsMax,
     show: () => {},
   });
 }

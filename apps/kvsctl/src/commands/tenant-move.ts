@@ -46,13 +46,13 @@ export async function move(invocation: Invocation, name: string, flags: MoveFlag
   const run = async (source: Database): Promise<Moved> => {
     const target = await connectAs(options, to, credentialsFor(to, flags)).catch(explainLogin);
     return moveTenant({
+      environment: createNodeEnvironment(),
       name,
       source,
       target,
       connectAs: (user, password) => connectAs(options, newUrl, { user, password }),
       address,
       pauseMsMax,
-      clock: createNodeEnvironment().clock,
       show: (text) => progress.show(text),
     }).finally(() => target.close());
   };

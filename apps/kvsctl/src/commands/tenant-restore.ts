@@ -124,7 +124,7 @@ async function replace(
   live: Database,
 ): Promise<string[]> {
   const { name } = live;
-  const { password, verifier } = await newLogin();
+  const { password, verifier } = await newLogin(createNodeEnvironment());
   const begin = (): Promise<MoveProgress> =>
     takeStep(live, { action: "beginRestore", name, verifier });
   let begun = await begin();

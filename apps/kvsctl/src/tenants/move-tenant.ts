@@ -8,10 +8,8 @@
  *
  * Nothing is kept outside the clusters. A repeated move copies all data again, unless the tenant has left already.
  */
-import { randomBytes } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
-import { type Clock, hashesOf } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
+import { toHex } from "@kvs/codec";
+import { type Clock, type Environment, hashesOf, sleep } from "@kvs/env";
 import {
   type Database,
   type MoveProgress,
@@ -32,6 +30,7 @@ const SHORT_ROUND_MS = 100;
 const LOOK_MS = { index: 250, prepared: 20 } as const;
 
 export interface Move {
+  readonly environment: Environment;
   readonly name: string;
   /** The tenant's database in the old cluster, as an administrator. */
   readonly source: Database;
@@ -43,8 +42,6 @@ export interface Move {
   readonly address: string;
   /** How long the last round may take. */
   readonly pauseMsMax: number;
-  /** Ends a pause that takes longer. */
-  readonly clock: Pick<Clock, "schedule">;
   readonly show: (text: string) => void;
 }
 
@@ -55,13 +52,13 @@ export interface Moved {
 }
 
 export async function moveTenant(move: Move): Promise<Moved> {
-  const { name, source, target, address } = move;
+  const { environment, name, source, target, address } = move;
   const begun = await takeStep(source, { action: "begin", name });
   if (begun.movedTo !== undefined) {
     await activate(move, begun);
     return { address: begun.movedTo };
   }
-  const { password, verifier } = await newLogin();
+  const { password, verifier } = await newLogin(environment);
   const receive = ({ parcel }: MoveProgress): Promise<MoveProgress> =>
     takeStep(target, { action: "receive", name, parcel, verifier });
   let received = await receive(begun);
@@ -71,7 +68,7 @@ export async function moveTenant(move: Move): Promise<Moved> {
   try {
     const pausedAtMs = await attempt.copyUntilPaused();
     await activate(move, await attempt.step("leave", address));
-    return { address, pausedMs: Math.ceil(performance.now() - pausedAtMs) };
+    return { address, pausedMs: Math.ceil(environment.clock.monotonicMs() - pausedAtMs) };
   } catch (error) {
     // It changes nothing once the tenant has left. If it fails, the next command ends the pause.
     await attempt.step("unpause").catch(() => undefined);
@@ -96,9 +93,13 @@ async function activate({ name, target }: Move, { parcel, movedTo }: MoveProgres
 }
 
 /** For the user who writes a copy. Its password is random, so the fewest iterations protect it well enough. */
-export async function newLogin(): Promise<{ password: string; verifier: ScramVerifier }> {
-  const environment = createNodeEnvironment();
-  const [hashes, password] = [hashesOf(environment), randomBytes(20).toString("hex")];
+export async function newLogin(
+  environment: Environment,
+): Promise<{ password: string; verifier: ScramVerifier }> {
+  const [hashes, password] = [
+    hashesOf(environment),
+    toHex(environment.random.fill(new Uint8Array(20))),
+  ];
   const verifier = await scramVerifier(hashes, environment.random, password, SCRAM_ITERATIONS_MIN);
   return { password, verifier };
 }
@@ -109,6 +110,7 @@ export async function takeStep(database: Database, step: MoveStep): Promise<Move
 
 class Attempt {
   readonly #move: Move;
+  readonly #clock: Clock;
   readonly #number: number;
   readonly #copy: DatabaseCopy;
   readonly #receive: (from: MoveProgress) => Promise<unknown>;
@@ -122,6 +124,7 @@ class Attempt {
     receive: (from: MoveProgress) => Promise<unknown>,
   ) {
     this.#move = move;
+    this.#clock = move.environment.clock;
     this.#number = number;
     this.#copy = new DatabaseCopy(move.source, written, move.show);
     this.#receive = receive;
@@ -137,7 +140,7 @@ class Attempt {
     await this.#copy.followChanges();
     for (let tries = 0; tries < TRIES_MAX; tries++) {
       if (!(await this.#comeClose())) continue;
-      const pausedAtMs = performance.now();
+      const pausedAtMs = this.#clock.monotonicMs();
       if (!(await this.#pauseInTime())) continue;
       await this.#copy.finish();
       return pausedAtMs;
@@ -152,12 +155,12 @@ class Attempt {
   async #comeClose(): Promise<boolean> {
     const { pauseMsMax, show } = this.#move;
     for (let lastMs = Infinity; ;) {
-      const beganMs = performance.now();
+      const beganMs = this.#clock.monotonicMs();
       const isComplete = await this.#copy.catchUp();
-      const tookMs = performance.now() - beganMs;
+      const tookMs = this.#clock.monotonicMs() - beganMs;
       if (this.#copy.isBuildingIndex) {
         show("waiting for an index that the tenant is building");
-        await sleep(LOOK_MS.index);
+        await sleep(this.#clock, LOOK_MS.index);
       } else if (isComplete && (tookMs <= SHORT_ROUND_MS || tookMs >= lastMs)) {
         this.#obstacle = TOO_FAST;
         return tookMs <= pauseMsMax;
@@ -169,7 +172,7 @@ class Attempt {
   async #pauseInTime(): Promise<boolean> {
     const late = new AbortController();
     const { promise: timeout, resolve } = Promise.withResolvers<false>();
-    const timer = this.#move.clock.schedule(this.#move.pauseMsMax, () => resolve(false));
+    const timer = this.#clock.schedule(this.#move.pauseMsMax, () => resolve(false));
     const round = this.#lastRound(late.signal);
     if (await Promise.race([round, timeout]).finally(() => timer.cancel())) return true;
     late.abort();
@@ -199,7 +202,7 @@ class Attempt {
     for (let earlier = await inDoubt(); earlier.length > 0;) {
       this.#obstacle = `the prepared transaction ${earlier[0]} is in doubt; kvsctl txn in-doubt lists all`;
       if (late.aborted) return false;
-      await sleep(LOOK_MS.prepared);
+      await sleep(this.#clock, LOOK_MS.prepared);
       const now = new Set(await inDoubt());
       earlier = earlier.filter((id) => now.has(id));
     }
