@@ -3,6 +3,7 @@ import { type KvsError } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { timestampToMs } from "@kvs/txn";
 import { describe, expect, test, vi } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import {
   type BackupWriter,
   type ObjectStore,
@@ -253,7 +254,7 @@ describe("faults", () => {
   });
 
   test("with lost, late and damaged answers and several writers at once, drawn moments equal the model", () =>
-    forEachSeedAsync({ seeds: 6 }, ({ seed }) =>
+    forEachSeedAsync({ seeds: repeats(6) }, ({ seed }) =>
       withScene(
         async (scene) => {
           const { random } = scene.environment;

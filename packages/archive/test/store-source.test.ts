@@ -3,6 +3,7 @@ import { type Environment, type KvsError, sleep } from "@kvs/env";
 import { InstantWorld, SimStorage, forEachSeedAsync } from "@kvs/sim";
 import { Store, type Timestamp } from "@kvs/txn";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import {
   BackupWriter,
   openStoreSource,
@@ -14,7 +15,7 @@ import { MemoryObjectStore } from "../src/testing/index.ts";
 import { SMALL, contentIn } from "./fixture.ts";
 
 test("through power cuts and a faulty target, the backup of a store has no gap and every answered commit", () =>
-  forEachSeedAsync({ seeds: 4 }, async ({ random }) => {
+  forEachSeedAsync({ seeds: repeats(4) }, async ({ random }) => {
     const storage = new SimStorage({ random: random.split("storage") });
     const objects = new Map<string, Uint8Array>();
     const answered: [Timestamp, string][] = [];

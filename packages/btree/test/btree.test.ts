@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { createRandom, pick, shuffle } from "@kvs/env";
 import { NO_PAGE, type PageId, PageView, bitOf, bitmapPageOf, hasBit } from "@kvs/pager";
 import { type SimStorage } from "@kvs/sim";
@@ -97,7 +98,7 @@ test("a crash anywhere in a flush leaves all that was put, or a file that is ref
 });
 
 test("a map in four frames agrees with a model, and owns exactly the pages in use", async () => {
-  for (let seed = 1; seed <= 4; seed++) {
+  for (const seed of seeds(4)) {
     const world = makeWorld(seed);
     let tree = await createTree(world, 4);
     const random = createRandom(seed);
@@ -372,7 +373,7 @@ test("a load that fails leaves the map empty, and no page in use", async () => {
 });
 
 test("a map that was emptied is loaded without a leak", async () => {
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of seeds(3)) {
     const world = makeWorld(seed);
     const tree = await createTree(world);
     const random = createRandom(seed);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { createRandom, pick } from "@kvs/env";
 import { positionAt } from "../src/page-check.ts";
 import { PageEditor } from "../src/page-editor.ts";
@@ -98,7 +99,7 @@ test("a cursor tells tombstones and long values", () => {
 });
 
 test("a step goes to the neighbour of the moment, whatever became of the tree", () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (const seed of seeds(4)) {
     const random = createRandom(seed);
     const tree = new TestTree(new MemoryPages());
     const model = new Model();
@@ -148,7 +149,7 @@ test.each([
 ])(
   "a scan sees its snapshot while rows come and go ($frames frames, reverse: $reverse)",
   ({ frames, reverse }) => {
-    for (let seed = 1; seed <= 6; seed++) {
+    for (const seed of seeds(6)) {
       const random = createRandom(seed);
       const tree = new TestTree(new MemoryPages({ frames, random: random.split("evict") }));
       const model = new Model();

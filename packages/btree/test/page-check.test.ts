@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { createRandom } from "@kvs/env";
 import { PAGE_BYTES, PAGE_OVERFLOW, PageView } from "@kvs/pager";
 import { checkPage, comparePositions } from "../src/page-check.ts";
@@ -148,7 +149,7 @@ test.each<[damage: string, page: () => PageView, change: Damage, fault: string]>
 
 test("a page of any bytes at all is looked at without harm", () => {
   const random = createRandom(1);
-  for (let round = 0; round < 3000; round++) {
+  for (let round = 0; round < repeats(3000); round++) {
     const page = PageView.of(random.fill(new Uint8Array(PAGE_BYTES)));
     page.u8[4] = 3 + random.below(2);
     expect(checkPage(page)).toHaveLength(1);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { createRandom } from "@kvs/env";
 import { NO_PAGE, PageMiss } from "@kvs/pager";
 import { type Cursor } from "../src/cursor.ts";
@@ -57,7 +58,7 @@ class Reader {
 }
 
 test("after most rows are gone the tree's pages move down, and are as many as there are places", async () => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (const seed of seeds(6)) {
     const random = createRandom(seed);
     const frames = seed % 2 === 0 ? { frames: PAGE_MOVE_FRAMES + 2 } : {};
     const tree = new TestTree(new MemoryPages({ ...frames, random: random.split("evict") }));

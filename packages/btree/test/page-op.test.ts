@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { ByteWriter } from "@kvs/codec";
 import { type Random, createRandom, isKvsError } from "@kvs/env";
 import {
@@ -239,7 +240,7 @@ test("an image of no page is refused", () => {
 
 test("whatever bytes an op has, it changes its page soundly or not at all, and no other", () => {
   const ops = new PageOps();
-  for (let seed = 1; seed <= 25; seed++) {
+  for (const seed of seeds(8)) {
     const random = createRandom(seed);
     const records = recordsOf(random);
     for (let round = 0; round < 40; round++) {

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { createRandom } from "@kvs/env";
 import { NEWEST_VERSION, Probe } from "../src/probe.ts";
 import { type RangeEstimate, RangeEstimator } from "../src/range-estimate.ts";
@@ -27,7 +28,7 @@ test("an estimate is near the truth, for ranges of every size, with few frames t
     const numbers = Array.from({ length: rows }, () => random.nextUint32());
     for (const number of numbers) tree.insert(key(number), 1, random.fill(new Uint8Array(60)));
     const ratios: number[] = [];
-    for (let round = 0; round < 60; round++) {
+    for (let round = 0; round < repeats(60); round++) {
       const from = random.nextUint32() * random.nextFloat();
       const to = from + (2 ** 32 - from) * random.nextFloat();
       const actual = numbers.filter((number) => number >= from && number < to).length;

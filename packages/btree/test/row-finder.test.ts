@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { createRandom, pick } from "@kvs/env";
 import { type PageId } from "@kvs/pager";
 import { Descent } from "../src/descent.ts";
@@ -28,7 +29,7 @@ async function pagesOfLevel(tree: TestTree, level: number): Promise<PageId[]> {
 }
 
 test("both ways of finding a row agree with the model, for keys that are there or not", () => {
-  for (let seed = 1; seed <= 4; seed++) {
+  for (const seed of seeds(4)) {
     const random = createRandom(seed);
     const tree = new TestTree(new MemoryPages());
     const model = new Model();

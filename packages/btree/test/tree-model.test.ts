@@ -97,11 +97,11 @@ test("a small tree agrees with the model after every operation", async () => {
 });
 
 test("a large tree agrees with the model", async () => {
-  for (let seed = 1; seed <= 3; seed++) await walk({ seed, steps: 4000, checkEvery: 500 });
+  for (const seed of seeds(3)) await walk({ seed, steps: 4000, checkEvery: 500 });
 });
 
 test("a tree in four frames agrees with the model", async () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (const seed of seeds(8)) {
     const tree = await walk({ seed, steps: 400, checkEvery: 100, pages: { frames: 4 } });
     expect(tree.pages.misses).toBeGreaterThan(100);
     expect(tree.pages.pagesChangedMax).toBeLessThanOrEqual(4);

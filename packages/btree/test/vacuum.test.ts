@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { createRandom, pick } from "@kvs/env";
 import { entryCount, leafVersion } from "../src/tree-page.ts";
 import { Descent } from "../src/descent.ts";
@@ -73,7 +74,7 @@ test("a tombstone stays while an older version may stand on the next page", () =
 });
 
 test("what readers at or above the horizon see never changes by pruning", () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (const seed of seeds(10)) {
     const random = createRandom(seed);
     const tree = new TestTree(new MemoryPages());
     const model = new Model();

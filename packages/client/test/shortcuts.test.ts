@@ -11,7 +11,7 @@ import {
 import { type Database } from "@kvs/protocol";
 import { openDatabase } from "@kvs/query/engine";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../vitest.config.ts";
 import { withReplicas } from "./replicated-world.ts";
 
 const VALUES = [0, 1, 1.5, new Double(1), 2n, "", "a", "a\0", null, true, new Date(5), { x: 1 }];
@@ -22,7 +22,7 @@ const IDS = [
   new ObjectId(new Uint8Array(12)),
 ];
 const EXACT = { exact: true };
-const ROUNDS = 60;
+const ROUNDS = repeats(60);
 
 /** Only a cluster has the first two. Its clients number their writes, which rules out the third. */
 const NOT_TAKEN = { plain: ["blind-put", "batch-run"], encoded: ["insert-list"] };

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { AssertionFailure } from "../src/assert.ts";
 import { BoundedQueue } from "../src/bounded-queue.ts";
 import { createRandom } from "../src/random.ts";
@@ -43,7 +44,7 @@ test("who comes later never overtakes a waiting producer", async () => {
 });
 
 test("whatever the sequence of calls, it agrees with a plain list", async () => {
-  for (let seed = 0; seed < 16; seed++) {
+  for (const seed of seeds(16)) {
     const random = createRandom(seed);
     const capacity = 1 + random.below(8);
     const queue = new BoundedQueue<number>(capacity);

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { type CompressibleRange, FrameCutter, FrameJoiner } from "../src/frame-pieces.ts";
 import { type Compressors, LONG_FRAME_BYTES, createRandom } from "../src/index.ts";
 import { deflaters, handThread, isSame, noise } from "./hand-compressors.ts";
@@ -35,7 +36,7 @@ function cutWithThread(frame: Uint8Array, ranges: readonly CompressibleRange[]) 
 
 test("any frame comes back whole, and each compression lies within one range", () => {
   let questions = 0;
-  for (let seed = 1; seed <= 30; seed++) {
+  for (const seed of seeds(30)) {
     const random = createRandom(seed);
     const frame = noise(62_000 + (random.nextUint32() % 130_000), seed);
     const ranges: CompressibleRange[] = [];

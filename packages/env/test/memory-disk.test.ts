@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { MemoryDisk } from "../src/memory-disk.ts";
 import { AssertionFailure } from "../src/assert.ts";
 import { createRandom } from "../src/random.ts";
@@ -17,7 +18,7 @@ async function contentOf(disk: MemoryDisk, path: string): Promise<number[]> {
 }
 
 test("a file is what a plain array of bytes is, under writes, cuts and zeros at any place", async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(20)) {
     const random = createRandom(seed);
     const disk = new MemoryDisk();
     const file = await disk.open("file", { create: true });

@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../vitest.config.ts";
 import {
   type Point,
   type SphereRegion,
@@ -45,7 +45,7 @@ test.each(seeds(2))("a covering of the sphere misses no shape that matches, seed
   const random = createRandom(seed);
   let matches = 0;
 
-  for (let round = 0; round < 40; round++) {
+  for (let round = 0; round < repeats(40); round++) {
     const [center, angle] = [drawPlace(random), drawAngle(random)];
     const near = (): [number, number] =>
       travel(center, 7 * random.nextFloat(), 1.5 * angle * random.nextFloat());
@@ -86,7 +86,7 @@ test.each(seeds(2))(
   (seed) => {
     const random = createRandom(seed);
 
-    for (let round = 0; round < 100; round++) {
+    for (let round = 0; round < repeats(100); round++) {
       const center = drawPlace(random);
       const place = shapeOf(travel(center, 7 * random.nextFloat(), 3 * drawAngle(random))) as Point;
       const corners = pairs(center.x, center.y, place.x, place.y);

@@ -1,7 +1,7 @@
 import { type DocumentValue } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../vitest.config.ts";
 import { EARTH_RADIUS_METERS, anglesFrom, readRegion, relates } from "../src/index.ts";
 import {
   STRICT,
@@ -75,7 +75,7 @@ test.each(seeds(2))(
   (seed) => {
     const random = createRandom(seed);
 
-    for (let round = 0; round < 100; round++) {
+    for (let round = 0; round < repeats(100); round++) {
       const [center, angle] = [drawPlace(random), drawAngle(random)];
       const around = (share: number) =>
         star(

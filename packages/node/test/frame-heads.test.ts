@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test, vi } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { FrameHeads, binaryFrame } from "../src/frame-heads.ts";
 
 /** A frame as a client sends it: masked, its length in as few bytes as it takes. */
@@ -17,7 +18,7 @@ test("each long frame is told of once, with its length, however the bytes are cu
   const lengths = [0, 1, 125, 126, 1001, 70_000, 1000, 65_535, 65_536, 3, 2000, 0, 5000];
   const bytes = Buffer.concat(lengths.map(frameOf));
 
-  for (let round = 0; round < 50; round++) {
+  for (let round = 0; round < repeats(50); round++) {
     const heads = new FrameHeads(1000);
     const told: number[] = [];
     for (let at = 0; at < bytes.length;) {
@@ -51,7 +52,7 @@ test("long frames are unmasked however their bytes are cut, short ones are left 
     return frame;
   });
 
-  for (let round = 0; round < 8; round++) {
+  for (let round = 0; round < repeats(8); round++) {
     const bytes = Buffer.concat([Buffer.alloc(round % 4), ...frames]).subarray(round % 4);
     const heads = new FrameHeads(65_536);
     for (let at = 0; at < bytes.length;) {

@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import {
   BITMAP_BITS,
   PAGE_BITMAP,
@@ -168,7 +169,7 @@ async function fragment(seed: number): Promise<{ pieces: number; freeShare: numb
 }
 
 test("fragmentation stays bounded: a value of a hundred pages lies in few pieces, and little is free", async () => {
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of seeds(3)) {
     const { pieces, freeShare } = await fragment(seed);
     expect(pieces).toBeLessThan(4);
     expect(freeShare).toBeLessThan(0.3);

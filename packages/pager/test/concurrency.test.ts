@@ -122,7 +122,7 @@ async function runCrowd(environment: Environment, frames: number): Promise<Crowd
 
 test("readers and a writer end, and see what was written, with four frames and a slow disk", async () => {
   const probes = new Set<string>();
-  await forEachSeedAsync({ seeds: 60 }, async ({ seed, random }) => {
+  await forEachSeedAsync({ seeds: repeats(60) }, async ({ seed, random }) => {
     const simulation = new Simulation({
       seed,
       knobs: {

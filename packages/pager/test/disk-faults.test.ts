@@ -1,6 +1,7 @@
 import { KvsError, createRandom } from "@kvs/env";
 import { type DiskVerdict, forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import {
   PAGE_BITMAP,
   PAGE_BYTES,
@@ -142,7 +143,7 @@ test("a page of another file, in the right place, with the right checksum, is fo
 });
 
 test("a misdirected write is found where it hit", async () => {
-  await forEachSeedAsync({ seeds: 30 }, async ({ seed }) => {
+  await forEachSeedAsync({ seeds: repeats(30) }, async ({ seed }) => {
     const world = makeWorld({ seed });
     const pager = await threePages(world);
     await changePage(pager, toPageId(4), 44, toPageLsn(2));

@@ -1,5 +1,6 @@
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import {
   type PageFileHeader,
   decodeFileHeader,
@@ -13,7 +14,7 @@ import { HEADER } from "./fixture.ts";
 const FIRST: PageFileHeader = { ...HEADER, sequence: 4 };
 
 test("what is encoded is decoded, for counters of every size", () => {
-  forEachSeed({ seeds: 200 }, ({ random }) => {
+  forEachSeed({ seeds: repeats(200) }, ({ random }) => {
     const counter = (): number => Math.floor(2 ** random.below(54) * random.nextFloat());
     const header: PageFileHeader = {
       format: 1,

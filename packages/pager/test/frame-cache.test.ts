@@ -1,5 +1,6 @@
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { CLEAN, FrameCache } from "../src/frame-cache.ts";
 import { type PageId, PageView, toPageId, toPageLsn } from "../src/index.ts";
 
@@ -144,7 +145,7 @@ test("a cache of 16 GiB takes memory for the frames that it has used", () => {
 });
 
 test("every page is in one frame, every frame in one state, after any calls", () => {
-  forEachSeed({ seeds: 30, size: 300 }, ({ random, size }) => {
+  forEachSeed({ seeds: repeats(30), size: 300 }, ({ random, size }) => {
     const subject = new ModelledCache(4 + random.below(6));
     for (let step = 1; step < size; step++) {
       subject.act(random.below(7), toPageId(2 + random.below(24)), step);

@@ -1,6 +1,7 @@
 import { KvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { FreeSpace } from "../src/free-space.ts";
 import {
   BITMAP_BITS,
@@ -235,7 +236,7 @@ test("what bitmap pages say is what is free; a page of another type is corrupt",
 });
 
 test("used and free pages are an exact partition, whatever is taken and released", () => {
-  forEachSeed({ seeds: 10, size: 200 }, ({ random, size }) => {
+  forEachSeed({ seeds: repeats(10), size: 200 }, ({ random, size }) => {
     const subject = new Subject(2 + random.below(200));
     const used = new Set<number>([0, 1]);
     const runs: Extent<PageId>[] = [];

@@ -1,5 +1,6 @@
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { toPageId } from "../src/index.ts";
 import { ABSENT, PageTable } from "../src/page-table.ts";
 
@@ -20,7 +21,7 @@ test("a look-up beyond everything that was there finds nothing", () => {
 });
 
 test("the table holds what a map holds", () => {
-  forEachSeed({ seeds: 15, size: 1000 }, ({ random, size }) => {
+  forEachSeed({ seeds: repeats(15), size: 1000 }, ({ random, size }) => {
     const table = new PageTable();
     const model = new Map<number, number>();
     const range = 2 ** (4 + random.below(20));
@@ -62,7 +63,7 @@ test("a page cannot be in two frames, nor leave twice", () => {
 });
 
 test("marked pages are found in order of their numbers, and no others", () => {
-  forEachSeed({ seeds: 20, size: 500 }, ({ random, size }) => {
+  forEachSeed({ seeds: repeats(20), size: 500 }, ({ random, size }) => {
     const table = new PageTable();
     const range = 2 ** (8 + random.below(24));
     const ids: number[] = [];

@@ -1,6 +1,7 @@
 import { type KvsError, createRandom } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats, seeds } from "../../../vitest.config.ts";
 import {
   PAGE_LEAF,
   type PageId,
@@ -39,7 +40,7 @@ async function coldPages(count: number, frames = 4): Promise<Pager> {
 }
 
 test("pages survive eviction, whatever is done in whatever order", async () => {
-  await forEachSeedAsync({ seeds: 40, size: 300 }, async ({ random, size, seed }) => {
+  await forEachSeedAsync({ seeds: repeats(40), size: 300 }, async ({ random, size, seed }) => {
     const world = makeWorld({ seed });
     const log = new CountingLog();
     const pager = await openPager(world, { frames: 4 + random.below(13), gate: log });
@@ -349,7 +350,7 @@ test("closing ends reads under way and waits, and rejects what waits for a frame
 });
 
 test("a page whose number is used anew while a reader waits is the old page or the new one, whole", async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of seeds(40)) {
     const world = makeWorld({ seed });
     const random = createRandom(seed);
     const pager = await openPager(world, { frames: 4 + random.below(4) });

@@ -1,6 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { toPageId } from "../src/index.ts";
 import { Replacement } from "../src/replacement.ts";
 import {
@@ -90,7 +91,7 @@ test("a scan of a file ten times the cache leaves what is used often", () => {
 });
 
 test("frames leave in some order, each once, whatever is used and pinned", () => {
-  forEachSeed({ seeds: 50, size: 200 }, ({ random, size }) => {
+  forEachSeed({ seeds: repeats(50), size: 200 }, ({ random, size }) => {
     const pinned = new Set<number>();
     const inside = new Set<number>();
     const replacement = new Replacement(16, (frame) => !pinned.has(frame));

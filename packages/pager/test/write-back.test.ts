@@ -1,6 +1,7 @@
 import { KvsError, createRandom } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { PAGE_LEAF, PageView, formatPage, pageLsn, toPageId, toPageLsn } from "../src/index.ts";
 import { findPageFault } from "../src/page-seal.ts";
 import {
@@ -48,7 +49,7 @@ async function changeManyPages(world: World, log: CountingLog, seed: number): Pr
 }
 
 test("no page is on the disk before its log is durable", async () => {
-  await forEachSeedAsync({ seeds: 15 }, async ({ seed }) => {
+  await forEachSeedAsync({ seeds: repeats(15) }, async ({ seed }) => {
     const world = makeWorld({ seed });
     const log = new CountingLog();
     const seen = watchWalRule(world, log);

@@ -1,5 +1,6 @@
 import { AssertionFailure, createRandom, pick } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import { describeState, findViolation } from "../src/core/inspect.ts";
 import { type DropReason } from "../src/core/validate.ts";
@@ -298,7 +299,7 @@ test("messages with one field replaced never break an invariant", () => {
   const random = createRandom(11);
   const originals = [...CASES.map(([, , message]) => message), append, accepted, chunk];
   let stage = settled();
-  for (let round = 0; round < 4000; round++) {
+  for (let round = 0; round < repeats(4000); round++) {
     if (round % 200 === 0) stage = settled();
     const original = pick(random, originals);
     const field = pick(random, Object.keys(original));

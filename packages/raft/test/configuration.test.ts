@@ -1,6 +1,7 @@
 import { createRandom, pick } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import {
   changeConfiguration,
@@ -19,7 +20,7 @@ const invalid = expect.objectContaining({ code: "RAFT_INVALID_CHANGE", outcome: 
 const three = toConfiguration({ incoming: [1, 2, 3] });
 
 test("any set of voters may follow any other, through a joint configuration", () => {
-  forEachSeed({ seeds: 300 }, ({ random }) => {
+  forEachSeed({ seeds: repeats(300) }, ({ random }) => {
     const draw = (): number[] => [1, 2, 3, 4, 5, 6].filter(() => random.chance(0.5));
     const before = toConfiguration({ incoming: [1 + random.below(6), ...draw()] });
     const wanted = new Set([1 + random.below(6), ...draw()]);
@@ -93,7 +94,7 @@ test("impossible changes are refused", () => {
 });
 
 test("a configuration is decoded as it was encoded", () => {
-  forEachSeed({ seeds: 300 }, ({ random }) => {
+  forEachSeed({ seeds: repeats(300) }, ({ random }) => {
     const draw = (): number[] =>
       Array.from(
         { length: random.below(6) },
@@ -126,7 +127,7 @@ test("bytes that are no configuration are not taken for one: truncated, extended
   }
   expect(decodeConfiguration(Uint8Array.of(...bytes, 0))).toBeUndefined();
   const random = createRandom(7);
-  for (let round = 0; round < 2000; round++) {
+  for (let round = 0; round < repeats(2000); round++) {
     const flipped = bytes.slice();
     flipped[random.below(bytes.length)]! ^= pick(random, [1, 2, 4, 8, 16, 32, 64, 128]);
     const decoded = decodeConfiguration(flipped);

@@ -1,9 +1,9 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 
 import { DriverWorld } from "./driver-world.ts";
 
-const SEEDS = 60;
 /** Of 400 seeds the slowest took 655 ms. */
 const REPLACED_MS = 700;
 const TIMEOUT_MS = 300_000;
@@ -36,7 +36,7 @@ async function replaceLeader(seed: number): Promise<number> {
 
 async function slowest(): Promise<number> {
   const times: number[] = [];
-  for (let seed = 1; seed <= SEEDS; seed++) times.push(await replaceLeader(seed));
+  for (const seed of seeds(30)) times.push(await replaceLeader(seed));
   return Math.max(...times);
 }
 

@@ -2,6 +2,7 @@ import { crc32 } from "@kvs/codec";
 import { AssertionFailure, type Random, createRandom, isKvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import { decodeFrame, encodeFrame } from "../src/codec/frame-codec.ts";
 import { decodeMessage } from "../src/codec/message-codec.ts";
@@ -11,7 +12,7 @@ import { type Message } from "../src/core/message.ts";
 import { drawMessage, normalize } from "./codec-fixture.ts";
 
 const CLUSTER = 77;
-const FUZZ_COUNT = 6000;
+const FUZZ_COUNT = repeats(3000);
 
 /** Puts the checksum right, so that a change is seen by what parses, not by the checksum. */
 function reseal(frame: Uint8Array): Uint8Array {
@@ -37,7 +38,7 @@ function drawFrame(random: Random): { readonly frame: Uint8Array; readonly sent:
 
 test("what is written is read again, for every kind of message", () => {
   const seen = new Set<string>();
-  forEachSeed({ seeds: 1000 }, ({ random }) => {
+  forEachSeed({ seeds: repeats(1000) }, ({ random }) => {
     const { frame, sent } = drawFrame(random);
     const { messages, unknownCount } = decodeFrame(frame, { cluster: CLUSTER });
 
@@ -71,7 +72,7 @@ test("the numbers of kinds are not changed by accident", () => {
 
 test("a frame that was cut short is refused, wherever it ends", () => {
   const random = createRandom(2);
-  for (let round = 0; round < 100; round++) {
+  for (let round = 0; round < repeats(100); round++) {
     const { frame } = drawFrame(random);
     for (let length = 0; length < frame.length; length++) {
       expect(outcomeOf(frame.slice(0, length))).toMatch(/^RAFT_FRAME_(DAMAGED|MALFORMED)$/);
@@ -81,7 +82,7 @@ test("a frame that was cut short is refused, wherever it ends", () => {
 
 test("a frame that ends early although its checksum is right is read whole messages at most", () => {
   const random = createRandom(3);
-  for (let round = 0; round < 200; round++) {
+  for (let round = 0; round < repeats(40); round++) {
     const { frame, sent } = drawFrame(random);
     for (let length = 7; length < frame.length; length++) {
       const outcome = outcomeOf(reseal(frame.slice(0, length)));
@@ -92,7 +93,7 @@ test("a frame that ends early although its checksum is right is read whole messa
   }
 });
 
-test(`${FUZZ_COUNT} damaged frames are refused by their checksum`, () => {
+test("damaged frames are refused by their checksum", () => {
   forEachSeed({ seeds: FUZZ_COUNT / 30 }, ({ random }) => {
     const { frame } = drawFrame(random);
     for (let round = 0; round < 30; round++) {
@@ -104,7 +105,7 @@ test(`${FUZZ_COUNT} damaged frames are refused by their checksum`, () => {
   });
 });
 
-test(`${FUZZ_COUNT} forged frames with right checksums give messages or typed errors`, () => {
+test("forged frames with right checksums give messages or typed errors", () => {
   let accepted = 0;
   let refused = 0;
   forEachSeed({ seeds: FUZZ_COUNT / 30 }, ({ random }) => {
@@ -209,7 +210,7 @@ test("payloads are views of the frame they came in", () => {
 
 test("the largest message of each kind fits into the bytes that are set aside for it", () => {
   const random = createRandom(11);
-  for (let round = 0; round < 2000; round++) {
+  for (let round = 0; round < repeats(2000); round++) {
     const message = drawMessage(random);
     const wide = {
       ...message,

@@ -1,6 +1,7 @@
 import { AssertionFailure, isKvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import { decodePayloadsRecord, decodeRecord } from "../src/wal/log-record.ts";
 
@@ -16,7 +17,7 @@ const RECORDS: readonly (readonly [number, readonly number[]])[] = [
 
 test("records that were changed are read as records, or refused by name", () => {
   let refused = 0;
-  forEachSeed({ seeds: 20_000 }, ({ random }) => {
+  forEachSeed({ seeds: repeats(20_000) }, ({ random }) => {
     const [kind, content] = RECORDS[random.below(RECORDS.length)]!;
     const bytes = Uint8Array.from(content);
     for (let changes = random.below(3); changes > 0; changes--) {

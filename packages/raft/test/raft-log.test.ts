@@ -3,6 +3,7 @@ import { runInNewContext } from "node:vm";
 import { AssertionFailure, type Random } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import {
   type EntryBatch,
@@ -99,7 +100,7 @@ function checkAgainst(log: RaftLog, model: LogModel, random: Random): void {
 }
 
 test("the log is what two arrays would be, whatever is in memory and what in the store", () => {
-  forEachSeed({ seeds: 200, size: 80 }, ({ random, size }) => {
+  forEachSeed({ seeds: repeats(200), size: 80 }, ({ random, size }) => {
     const { log, store } = newLog();
     const model = new LogModel();
     for (let step = 0; step < size; step++) {

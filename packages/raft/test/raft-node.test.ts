@@ -288,7 +288,7 @@ test.each([
 ] as const)(
   "a leader that is cut off ($cut) steps down, and tells who waits for it",
   async ({ cut, withinMs }) => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (const seed of seeds(10)) {
       const { world, old, outcome } = await cutOff(cut, seed);
       await world.runUntil("its caller is told", () => outcome.error !== undefined, withinMs);
       expect(isKvsError(outcome.error, "RAFT_UNDECIDED") && outcome.error.outcome).toBe("unknown");
@@ -315,7 +315,7 @@ test("who waits for a change of members is told, too, when its leader is cut off
 });
 
 test("a leader that hears nobody any more, and is heard, names its successor", async () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (const seed of seeds(10)) {
     const { world, old, outcome } = await cutOff("deaf", seed);
     await world.runUntil("its caller is told", () => outcome.error !== undefined);
     // Nobody has to wait out its silence: that would take 150 ms and more.

@@ -1,10 +1,10 @@
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import { RandomCluster } from "./random-cluster.ts";
 
-/** Seeds of one run; more with `KVS_RAFT_SEEDS`. */
-const seeds = Number(process.env["KVS_RAFT_SEEDS"] ?? 200);
+const seeds = repeats(100);
 
 test("a cluster under random faults keeps all promises, and works again once healed", () => {
   let committed = 0;

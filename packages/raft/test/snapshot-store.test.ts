@@ -2,6 +2,7 @@ import { crc32 } from "@kvs/codec";
 import { type Environment, createRandom } from "@kvs/env";
 import { type DiskVerdict, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 
 import { toConfiguration } from "../src/core/configuration.ts";
 import { DiskSnapshotStore } from "../src/driver/disk-snapshot-store.ts";
@@ -88,7 +89,7 @@ test("an image that was loaded survives a power cut, whoever died while it was s
 });
 
 test("the same, if the name could not be made durable: no later sync stores it", async () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (const seed of seeds(8)) {
     const storage = await renamedOnly({ type: "error", code: "DISK_SYNC_FAILED" }, seed);
     const loaded = await loadedIndex(storage);
 

@@ -2,6 +2,7 @@ import { type Environment } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 
 import { type TransportSubject, transportConformance } from "../src/conformance/index.ts";
 import {
@@ -78,7 +79,7 @@ async function runSimulated(
 }
 
 test.each(CASES)("on simulated hosts: $name", async ({ run }) => {
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of seeds(1)) {
     const error = await runSimulated(run, seed, (environment, self) =>
       NetworkTransport.open(environment, {
         self,

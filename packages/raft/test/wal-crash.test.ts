@@ -1,6 +1,7 @@
 import { AssertionFailure, createRandom, type Random } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 
 import { drawWrite, LogModel } from "../src/conformance/log-model.ts";
 import { LogReader } from "../src/conformance/log-store-conformance.ts";
@@ -150,7 +151,7 @@ test(
   async () => {
     let count = 0;
     let pruned = 0;
-    for (let seed = 1; seed <= 6; seed++) {
+    for (const seed of seeds(6)) {
       const { images, head } = await imagesOfLife({ seed, steps: 150, sample: samples });
       for (const image of images) await checkImage(image);
       count += images.length;

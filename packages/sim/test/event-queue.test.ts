@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { EventQueue, type SimEvent } from "../src/event-queue.ts";
 
 function event(atMicros: number, rank = 0, sequence = 0): SimEvent {
@@ -24,7 +25,7 @@ function drain(queue: EventQueue): SimEvent[] {
 }
 
 test("events leave by time, then rank, then sequence, whatever the order they came in", () => {
-  for (let seed = 0; seed < 50; seed++) {
+  for (const seed of seeds(50)) {
     const random = createRandom(seed);
     const queue = new EventQueue();
     const all: SimEvent[] = [];
@@ -42,7 +43,7 @@ test("events leave by time, then rank, then sequence, whatever the order they ca
 });
 
 test("cancelled events never leave, however many, and are not counted", () => {
-  for (let seed = 0; seed < 10; seed++) {
+  for (const seed of seeds(10)) {
     const random = createRandom(seed);
     const queue = new EventQueue();
     const kept: SimEvent[] = [];

@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { HostClock, SIM_EPOCH_MS } from "../src/host-clock.ts";
 
 test("wall time begins at the epoch plus the offset, and jumps alone", () => {
@@ -37,7 +38,7 @@ test("a stopped oscillator stands, while wall time is right again afterwards", (
 });
 
 test("the true moment of a reading is the first at which the clock shows it", () => {
-  for (let seed = 0; seed < 500; seed++) {
+  for (const seed of seeds(500)) {
     const random = createRandom(seed);
     const driftPpm = random.below(100_001) - 50_000;
     const clock = new HostClock({ offsetMs: 0, driftPpm, uptimeMicros: random.below(1e9) });

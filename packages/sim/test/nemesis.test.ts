@@ -87,7 +87,7 @@ test("plans are drawn as a swarm: some without faults, some with one, most with 
 });
 
 test("a plan keeps to what it may contain", () => {
-  for (let seed = 0; seed < 300; seed++) {
+  for (const seed of seeds(300)) {
     const plan = drawFaultPlan(createRandom(seed), { canCrashAll: false });
 
     const kinds = Object.keys(intervalsOf(plan));

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { Simulation } from "../src/simulation.ts";
 
 test("late timers are counted, late by at most what is said, and keep their order", async () => {
@@ -74,7 +75,7 @@ test("after a restart the timers of the process before are gone", async () => {
 });
 
 test("cancelling timers in any number and order leaves the others in order", async () => {
-  for (let seed = 0; seed < 20; seed++) {
+  for (const seed of seeds(20)) {
     const simulation = new Simulation({ seed });
     const ran: number[] = [];
     const expected: number[] = [];

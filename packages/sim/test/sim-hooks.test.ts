@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { SimHooks } from "../src/sim-hooks.ts";
 import { Simulation } from "../src/simulation.ts";
 
@@ -26,7 +27,7 @@ test("a site is on in a quarter of the runs, and then fires a quarter of the tim
 });
 
 test("what one site answers does not depend on the others", () => {
-  for (let seed = 0; seed < 50; seed++) {
+  for (const seed of seeds(50)) {
     const alone = hooksOf(seed);
     const together = hooksOf(seed);
     for (let asked = 0; asked < 50; asked++) {
@@ -37,7 +38,7 @@ test("what one site answers does not depend on the others", () => {
 });
 
 test("switched off, no site fires, yet all are listed", () => {
-  for (let seed = 0; seed < 50; seed++) {
+  for (const seed of seeds(50)) {
     const hooks = hooksOf(seed, false);
     for (const site of ["b", "a", "c"]) expect(hooks.buggify(site)).toBe(false);
 

@@ -1,5 +1,6 @@
 import { createRandom, isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 import { toyCompressors } from "../src/toy-compressors.ts";
 
 /** Runs of all lengths, with single bytes between them. */
@@ -16,7 +17,7 @@ function drawText(seed: number): Uint8Array {
 
 test("everything comes back as it was", () => {
   for (const compressor of [toyCompressors.zstd, toyCompressors.fast]) {
-    for (let seed = 0; seed < 300; seed++) {
+    for (const seed of seeds(300)) {
       const plain = drawText(seed);
       const packed = compressor.compress(plain);
       expect(compressor.decompress(packed, plain.length)).toEqual(plain);

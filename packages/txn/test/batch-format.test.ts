@@ -2,6 +2,7 @@ import { ByteWriter, compareBytes } from "@kvs/codec";
 import { type Clock, TurnBudget, createRandom, isKvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import {
   BatchReader,
@@ -45,7 +46,7 @@ function decode(batch: Uint8Array): Mutation[] {
 const anyTree = (): boolean => true;
 
 test("a batch is read as it was written", () => {
-  forEachSeed({ seeds: 100 }, ({ random }) => {
+  forEachSeed({ seeds: repeats(100) }, ({ random }) => {
     const mutations = new Map<string, Mutation>();
     for (let at = random.below(30); at > 0; at--) {
       const key = random.fill(new Uint8Array(random.below(20)));
@@ -203,7 +204,7 @@ test("hostile bytes are a batch or refused by a code, and never take long", () =
     flipped[bit >>> 3]! ^= 1 << (bit & 7);
     check(flipped);
   }
-  for (let round = 0; round < 2000; round++) {
+  for (let round = 0; round < repeats(2000); round++) {
     check(random.fill(new Uint8Array(random.below(40))));
   }
 });

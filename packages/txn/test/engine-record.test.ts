@@ -1,6 +1,7 @@
 import { ByteWriter } from "@kvs/codec";
 import { createRandom, isKvsError } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import {
   MINI_IN_BATCH,
@@ -125,6 +126,7 @@ test("hostile bytes are records or refused by a code", () => {
       readAll(flipped);
     }
   }
-  for (let round = 0; round < 3000; round++) readAll(random.fill(new Uint8Array(random.below(50))));
+  for (let round = 0; round < repeats(3000); round++)
+    readAll(random.fill(new Uint8Array(random.below(50))));
   expect(() => readTimestamp(new Uint8Array(7))).toThrow(codeIs("TXN_DAMAGED_LOG"));
 });

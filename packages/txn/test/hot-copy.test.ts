@@ -2,7 +2,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import { type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
-import { seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../vitest.config.ts";
 import { type Store, restoreCopy } from "../src/index.ts";
 import { copyOf, inPieces, restoreInto, restored } from "./copy-fixture.ts";
 import {
@@ -191,7 +191,7 @@ async function smallCopy(): Promise<Uint8Array> {
 test("a damaged copy is refused, wherever the damage is, and leaves no store", async () => {
   const copy = await smallCopy();
   const random = createRandom(5);
-  for (let round = 0; round < 120; round++) {
+  for (let round = 0; round < repeats(120); round++) {
     const at = round < 40 ? round : random.below(copy.length);
     const storage = newStorage(4);
     const damaged = copy.with(at, copy[at]! ^ (1 << random.below(8)));
@@ -206,7 +206,7 @@ test("a damaged copy is refused, wherever the damage is, and leaves no store", a
 test("a copy that is cut off, at whatever length, is refused", async () => {
   const copy = await smallCopy();
   const random = createRandom(6);
-  for (let round = 0; round < 60; round++) {
+  for (let round = 0; round < repeats(60); round++) {
     const length = round < 30 ? copy.length - 1 - round * 3 : random.below(copy.length);
     const cut = restoreInto(newStorage(4), copy.subarray(0, length));
     await expect(cut).rejects.toThrow(codeIs("TXN_DAMAGED_COPY"));

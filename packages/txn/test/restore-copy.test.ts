@@ -3,6 +3,7 @@ import { type Environment, createRandom, pick } from "@kvs/env";
 import { PAGE_BYTES } from "@kvs/pager";
 import { type DiskCall, type DiskVerdict, InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { seeds } from "../../../vitest.config.ts";
 
 import {
   type CopyFrame,
@@ -120,7 +121,7 @@ test("a copy whose frames are whole and whose parts do not fit is refused", asyn
 
 test("random frames are refused or restore, and never end in a bug", async () => {
   const frames = await framesOfCopy();
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of seeds(40)) {
     const random = createRandom(seed);
     const mixed = frames.map((frame) => (random.chance(0.2) ? pick(random, frames) : frame));
     const code = await restoreInto(newStorage(2), await sealed(mixed)).then(

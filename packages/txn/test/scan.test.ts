@@ -1,5 +1,6 @@
 import { type Random, createRandom, pick } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats, seeds } from "../../../vitest.config.ts";
 
 import { type EntryBatch, type ScanOptions, type Snapshot, type Store } from "../src/index.ts";
 import { bytes, codeIs, del, newStorage, put, text, withStore } from "./fixture.ts";
@@ -42,7 +43,7 @@ test("every combination of bounds, in both directions, with and without a limit"
     for (const key of keys) await store.batch([put(key, `value of ${key}`.repeat(9))]);
 
     const edges = [...keys, "key", "key 0001", "key 9", "\u00ff", "zz", "a\u0000\u0000"];
-    for (let round = 0; round < 400; round++) {
+    for (let round = 0; round < repeats(400); round++) {
       const bounds: Record<string, string> = {};
       for (const name of ["gt", "gte", "lt", "lte"]) {
         if (random.chance(0.5)) bounds[name] = pick(random, edges);
@@ -204,7 +205,7 @@ interface ScanShape {
 }
 
 test("batches of entries agree with a model of all versions, at every snapshot, in both directions", async () => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (const seed of seeds(6)) {
     const random = createRandom(seed);
     const keys = Array.from({ length: 1 + random.below(60) }, (_, at) => `key ${at}`).toSorted();
     await withStore(newStorage(seed), async (store) => {

@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { VectorMemory } from "../src/index.ts";
 
 test("a key gives its newest block or nothing, and the latest blocks stay", () => {
@@ -8,7 +9,7 @@ test("a key gives its newest block or nothing, and the latest blocks stay", () =
   const newest = new Map<string, Uint8Array>();
   let previous = "0";
 
-  for (let round = 0; round < 1000; round++) {
+  for (let round = 0; round < repeats(1000); round++) {
     const key = String(round === 0 ? 0 : random.below(30));
     newest.set(key, random.fill(new Uint8Array(random.below(5000))));
     cache.set(key, newest.get(key)!);

@@ -1,6 +1,7 @@
 import { type Random, createRandom, pick } from "@kvs/env";
 import { type SimStorage, forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import { type Wal, type WalOptions } from "../src/index.ts";
 import { newStorage, openWal, payloadOf } from "./fixture.ts";
@@ -87,7 +88,7 @@ test(
 test(
   "a log survives random appends, syncs, truncations and crashes",
   async () => {
-    await forEachSeedAsync({ seeds: 80, size: 60 }, async ({ random, size }) => {
+    await forEachSeedAsync({ seeds: repeats(80), size: 60 }, async ({ random, size }) => {
       await new Life(random).run(size);
     });
   },

@@ -1,6 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { forEachSeedAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import { sealFragment } from "../src/record-format.ts";
 import { decodeSegmentHeader, encodeSegmentHeader } from "../src/segment-format.ts";
@@ -100,7 +101,7 @@ test("zeros are no fragment, and the checksum of nothing is not zero", async () 
 });
 
 test("garbage, wherever a fragment should be, gives none", async () => {
-  await forEachSeedAsync({ seeds: 200 }, async ({ random }) => {
+  await forEachSeedAsync({ seeds: repeats(200) }, async ({ random }) => {
     const log = filledLog();
     const { fragments } = await log.walk();
     const kept = random.below(fragments.length);
@@ -245,7 +246,7 @@ test("random logs, damaged at random, never give a wrong fragment", async () => 
   const random = createRandom(5);
   const { fragments } = await filledLog().walk();
   const known = new Map(fragments.map((fragment) => [fragment.start, fragment]));
-  for (let round = 0; round < 500; round++) {
+  for (let round = 0; round < repeats(500); round++) {
     const log = filledLog();
     for (const bytes of log.segments.values()) {
       const at = random.below(bytes.length);

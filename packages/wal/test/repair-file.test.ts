@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import { decodeRepair, encodeRepair } from "../src/repair.ts";
 import { newStorage, openWal, payloadOf, walError } from "./fixture.ts";
@@ -33,7 +34,7 @@ test("an intent that is cut short, longer, flipped anywhere, garbage or another 
   bytes.fill(0xdd, 40, 48);
   expect(decodeRepair(bytes, LOG_ID)).toBe("done");
   const random = createRandom(2);
-  for (let round = 0; round < 500; round++) {
+  for (let round = 0; round < repeats(500); round++) {
     const noise = random.fill(new Uint8Array(random.below(200)));
     expect(decodeRepair(noise, LOG_ID)).toBeUndefined();
   }

@@ -1,6 +1,7 @@
 import { createRandom, noTestHooks } from "@kvs/env";
 import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 
 import { checkWal } from "../src/index.ts";
 import { findTail } from "../src/tail-repair.ts";
@@ -101,7 +102,7 @@ test("a full disk keeps no log from opening, and what is read there is durable",
 test("without space for the intent, what the system holds is synced at least", async () => {
   const random = createRandom(4);
   let survivors = 0;
-  for (let round = 0; round < 30; round++) {
+  for (let round = 0; round < repeats(30); round++) {
     const storage = newStorage(random.nextUint32());
     let halts = false;
     const halt = ({ operation }: DiskCall): DiskVerdict | undefined =>

@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { repeats } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../vitest.config.ts";
 import { type StoreFiles, damage } from "../src/hostile-files.ts";
 import { HostileStores } from "../src/hostile-store.ts";
 import { Sandbox } from "../src/sandbox.ts";
@@ -29,7 +29,7 @@ test(`${ROUNDS} stores with changed bytes answer what was written, or say what i
 test("the same seed damages the same bytes, and gives the same outcome", async () => {
   const stores = await HostileStores.create();
 
-  for (let seed = 0; seed < 10; seed++) {
+  for (const seed of seeds(10)) {
     const one = await stores.try(seed);
     const other = await stores.try(seed);
 
@@ -48,7 +48,7 @@ test("damage changes one file, a few bytes of it, and leaves the original as it 
   ]);
   const before = [...files.values()].map((bytes) => bytes.slice());
 
-  for (let seed = 0; seed < 200; seed++) {
+  for (const seed of seeds(200)) {
     const damaged = damage(files, createRandom(seed));
 
     const changes = [...files].map(([name, bytes]) => {

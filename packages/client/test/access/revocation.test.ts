@@ -1,6 +1,7 @@
 import { decodeDocument, encodeDocument, encodeKey } from "@kvs/codec";
 import { RequestCode, SCRAM_ITERATIONS_MIN, SCRAM_SALT_BYTES } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 import {
   type AccessWorld,
   type Answered,
@@ -218,7 +219,7 @@ async function storedOn(world: AccessWorld, name: string): Promise<boolean> {
  * The value is odd exactly while the key has no rights: it is written after a revocation and replaced before the next
  * grant. So whoever reads an odd value has read under rights from another time.
  */
-test.for([1, 2])("rights are revoked while leaders change and nodes fail, seed %i", (seed) =>
+test.for(seeds(2))("rights are revoked while leaders change and nodes fail, seed %i", (seed) =>
   withAccess({ nodes: THREE, seed, logEntries: 12 }, async (world) => {
     const { users, root, environment } = world;
     const { random } = environment;

@@ -6,6 +6,7 @@ import { createRandom, isKvsError } from "@kvs/env";
 import type { TimeSeriesOptions } from "@kvs/protocol";
 import { Binary, type Document, deserialize, serialize } from "bson";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { BucketWriter, pointsOf } from "../../src/commands/buckets.ts";
 import { storedFromBson } from "../../src/wire/bson.ts";
 
@@ -104,7 +105,7 @@ test("a column that is cut short is refused, and one with flipped bits is read o
 
   const cut = whole.subarray(0, -1);
   await expect(read({ data: { at: times, v: new Binary(cut, 7) } })).rejects.toThrow("not valid");
-  for (let round = 0; round < 100; round++) {
+  for (let round = 0; round < repeats(100); round++) {
     const bytes = Uint8Array.from(whole);
     bytes[random.below(150)]! ^= 1 << random.below(8);
     const outcome = await read({ data: { at: data["at"], v: new Binary(bytes, 7) } }).then(

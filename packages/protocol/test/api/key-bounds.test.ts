@@ -2,6 +2,7 @@ import { type Key, compareBytes, compareKeys, encodeKey } from "@kvs/codec";
 import { pick } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { keyBounds } from "../../src/api/key-bounds.ts";
 import { type KeyRangeOptions } from "../../src/api/key-value.ts";
 
@@ -29,7 +30,7 @@ function isWithin(key: Key, { gt, gte, lt, lte }: KeyRangeOptions): boolean {
 }
 
 test("bounds on bytes mean what the options say of keys", () => {
-  forEachSeed({ seeds: 500 }, ({ random }) => {
+  forEachSeed({ seeds: repeats(500) }, ({ random }) => {
     const range: Record<string, Key> = {};
     for (const name of ["gt", "gte", "lt", "lte"]) {
       if (random.chance(0.5)) range[name] = pick(random, KEYS);

@@ -1,6 +1,7 @@
 import { createRandom, isKvsError } from "@kvs/env";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";
 import { checkFrame } from "../../src/wire/frame-scan.ts";
@@ -100,7 +101,7 @@ test("flipped bits never surprise, neither the check nor the reader", () => {
 });
 
 test("random bytes never surprise", () => {
-  forEachSeed({ seeds: 2000 }, ({ random, seed }) => {
+  forEachSeed({ seeds: repeats(2000) }, ({ random, seed }) => {
     const bytes = random.fill(new Uint8Array(random.below(200)));
     if (bytes.length > 0 && random.chance(0.9)) bytes[0] = 0x90 | (bytes[0]! & 0x0f);
     if (bytes.length > 1 && random.chance(0.9)) bytes[1] = 0x92 | (bytes[1]! & 0x0f);

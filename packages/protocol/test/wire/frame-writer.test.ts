@@ -1,12 +1,13 @@
 import { decodeDocument, decodeKey } from "@kvs/codec";
 import { forEachSeed } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";
 import { FRAME_MESSAGES_MAX } from "../../src/wire/limits.ts";
 
 test("what is written is read", () => {
-  forEachSeed({ seeds: 300, size: 40 }, ({ random, size }) => {
+  forEachSeed({ seeds: repeats(300), size: 40 }, ({ random, size }) => {
     const writer = new FrameWriter();
     const wanted: unknown[] = [];
     const messages = 1 + random.below(size);

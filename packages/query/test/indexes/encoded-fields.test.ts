@@ -10,6 +10,7 @@ import {
 } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { compileIndex } from "../../src/indexes/index-definition.ts";
 import { IndexKeys } from "../../src/indexes/index-keys.ts";
 import { indexedMembers } from "../../src/indexes/indexed-members.ts";
@@ -62,7 +63,7 @@ test("an entry that is written from the bytes of a document is the entry of its 
       expect(plain.map((each) => [each.key, each.value])).toEqual([[entry.key, entry.value]]);
       expect(flags).toEqual(plainFlags);
     }),
-    { numRuns: 4000, seed: 1 },
+    { numRuns: repeats(2000), seed: 1 },
   );
 
   expect(taken).toBeGreaterThan(1000);

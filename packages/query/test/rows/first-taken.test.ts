@@ -1,9 +1,10 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 import { newStorage } from "../fixture.ts";
 import { withThings } from "../indexes/fixture.ts";
 
-test.each([1, 2, 3])("an insert names the first of its ids that is taken, seed %i", (seed) =>
+test.each(seeds(3))("an insert names the first of its ids that is taken, seed %i", (seed) =>
   withThings(newStorage(), async ({ things }) => {
     const random = createRandom(seed);
     const taken = new Set<number>();

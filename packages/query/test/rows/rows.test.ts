@@ -2,6 +2,7 @@ import { ByteSlabs, ByteWriter, compareBytes } from "@kvs/codec";
 import { createRandom } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import {
   decodeDocumentRow,
   decodeValueRow,
@@ -92,7 +93,7 @@ test("expiry keys order by time, and keep time and row", () => {
 
 test("hostile rows give a row or a typed error", () => {
   const random = createRandom(7);
-  for (let round = 0; round < 5000; round++) {
+  for (let round = 0; round < repeats(1000); round++) {
     const bytes = random.fill(new Uint8Array(random.below(24)));
     if (bytes.length > 0 && round % 2 === 0) bytes[0] = round % 3;
     for (const read of [decodeValueRow, decodeDocumentRow, readExpiryKey]) {

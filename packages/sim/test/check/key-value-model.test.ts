@@ -1,5 +1,6 @@
 import { createRandom, pick, type Random } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import {
   keyValueModel,
   type KeyValueOperation,
@@ -107,7 +108,7 @@ test("operations and states are described in a few words", () => {
 test("the search and brute force agree on small random histories", () => {
   const random = createRandom(7);
   const counts = { linearizable: 0, violation: 0 };
-  for (let round = 0; round < 4000; round++) {
+  for (let round = 0; round < repeats(4000); round++) {
     const operations = drawHistory(random);
     const isGood = isLinearizableByBruteForce(keyValueModel, operations);
     const expected = isGood ? "linearizable" : "violation";

@@ -1,5 +1,6 @@
 import { createRandom, pick, type Random } from "@kvs/env";
 import { describe, expect, test } from "vitest";
+import { repeats, seeds } from "../../../../vitest.config.ts";
 import { type HistoryEvent } from "../../src/check/history.ts";
 import { checkLinearizability, checkRegisterHistory } from "../../src/check/linearizability.ts";
 import { type TimedOperation } from "../../src/check/model.ts";
@@ -214,7 +215,7 @@ test("a search that may not take enough steps is unknown, and a violation outwei
 test("the search and brute force agree on small random histories", () => {
   const random = createRandom(1);
   const counts = { linearizable: 0, violation: 0 };
-  for (let run = 0; run < 6000; run++) {
+  for (let run = 0; run < repeats(6000); run++) {
     const operations = drawHistory(random);
     const expected = isLinearizableByBruteForce(registerModel, operations)
       ? "linearizable"
@@ -272,7 +273,7 @@ function expectSoundExplanation(
 
 describe("simulated registers", () => {
   test("histories of a truly linearizable register pass, at 300 operations a key", () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (const seed of seeds(20)) {
       const events = simulate({ seed, keys: 4, operations: 1200, clients: 10 });
 
       const result = checkRegisterHistory(events);
@@ -298,7 +299,7 @@ describe("simulated registers", () => {
 
   test("a read whose value is swapped for another one fails if brute force says so", () => {
     const counts = { linearizable: 0, violation: 0 };
-    for (let seed = 1; seed <= 1500; seed++) {
+    for (const seed of seeds(1500)) {
       const original = simulate({ seed, keys: 1, operations: 8, clients: 3, lossRate: 0.2 });
       const events = mutateOneRead(original, createRandom(seed).split("mutation"));
       if (events === undefined) continue;
@@ -316,7 +317,7 @@ describe("simulated registers", () => {
   });
 
   test("one stale read among 300 operations is found, and blamed", () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (const seed of seeds(20)) {
       const events = simulate({ seed, keys: 1, operations: 300, clients: 6 });
       const stale = operationsByHand(events).find(({ operation }) => operation.type === "write")!;
       const index = events.length;

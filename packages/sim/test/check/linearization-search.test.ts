@@ -1,5 +1,6 @@
 import { createRandom, type Random } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats, seeds } from "../../../../vitest.config.ts";
 import { LinearizationSearch } from "../../src/check/linearization-search.ts";
 import { ANY_CONTENT, IMPOSSIBLE, type Model, type TimedOperation } from "../../src/check/model.ts";
 import {
@@ -37,7 +38,7 @@ const counterModel: Model<number, Addition> = {
 test("the search and brute force agree on a counter, whose writes do not commute with reads", () => {
   const random = createRandom(3);
   const counts = { linearizable: 0, violation: 0 };
-  for (let round = 0; round < 4000; round++) {
+  for (let round = 0; round < repeats(4000); round++) {
     const operations = drawAdditions(random);
     const isGood = isLinearizableByBruteForce(counterModel, operations);
     const expected = isGood ? "linearizable" : "violation";
@@ -89,7 +90,7 @@ function drawAdditions(random: Random): TimedOperation<Addition>[] {
 
 test("the search and a plain memo agree on longer histories", () => {
   const counts = { linearizable: 0, violation: 0 };
-  for (let seed = 1; seed <= 250; seed++) {
+  for (const seed of seeds(250)) {
     const random = createRandom(seed);
     const clients = 2 + random.below(3);
     const events = simulate({ seed, keys: 1, operations: 70, clients, lossRate: 0.08 });

@@ -1,5 +1,6 @@
 import { createRandom, type Random } from "@kvs/env";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 import { HistoryRecorder } from "../../src/check/history-recorder.ts";
 import {
   checkSet,
@@ -110,7 +111,7 @@ test("adds and reads are counted, and so are all anomalies", () => {
 test("the checker agrees with the definition on random histories", () => {
   const random = createRandom(11);
   const counts = { valid: 0, violation: 0 };
-  for (let round = 0; round < 3000; round++) {
+  for (let round = 0; round < repeats(3000); round++) {
     const operations = drawHistory(random);
     const { verdict } = checkSet(operations);
 

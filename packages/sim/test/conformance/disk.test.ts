@@ -1,5 +1,6 @@
 import { type Disk, createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 
 import { diskConformance } from "../../src/conformance/disk.ts";
 import {
@@ -46,7 +47,7 @@ const twins: readonly [string, (seed: number) => DiskContext][] = [
 for (const [twin, makeContext] of twins) {
   for (const [index, { name, run }] of diskConformance().entries()) {
     test(`${twin}: ${name}`, async () => {
-      for (let seed = 0; seed < 5; seed++) {
+      for (const seed of seeds(5)) {
         const storage = new SimStorage({ random: createRandom(seed) });
         const disk = storage.attach(makeContext(seed));
         const otherDisk = storage.attach(makeContext(seed + 100));

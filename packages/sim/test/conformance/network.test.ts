@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 import { type NetworkTlsSubject } from "../../src/conformance/network-case.ts";
 import { networkConformance } from "../../src/conformance/network.ts";
 import { simulatedCertificate } from "../../src/network/simulated-certificate.ts";
@@ -18,7 +19,7 @@ const tls: NetworkTlsSubject = {
 
 for (const networkCase of networkConformance()) {
   test(networkCase.name, async () => {
-    for (const seed of [1, 2, 3]) {
+    for (const seed of seeds(3)) {
       const simulation = new Simulation({
         seed,
         knobs: { link: { splitProbability: 0.5, lossProbability: 0.1 } },

@@ -73,7 +73,7 @@ test("a torn write keeps what is beside its ends", async () => {
   const file = await makeFile(disk, "file", filled(3000, 1));
   await file.writeAt(filled(1000, 2), 700);
 
-  for (let seed = 0; seed < 200; seed++) {
+  for (const seed of seeds(200)) {
     const bytes = storage.sampleCrashImage(createRandom(seed), "torn").readFile("file");
     expect(bytes.length).toBe(3000);
     expect(bytes.subarray(0, 700).every((byte) => byte === 1)).toBe(true);
@@ -351,7 +351,7 @@ test("seed 7205 of storage: a torn write takes no block away from a file on a fu
   const file = await makeFile(disk, "file", filled(10 * 4096, 1));
   await file.writeAt(filled(10 * 4096, 2), 0);
 
-  for (let seed = 0; seed < 50; seed++) {
+  for (const seed of seeds(50)) {
     const image = storage.sampleCrashImage(createRandom(seed), "torn");
     expect(() => image.writeFile("other", filled(1, 1))).toThrow("DISK_FULL");
   }

@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 
 import {
   type FileChange,
@@ -54,7 +55,7 @@ function randomFile(seed: number): {
 
 test("no subset of the pending changes touches what is stored for certain", () => {
   let subsets = 0;
-  for (let seed = 0; seed < 400; seed++) {
+  for (const seed of seeds(400)) {
     const { file, certain } = randomFile(seed);
     for (let mask = 0; mask < 2 ** Math.min(6, file.pending.length); mask++) {
       const image = file.durable.clone();
@@ -70,7 +71,7 @@ test("no subset of the pending changes touches what is stored for certain", () =
 });
 
 test("what is stored with all that is pending is what readers see", () => {
-  for (let seed = 0; seed < 400; seed++) {
+  for (const seed of seeds(400)) {
     const { file } = randomFile(seed);
     const image = file.durable.clone();
     for (const change of file.pending) applyChange(image, change);
@@ -126,7 +127,7 @@ test("more pending changes than the kernel holds are written back, oldest first"
 
 test("a failed sync stores some sectors, loses the rest and forgets that they were dirty", () => {
   const seen = new Set<string>();
-  for (let seed = 0; seed < 40; seed++) {
+  for (const seed of seeds(40)) {
     const file = new FileState(1);
     file.change({ type: "write", sequence: 1, position: 0, bytes: filled(1024, 1) });
     file.change({ type: "write", sequence: 5, position: 2048, bytes: filled(4, 2) });

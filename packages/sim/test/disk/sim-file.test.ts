@@ -1,5 +1,6 @@
 import { createRandom, readFullyAt, writeFullyAt } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 
 import { type DiskFaultPlan } from "../../src/disk/disk-faults.ts";
 import { SimStorage } from "../../src/disk/sim-storage.ts";
@@ -48,7 +49,7 @@ test("a read fills its buffer late", async () => {
 test("where time passes, a write may capture its first part before the rest", async () => {
   const plan: DiskFaultPlan = { latencyMinMicros: 1000 };
   const seen = new Set<string>();
-  for (let seed = 0; seed < 40; seed++) {
+  for (const seed of seeds(40)) {
     const storage = new SimStorage({ random: createRandom(1) });
     const context = new ManualContext(plan);
     for (let drawn = 0; drawn < seed; drawn++) context.random.nextUint32();
@@ -69,7 +70,7 @@ test("where time passes, a write may capture its first part before the rest", as
 
 test("a read under way during a write may see both the old and the new", async () => {
   let torn = 0;
-  for (let seed = 0; seed < 40; seed++) {
+  for (const seed of seeds(40)) {
     const storage = new SimStorage({ random: createRandom(1) });
     storage.writeFile("file", filled(1000, 1));
     const context = new ManualContext({ latencyMinMicros: 1000 });

@@ -1,5 +1,6 @@
 import { type Disk, createRandom, writeFullyAt } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 
 import {
   type DiskFaultKind,
@@ -94,7 +95,7 @@ test("a process that dies keeps what was answered", async () => {
 
 test("an unanswered call of a dead process took effect whole, in part, or not", async () => {
   const seen = new Set<string>();
-  for (let seed = 0; seed < 100; seed++) {
+  for (const seed of seeds(100)) {
     const storage = new SimStorage({ random: createRandom(seed) });
     const verdict: DiskVerdict = { type: "halt" };
     const disk = storage.attach(
@@ -138,7 +139,7 @@ test("nothing of a dead process happens any more", async () => {
 
 test("the power may be cut inside a call, and the next process finds an image", async () => {
   const found = new Set<number>();
-  for (let seed = 0; seed < 60; seed++) {
+  for (const seed of seeds(60)) {
     const storage = new SimStorage({ random: createRandom(seed) });
     storage.writeFile("dir/file", filled(512, 1));
     const disk = storage.attach(
@@ -165,7 +166,7 @@ test("a synchronous read that would never be answered fails", async () => {
 });
 
 test("after a crash the disk shows an image, and crashing again changes nothing", async () => {
-  for (let seed = 0; seed < 30; seed++) {
+  for (const seed of seeds(30)) {
     const { storage, disk } = makeToyDisk({ random: createRandom(seed) });
     const file = await makeFile(disk, "file", filled(2000, 1));
     await writeFullyAt(file, filled(3000, 2), 1000);

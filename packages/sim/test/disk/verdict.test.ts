@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 
 import {
   type DiskFaultPlan,
@@ -88,7 +89,7 @@ test("a drawn plan is harmless unless failures or damage are allowed", () => {
     "badSector",
   ];
   const seen = new Set<string>();
-  for (let seed = 0; seed < 100; seed++) {
+  for (const seed of seeds(100)) {
     const harmless = drawDiskFaultPlan(createRandom(seed));
     for (const fault of [...harmful, ...damaging]) expect(harmless[fault]).toBe(0);
     const plan = drawDiskFaultPlan(createRandom(seed), { canFail: true, canDamage: true });

@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 
 import { type DiskVerdict, instantContext } from "../../src/disk/disk-faults.ts";
 import { SimStorage } from "../../src/disk/sim-storage.ts";
@@ -56,7 +57,7 @@ for (const call of ["datasync", "writeDurableAt"] as const) {
 
 test("a misdirected page overwrites another one, of any file", async () => {
   const hits = new Set<string>();
-  for (let seed = 0; seed < 200; seed++) {
+  for (const seed of seeds(200)) {
     const storage = new SimStorage({ random: createRandom(1) });
     storage.writeFile("file", filled(3 * 4096, 1));
     storage.writeFile("other", filled(4096 + 5, 5));

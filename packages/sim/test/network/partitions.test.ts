@@ -1,9 +1,8 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 import { type Cut, drawPartition, PARTITION_SHAPES } from "../../src/network/partitions.ts";
 import { Simulation } from "../../src/simulation.ts";
-
-const SEEDS = 20;
 
 /** Whom each host still reaches both ways, itself included. */
 function groupsOf(hosts: readonly string[], cuts: readonly Cut[]): Map<string, Set<string>> {
@@ -23,7 +22,7 @@ function forEveryDraw(
 ): void {
   for (let count = 2; count <= 7; count++) {
     const hosts = Array.from({ length: count }, (_, index) => `n${index}`);
-    for (let seed = 0; seed < SEEDS; seed++) {
+    for (const seed of seeds(20)) {
       const cuts = drawPartition(createRandom(seed), shape, hosts);
       check(hosts, cuts, groupsOf(hosts, cuts));
     }

@@ -1,5 +1,6 @@
 import { type Connection, isKvsError, type Network, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 import { type LinkSettings } from "../../src/network/link.ts";
 import { Simulation } from "../../src/simulation.ts";
 import { numbered, numberOf } from "../chatter.ts";
@@ -172,7 +173,7 @@ test("a reset tells both sides, a half-open connection one until the other sends
 
 test("a connection that breaks loses a suffix, and never a frame before one that arrived", async () => {
   let lossyRuns = 0;
-  for (let seed = 0; seed < 60; seed++) {
+  for (const seed of seeds(60)) {
     const world = connected(seed, { resetProbability: 0.02, delayMeanMs: 3 });
     await world.simulation.run({ untilMs: 100 });
     sendEachMs(world, 100);

@@ -1,5 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 import { simpleCommitLog } from "../../src/index.ts";
 import { ConflictWindow, type WindowEntry } from "../../src/transactions/conflict-window.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
@@ -112,7 +113,7 @@ test("a batch that is noted as a set conflicts until it is removed or trimmed", 
   expect([writtenAfter(9), window.size]).toEqual([[], 0]);
 });
 
-test.each([1, 2, 3])("the window knows its batches however rarely it is asked, seed %i", (seed) => {
+test.each(seeds(3))("the window knows its batches however rarely it is asked, seed %i", (seed) => {
   const random = createRandom(seed);
   const window = new ConflictWindow();
   let entries: WindowEntry[] = [];

@@ -1,6 +1,7 @@
 import { createRandom } from "@kvs/env";
 import { type Anomaly, checkTransactions, isForbidden } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../vitest.config.ts";
 
 import { type Isolation } from "../../src/transactions/transaction-options.ts";
 import { newStorage, withStore } from "../fixture.ts";
@@ -49,7 +50,7 @@ const forbidden = (
 ): string[] => anomalies.filter((anomaly) => isForbidden(anomaly, level)).map(({ text }) => text);
 
 test("serializable transactions show no anomaly, real time included", async () => {
-  const { anomalies, committed, conflicts, leftovers } = await judge("serializable", 40);
+  const { anomalies, committed, conflicts, leftovers } = await judge("serializable", repeats(40));
   expect(forbidden(anomalies, "strict-serializable")).toEqual([]);
   expect(committed).toBeGreaterThan(800);
   expect(conflicts).toBeGreaterThan(100);
@@ -57,14 +58,14 @@ test("serializable transactions show no anomaly, real time included", async () =
 });
 
 test("snapshot transactions show write skew, and nothing worse", async () => {
-  const { anomalies, leftovers } = await judge("snapshot", 30);
+  const { anomalies, leftovers } = await judge("snapshot", repeats(30));
   expect(forbidden(anomalies, "snapshot")).toEqual([]);
   expect(anomalies.map(({ type }) => type)).toContain("write-skew");
   expect(leftovers).toEqual([]);
 });
 
 test("read-committed transactions show what they may, and neither dirty writes nor dirty reads", async () => {
-  const { anomalies, leftovers } = await judge("read-committed", 30);
+  const { anomalies, leftovers } = await judge("read-committed", repeats(30));
   expect(forbidden(anomalies, "read-committed")).toEqual([]);
   const types = anomalies.map(({ type }) => type);
   for (const type of ["unrepeatable-read", "lost-update", "G-single"])

@@ -1,6 +1,7 @@
 import { type KvsError, createRandom, isKvsError, pick } from "@kvs/env";
 import { Simulation } from "@kvs/sim";
 import { expect, test, vi } from "vitest";
+import { seeds } from "../../../../vitest.config.ts";
 import { type LockOwner, LockTable } from "../../src/transactions/lock-table.ts";
 
 /** A transaction that gives up its locks when it is chosen. */
@@ -381,7 +382,7 @@ async function settledTimes(count: number): Promise<void> {
 
 test("crowds of transactions all come to their end, whatever they lock", async () => {
   let deadlocks = 0;
-  for (let seed = 1; seed <= 10; seed++) {
+  for (const seed of seeds(10)) {
     const result = await crowd(seed);
     expect(result.done).toBe(160);
     deadlocks += result.deadlocks;

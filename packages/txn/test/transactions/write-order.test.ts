@@ -325,7 +325,7 @@ test("a commit does not overtake a write whose keys are still looked for", () =>
     expect((await first)! < version).toBe(true);
   }));
 
-test.each([1, 2, 3, 4, 5, 6])("all end that wait for each other in every way (seed %i)", (seed) =>
+test.each(seeds(6))("all end that wait for each other in every way (seed %i)", (seed) =>
   withTransactions(async (parts) => {
     const { transactions, environment } = parts;
     const random = createRandom(seed);

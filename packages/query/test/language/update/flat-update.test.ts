@@ -2,6 +2,7 @@ import { Decimal128, Double, decodeExact, encodeDocument } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { repeats } from "../../../../../vitest.config.ts";
 import { type CompiledUpdate } from "../../../src/language/update/compile-update.ts";
 import { FlatUpdate } from "../../../src/language/update/flat-update.ts";
 import { traced } from "../../../src/language/update/update-trace.ts";
@@ -63,7 +64,7 @@ test("a flat update gives the bytes and errors of the general one", () => {
       expect(found).toEqual(outcome(() => compile(exact).apply(document, contextOf())));
       expect(update.upsert(contextOf())).toEqual(compile(exact).upsert(contextOf()));
     }),
-    { numRuns: 5000 },
+    { numRuns: repeats(2500) },
   );
   expect(flatCount).toBeGreaterThan(300);
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { seeds } from "../../../../../vitest.config.ts";
 import { type Random, createRandom, pick } from "@kvs/env";
 import { type MicroOperation, type HistoryValue } from "../../../src/check/history.ts";
 import { type AnomalyType, isForbidden } from "../../../src/check/serializability/anomaly.ts";
@@ -59,7 +60,7 @@ function transaction(id: number, operations: MicroOperation[], at: number): Tran
 }
 
 test("transactions one after the other are strictly serializable, whoever asked for them", () => {
-  for (let seed = 1; seed <= 50; seed++) {
+  for (const seed of seeds(50)) {
     const random = createRandom(seed);
     const store = new ListStore();
     const history: Transaction[] = [];
@@ -77,7 +78,7 @@ test("transactions one after the other are strictly serializable, whoever asked 
 
 test("first-committer-wins on snapshots shows write skew, and nothing that snapshots forbid", () => {
   const seen = new Set<AnomalyType>();
-  for (let seed = 1; seed <= 60; seed++) {
+  for (const seed of seeds(60)) {
     const random = createRandom(seed);
     const store = new ListStore();
     const lastWriter = new Map<string, number>();
@@ -111,7 +112,7 @@ test("first-committer-wins on snapshots shows write skew, and nothing that snaps
 test("a history is called serializable only if some order explains it, and the other way round", () => {
   let good = 0;
   let bad = 0;
-  for (let seed = 1; seed <= 1500; seed++) {
+  for (const seed of seeds(1500)) {
     const random = createRandom(seed);
     const store = new ListStore();
     const before = [store.copy()];
