@@ -32,7 +32,7 @@ export interface Step {
   readonly name: string;
   /** Says what it found; throwing counts as one failure. */
   readonly run: () => StepResult | Promise<StepResult>;
-  /** The name of a step that must have ended before this one starts. */
+  /** The name of a step that must have passed before this one starts. If that one fails, so does this one. */
   readonly after?: string;
 }
 
@@ -138,9 +138,12 @@ class Lanes {
     return time !== undefined && time.processorMs < COMPUTING_SHARE * time.wallMs;
   }
 
-  async #runStep({ name, run }: Step): Promise<void> {
+  async #runStep({ name, run, after }: Step): Promise<void> {
     const startMs = performance.now();
-    const result = await tryStep(run);
+    // A failed build leaves old programs behind, and tests of those would be remembered as passed.
+    const result = this.#ended.some((step) => step.name === after && step.failed > 0)
+      ? { passed: 0, failed: 1, output: `It did not run, because ${after} failed.` }
+      : await tryStep(run);
     // The system adds a child's time at the moment at which it ends, so what is new belongs to the step that just ended.
     const usedMs = childrenProcessorMs() - this.#chargedMs;
     this.#chargedMs += usedMs;

@@ -59,6 +59,7 @@ export function testStep({ folder }: Project, run: TestRun, leftOut: readonly st
         return { passed: pass.passed, failed: 0, output: "", note: `unchanged: ${pass.note}` };
       }
       const result = await runTests(folder, run, leftOut);
+      if (result.failed > 0) await rm(passFile, { force: true });
       if (result.failed === 0 && hash !== undefined) {
         const passed: Pass = { hash, passed: result.passed, note: result.note ?? "" };
         await mkdir(dirname(passFile), { recursive: true });

@@ -89,6 +89,16 @@ test("a step starts after the one that it names, which starts first, and others 
   expect(events).toEqual(["+build", "+other", "-other", "-build", "+reader", "-reader"]);
 });
 
+test("a step does not run after the one that it names has failed", async () => {
+  const events: string[] = [];
+  const build = { name: "build", run: () => ({ passed: 0, failed: 1, output: "" }) };
+
+  const [, lines] = await run([build, { ...noting(events, "reader"), after: "build" }]);
+
+  expect(events).toEqual([]);
+  expect(lines).toContain("FAIL build, reader: see above");
+});
+
 test("a step that waits for one that does not exist fails the run", async () => {
   const [isGreen] = await run([{ ...green, after: "nothing" }]);
 

@@ -51,6 +51,21 @@ test("tests run again unless all of them passed under the same hash", async () =
   expect(await readFile(join(root, PROJECT.folder, "runs"), "utf8")).toBe("xxxx");
 });
 
+test("a failure voids an earlier pass", async () => {
+  await writeTest("a.test.ts", "");
+  await run("1");
+  await writeTest("a.test.ts", `throw new Error("a race");`);
+
+  const withoutHash = await testStep(PROJECT, {
+    root,
+    stop,
+    hashes: new Map(),
+    variables: {},
+  }).run();
+
+  expect([withoutHash.failed, (await run("1")).failed]).toEqual([1, 1]);
+});
+
 test("the hash of a project's tests depends on the number of seeds", async () => {
   const repository = join(import.meta.dirname, "../../..");
   const hashWith = async (seeds: string): Promise<string | undefined> => {
