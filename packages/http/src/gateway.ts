@@ -178,9 +178,7 @@ class Gateway implements HttpGateway {
       condition,
     };
     try {
-      return responseOf(
-        await this.#run(route, asked, isKeyed).finally(() => requireLogin(route, asked)),
-      );
+      return responseOf(await whileLoggedIn(route, asked, this.#run(route, asked, isKeyed)));
     } catch (error) {
       if (isBound) throw error;
       return afterRefusal(exchange, route, error);
@@ -220,15 +218,32 @@ class Gateway implements HttpGateway {
 }
 
 /**
- * A request that has waited for a lock shows what the lock's holder has committed. The guards check its rights again, but they
- * do not notice that a token was logged out, or that a credential has expired, during the wait.
+ * A request that has waited for a lock shows what the lock's holder has committed, in its answer or in an error such as
+ * `DUPLICATE_KEY`. The guards check its rights again, but they do not notice that a token was logged out, or that a credential
+ * has expired, during the wait.
  */
-function requireLogin({ requests, isWrite }: CompleteRoute, { caller }: Asked): void {
-  if (!requests.includes("modify") && !requests.includes("getForUpdate")) return;
-  const { refusal } = caller;
-  if (refusal === undefined) return;
-  const options = { outcome: isWrite ? "unknown" : "none", details: refusal.details } as const;
-  throw new KvsError(refusal.code, withoutCode(refusal), options);
+function whileLoggedIn(
+  { requests, isWrite }: CompleteRoute,
+  { caller }: Asked,
+  replying: Promise<Reply>,
+): Promise<Reply> {
+  const requireLogin = (outcome: Outcome): void => {
+    const { refusal } = caller;
+    if (refusal === undefined) return;
+    throw new KvsError(refusal.code, withoutCode(refusal), { outcome, details: refusal.details });
+  };
+  return replying.then(
+    (reply) => {
+      // The answers of other writes show no data, and their callers need to know that they took effect.
+      if (requests.includes("modify") || requests.includes("getForUpdate"))
+        requireLogin(isWrite ? "unknown" : "none");
+      return reply;
+    },
+    (error: unknown) => {
+      if (isKvsError(error)) requireLogin(error.outcome);
+      throw error;
+    },
+  );
 }
 
 /** The network leaves the body out of what it answers to a HEAD. */

@@ -93,6 +93,35 @@ test("a logout ends one token and its streams, and is recorded", async () => {
     });
 });
 
+test.for([
+  ["insert", "POST /documents", { email: "a" }],
+  ["replacement", "PUT /documents/1", { email: "a" }],
+  ["update", "POST /updateOne", { filter: { _id: "1" }, update: { $set: { email: "a" } } }],
+] as const)(
+  "a waiting %s does not name the document that it collides with after a logout",
+  async ([name, line, body]) => {
+    const people = `/databases/shop/collections/${name}`;
+    await addUser(name);
+    const token = await logIn(name);
+    await world.ask(`POST ${people}/documents`, { _id: "1" }, ROOT);
+    await world.ask(`POST ${people}/indexes`, { key: { email: 1 }, unique: true }, ROOT);
+    const { transaction } = (await world.ask("POST /databases/shop/transactions", {}, ROOT)).body;
+    await world.ask(
+      `POST ${people}/documents?transaction=${transaction}`,
+      { _id: "secret", email: "a" },
+      ROOT,
+    );
+    const waiting = world.ask(line.replace(" ", ` ${people}`), body, token);
+    await expect.poll(() => world.server.metrics()).toMatch(/^kvs_lock_waits 1$/m);
+
+    await world.ask("POST /logout", undefined, token);
+    await world.ask(`POST /databases/shop/transactions/${transaction}/commit`, undefined, ROOT);
+
+    expect(JSON.stringify((await waiting).body)).not.toContain("secret");
+    expect(outcomeOf(await waiting)).toBe("401 UNAUTHENTICATED");
+  },
+);
+
 test("an account over its rate can still log out", async () => {
   const account = { password: PASSWORD, roles: ["read"] };
   await world.ask("PUT /users/spent", account, ROOT);
