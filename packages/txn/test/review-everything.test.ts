@@ -12,7 +12,7 @@ const OPTIONS = { ...SEALED, memoryBytes: 52 * 4096 };
 const KEYS = 240;
 const LOADED_ROWS = 120;
 /** One that rotates keys, one that closes the store in the middle of everything. */
-const SEEDS = seeds(1).map((seed) => seed + 1);
+const SEEDS = seeds(2).map((seed) => seed + 1);
 
 /** Batch n: a counter, some rows, long ones among them, and deletes. */
 function batchOf(n: number): Mutation[] {

@@ -4,7 +4,7 @@ import { type DocumentObject, encodeDocument } from "@kvs/codec";
 import { type Random, createRandom, isKvsError, pick } from "@kvs/env";
 import { type Collection, type HostedDatabase, type IndexOrder } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { repeats, seeds } from "../../../../../vitest.config.ts";
+import { seeds } from "../../../../../vitest.config.ts";
 import { rewriteStages } from "../../../src/execution/aggregate/rewrite-stages.ts";
 import { givenStages } from "../../../src/execution/aggregate/stage.ts";
 import { newStorage, withDatabase } from "../../fixture.ts";
@@ -219,7 +219,7 @@ test(
   "a rewritten pipeline gives what it gives as it was written, in the same order",
   () =>
     forEachSeed(25, async (twins) => {
-      for (let round = 0; round < repeats(25); round++) {
+      for (let round = 0; round < 25; round++) {
         const pipeline = Array.from({ length: 1 + twins.random.below(3) }, () => twins.stage());
         const path = pick(twins.random, PATHS);
         const page = [{ $sort: { [path]: -1 } }, { $skip: 1 }, { $limit: 4 }].filter(() =>
@@ -237,7 +237,7 @@ test(
   () =>
     forEachSeed(25, async (twins) => {
       const { random, generated } = twins;
-      for (let round = 0; round < repeats(10); round++) {
+      for (let round = 0; round < 10; round++) {
         const [field, paths] = [
           pick(random, ["$a", "$b", "$a.x"]),
           round % 2 === 0 ? ["_id", "_id.k"] : ["of.a", "of.a.x", "of"],
@@ -262,7 +262,7 @@ test(
   "a filter with $expr, a long $or and a sort find through indexes what a scan finds",
   () =>
     forEachSeed(40, async (twins) => {
-      for (let round = 0; round < repeats(30); round++) {
+      for (let round = 0; round < 30; round++) {
         const fields = pick(twins.random, twins.indexes);
         const paths = fields.map(([path]) => path);
         const branch = (at: number): object => ({
@@ -291,7 +291,7 @@ test(
   "a join finds through indexes and tables what it finds by a scan for each document",
   () =>
     forEachSeed(25, async (twins) => {
-      for (let round = 0; round < repeats(4); round++) {
+      for (let round = 0; round < 4; round++) {
         const { random } = twins;
         const fields = pick(random, twins.indexes);
         const paths = fields.map(([path]) => path);
@@ -326,7 +326,7 @@ test(
   "the first and the last of each group are the same whether or not an index seeks them",
   () =>
     forEachSeed(120, async (twins) => {
-      for (let round = 0; round < repeats(10); round++) {
+      for (let round = 0; round < 10; round++) {
         const { random } = twins;
         const fields = pick(random, twins.indexes);
         const paths = fields.map(([path]) => path);
