@@ -24,8 +24,8 @@ const IDS = [
 const EXACT = { exact: true };
 const ROUNDS = repeats(60);
 
-/** Only a cluster has the first two. Its clients number their writes, which rules out the third. */
-const NOT_TAKEN = { plain: ["blind-put", "batch-run"], encoded: ["insert-list"] };
+/** Only a cluster has these. */
+const NOT_TAKEN = { plain: ["blind-put", "batch-run"], encoded: [] };
 
 function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
   const things = db.collection<object, unknown>("things");
@@ -65,6 +65,13 @@ function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
       Promise.all(
         [1, 2, 3].map(() => things.updateOne({ _id: "hot" }, { $inc: { c: 1 } }, { upsert: true })),
       ),
+    // Calls that are not awaited take effect in their order.
+    () =>
+      Promise.all([
+        things.insertMany([{ _id: "passing", c: 1 }], { ordered: true }),
+        things.updateOne({ _id: "passing" }, { $inc: { c: 1 } }),
+        things.findOneAndDelete({ _id: "passing" }),
+      ]),
     () => Promise.all(IDS.map((_, n) => db.kv.put(`key ${n}`, value()))).then(() => "written"),
     () =>
       db.transaction(async (tx) => {

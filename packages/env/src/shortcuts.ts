@@ -36,7 +36,6 @@ export const SHORTCUTS = {
     savedPercent: 56,
     does: "writes any one matching document without a transaction",
   },
-  "insert-list": { savedPercent: 64, does: "writes a list of inserts without a transaction" },
   "flat-update": {
     savedPercent: 25,
     does: "applies $set and $inc of top-level fields without compiling them",

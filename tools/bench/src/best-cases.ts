@@ -101,15 +101,6 @@ export const BEST_CASES: Readonly<Record<ShortcutName, BestCase>> = {
     calls: 128,
     prepare: onThings(FEW, ["n"], (things, n) => things.updateOne({ n }, INCREMENT)),
   },
-  "insert-list": {
-    does: "a bulkWrite of 1,000 inserts",
-    calls: 1,
-    pairs: 21,
-    prepare: async (db, sized) => (index) =>
-      db
-        .collection("list")
-        .bulkWrite(batchOf(index, sized, (n) => ({ insertOne: { document: { _id: idOf(n) } } }))),
-  },
   "flat-update": {
     does: "an updateOne by _id that sets and increments three fields",
     callers: 64,

@@ -283,12 +283,14 @@ export class ModifyDocuments {
   }
 
   get #takesInsertList(): boolean {
-    const isPlain =
-      this.#context.write === undefined && this.#documents.rows.shortcuts["insert-list"].isOn;
+    const isPlain = this.#context.write === undefined;
     return isPlain && this.#request.operations.every(({ type }) => type === "insert");
   }
 
-  /** Inserts need no transaction, unless it has to be found out which of them fail. */
+  /**
+   * Inserts need no transaction, unless it has to be found out which of them fail. This is no shortcut with a switch, because
+   * it is also what gives the inserts their place in the order of the calls.
+   */
   async #runInserts(): Promise<ModifyAnswer> {
     const { collection, operations, onError } = this.#request;
     const documents = operations.map(({ content }) => new Encoded(content!));
@@ -297,7 +299,6 @@ export class ModifyDocuments {
       const target = this.#isPart ? this.#documents.asPart() : this.#documents;
       const { kill, span } = this.#context;
       const ids = await target.insert(request, { kill, span }, this.#session);
-      target.rows.shortcuts["insert-list"].noteTaken();
       return { inserted: [...ids.entries()] };
     } catch (error) {
       const isAlone = operations.length === 1 && onError === "undo";
