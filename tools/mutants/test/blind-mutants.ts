@@ -106,4 +106,99 @@ export const mutants: readonly Mutant[] = [
         "keeps an old full backup while the newer one lacks a part",
     },
   },
+  {
+    id: "blind.search-range-lower-bracket",
+    breaks:
+      "a queryString range of values with mixed brackets treats its lower end as the upper bracket says",
+    file: "packages/query/src/indexes/search/value-queries.ts",
+    find: 'clause.includesFrom ? "gte"',
+    replace: 'clause.includesTo ? "gte"',
+    tests: { "packages/query/test/indexes/search/operators.test.ts": "each end of a range" },
+  },
+  {
+    id: "blind.vector-only-deletes-not-packed",
+    breaks:
+      "vectors deleted in a batch without inserts stay in the index, so a search returns too few documents",
+    file: "packages/query/src/indexes/vector/field-index.ts",
+    find: "if (entries.length === 0 && !hasRemoved) return [];",
+    replace: "if (entries.length === 0) return [];",
+    tests: {
+      "packages/query/test/indexes/vector/list-changes.test.ts": "when all vectors are deleted",
+    },
+  },
+  {
+    id: "blind.geo-box-top-border",
+    breaks: "$geoWithin with $box misses points on the upper border of the box",
+    file: "packages/geo/src/region.ts",
+    find: "point.y <= max.y",
+    replace: "point.y < max.y",
+    tests: { "tools/oracle/test/golden.test.ts": "recorded answers: faults" },
+  },
+  {
+    id: "blind.series-groups-not-reset",
+    breaks:
+      "a $group of a time series by one field adds the points of other series to the first series' group",
+    file: "packages/query/src/execution/aggregate/column-groups.ts",
+    find: "if (constants.size > 0) this.#known.clear();",
+    replace: "if (constants.size > 1) this.#known.clear();",
+    tests: { "packages/query/test/indexes/series/series-reader.test.ts": "to groups" },
+  },
+  {
+    id: "blind.live-leaves-past-boundary",
+    breaks:
+      "a live query with a limit gives no new result when an update moves a shown document far down the order",
+    file: "packages/query/src/engine/live/live-result.ts",
+    find: 'return old === undefined ? "unchanged" : "changed";',
+    replace: 'return "unchanged";',
+    tests: { "tools/simulator/test/model.test.ts": "live queries" },
+  },
+  {
+    id: "blind.across-databases-of-one-store",
+    breaks:
+      "transactionAcross over two databases of one store writes everything into the first database",
+    file: "packages/protocol/src/api/transaction-across.ts",
+    find: "ofStore.find(({ database }) => database === one.database)!",
+    replace: "ofStore[0]!",
+    tests: { "tools/simulator/test/transaction-across.test.ts": "a database that is given twice" },
+  },
+  {
+    id: "blind.backup-restore-last-millisecond",
+    breaks: "a restore to a time leaves out the commits of that very millisecond",
+    file: "packages/archive/src/restore.ts",
+    find: "timestampFromMs(at.timeMs + 1) - 1",
+    replace: "timestampFromMs(at.timeMs) - 1",
+    tests: { "packages/archive/test/backup-writer.test.ts": "every moment can be restored" },
+  },
+  {
+    id: "blind.tenant-read-only-cannot-read",
+    breaks: "a tenant in the state readOnly is treated as suspended, and cannot read",
+    file: "packages/server/src/tenants/tenancy.ts",
+    find: 'state === "active" || state === "readOnly"',
+    replace: 'state === "active"',
+    tests: {
+      "packages/client/test/access/tenants.test.ts": "nobody writes a tenant that is read-only",
+    },
+  },
+  {
+    id: "blind.mongodb-search-index-member-order",
+    breaks:
+      "repeating createSearchIndex fails if the members of an object within an array of the definition come in another order",
+    file: "packages/mongodb/src/commands/search-indexes.ts",
+    find: "return value.map(withSortedMembers);",
+    replace: "return value;",
+    tests: {
+      "packages/mongodb/test/commands/search-indexes.test.ts": "with its members in another order",
+    },
+  },
+  {
+    id: "blind.fast-flat-update-last-field-decides",
+    breaks:
+      "an update of several top-level fields is dropped if the last of them in the document already has its value",
+    file: "packages/query/src/language/update/flat-update.ts",
+    find: "rewrite.isModified ||= isSum",
+    replace: "rewrite.isModified = isSum",
+    tests: {
+      "packages/query/test/language/update/flat-update.test.ts": "a flat update gives the bytes",
+    },
+  },
 ];

@@ -96,6 +96,37 @@ test("creating an index again does nothing, and another definition under its nam
   expect(await listed(collection)).toMatchObject([{ name: "default", latestDefinition: TITLES }]);
 });
 
+function titlesIn(analyzer: string): Document {
+  const title = [{ type: "string", analyzer }, { type: "autocomplete" }];
+  return { mappings: { dynamic: false, fields: { title, notes: { type: "string" } } } };
+}
+
+/** The value with the members of all its documents in the opposite order. */
+function mirrored(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(mirrored);
+  if (typeof value !== "object" || value === null) return value;
+  const members = Object.entries(value).map(([name, member]) => [name, mirrored(member)]);
+  return Object.fromEntries(members.toReversed());
+}
+
+test.for([
+  { type: "vectorSearch", definition: vectors(2), other: vectors(3) },
+  { type: "search", definition: titlesIn("lucene.english"), other: titlesIn("lucene.german") },
+])(
+  "a definition of $type is the same with its members in another order, at any depth",
+  async ({ type, definition, other }) => {
+    const collection = await recipes();
+    const create = (given: unknown) =>
+      collection.createSearchIndex({ type, definition: given as Document });
+
+    await create(definition);
+    await create(mirrored(definition));
+
+    await expect(create(other)).rejects.toMatchObject({ codeName: "IndexAlreadyExists" });
+    expect(await listed(collection)).toMatchObject([{ latestDefinition: definition }]);
+  },
+);
+
 test("searches are answered throughout an update, which keeps the index's id", async () => {
   const collection = await recipes();
   await collection.createSearchIndex({ definition: DYNAMIC });

@@ -143,6 +143,42 @@ test("each operator finds its documents, whether they are pending or packed", as
   });
 });
 
+const DAYS = [1, 2, 3, 4].map((day) => `2024-01-0${day}`);
+
+test.for([
+  ["year", ["1", "2", "3", "4"], Number],
+  ["seen", DAYS, (text: string) => new Date(text)],
+  ["genre", ["a", "b", "c", "d"], String],
+] as const)(
+  "each end of a range of %s includes its stored value or not, whatever the other end does",
+  async ([path, texts, read]) => {
+    const documents = texts.map((text, _id) => ({ _id, [path]: read(text) }));
+    const lowerEnds = [
+      { text: `[${texts[1]}`, range: { gte: read(texts[1]) }, first: 1 },
+      { text: `{${texts[1]}`, range: { gt: read(texts[1]) }, first: 2 },
+      { text: "[*", range: {}, first: 0 },
+    ];
+    const upperEnds = [
+      { text: `${texts[2]}]`, range: { lte: read(texts[2]) }, end: 3 },
+      { text: `${texts[2]}}`, range: { lt: read(texts[2]) }, end: 2 },
+      { text: "*}", range: {}, end: 4 },
+    ];
+
+    await inEveryState(STATIC, documents, async (things) => {
+      for (const lower of lowerEnds) {
+        for (const upper of upperEnds) {
+          const query = `${path}:${lower.text} TO ${upper.text}`;
+          const ends = { ...lower.range, ...upper.range };
+          const within = documents.slice(lower.first, upper.end).map(({ _id }) => _id);
+          expect(await ids(things, { queryString: { query } }), query).toEqual(within);
+          if (within.length === documents.length) continue; // `range` needs an end
+          expect(await ids(things, { range: { path, ...ends } }), query).toEqual(within);
+        }
+      }
+    });
+  },
+);
+
 test("a score is Lucene's, and boost, constant and the index's weights change it", async () => {
   const documents = [
     { _id: 1, title: "fox", body: "a den" },
