@@ -121,7 +121,6 @@ export class BulkInsert extends ManyFields {
     const leaves = this.#leaves;
     const { view } = this.#descent;
     const behind = nextPage(view);
-    const parentId = this.#descent.pageAt(1);
     const slot = findChild(this.#parent, this.#descent.probe);
 
     writer.begin("rows");
@@ -135,10 +134,7 @@ export class BulkInsert extends ManyFields {
       writeSeparatorInsert(writer.ops, this.#parent, slot + at, separator);
       writer.apply(this.#parentFrame);
     }
-    if (leaves.length > 1) {
-      tree.structureVersion++;
-      tree.children?.noteSplit(parentId, tree.structureVersion);
-    }
+    if (leaves.length > 1) tree.structureVersion++;
     writer.end();
     tree.changeVersion++;
   }

@@ -14,7 +14,7 @@ import {
   separatorVersion,
   treeIdOf,
 } from "./tree-page.ts";
-import { type TreeState, childOf } from "./tree-state.ts";
+import { type TreeState } from "./tree-state.ts";
 
 /**
  * A way from the root to the page that a probe belongs to. It survives page misses: the next
@@ -37,8 +37,6 @@ export class Descent {
   #rootLevel = -1;
   /** Level of the page to look at next, -1 before the root was seen. */
   #level = -1;
-  /** Whether the way began at its leaf. */
-  #hasSkipped = false;
 
   constructor(tree: TreeState, pages: PageReader) {
     this.tree = tree;
@@ -51,13 +49,9 @@ export class Descent {
     this.#structure = -1;
   }
 
-  /** In place of `restart`, for `reach(0)`: the probe belongs to this leaf of the tree as it is now. */
-  skipTo(leaf: PageId, rootLevel: number): void {
-    this.#structure = this.tree.structureVersion;
-    this.#rootLevel = rootLevel;
-    this.#hasSkipped = true;
-    this.#level = 0;
-    this.#path[0] = leaf;
+  /** @deprecated It does what `restart` does: the way begins at the root. */
+  skipTo(_leaf: PageId, _rootLevel: number): void {
+    this.restart();
   }
 
   /**
@@ -90,13 +84,12 @@ export class Descent {
     this.#pages.fetch(tree.rootId, view);
     if (pageLevel(view) === 0) return tree.rootId;
     this.reach(1);
-    return childOf(tree, this.pageAt(1), view, this.probe);
+    return childAt(view, findChild(view, this.probe));
   }
 
   /** The page on the way at `level`, which was passed or reached. */
   pageAt(level: number): PageId {
     assert(level <= this.#rootLevel && level >= this.#level, "the way passed this level");
-    assert(level === 0 || !this.#hasSkipped, "the way began above this level");
     return this.#path[level]! as PageId;
   }
 
@@ -129,7 +122,7 @@ export class Descent {
       assert(level > target, "a way goes down");
       this.#path[level - 1] = withFences
         ? this.#follow(isBefore)
-        : childOf(this.tree, id, view, this.probe);
+        : childAt(view, findChild(view, this.probe));
       this.#level = level - 1;
     }
   }
@@ -137,7 +130,6 @@ export class Descent {
   #begin(): void {
     this.#structure = this.tree.structureVersion;
     this.#rootLevel = -1;
-    this.#hasSkipped = false;
     this.#level = -1;
     this.low.clear();
     this.high.clear();

@@ -4,9 +4,9 @@ import { type Descent } from "./descent.ts";
 import { LeafLinks } from "./leaf-links.ts";
 import { type PageReader } from "./page-writer.ts";
 import { type Probe } from "./probe.ts";
-import { findRow, hasKey } from "./search.ts";
-import { entryCount, nextPage, pageLevel, treeIdOf } from "./tree-page.ts";
-import { type TreeState, childOf } from "./tree-state.ts";
+import { findChild, findRow, hasKey } from "./search.ts";
+import { childAt, entryCount, nextPage, pageLevel, treeIdOf } from "./tree-page.ts";
+import { type TreeState } from "./tree-state.ts";
 
 /**
  * Finds single rows. Hot: the way down is a loop over resident pages that allocates nothing.
@@ -37,7 +37,7 @@ export class RowFinder {
     pages.fetch(id, view);
     let level = pageLevel(view);
     while (level > 0) {
-      id = childOf(tree, id, view, probe);
+      id = childAt(view, findChild(view, probe));
       pages.fetch(id, view);
       level--;
       if (pageLevel(view) !== level) throw damagedPage(id, "its level is wrong");

@@ -110,7 +110,6 @@ export class TreeSplit {
     writeSeparatorInsert(writer.ops, this.#parent, at, this.#separatorTo(rightId));
     writer.apply(parentFrame);
     this.#end();
-    if (this.#level === 0) this.#tree.children?.noteSplit(parentId, this.#tree.structureVersion);
     return true;
   }
 

@@ -102,10 +102,8 @@ export class TreeWriter {
     this.#hasVacuumed = false;
   }
 
-  /** Says that the insert just begun is the next row of this group. */
-  follow(lookahead: LeafLookahead): void {
-    lookahead.lead(this.#descent);
-  }
+  /** @deprecated It has no effect: each insert finds its own leaf. */
+  follow(_lookahead: LeafLookahead): void {}
 
   /**
    * Inserts a row with the probe's key and version. Older versions of the key that nobody can need

@@ -12,17 +12,6 @@ export const mutants = [
     },
   },
   {
-    id: "btree.lookahead-outlives-split",
-    breaks: "a row goes into the leaf that it belonged to before a split",
-    file: "packages/btree/src/leaf-lookahead.ts",
-    find: " || tree.structureVersion !== this.#structure",
-    replace: "",
-    tests: {
-      "packages/btree/test/leaf-lookahead.test.ts": "after a split",
-      "packages/txn/test/batch-application.test.ts": "batches all over a tall tree",
-    },
-  },
-  {
     id: "btree.bulk-past-fence",
     breaks: "a bulk insert takes rows that belong to the next leaf",
     file: "packages/btree/src/row-stage.ts",

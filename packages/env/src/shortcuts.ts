@@ -53,12 +53,8 @@ export const SHORTCUTS = {
     savedPercent: 46,
     does: "builds an index from sorted runs of entries, without locks",
   },
-  "transaction-put": {
-    savedPercent: 9,
-    does: "adds a plain put to its transaction without evaluating it",
-  },
   "commit-at-once": {
-    savedPercent: 10,
+    savedPercent: 36,
     does: "takes a write to the log within its call, if nothing makes it wait",
   },
   "commit-following": {
@@ -71,14 +67,6 @@ export const SHORTCUTS = {
     does: "applies several short commits of a cluster with one log record",
   },
   "bulk-insert": { savedPercent: 51, does: "writes ascending rows as whole leaves" },
-  "leaf-lookahead": {
-    savedPercent: -6,
-    does: "finds the leaves of several rows of a batch together",
-  },
-  "page-directory": {
-    savedPercent: 1,
-    does: "searches a much used interior page through a directory in memory",
-  },
 } as const;
 
 export type ShortcutName = keyof typeof SHORTCUTS;

@@ -4,8 +4,6 @@ import {
   BULK_ROWS_MIN,
   INFO_OVERFLOW,
   INFO_TOMBSTONE,
-  LOOKAHEAD_ROWS,
-  LeafLookahead,
   OverflowWriter,
   type RowValue,
   type SortedRows,
@@ -15,7 +13,6 @@ import {
   wordsOf,
   writeOverflow,
 } from "@kvs/btree";
-import { type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
 import { type CommitStream } from "./commit-stream.ts";
@@ -30,8 +27,6 @@ const SLICE_ROWS = 256;
 export const SLICE_LOG_BYTES: number = 1 << 20;
 /** Bytes of values compressed in one turn: about two milliseconds. */
 const SLICE_PACKED_BYTES: number = 512 << 10;
-/** Rows that go without looking ahead, after a group for which it did not pay. */
-const LOOKAHEAD_PAUSE_ROWS = 512;
 /** After so many rows in a row have gone into one leaf, the next ones are offered to a bulk insert. */
 const SAME_LEAF_ROWS = 3;
 /** Rows that go one by one after a bulk insert has taken none. The pause doubles with each further refusal. */
@@ -44,7 +39,6 @@ const BULK_BYTES_PER_ROW = 1024;
 export type ApplicationState = "done" | "slice-over";
 
 export interface ApplicationDependencies {
-  readonly pager: Pager;
   readonly forest: Forest;
   readonly mini: MiniTransaction;
   readonly wal: Wal;
@@ -55,8 +49,6 @@ export interface ApplicationDependencies {
   readonly packing?: ValuePacking | undefined;
   /** Logs each batch as it is; `undefined` if the store has none. */
   readonly stream?: CommitStream | undefined;
-  /** For simulations, whose trees and batches are too small for it to pay. */
-  readonly alwaysLooksAhead: boolean;
   readonly shortcuts: Shortcuts;
 }
 
@@ -80,10 +72,6 @@ export class BatchApplication extends ManyFields {
     to: 0,
   };
   readonly #batch = new BatchReader();
-  readonly #ahead = new BatchReader();
-  readonly #lookahead: LeafLookahead;
-  /** Rows until the next group is looked ahead for. */
-  #rowsToLook = 0;
   readonly #puts = new ShortPuts();
   /** The leaf of the latest row, and how many rows in a row went there. */
   #lastFrame = -1;
@@ -102,7 +90,6 @@ export class BatchApplication extends ManyFields {
   constructor(deps: ApplicationDependencies) {
     super();
     this.#deps = deps;
-    this.#lookahead = new LeafLookahead(deps.pager);
     this.#overflow = new OverflowWriter(deps.mini, deps.packing);
   }
 
@@ -110,7 +97,6 @@ export class BatchApplication extends ManyFields {
   begin(batch: Uint8Array, timestamp: Timestamp): void {
     const { mini } = this.#deps;
     this.#batch.reset(batch);
-    this.#lookahead.clear(); // the batch before may have ended within a group
     this.#sameLeafRows = 0;
     this.#bulkRemaining = this.#batch.remaining;
     this.#bulkPauseRows = BULK_PAUSE_ROWS;
@@ -193,8 +179,6 @@ export class BatchApplication extends ManyFields {
   #beginNext(batch: BatchReader): number {
     const count = this.#sameLeafRows >= SAME_LEAF_ROWS ? this.#insertBulk() : 0;
     if (count > 0) return count;
-    if (this.#rowsToLook > 0) this.#rowsToLook--;
-    else this.#lookAhead();
     batch.next();
     this.#beginRow(batch);
     return 0;
@@ -222,30 +206,9 @@ export class BatchApplication extends ManyFields {
     bulk.write();
     shortcuts["bulk-insert"].noteTaken();
     batch.resetTo(row);
-    this.#lookahead.clear(); // its rows are passed
-    this.#rowsToLook = 0;
     this.#bulkRemaining = batch.remaining;
     this.#bulkPauseRows = BULK_PAUSE_ROWS;
     return count;
-  }
-
-  /** Finds the leaves of the next rows, as far as they are of one tree. */
-  #lookAhead(): void {
-    const { forest, alwaysLooksAhead, shortcuts } = this.#deps;
-    if (this.#batch.remaining < LOOKAHEAD_ROWS && !alwaysLooksAhead) return;
-    if (!shortcuts["leaf-lookahead"].isOn) return;
-    shortcuts["leaf-lookahead"].noteTaken();
-    const lookahead = this.#lookahead;
-    const row = this.#ahead.resetTo(this.#batch);
-    row.next();
-    const { tree } = row;
-    let count = 0;
-    lookahead.clear();
-    do lookahead.add(row.bytes, row.keyFrom, row.keyTo, this.#timestamp);
-    while (++count < LOOKAHEAD_ROWS && row.next() && row.tree === tree);
-    row.release();
-    const pays = lookahead.find(forest.tree(tree).state);
-    this.#rowsToLook = pays || alwaysLooksAhead ? count - 1 : LOOKAHEAD_PAUSE_ROWS;
   }
 
   #beginRow(batch: BatchReader): void {
@@ -271,7 +234,6 @@ export class BatchApplication extends ManyFields {
     const { bytes, keyFrom, keyTo } = this.#batch;
     const { writer } = this.#tree!;
     writer.beginAt(bytes, keyFrom, keyTo, this.#timestamp);
-    writer.follow(this.#lookahead);
     this.#phase = "row";
   }
 

@@ -8,7 +8,6 @@ import {
   newTreeState,
 } from "@kvs/btree";
 import { ByteReader, ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Shortcut } from "@kvs/env";
 import { type PageId, type Pager } from "@kvs/pager";
 import { MAIN_TREE } from "./batch-format.ts";
 import { type MiniTransaction } from "./mini-transaction.ts";
@@ -36,7 +35,6 @@ export interface TreeHandle {
 export interface ForestDependencies {
   readonly pager: Pager;
   readonly mini: MiniTransaction;
-  readonly pageDirectory: Shortcut;
 }
 
 /**
@@ -49,7 +47,6 @@ export interface ForestDependencies {
 export class Forest {
   readonly #pager: Pager;
   readonly #mini: MiniTransaction;
-  readonly #pageDirectory: Shortcut;
   #isSeen: (from: Timestamp, below: Timestamp) => boolean = () => true;
   readonly #trees = new Map<number, TreeHandle>();
   /** The tree asked for last: mostly it is asked for again. */
@@ -60,7 +57,6 @@ export class Forest {
   constructor(deps: ForestDependencies) {
     this.#pager = deps.pager;
     this.#mini = deps.mini;
-    this.#pageDirectory = deps.pageDirectory;
   }
 
   /**
@@ -108,7 +104,7 @@ export class Forest {
 
   /** Takes up a tree that exists on disk. */
   add(treeId: number, rootId: PageId): TreeHandle {
-    const state = newTreeState(treeId, rootId, this.#pageDirectory);
+    const state = newTreeState(treeId, rootId);
     const options = {
       isSeen: (from: Timestamp, below: Timestamp) => this.#isSeen(from, below),
     };

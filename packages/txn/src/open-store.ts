@@ -1,11 +1,4 @@
-import {
-  type Environment,
-  type FileLock,
-  KvsError,
-  type Random,
-  type Shortcut,
-  shortcutsOf,
-} from "@kvs/env";
+import { type Environment, type FileLock, KvsError, type Random } from "@kvs/env";
 import { NO_PAGE, type PageFileHeader, Pager, createPageFile, toPageLsn } from "@kvs/pager";
 import { Wal, type WalOptions } from "@kvs/wal";
 import { MAIN_TREE } from "./batch-format.ts";
@@ -181,8 +174,7 @@ async function openParts(opening: Opening, before: PageFileHeader): Promise<Open
     ? NOTHING
     : await analyzeAndRedo({ environment, wal, pager, header, onProgress });
   await pager.space.load(analysis.regionCount);
-  const pageDirectory = shortcutsOf(environment)["page-directory"];
-  const forest = new Forest({ pager, mini, pageDirectory });
+  const forest = new Forest({ pager, mini });
   const undoneRows: UndoneRow[] = [];
   if (!isNew) {
     forest.add(CATALOG_TREE, header.catalogRoot);
@@ -213,7 +205,7 @@ async function openParts(opening: Opening, before: PageFileHeader): Promise<Open
     isNew,
     undoneRows,
   };
-  return { ...opened, forest: isNew ? forest : await reload({ ...opened, pageDirectory }) };
+  return { ...opened, forest: isNew ? forest : await reload(opened) };
 }
 
 const NOTHING: Analysis = {
@@ -231,7 +223,6 @@ async function reload(parts: {
   pager: Pager;
   mini: MiniTransaction;
   header: PageFileHeader;
-  pageDirectory: Shortcut;
 }): Promise<Forest> {
   const forest = new Forest(parts);
   forest.add(CATALOG_TREE, parts.header.catalogRoot);

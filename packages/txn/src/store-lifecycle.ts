@@ -172,7 +172,6 @@ function assembleWriting(
   const onRowUndone = (tree: number, key: Uint8Array): void => vacuum.noteUndone(tree, key);
   const liveUndo = new LiveUndo({ environment, wal, pager, mini, guard, forest, onRowUndone });
   const logSync = new LogSync({ environment, wal, guard, publisher, isReplicated, mayBlock });
-  const alwaysLooksAhead = environment.hooks.buggify("txn.look-ahead");
   const shortcuts = shortcutsOf(environment);
   const applying = { pager, forest, mini, wal, guard, horizon, packing };
   const queue = new BatchQueue({
@@ -182,7 +181,7 @@ function assembleWriting(
     wal,
     guard,
     publisher,
-    application: new BatchApplication({ ...applying, alwaysLooksAhead, shortcuts, stream }),
+    application: new BatchApplication({ ...applying, shortcuts, stream }),
     run: new BatchRun({ ...applying, publisher, shortcut: shortcuts["batch-run"] }),
     space,
     logSync,

@@ -49,7 +49,7 @@ test.each([40, 4096])(
   },
 );
 
-test("the leaves of a batch that failed are not those of the next", async () => {
+test("a batch that a read error stops leaves nothing behind for the next", async () => {
   const storage = newStorage();
   const rows = Array.from({ length: 60 }, (_, at) => put(`row ${10 + at}`, "f".repeat(600)));
   await withStore(storage, async (store) => {

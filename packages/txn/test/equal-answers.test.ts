@@ -44,7 +44,7 @@ const WAYS: readonly Way[] = [
   { ...PLAIN, name: "compressed", store: { compression: { values: true, log: true } } },
   { ...PLAIN, name: "pages read and written at once", batchSize: 1, overlaps: true, inMemory: 1 },
   { ...PLAIN, name: "four frames, some at once", store: { memoryBytes: 4 * 4096 }, inMemory: 0.5 },
-  { ...PLAIN, name: "leaves found ahead", store: LARGE, branches: ["txn.look-ahead"] },
+
   { ...PLAIN, name: "neighbours read as well", branches: ["pager.read-around"] },
   {
     ...PLAIN,

@@ -57,14 +57,6 @@ export const mutants = [
     tests: { "packages/txn/test/history.test.ts": "does not return a deleted key" },
   },
   {
-    id: "txn.lookahead-outlives-batch",
-    breaks: "rows go into the leaves that were found for a batch that failed",
-    file: "packages/txn/src/batch-application.ts",
-    find: "this.#lookahead.clear(); // the batch before may have ended within a group",
-    replace: "",
-    tests: { "packages/txn/test/batch-application.test.ts": "the leaves of a batch that failed" },
-  },
-  {
     id: "txn.ack-before-durable",
     breaks: "a batch is answered once it is applied, durable or not",
     file: "packages/txn/src/publisher.ts",

@@ -1,9 +1,8 @@
 /** For each shortcut, the calls of a user in which it saves the largest share of the processor time. */
-import { createNodeEnvironment } from "@kvs/node";
 import { setImmediate } from "node:timers/promises";
-import { type ShortcutName, TurnBudget } from "@kvs/env";
+import { type Environment, type ShortcutName, TurnBudget } from "@kvs/env";
 import { type Collection, type Database } from "@kvs/protocol";
-import { type Store, encodeDistinctInTurns } from "@kvs/txn";
+import { type Store, Transactions, encodeDistinctInTurns } from "@kvs/txn";
 
 /** One call. `index` counts from 0, over all samples. */
 export type Work = (index: number) => Promise<unknown>;
@@ -31,7 +30,7 @@ interface OfDatabase extends Calls {
 /** For a shortcut of the storage layer, whose share is largest where a program uses `@kvs/txn` alone. */
 interface OfStore extends Calls {
   readonly place: "store" | "replicated store";
-  readonly prepare: (store: Store, sized: Sized) => Promise<Work>;
+  readonly prepare: (store: Store, sized: Sized, environment: Environment) => Promise<Work>;
 }
 
 export type BestCase = OfDatabase | OfStore;
@@ -132,15 +131,16 @@ export const BEST_CASES: Readonly<Record<ShortcutName, BestCase>> = {
     pairs: 11,
     prepare: onThings(MANY, [], buildIndex),
   },
-  "transaction-put": {
-    does: "a transaction of 1,000 puts",
-    calls: 3,
-    prepare: async (db, sized) => () =>
-      db.transaction(async (tx) => {
-        for (let n = 0; n < sized(BATCH); n++) await tx.put(idOf(n), n);
-      }),
+  "commit-at-once": {
+    does: "a store's write that changes nothing",
+    place: "store",
+    calls: 2000,
+    prepare: async (store, _sized, environment) => {
+      const options = { source: store, log: store.commitLog };
+      const transactions = await Transactions.open(environment, options);
+      return (index) => transactions.write([{ key: storeKeyOf(index % FEW) }], () => []);
+    },
   },
-  "commit-at-once": { does: "a put", callers: 64, calls: 640, prepare: putAmong(FEW) },
   "commit-following": {
     does: "an updateOne of one and the same document",
     place: "server",
@@ -167,22 +167,6 @@ export const BEST_CASES: Readonly<Record<ShortcutName, BestCase>> = {
     calls: 1,
     pairs: 11,
     prepare: onThings(MANY, [], buildIndex),
-  },
-  "leaf-lookahead": {
-    does: "a store's batch of 1,000 puts, scattered among a million keys",
-    place: "store",
-    calls: 3,
-    prepare: amongKeys((store, keyOf, index, sized) =>
-      store.batch(batchOf(index, sized, (n) => ({ type: "put", key: keyOf(n), value: VALUE }))),
-    ),
-  },
-  "page-directory": {
-    does: "1,000 reads of a store, scattered among a million keys",
-    place: "store",
-    calls: 5,
-    prepare: amongKeys(async (store, keyOf, index, sized) =>
-      batchOf(index, sized, (n) => store.getView(keyOf(n))?.length),
-    ),
   },
 };
 
@@ -244,29 +228,9 @@ function storeKeyOf(n: number): Uint8Array {
   return Buffer.from(idOf(n), "latin1");
 }
 
-/** Work on a million keys. `keyOf` scatters consecutive numbers among them. */
-function amongKeys(
-  work: (
-    store: Store,
-    keyOf: (n: number) => Uint8Array,
-    index: number,
-    sized: Sized,
-  ) => Promise<unknown>,
-): OfStore["prepare"] {
-  return async (store, sized) => {
-    const length = sized(1000) * sized(BATCH);
-    await store.load(Array.from({ length }, (_, n) => ({ key: storeKeyOf(n), value: VALUE })));
-    // The keys lie in the order of their use, so that only the store misses the processor's cache.
-    const keys = Array.from({ length: sized(200_000) }, (_, n) =>
-      Uint8Array.from(storeKeyOf((n * 618_031) % length)),
-    );
-    return (index) => work(store, (n) => keys[n % keys.length]!, index, sized);
-  };
-}
-
 /** As a follower applies the commits that it has fetched. */
-async function applyPuts(store: Store, sized: Sized): Promise<Work> {
-  const turns = TurnBudget.of(createNodeEnvironment().clock);
+async function applyPuts(store: Store, sized: Sized, { clock }: Environment): Promise<Work> {
+  const turns = TurnBudget.of(clock);
   const size = { count: 1, bytes: 64 };
   const batches = await Promise.all(
     batchOf(0, sized, (n) =>

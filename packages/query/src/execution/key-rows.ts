@@ -117,7 +117,7 @@ export class KeyRows {
   }
 
   /**
-   * The fast path, for a put of a client or a transaction that needs nothing but its own bytes. `undefined` if that way
+   * The fast path, for a put of a client that needs nothing but its own bytes. `undefined` if that way
    * is closed now.
    */
   #putBlind(
@@ -126,12 +126,11 @@ export class KeyRows {
     { ifVersion, ttlMs, write: number, span }: RawPutOptions & WriteOrigin,
   ): number | Promise<number> | undefined {
     const rows = this.#rows;
-    if (number === undefined && rows.writeRow === undefined) return undefined;
+    if (number === undefined) return undefined;
     if (ifVersion !== undefined || ttlMs !== undefined) return undefined;
     if (value.length > BLIND_BYTES_MAX || row.length > KEY_BYTES_MAX) return undefined;
     if (!rows.isEnabled(NEW_VALUES) && usesNewTypes(value)) return undefined;
-    if (rows.writeRow) return rows.writeRow(row, encodeValueRow(value, undefined, this.#memory));
-    return number && rows.writeBlind?.(row, valueBatch(row, value, this.#memory), number, span);
+    return rows.writeBlind?.(row, valueBatch(row, value, this.#memory), number, span);
   }
 
   #putLater(

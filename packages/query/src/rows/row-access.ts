@@ -94,11 +94,6 @@ export interface RowAccess {
     call?: WriteCall,
     origin?: WriteOrigin,
   ): Promise<Timestamp | undefined>;
-  /**
-   * As `write` of one row that reads nothing. It answers within the call unless it waits for the lock, and fails through
-   * a promise. Absent outside a transaction.
-   */
-  writeRow?(row: Uint8Array, value: Uint8Array): Timestamp | Promise<Timestamp>;
   /** As `Transaction.ensure`. Absent outside a transaction. */
   ensureRow?(row: Uint8Array, value: Uint8Array): Promise<void>;
   /** As `Transactions.writeBlind`. Absent within a transaction. */

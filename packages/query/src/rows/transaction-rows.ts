@@ -165,20 +165,6 @@ export class TransactionRows extends ManyFields implements RowAccess {
     return this.#noteWrite();
   }
 
-  writeRow(row: Uint8Array, value: Uint8Array): Timestamp | Promise<Timestamp> {
-    const transaction = this.#transaction;
-    const shortcut = this.shortcuts["transaction-put"];
-    if (!shortcut.isOn || (transaction.options.mode === "optimistic" && !this.#isChecked)) {
-      return this.write([row], () => [{ type: "put", key: row, value }]) as Promise<Timestamp>;
-    }
-    shortcut.noteTaken();
-    try {
-      return transaction.write(row, value)?.then(() => this.#noteWrite()) ?? this.#noteWrite();
-    } catch (error) {
-      return Promise.reject(error);
-    }
-  }
-
   ensureRow(row: Uint8Array, value: Uint8Array): Promise<void> {
     return this.#transaction.ensure(row, value);
   }

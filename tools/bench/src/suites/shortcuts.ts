@@ -89,7 +89,7 @@ async function openSubject(
       const isReplicated = bestCase.place === "replicated store";
       const store = await Store.open(environment, { ...OPTIONS, path: "store", isReplicated });
       return {
-        work: await bestCase.prepare(store, sized),
+        work: await bestCase.prepare(store, sized, environment),
         cpuMicros: cpuMicrosOf,
         close: () => store.close(),
       };
