@@ -8,7 +8,7 @@
 import { isKvsError } from "@kvs/env";
 import { subsetsInTurn, subsetsOf } from "@kvs/sim";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { repeats } from "../../../../vitest.config.ts";
+import { fixtureSize, repeats } from "../../../../vitest.config.ts";
 import { NodeFile } from "../../src/replication/node-file.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 
@@ -166,6 +166,62 @@ test.each(SWITCH)(
         }
       }
     }),
+);
+
+/**
+ * Begins a planned switch, and cuts the power of `victims` within a step: at the disk call `count` among those by which the
+ * first of them replaces files. @returns Whether the switch had so many calls.
+ */
+async function crashAtDiskCall(
+  sites: Sites,
+  victims: readonly string[],
+  count: number,
+): Promise<boolean> {
+  const state = { left: count, hasCrashed: false };
+  sites.onDiskCall = (host, { operation }) => {
+    if (host !== victims[0] || !["rename", "syncDirectory"].includes(operation)) return;
+    if (state.left-- !== 0) return;
+    void sites.sleep(0).then(() => {
+      for (const victim of victims) sites.crash(victim);
+      state.hasCrashed = true;
+    });
+  };
+  const hasSwitched = (): boolean =>
+    sites.hosts("a").every((host) => sites.status(host)?.state === "following");
+  void sites.promote("b1").catch(ignoreFailure);
+  await sites.until(() => state.hasCrashed || hasSwitched());
+  sites.onDiskCall = undefined;
+  await sites.sleep(1);
+  return state.hasCrashed;
+}
+
+test.each([
+  { a: 1, b: 1, victims: ["b1"], stride: fixtureSize(2, 1) },
+  { a: 1, b: 1, victims: ["a1"], stride: fixtureSize(2, 1) },
+  { a: 1, b: 3, victims: ["b1"], stride: fixtureSize(5, 1) },
+  { a: 1, b: 3, victims: ["b2", "b1", "b3"], stride: fixtureSize(5, 1) },
+  { a: 3, b: 1, victims: ["a2", "a1", "a3"], stride: fixtureSize(5, 1) },
+])(
+  "a switch is finished as planned after $victims of $a and $b nodes lose power within a step",
+  async ({ victims, stride, ...sizes }) => {
+    let calls = 0;
+    for (const last = { hasCrashed: true }; last.hasCrashed; calls += stride) {
+      await withSites({ ...sizes, seed: calls + 1 }, async (sites) => {
+        void watchPrimaries(sites);
+        last.hasCrashed = await crashAtDiskCall(sites, victims, calls);
+        if (!last.hasCrashed) return;
+        for (const host of victims) await sites.restart(host);
+
+        await sites.until(async () => {
+          if (sites.node("b1") === undefined) return false;
+          return (await sites.promote("b1").catch(ignoreFailure))?.isPlanned === true;
+        });
+
+        await sites.expectPrimary("b", "a");
+      });
+    }
+    expect(calls).toBeGreaterThan(4);
+  },
 );
 
 test.each(BALLOT)(
