@@ -10,6 +10,8 @@ const USUAL = {
   stepPoints: 1024,
   /** The open buckets of a group that wait for its full ones. */
   openBuckets: 32,
+  /** What the lists that any vector search reads cost, in documents. A filter with fewer matches ranks those instead. */
+  vectorListsDocuments: 100,
   /** A live query with a limit holds as many documents again, and at least so many. */
   liveSpareDocuments: 16,
   /** The steps that a live query keeps: some thousand of short documents. A reader that is further behind gets the whole result. */

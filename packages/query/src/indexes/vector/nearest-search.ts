@@ -65,8 +65,8 @@ const LIST_FACTOR: number = 2 ** 24;
 /** In `ListOrder`. */
 const GROUP_LISTS = 32;
 const HELD_BYTES_MAX: number = 4 << 20;
-/** Costs in documents read: of the lists that any search reads, of one quantized vector, and of a rejection by stored values. */
-const Cost = { LISTS: 100, VECTOR: 1 / 32, STORED_REJECTION: 1 / 4 } as const;
+/** Costs in documents read: of one quantized vector, and of a rejection by stored values. */
+const Cost = { VECTOR: 1 / 32, STORED_REJECTION: 1 / 4 } as const;
 
 /** A list that was read, while some of its vectors are candidates. */
 interface ReadList {
@@ -123,7 +123,8 @@ export class NearestSearch {
     const rows = await filter.estimateRows();
     // For each match, the lists have so many vectors that do not match.
     const rejections = (this.#query.limit * this.#layout.vectorCount) / Math.max(rows, 1);
-    const cost = Cost.LISTS + rejections * (this.#storedTest ? Cost.STORED_REJECTION : 1);
+    const { vectorListsDocuments } = context.view.rows.thresholds;
+    const cost = vectorListsDocuments + rejections * (this.#storedTest ? Cost.STORED_REJECTION : 1);
     // The matches may all be far from the query. Giving up in time at most doubles the cost.
     if (rows <= cost || !(await this.#searchLists(rows))) await this.#rankMatches(filter);
   }
