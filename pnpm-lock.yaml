@@ -1900,6 +1900,9 @@ importers:
       '@kvs/geo':
         specifier: workspace:*
         version: link:../../packages/geo
+      '@kvs/mongodb':
+        specifier: workspace:*
+        version: link:../../packages/mongodb
       '@kvs/mutants-tool':
         specifier: workspace:*
         version: link:../mutants

@@ -29,6 +29,7 @@ const EVERYTHING = [
     "VERSION_MISMATCH",
     "MOMENT_TOO_OLD",
   ].map((code) => `refusal with ${code}`),
+  "other database",
   "lost write with effect",
   "lost write without effect",
 ];
@@ -40,14 +41,24 @@ function everywhere(...reads: string[]): string[] {
 
 /** For each scenario: its runs, and the states that they must reach together, beside those that each run requires. */
 const EMBEDDED: readonly (readonly [string, FocusName, number, readonly string[]])[] = [
-  ["all features together", "model", 9, EVERYTHING],
-  ["documents and indexes", "documents", 2, ["dropped index", ...everywhere("find")]],
+  ["all features together", "model", 6, EVERYTHING],
+  [
+    "documents and indexes",
+    "documents",
+    2,
+    ["dropped index", "find by wildcard outside transactions", ...everywhere("find")],
+  ],
   ["searches by words and vectors", "search", 3, everywhere("$search", "vector search")],
   ["capped collections", "capped", 2, ["tail overtaken by one", "tail nearly overtaken"]],
-  ["time series", "series", 3, everywhere("pipeline")],
+  ["time series", "series", 3, ["expiry of points", ...everywhere("pipeline")]],
   ["places", "geo", 2, everywhere("near")],
-  ["reads of the past", "past", 1, ["find in the past"]],
-  ["live queries", "live", 2, ["live document changed", "live document moved"]],
+  ["reads of the past", "past", 1, ["find in the past", "moment behind the last commit"]],
+  [
+    "live queries",
+    "live",
+    2,
+    ["live document changed", "live document moved", "live in two databases"],
+  ],
 ];
 
 function expectNoViolation({ violations }: SeedResult, replay: string): void {

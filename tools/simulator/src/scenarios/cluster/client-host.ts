@@ -1,5 +1,6 @@
 import { type ConnectedDatabase, connectWith } from "@kvs/client";
 import { type Environment, isKvsError, pick, sleep } from "@kvs/env";
+import { OTHER_DATABASE } from "./cluster-client.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 import { DATABASE } from "./node-process.ts";
 import { runWorkers } from "./worker.ts";
@@ -9,8 +10,21 @@ const RECONNECT_MS = 100;
 /** What a machine of clients does: some that share a connection, and now and then an operator. */
 export async function runClientHost(fleet: ClusterFleet, environment: Environment): Promise<void> {
   const database = await connect(fleet, environment);
-  runWorkers(fleet, environment, { database, count: fleet.deps.knobs.clientsPerHost });
+  runWorkers(fleet, environment, {
+    database,
+    openOther: openerOfOther(fleet, environment),
+    count: fleet.deps.knobs.clientsPerHost,
+  });
   await operate(fleet, environment, database);
+}
+
+/** Connects to the second database at its first call. All callers share that connection. */
+export function openerOfOther(
+  fleet: ClusterFleet,
+  environment: Environment,
+): () => Promise<ConnectedDatabase> {
+  let connecting: Promise<ConnectedDatabase> | undefined;
+  return () => (connecting ??= connect(fleet, environment, {}, OTHER_DATABASE));
 }
 
 /** Connects, however long it takes. */
@@ -18,9 +32,10 @@ export async function connect(
   fleet: ClusterFleet,
   environment: Environment,
   options: Parameters<typeof connectWith>[2] = {},
+  database: string = DATABASE,
 ): Promise<ConnectedDatabase> {
   const { nodes, timeoutMs } = fleet.deps.knobs;
-  const url = `kvs://${nodes.map((name) => `${name}:${fleet.portOf(name)}`).join()}/${DATABASE}`;
+  const url = `kvs://${nodes.map((name) => `${name}:${fleet.portOf(name)}`).join()}/${database}`;
   for (;;) {
     try {
       return await connectWith(environment, url, {

@@ -1,4 +1,4 @@
-import { type Environment, isKvsError, type Random, sleep } from "@kvs/env";
+import { assert, type Environment, isKvsError, type Random, sleep } from "@kvs/env";
 import { type Database, type Transaction, type ValueEntry } from "@kvs/protocol";
 import { type HistoryCall, type KeyValueOperation, type MicroOperation } from "@kvs/sim";
 import { type ClusterHistory } from "./cluster-history.ts";
@@ -7,12 +7,17 @@ import { type ClusterNotes } from "./cluster-notes.ts";
 
 type Change = Exclude<KeyValueOperation, { type: "get" }>;
 
+/** The name of a second database, whose collections have the names of those in the first. */
+export const OTHER_DATABASE = "other";
+
 /** How clients behave. */
 export type ClientKnobs = Pick<ClusterKnobs, "registers" | "readShare" | "pauseMs" | "timeoutMs">;
 
 export interface ClientDependencies {
   readonly environment: Environment;
   readonly database: Database;
+  /** Opens `OTHER_DATABASE` of the same store. Only runs that use two databases call it. */
+  readonly openOther?: () => Promise<Database>;
   readonly history: ClusterHistory;
   readonly notes: ClusterNotes;
   readonly knobs: ClientKnobs;
@@ -30,9 +35,12 @@ export class ClusterClient {
   readonly notes: ClusterNotes;
   readonly knobs: ClientKnobs;
   readonly random: Random;
+  readonly #deps: ClientDependencies;
   #process: number;
+  #other: ClusterClient | undefined;
 
   constructor(deps: ClientDependencies) {
+    this.#deps = deps;
     this.environment = deps.environment;
     this.database = deps.database;
     this.history = deps.history;
@@ -40,6 +48,17 @@ export class ClusterClient {
     this.knobs = deps.knobs;
     this.random = deps.random;
     this.#process = deps.history.newProcess();
+  }
+
+  /** The same client in the other of the two databases. */
+  async inOtherDatabase(): Promise<ClusterClient> {
+    if (this.#other === undefined) {
+      const { openOther } = this.#deps;
+      assert(openOther !== undefined, "a run that uses two databases can open the second");
+      this.#other = new ClusterClient({ ...this.#deps, database: await openOther() });
+      this.#other.#other = this;
+    }
+    return this.#other;
   }
 
   async get(key: string): Promise<ValueEntry<number> | undefined> {

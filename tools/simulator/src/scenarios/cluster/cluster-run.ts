@@ -14,7 +14,7 @@ import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.
 import { RaftJudge } from "../raft/raft-judge.ts";
 import { DiskSpace, hasBeenFull } from "../disk-space.ts";
 import { createModelWorkloads } from "../model/model.ts";
-import { connect } from "./client-host.ts";
+import { connect, openerOfOther } from "./client-host.ts";
 import { ClientTrouble } from "./client-trouble.ts";
 import { ClusterClient } from "./cluster-client.ts";
 import { type ClusterExtension, type Trouble } from "./cluster-extension.ts";
@@ -265,7 +265,16 @@ export class ClusterRun {
       const database = await connect(fleet, environment);
       const { history, knobs } = fleet.deps;
       const { random } = environment;
-      const client = new ClusterClient({ environment, database, history, notes, knobs, random });
+      const openOther = openerOfOther(fleet, environment);
+      const client = new ClusterClient({
+        environment,
+        database,
+        openOther,
+        history,
+        notes,
+        knobs,
+        random,
+      });
       for (const workload of this.#workloads) {
         for (const problem of await workload.audit(client)) notes.broke("all is there", problem);
       }

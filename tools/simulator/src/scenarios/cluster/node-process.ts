@@ -3,6 +3,7 @@ import { ReplicatedNode, type ReplicatedNodeOptions, Server } from "@kvs/server"
 import { auditIndexes } from "../documents/audit-indexes.ts";
 import { auditRepeatedly, drawHistoryMs, withSmallThresholds } from "../model/small-thresholds.ts";
 import { runWorkers } from "./worker.ts";
+import { OTHER_DATABASE } from "./cluster-client.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
 
 export const DATABASE = "app";
@@ -67,7 +68,11 @@ export async function runNode(
     void auditRepeatedly(world.clock, fleet.deps.notes, { storeNow: () => node.store, isBusy });
   }
   fleet.stops.set(name, stopped.resolve);
-  runWorkers(fleet, world, { database: await node.open(DATABASE), count: knobs.residents });
+  runWorkers(fleet, world, {
+    database: await node.open(DATABASE),
+    openOther: () => node.open(OTHER_DATABASE),
+    count: knobs.residents,
+  });
   await stopped.promise;
   await node.handOver();
   await server.close();

@@ -8,14 +8,14 @@ export function runWorkers(
   fleet: ClusterFleet,
   environment: Environment,
   {
-    database,
     count,
-  }: { readonly database: ClientDependencies["database"]; readonly count: number },
+    ...databases
+  }: Pick<ClientDependencies, "database" | "openOther"> & { readonly count: number },
 ): void {
   const { history, notes, knobs } = fleet.deps;
   for (let at = 0; at < count; at++) {
     const random = environment.random.split(`worker:${at}`);
-    const client = new ClusterClient({ environment, database, history, notes, knobs, random });
+    const client = new ClusterClient({ environment, ...databases, history, notes, knobs, random });
     void work(fleet, client);
   }
 }

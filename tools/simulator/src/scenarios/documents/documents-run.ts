@@ -15,7 +15,11 @@ import {
   startNemesis,
 } from "@kvs/sim";
 import { type SeedOptions, type SeedResult, fileSystemOf } from "../../scenario.ts";
-import { ClusterClient } from "../cluster/cluster-client.ts";
+import {
+  type ClientDependencies,
+  ClusterClient,
+  OTHER_DATABASE,
+} from "../cluster/cluster-client.ts";
 import { ClusterHistory } from "../cluster/cluster-history.ts";
 import { ClusterNotes } from "../cluster/cluster-notes.ts";
 import { drawWorkload } from "../cluster/worker.ts";
@@ -138,13 +142,14 @@ export class DocumentsRun {
       const busy = { storeNow: () => store, isBusy: () => this.#hasSteps };
       void auditRepeatedly(environment.clock, this.#notes, busy);
     }
-    const database = engine.database("default");
+    const databases = databasesOf(engine);
+    const { database } = databases;
     if (this.#replica !== undefined) {
       await this.#replica.begin(database);
       void this.#replica.follow(database);
     }
     const work = (_: unknown, at: number): Promise<void> =>
-      this.#work(this.#client(environment, database, `client-${at}`));
+      this.#work(this.#client(environment, databases, `client-${at}`));
     await Promise.all(Array.from({ length: clients }, work));
     this.#isDone = true;
   }
@@ -168,7 +173,7 @@ export class DocumentsRun {
     const opened = await openEngine(this.#withHooks(environment), options);
     const { engine, store } = opened;
     await auditIndexes(store, this.#notes);
-    const client = this.#client(environment, engine.database("default"), "auditor");
+    const client = this.#client(environment, databasesOf(engine), "auditor");
     for (const workload of this.#workloads) {
       for (const problem of await workload.audit(client))
         this.#notes.broke("all is there", problem);
@@ -183,15 +188,11 @@ export class DocumentsRun {
     return withSmallThresholds(environment, this.#simulation.seed);
   }
 
-  #client(
-    environment: Environment,
-    database: ClusterClient["database"],
-    name: string,
-  ): ClusterClient {
+  #client(environment: Environment, databases: Databases, name: string): ClusterClient {
     const knobs = { registers: [], readShare: 0, pauseMs: this.#knobs.pauseMs, timeoutMs: 2000 };
     const random = environment.random.split(name);
     const [history, notes] = [this.#history, this.#notes];
-    return new ClusterClient({ environment, database, history, notes, knobs, random });
+    return new ClusterClient({ environment, ...databases, history, notes, knobs, random });
   }
 
   #isLogFull(): boolean {
@@ -236,6 +237,15 @@ export class DocumentsRun {
       ...(this.#options.wantsTrace === true && { trace: this.#trace }),
     };
   }
+}
+
+type Databases = Pick<ClientDependencies, "database" | "openOther">;
+
+function databasesOf(engine: Awaited<ReturnType<typeof openEngine>>["engine"]): Databases {
+  return {
+    database: engine.database("default"),
+    openOther: async () => engine.database(OTHER_DATABASE),
+  };
 }
 
 interface DocumentKnobs {

@@ -4,6 +4,8 @@ import { VALID } from "./state.ts";
 
 /** The length of the windows of a time series. */
 export const WINDOW_SECONDS = 10;
+/** A time series with expiry keeps its points for a century. */
+const KEPT_SECONDS = 100 * 365 * 86_400;
 
 /** Every kind of collection, by name. Each draws its options. */
 export const COLLECTION_KINDS: ReadonlyMap<
@@ -13,7 +15,7 @@ export const COLLECTION_KINDS: ReadonlyMap<
   ["ordinary", () => ({ options: {} })],
   [
     "time series",
-    (random) => ({ options: { timeseries: drawSeries(random), ...sometimesCaseless(random) } }),
+    (random) => ({ options: { ...drawSeries(random), ...sometimesCaseless(random) } }),
   ],
   [
     "capped",
@@ -21,10 +23,7 @@ export const COLLECTION_KINDS: ReadonlyMap<
   ],
   ["crowded", () => ({ options: {}, isCrowded: true })],
   ["collated", () => ({ options: { collation: CASELESS } })],
-  [
-    "crowded time series",
-    (random) => ({ options: { timeseries: drawSeries(random) }, isCrowded: true }),
-  ],
+  ["crowded time series", (random) => ({ options: drawSeries(random), isCrowded: true })],
   [
     "insertion order",
     (random) => ({
@@ -51,9 +50,12 @@ export function drawCap(random: Random): { size: number; max: number } {
   };
 }
 
-function drawSeries(random: Random) {
+function drawSeries(random: Random): CollectionKind["options"] {
   const window = { bucketMaxSpanSeconds: WINDOW_SECONDS, bucketRoundingSeconds: WINDOW_SECONDS };
-  return { timeField: "at", ...(random.chance(0.85) && { metaField: "m" }), ...window };
+  return {
+    timeseries: { timeField: "at", ...(random.chance(0.85) && { metaField: "m" }), ...window },
+    ...(random.chance(0.6) && { expireAfterSeconds: KEPT_SECONDS }),
+  };
 }
 
 function sometimesCaseless(random: Random): object {

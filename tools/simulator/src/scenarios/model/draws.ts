@@ -71,6 +71,12 @@ export function scoped({ scope }: Setup, filter: Fields = {}): Fields {
   return { ...filter, ...scope };
 }
 
+/** The option `filter` of a search, unless it would be empty. */
+export function filterOption(setup: Setup, filter: Fields): Fields {
+  const whole = scoped(setup, filter);
+  return Object.keys(whole).length === 0 ? {} : { filter: whole };
+}
+
 /** Of top-level fields, of which at most one holds arrays. */
 export function drawSort({ random, setup }: Draw): Sort {
   const names = ["_id", ...fieldsOf(setup).map(([name]) => name)].filter((name) =>

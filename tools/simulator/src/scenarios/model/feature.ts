@@ -16,6 +16,8 @@ export interface Feature {
   readonly name: string;
   /** Whether a collection of this kind can have it. Default: all can. */
   fits?(kind: CollectionKind): boolean;
+  /** The features that a collection must have beside it. They stand before it in `FEATURES`. */
+  readonly requires?: readonly Feature[];
   /** Whether every collection that it fits has it. */
   readonly isImplied?: boolean;
   /** The fields that it adds to documents. Inserts and updates draw them, and `undefined` leaves one out. */
@@ -47,8 +49,10 @@ export interface CollectionKind {
 export interface Setup {
   /** Of the collection. */
   readonly name: string;
-  /** Tells the subject from all others of its run. */
+  /** Tells the subject from all others of its database. */
   readonly number: number;
+  /** Whether it lies in the second database, where it has the setup of its twin in the first, and other documents. */
+  readonly isElsewhere: boolean;
   readonly kind: CollectionKind;
   readonly features: readonly Feature[];
   readonly indexes: readonly Index[];

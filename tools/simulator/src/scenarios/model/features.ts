@@ -1,9 +1,11 @@
 import type { Feature } from "./feature.ts";
+import { analyzers } from "./features/analyzers.ts";
 import { capped } from "./features/capped.ts";
 import { catalog } from "./features/catalog.ts";
 import { documents } from "./features/documents.ts";
-import { expiry } from "./features/expiry.ts";
+import { expiry, expiryOfPoints } from "./features/expiry.ts";
 import { feeds } from "./features/feeds.ts";
+import { fusions } from "./features/fusions.ts";
 import { geo } from "./features/geo.ts";
 import { keys } from "./features/keys.ts";
 import { live } from "./features/live.ts";
@@ -16,15 +18,19 @@ import { text } from "./features/text.ts";
 import { transactions } from "./features/transactions.ts";
 import { uniqueKeys } from "./features/unique-keys.ts";
 import { vectors } from "./features/vectors.ts";
+import { views } from "./features/views.ts";
+import { wildcard } from "./features/wildcard.ts";
 
 /** What every subject has. */
 export const CORE_FEATURES: readonly Feature[] = [documents, pipelines, transactions];
 
 /** What a subject may have. A new feature is a file in `features` and a line here. */
 export const FEATURES: readonly Feature[] = [
+  analyzers,
   capped,
   catalog,
   expiry,
+  expiryOfPoints,
   feeds,
   geo,
   keys,
@@ -36,4 +42,8 @@ export const FEATURES: readonly Feature[] = [
   text,
   uniqueKeys,
   vectors,
+  views,
+  // These require others.
+  fusions,
+  wildcard,
 ];

@@ -1,9 +1,10 @@
 /** Filters as data: a plain matcher for the operators that the model uses, and a generator whose operands are stored values. */
-import { type Random, pick } from "@kvs/env";
+import { type Random, pick, shuffle } from "@kvs/env";
 import { drawSome } from "../documents/workloads/collections.ts";
-import type { Draw } from "./feature.ts";
+import type { Draw, Index } from "./feature.ts";
 import { isInRegion } from "./regions.ts";
 import {
+  type Doc,
   type Fields,
   compare,
   elementsAt,
@@ -82,7 +83,7 @@ function hasText({ $search }: Fields, { text = "" }: Fields): boolean {
 
 /** A filter of up to three conditions, without the scope of the subject. A lone equality, which has a fast path, is frequent. */
 export function drawFilter(draw: Draw): Fields {
-  const { random } = draw;
+  const { random, setup } = draw;
   const one = (): Fields => drawCondition(draw);
   return pick<() => Fields>(random, [
     () => ({}),
@@ -95,14 +96,46 @@ export function drawFilter(draw: Draw): Fields {
     () => ({ $and: [one(), one()] }),
     () => ({ $or: drawSome(random, 3, one) }),
     () => ({ ...one(), [pick(random, ["$or", "$nor"])]: [one(), one()] }),
+    () =>
+      setup.indexes.length === 0 ? one() : drawFilterAcross(draw, pick(random, setup.indexes)),
   ])();
 }
 
-function drawPath({ random, setup }: Draw): string {
-  return pick(
-    random,
-    setup.features.flatMap(({ paths = [] }) => paths),
-  );
+/** Mostly none, for a request that has a condition of its own. */
+export function drawSomeFilter(draw: Draw): Fields {
+  return draw.random.chance(0.6) ? {} : drawFilter(draw);
+}
+
+/** A filter that an index can decide in part: it joins conditions on the index's paths with conditions on others. */
+export function drawFilterAcross(draw: Draw, { fields }: Index): Fields {
+  const { random } = draw;
+  const paths = Map.groupBy(pathsOf(draw), (path) => Object.keys(fields).includes(path));
+  const on = (isHeld: boolean): Fields =>
+    drawConditionAt(draw, pick(random, paths.get(isHeld) ?? paths.get(!isHeld)!));
+  const both = (): Fields[] => shuffle(random, [on(true), on(false)]);
+  return pick<() => Fields>(random, [
+    () => ({ $or: both() }),
+    () => ({ $or: both() }),
+    () => ({ $nor: both() }),
+    () => ({ $and: both() }),
+    () => ({ $or: [on(true), { $and: both() }] }),
+    () => ({ ...on(true), $or: both() }),
+  ])();
+}
+
+/** An equality or a list at one path. Indexes and live queries look such values up, and test other conditions. */
+export function drawLookup(draw: Draw, path: string = drawPath(draw)): Fields {
+  return {
+    [path]: draw.random.chance(0.4) ? drawOperand(draw, path) : { $in: drawList(draw, path, 3) },
+  };
+}
+
+function pathsOf({ setup }: Draw): string[] {
+  return setup.features.flatMap(({ paths = [] }) => paths);
+}
+
+export function drawPath(draw: Draw): string {
+  return pick(draw.random, pathsOf(draw));
 }
 
 function drawEquality(draw: Draw): Fields {
@@ -114,7 +147,11 @@ function drawCondition(draw: Draw): Fields {
   const { random, setup } = draw;
   const special = setup.features.flatMap(({ conditions = [] }) => conditions);
   if (special.length > 0 && random.chance(0.25)) return pick(random, special)(draw);
-  const path = drawPath(draw);
+  return drawConditionAt(draw, drawPath(draw));
+}
+
+export function drawConditionAt(draw: Draw, path: string): Fields {
+  const { random } = draw;
   const value = (): unknown => drawOperand(draw, path);
   const bound = (): unknown => drawBound(draw, path);
   const range = (): Fields => {
@@ -129,24 +166,60 @@ function drawCondition(draw: Draw): Fields {
     comparison,
     range,
     range,
-    () => ({ $in: drawSome(random, 5, value) }),
-    () => ({ $in: drawSome(random, 5, value) }),
+    () => ({ $in: drawList(draw, path, 5) }),
+    () => ({ $in: drawList(draw, path, 5) }),
     () => ({ $ne: value() }),
-    () => pick(random, [{ $nin: drawSome(random, 3, value) }, { $not: comparison() }]),
+    () => pick(random, [{ $nin: drawList(draw, path, 3) }, { $not: comparison() }]),
     () => ({ $exists: random.chance(0.7) }),
   ])();
   return { [path]: condition };
 }
 
+/** Operands, often with one of another type among them. Null and arrays match by other rules than the rest of a list. */
+function drawList(draw: Draw, path: string, most: number): unknown[] {
+  const { random } = draw;
+  const list = drawSome(random, most, () => drawOperand(draw, path));
+  if (random.chance(0.55)) return list;
+  const stranger = pick<unknown>(random, [
+    absentAt(path),
+    absentAt(path),
+    absentAt(path),
+    [list[0]],
+    [],
+    1,
+    "x",
+  ]);
+  return list.toSpliced(random.below(list.length + 1), 0, stranger);
+}
+
+/** The operand for a missing value. What null matches behind an array is a matter of the language, which the oracle covers. */
+function absentAt(path: string): unknown {
+  return path.includes(".") ? 0 : null;
+}
+
 /** Mostly a value that a document has at this path, and otherwise one beside it. */
-export function drawOperand({ random, documents }: Draw, path: string): unknown {
+export function drawOperand(draw: Draw, path: string): unknown {
+  const { random, documents } = draw;
   if (documents.length === 0) return random.below(4);
-  const document = pick(random, documents);
+  const document = random.chance(0.3) ? drawByKindOfValue(draw, path) : pick(random, documents);
   const values = random.chance(0.1) ? valuesAt(document, path) : elementsAt(document, path);
-  // What null matches behind an array is a matter of the language, which the oracle covers.
-  const value =
-    (values.length > 0 ? pick(random, values) : null) ?? (path.includes(".") ? 0 : null);
+  const value = (values.length > 0 ? pick(random, values) : null) ?? absentAt(path);
   return random.chance(0.25) ? neighbourOf(value, random.chance(0.5)) : value;
+}
+
+/** A string of more characters is a kind of its own, because indexes cut long keys. */
+const SHORT_CHARACTERS_MAX = 200;
+
+/** A document, such that each kind of value is as likely as any other, however few documents have it. */
+function drawByKindOfValue({ random, documents }: Draw, path: string): Doc {
+  const [name] = path.split(".");
+  const kinds = Map.groupBy(documents, (document) => {
+    const value = document[name!];
+    return typeof value === "string" && value.length > SHORT_CHARACTERS_MAX
+      ? "long"
+      : rankOf(value);
+  });
+  return pick(random, pick(random, [...kinds.values()]));
 }
 
 /** An operand of a range, which is a number, a string, a boolean or a date. */

@@ -18,6 +18,8 @@ export interface Focus {
   readonly otherShare: number;
   /** Features that no collection has. */
   readonly without?: readonly string[];
+  /** Whether the first collection, unless it is crowded, has a twin of the same name in a second database. */
+  readonly hasTwin?: boolean;
   /** The steps of all clients in an embedded run, if they are more than usual because most are races. */
   readonly steps?: number;
   /** The states that every run must reach. */
@@ -43,6 +45,7 @@ export const FOCUSES: Readonly<Record<FocusName, Focus>> = {
     description: "every feature of collections together, beside a plain model",
     features: [],
     otherShare: 0.55,
+    hasTwin: true,
     required: [
       "transaction",
       "conflict",
@@ -53,7 +56,7 @@ export const FOCUSES: Readonly<Record<FocusName, Focus>> = {
   documents: {
     description: "writes of documents, and indexes that are built and dropped",
     kinds: ["crowded", ...INDEXED],
-    features: ["mixed values", "unique keys", "keys", "catalog"],
+    features: ["mixed values", "wildcard", "unique keys", "keys", "catalog"],
     otherShare: 0,
     steps: 300,
     required: ["transaction", "built index", "find in a transaction"],
@@ -101,6 +104,7 @@ export const FOCUSES: Readonly<Record<FocusName, Focus>> = {
     description: "every read of the past, while each process keeps another window of history",
     features: ["past", "keys", "catalog"],
     otherShare: 0.3,
+    hasTwin: true,
     required: ["past"],
   },
   live: {
@@ -110,6 +114,7 @@ export const FOCUSES: Readonly<Record<FocusName, Focus>> = {
     // The change log would double the traffic between regions, which those runs measure.
     without: ["feeds"],
     otherShare: 0.15,
+    hasTwin: true,
     required: ["live", "live document entered", "live document left"],
   },
 };

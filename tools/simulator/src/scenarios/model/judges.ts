@@ -1,5 +1,5 @@
 /** Comparisons of an answer with the model that several kinds of reads share. Each returns what is wrong, or `undefined`. */
-import { type Doc, compare, elementsAt, shorten, show, textOf } from "./values.ts";
+import { type Doc, type Fields, compare, elementsAt, shorten, show, textOf } from "./values.ts";
 
 export type Sort = Readonly<Record<string, 1 | -1>>;
 
@@ -10,6 +10,14 @@ export interface Page {
 
 export function pageOf<T>(list: readonly T[], { skip = 0, limit = Infinity }: Page): T[] {
   return list.slice(skip, skip + limit);
+}
+
+/** The stages of a pipeline that cut out a page. */
+export function pageStages({ skip, limit }: Page): Fields[] {
+  return [
+    ...(skip === undefined ? [] : [{ $skip: skip }]),
+    ...(limit === undefined ? [] : [{ $limit: limit }]),
+  ];
 }
 
 /** The order of a sort. An array counts as its least element when ascending, and as its greatest when descending. */
@@ -90,7 +98,7 @@ export interface Hit {
 /** Scores are computed in floats of 32 bits. */
 const SCORE_TOLERANCE = 2e-5;
 
-function isClose(left: number, right: number): boolean {
+export function isClose(left: number, right: number): boolean {
   return (
     Math.abs(left - right) <= SCORE_TOLERANCE * Math.max(Math.abs(left), Math.abs(right), 0.05)
   );

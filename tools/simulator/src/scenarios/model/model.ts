@@ -6,6 +6,7 @@
  *   features.ts ─────────┴─▶ subject.ts ◀─ turn.ts ─┴─ the reads and steps of each feature
  *
  * 1. Each subject has a drawn kind of collection and a drawn set of features, which add fields, indexes and requests.
+ *    The first subject may have a twin of the same name in a second database.
  * 2. A step takes a subject that nobody holds. It first settles a write whose answer was lost (settle.ts).
  * 3. Other steps build and drop indexes, whoever holds their subject.
  * 4. The audit goes on with steps until the run has reached the states that its focus requires, and fails if it cannot.
@@ -15,10 +16,10 @@ import { type ClusterClient } from "../cluster/cluster-client.ts";
 import { type Workload } from "../cluster/workload.ts";
 import { changeIndex, finishBuilds } from "./change-indexes.ts";
 import { COLLECTION_KINDS } from "./collection-kinds.ts";
-import type { Feature, Setup } from "./feature.ts";
+import type { CollectionKind, Feature, Setup } from "./feature.ts";
 import { CORE_FEATURES, FEATURES } from "./features.ts";
 import { type Reading, followLive } from "./features/live.ts";
-import { FOCUSES, type FocusName } from "./focuses.ts";
+import { FOCUSES, type Focus, type FocusName } from "./focuses.ts";
 import { compareAll, decidePrepared, repair, setUp, settle } from "./settle.ts";
 import { Subject } from "./subject.ts";
 import { type Shared, Turn } from "./turn.ts";
@@ -36,6 +37,8 @@ export interface ModelOptions {
 const COLLECTIONS_AT_ONCE = 3;
 const SUBJECTS_MAX = 14;
 const OWNERS = 3;
+/** The documents around which a collection stays. The largest is more than a cursor's batch, and rare because a run's time grows with it. */
+const SIZES = [8, 8, 15, 25, 25, 25, 25, 40, 40, 60, 60, 140];
 /** A client waits this long for a subject. Then it makes another, since the holders may have died. */
 const WAIT_MS = 1500;
 const LOOK_MS = 25;
@@ -78,11 +81,11 @@ export class Model implements Workload {
     if (random.chance(0.03)) await decidePrepared(client);
     const ready = this.#subjects.filter(({ isSetUp }) => isSetUp);
     if (ready.length > 0 && random.chance(0.15))
-      return changeIndex(new Turn(client, pick(random, ready), this.#shared));
+      return changeIndex(await Turn.of(client, pick(random, ready), this.#shared));
     const subject = await this.#hold(client);
     if (subject === undefined) return;
     try {
-      await this.#take(new Turn(client, subject, this.#shared));
+      await this.#take(await Turn.of(client, subject, this.#shared));
     } catch (error) {
       // A full disk or an election would otherwise use up all steps within milliseconds.
       await sleep(client.environment.clock, LOOK_MS);
@@ -94,8 +97,8 @@ export class Model implements Workload {
 
   /** Follows a live query for a while, on a node that need not take writes. */
   async follow(reading: Reading): Promise<void> {
-    const subjects = this.#subjects.filter(({ setup }) =>
-      setup.features.some(({ name }) => name === "live"),
+    const subjects = this.#subjects.filter(
+      ({ setup }) => !setup.isElsewhere && setup.features.some(({ name }) => name === "live"),
     );
     if (subjects.length === 0) return;
     const turn = new Turn(reading as ClusterClient, pick(reading.random, subjects), this.#shared);
@@ -109,7 +112,7 @@ export class Model implements Workload {
     this.#shared.isCalm = true;
     await decidePrepared(client);
     for (const subject of this.#subjects)
-      await this.#audit(new Turn(client, subject, this.#shared), isFirst);
+      await this.#audit(await Turn.of(client, subject, this.#shared), isFirst);
     const missing = (): string[] => required.filter((state) => !reached.has(state));
     for (
       let left = FURTHER_STEPS_MAX;
@@ -160,6 +163,7 @@ export class Model implements Workload {
     );
     await kind.take(turn);
     turn.reach(`${setup.kind.name} collection`);
+    if (setup.isElsewhere) turn.reach("other database");
     if (subject.deferred.length === 0 || subject.pending !== undefined) return;
     await turn.stamp();
     for (const check of subject.deferred.splice(0)) check();
@@ -196,23 +200,17 @@ export class Model implements Workload {
         ? names[(first + count) % names.length]!
         : pick(random, names);
     const kind = { name, ...COLLECTION_KINDS.get(name)!(random) };
-    const isDrawn = ({ name: each, isImplied }: Feature): boolean =>
-      isImplied === true ||
-      focus.features.includes(each) ||
-      (focus.without?.includes(each) !== true && random.chance(focus.otherShare));
-    const features = [
-      ...CORE_FEATURES,
-      ...FEATURES.filter((each) => (each.fits?.(kind) ?? true) && isDrawn(each)),
-    ];
+    const features = drawFeatures(random, focus, kind);
     const indexes = features.flatMap((feature) => feature.indexes?.(random, kind) ?? []);
     const missingShare = pick(random, [0, 0.1, 0.1]);
     const owners = kind.isCrowded === true ? OWNERS : 1;
     for (let owner = 0; owner < owners; owner++) {
-      const size = Math.ceil(pick(random, [8, 25, 25, 60, 60, 140]) / owners);
+      const size = Math.ceil(pick(random, SIZES) / owners);
       const scope = kind.isCrowded === true ? { owner } : {};
       const setup: Setup = {
         name: `model-${count}`,
         number: this.#subjects.length,
+        isElsewhere: false,
         kind,
         features,
         indexes,
@@ -223,5 +221,25 @@ export class Model implements Workload {
       };
       this.#subjects.push(new Subject(setup));
     }
+    if (count === 0 && focus.hasTwin === true && owners === 1) this.#addTwin(this.#subjects[0]!);
   }
+
+  #addTwin(subject: Subject): void {
+    const twin = new Subject({ ...subject.setup, isElsewhere: true });
+    [subject.twin, twin.twin] = [twin, subject];
+    this.#subjects.push(twin);
+  }
+}
+
+function drawFeatures(random: Random, focus: Focus, kind: CollectionKind): Feature[] {
+  const isDrawn = ({ name, isImplied }: Feature): boolean =>
+    isImplied === true ||
+    focus.features.includes(name) ||
+    (focus.without?.includes(name) !== true && random.chance(focus.otherShare));
+  const features = [...CORE_FEATURES];
+  for (const feature of FEATURES) {
+    const hasRequired = (feature.requires ?? []).every((each) => features.includes(each));
+    if (hasRequired && (feature.fits?.(kind) ?? true) && isDrawn(feature)) features.push(feature);
+  }
+  return features;
 }

@@ -16,6 +16,8 @@ export type Scorer = (document: Doc) => number | undefined;
 export interface Corpus {
   readonly documents: readonly Doc[];
   readonly weights: Readonly<Record<string, number>>;
+  /** What an analyzer makes of a field. Default: its words in lower case. */
+  readonly termsOf?: (document: Doc, path: string) => string[];
 }
 
 const [K1, B] = [1.2, 0.75];
@@ -28,12 +30,12 @@ function storedLength(length: number): number {
 
 /** BM25 of a word, or of words that follow each other. */
 export function phraseScorer(
-  { documents, weights }: Corpus,
+  { documents, weights, termsOf = wordsOf }: Corpus,
   path: string,
   phrase: readonly string[],
 ): Scorer {
   const texts = documents
-    .map((document) => wordsOf(document, path))
+    .map((document) => termsOf(document, path))
     .filter(({ length }) => length > 0);
   const average = texts.reduce((sum, { length }) => sum + length, 0) / texts.length;
   const idf = phrase.reduce((sum, word) => {
@@ -41,7 +43,7 @@ export function phraseScorer(
     return sum + Math.log(1 + (texts.length - count + 0.5) / (count + 0.5));
   }, 0);
   return (document) => {
-    const words = wordsOf(document, path);
+    const words = termsOf(document, path);
     const frequency = words.filter((_, from) =>
       phrase.every((word, at) => words[from + at] === word),
     ).length;

@@ -30,6 +30,8 @@ const OPERATIONS_SHOWN = 14;
 export class Subject {
   readonly setup: Setup;
   readonly timeline: Timeline;
+  /** The subject of the same name in the other database. */
+  twin: Subject | undefined;
   /** Whether its collection exists with its options and fixed indexes. */
   isSetUp = false;
   /** The process of the client that has it. */
@@ -57,10 +59,10 @@ export class Subject {
 
   /** The lines of a report that say what this subject is, and what was last done to it. */
   describe(): string {
-    const { name, kind, features, indexes, scope } = this.setup;
+    const { name, kind, features, indexes, scope, isElsewhere } = this.setup;
     const listed = indexes.map((index) => `${index.name}${index.isFixed ? "" : " (at times)"}`);
     return [
-      `  collection ${name}: ${kind.name} ${JSON.stringify(kind.options)}, scope ${JSON.stringify(scope)}`,
+      `  collection ${name}${isElsewhere ? " of the other database" : ""}: ${kind.name} ${JSON.stringify(kind.options)}, scope ${JSON.stringify(scope)}`,
       `  features: ${features.map((feature) => feature.name).join(", ")}`,
       `  indexes: ${listed.join(", ")}`,
       "  last operations:",

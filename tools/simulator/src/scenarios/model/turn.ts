@@ -70,6 +70,21 @@ export class Turn {
     this.setup = subject.setup;
   }
 
+  /** @param client In the first database. */
+  static async of(client: ClusterClient, subject: Subject, shared: Shared): Promise<Turn> {
+    return new Turn(
+      subject.setup.isElsewhere ? await client.inOtherDatabase() : client,
+      subject,
+      shared,
+    );
+  }
+
+  /** The same client with the twin of its subject, which it does not hold. */
+  async withTwin(): Promise<Turn | undefined> {
+    const { twin } = this.subject;
+    return twin && new Turn(await this.client.inOtherDatabase(), twin, this.shared);
+  }
+
   /** The committed state, through the database itself. */
   get present(): Source {
     return {
@@ -185,6 +200,17 @@ export class Turn {
     const again = siblings.length > 0 && random.chance(0.4) ? [first] : [];
     for (const read of shuffle(random, [first, ...siblings, ...again]))
       await this.read(source, read);
+    await this.readUnreached(source);
+  }
+
+  /** Asks one kind of read that the run has not seen in this place. Chance alone would take several runs for the rare places. */
+  async readUnreached(source: Source): Promise<void> {
+    const kinds = this.setup.features
+      .flatMap(({ reads = [] }) => reads)
+      .filter(({ name }) => !this.shared.reached.has(`${name} ${source.where}`));
+    if (kinds.length === 0) return;
+    const kind = drawWeighted(this.random, kinds, ({ weight }) => weight ** 2);
+    await this.read(source, this.drawRead(this.drawFrom(source.states[0]), source.where, kind));
   }
 
   drawRead(draw: Draw, where: string, given?: ReadKind): Read {
@@ -317,6 +343,12 @@ export function siblingOf<Request extends object>(
     const value = respects[name](draw);
     if (left === 0 || show(value) !== show(request[name])) return { ...request, [name]: value };
   }
+}
+
+/** Waits for all, so that none goes on behind its turn, and then throws the first failure. */
+export async function allSettled(promises: readonly Promise<unknown>[]): Promise<void> {
+  for (const ended of await Promise.allSettled(promises))
+    if (ended.status === "rejected") throw ended.reason;
 }
 
 function isEmpty(answer: unknown): boolean {

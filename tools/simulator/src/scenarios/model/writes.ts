@@ -261,9 +261,12 @@ function insertOne(draw: Draw, document: Doc = drawDocuments(draw, 1)[0]!): Writ
 
 /** Exported for the first documents of a subject. */
 export function insertMany(draw: Draw, count: number = drawBatchSize(draw)): Write {
-  const documents = drawDocuments(draw, count);
+  return insertOf(drawDocuments(draw, count));
+}
+
+export function insertOf(documents: readonly Doc[]): Write {
   return {
-    request: [`${count} documents`, documents.map(({ _id }) => _id), documents],
+    request: [`${documents.length} documents`, documents.map(({ _id }) => _id), documents],
     apply(draft) {
       draft.insert(documents);
       return documents.map(({ _id }) => _id);

@@ -1,7 +1,4 @@
 /** Changes of a whole collection: drops, renames, `$out` and `$merge`. Whatever is cached under its name must notice them. */
-import { isKvsError, pick } from "@kvs/env";
-import { type Database, type DatabaseExecutor, encodeCatalogOptions } from "@kvs/protocol";
-import { collectionOf } from "../../documents/workloads/collections.ts";
 import { drawFields, drawKnownId } from "../draws.ts";
 import { type Feature, isCaseless, isOrdered, isSeries } from "../feature.ts";
 import { drawFilter, matches } from "../filters.ts";
@@ -71,27 +68,6 @@ async function renameTwice(turn: Turn): Promise<void> {
   await turn.readFamily();
 }
 
-/** Only MongoDB's drivers can read a view. Here it refuses every request, and its collection stays as it is. */
-async function useView(turn: Turn): Promise<void> {
-  const { setup, client } = turn;
-  const name = `${setup.name}-view`;
-  const { executor } = client.database as Database & { readonly executor: DatabaseExecutor };
-  const options = encodeCatalogOptions({ viewOn: setup.name, pipeline: [{ $match: { n: 1 } }] });
-  await executor.execute({ type: "createCollection", collection: name, options }, {});
-  const view = collectionOf(client.database, name);
-  const call = pick<() => Promise<unknown>>(turn.random, [
-    () => view.insert({ n: 1 }),
-    () => view.deleteMany({}),
-    () => view.find().toArray(),
-  ]);
-  const answer = await call().catch((error: unknown) => {
-    if (!isKvsError(error, "COLLECTION_IS_VIEW")) throw error;
-    return error.code;
-  });
-  turn.broke("a view is read-only", judgeValue(answer, "COLLECTION_IS_VIEW"));
-  turn.reach("view");
-}
-
 /** Replaces the documents by those that a filter matches. */
 async function out(turn: Turn): Promise<void> {
   const { subject, setup } = turn;
@@ -152,7 +128,6 @@ export const catalog: Feature = {
     { name: "drop", weight: 0.5, take: dropAndCreate },
     { name: "rename", weight: 0.7, take: renameTwice },
     { name: "$out", weight: 0.7, take: out },
-    { name: "view", weight: 0.2, take: useView },
     {
       name: "checkpoint",
       weight: 0.5,

@@ -17,11 +17,11 @@ import {
   isSeries,
   readKind,
 } from "../feature.ts";
-import { drawBound, drawFilter, matches } from "../filters.ts";
+import { drawBound, drawFilter, drawPath, matches } from "../filters.ts";
 import { type Sort, judgePage, judgeTexts, judgeValue, orderOf, pageOf } from "../judges.ts";
 import { compareAll } from "../settle.ts";
 import { uniqueKeysOf } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import { type Turn, allSettled } from "../turn.ts";
 import {
   type Doc,
   type Fields,
@@ -162,10 +162,7 @@ const findEqual = readKind<Pick<Query, "filter" | "limit">, Fields[]>({
   weight: 3,
   respects: {
     filter(draw) {
-      const path = pick(
-        draw.random,
-        draw.setup.features.flatMap(({ paths = [] }) => paths),
-      );
+      const path = drawPath(draw);
       return { [path]: drawBound(draw, path) };
     },
     limit: drawLimit,
@@ -197,11 +194,7 @@ const distinct = readKind<Pick<Query, "filter" | "collation"> & { path: string }
   name: "distinct",
   weight: 2,
   respects: {
-    path: ({ random, setup }) =>
-      pick(
-        random,
-        setup.features.flatMap(({ paths = [] }) => paths),
-      ),
+    path: drawPath,
     filter: drawFilter,
     collation: drawCollation,
   },
@@ -296,8 +289,7 @@ async function writeDuringBuild(turn: Turn): Promise<void> {
     for (let left = 12; left > 0 && !build.hasEnded; left--) await turn.write();
   };
   const built = changeIndex(turn).finally(() => (build.hasEnded = true));
-  for (const ended of await Promise.allSettled([built, write()]))
-    if (ended.status === "rejected") throw ended.reason;
+  await allSettled([built, write()]);
   turn.reach("writes during a build");
   await turn.readFamily();
 }

@@ -8,12 +8,13 @@
 import { CancelSource, isKvsError, pick, sleep } from "@kvs/env";
 import { type FindQuery, type LiveResult } from "@kvs/protocol";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
-import { endingWithId } from "../draws.ts";
-import { type Feature, isSeries } from "../feature.ts";
+import { drawFields, drawNewIds, endingWithId } from "../draws.ts";
+import { type Feature, isCaseless, isSeries } from "../feature.ts";
+import { drawLookup, matches } from "../filters.ts";
 import { judgeTexts, orderOf } from "../judges.ts";
-import { type Turn, drawRequest, siblingOf } from "../turn.ts";
+import { type Turn, allSettled, drawRequest, siblingOf } from "../turn.ts";
 import { type Fields, show, textOf } from "../values.ts";
-import { writeOfDocuments } from "../writes.ts";
+import { insertOf, writeOfDocuments } from "../writes.ts";
 import {
   QUERY_RESPECTS,
   type Query,
@@ -33,6 +34,13 @@ const SLOW_MS_MAX = 400;
 const LOOK_MS = 60;
 /** A reader that still differs from so many fresh queries is stuck. A node that is cut off is healed sooner. */
 const LOOKS_MAX = 600;
+const NEW_RESULT_TRIES = 20;
+
+/** Queries to which the engine brings only the documents that have one of their values. */
+const LOOKUP_RESPECTS: typeof QUERY_RESPECTS = {
+  ...QUERY_RESPECTS,
+  filter: (draw) => drawLookup(draw),
+};
 
 /** Only a hint keeps the plan, and with it the order of ties, from changing. An index that is dropped would end the query. */
 function steady({ setup }: Turn, query: Query): Query {
@@ -150,26 +158,49 @@ function writeFirstResults(turn: Turn, query: Query): Promise<void> {
   });
 }
 
+/** Inserts a document that a query matches, perhaps for a field that it lacks. Drawn documents seldom do. */
+function writeNewResult(turn: Turn, query: Query): Promise<void> {
+  const draw = turn.drawFrom();
+  const sparse = { ...draw, setup: { ...draw.setup, missingShare: 0.3 } };
+  const [_id] = drawNewIds(draw, 1);
+  const caseless = isCaseless(draw.setup, query.collation);
+  for (let left = NEW_RESULT_TRIES; left > 0; left--) {
+    const document = { _id: _id!, ...drawFields(sparse) };
+    if (matches(query.filter, document, caseless))
+      return turn.write({ name: "insert of a result", write: insertOf([document]) });
+  }
+  return turn.write();
+}
+
+/** Follows one query in both databases, of which each must give its own documents. */
+async function followInBoth(turn: Turn, query: Query, writes: Promise<unknown>): Promise<void> {
+  const twin = await turn.withTwin();
+  if (twin === undefined) return;
+  // The holder of the twin may drop its collection, and with it the index of a hint.
+  const unhinted = steady(turn, { ...query, hint: undefined });
+  await allSettled([turn, twin].map((each) => follow(each, unhinted, writes)));
+  turn.reach("live in two databases");
+}
+
 async function followWrites(turn: Turn): Promise<void> {
   const { random, client } = turn;
   const draw = turn.drawFrom();
-  const families = [0, 1]
-    .map(() => drawRequest(QUERY_RESPECTS, draw))
-    .flatMap((request) => {
-      const sibling = (): Query => siblingOf({ kind: { respects: QUERY_RESPECTS }, request }, draw);
-      return [request, random.chance(0.2) ? request : sibling(), sibling()];
-    });
+  const families = [QUERY_RESPECTS, LOOKUP_RESPECTS].flatMap((respects) => {
+    const request = drawRequest(respects, draw);
+    const sibling = (): Query => siblingOf({ kind: { respects }, request }, draw);
+    return [request, random.chance(0.2) ? request : sibling(), sibling()];
+  });
   const write = async (): Promise<void> => {
     for (let left = 3 + random.below(8); left > 0; left--) {
       await sleep(client.environment.clock, pick(random, [0, 0, 5, 60]));
       if (random.chance(0.35)) await writeFirstResults(turn, steady(turn, pick(random, families)));
+      else if (random.chance(0.4)) await writeNewResult(turn, pick(random, families));
       else await (random.chance(0.8) ? turn.write() : commitOrRollBack(turn));
     }
   };
   const writes = write();
   const readers = families.map((query) => follow(turn, steady(turn, query), writes));
-  for (const ended of await Promise.allSettled([writes, ...readers]))
-    if (ended.status === "rejected") throw ended.reason;
+  await allSettled([writes, ...readers, followInBoth(turn, pick(random, families), writes)]);
 }
 
 export const live: Feature = {

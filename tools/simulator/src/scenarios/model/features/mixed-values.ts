@@ -1,12 +1,12 @@
-/** Fields whose types differ between documents, with arrays and objects, and the multikey, sparse and wildcard indexes on them. */
+/** Fields whose types differ between documents, with arrays and objects, and the multikey and sparse indexes on them. */
 import { Double } from "@kvs/codec";
 import { pick } from "@kvs/env";
 import { type Feature, isSeries } from "../feature.ts";
 import { drawBound } from "../filters.ts";
 import { drawIndexes } from "./documents.ts";
 
-/** More than an entry of an index holds. */
-const LONG_TEXT = "x".repeat(800);
+/** One length is more than a bound of a wildcard index holds, and the other also more than an entry holds. */
+const LONG_TEXTS = ["x".repeat(600), "x".repeat(800)];
 
 export const mixedValues: Feature = {
   name: "mixed values",
@@ -19,7 +19,7 @@ export const mixedValues: Feature = {
         [small(), "x"],
         [],
         null,
-        `${LONG_TEXT}${small()}`,
+        ...LONG_TEXTS.map((text) => `${text}${small()}`),
         new Double(small()),
         BigInt(small()),
         1.5,
@@ -54,11 +54,5 @@ export const mixedValues: Feature = {
             holds: ({ tags }) => tags !== undefined,
           },
           { name: "o.x", fields: { "o.x": 1 } },
-          {
-            name: "wildcard",
-            fields: { "$**": 1 },
-            options: { wildcardProjection: { a: 1, n: 1, o: 1, tags: 1 } },
-            takesHints: false,
-          },
         ]),
 };

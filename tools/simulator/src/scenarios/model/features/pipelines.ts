@@ -22,7 +22,7 @@ import {
   readKind,
 } from "../feature.ts";
 import { drawFilter, matches } from "../filters.ts";
-import { type Sort, judgeTexts, orderOf, pageOf } from "../judges.ts";
+import { type Sort, judgeTexts, orderOf, pageOf, pageStages } from "../judges.ts";
 import {
   type Doc,
   type Fields,
@@ -135,13 +135,6 @@ function sumOf(numbers: readonly number[]): number {
     sum = next;
   }
   return sum + lost;
-}
-
-function pageStages({ skip, limit }: Request): Fields[] {
-  return [
-    ...(skip === undefined ? [] : [{ $skip: skip }]),
-    ...(limit === undefined ? [] : [{ $limit: limit }]),
-  ];
 }
 
 const SHAPES: Readonly<Record<string, Shape>> = {
@@ -350,7 +343,7 @@ function spell(value: unknown, caseless: boolean): string {
   return caseless ? text.toLowerCase() : text;
 }
 
-const aggregate = readKind<Request, unknown[]>({
+export const aggregate: ReadKind = readKind<Request, unknown[]>({
   name: "pipeline",
   weight: 8,
   respects: {

@@ -1,17 +1,9 @@
 /** A search index: matches, scores, sorts, pages, counts, facets, highlights and completions. */
 import { pick } from "@kvs/env";
 import { type Completion, type SearchResult } from "@kvs/protocol";
-import { drawLimit, drawSkip, scoped } from "../draws.ts";
-import {
-  type Draw,
-  type Feature,
-  type Place,
-  type View,
-  isCaseless,
-  isSeries,
-  readKind,
-} from "../feature.ts";
-import { drawFilter } from "../filters.ts";
+import { drawLimit, drawSkip, filterOption } from "../draws.ts";
+import { type Draw, type Feature, type View, isCaseless, isSeries, readKind } from "../feature.ts";
+import { drawSomeFilter } from "../filters.ts";
 import {
   type Hit,
   type Page,
@@ -22,6 +14,7 @@ import {
   judgeValue,
   orderOf,
   pageOf,
+  pageStages,
 } from "../judges.ts";
 import {
   type Corpus,
@@ -36,16 +29,7 @@ import { type Doc, type Fields, compare, present, textOf } from "../values.ts";
 import { drawText, drawWords, wordsOf } from "../words.ts";
 import { matchesOf } from "./documents.ts";
 
-const SEARCH_INDEX = "words";
-
-function drawSomeFilter(draw: Draw): Fields {
-  return draw.random.chance(0.6) ? {} : drawFilter(draw);
-}
-
-function filterOption({ setup }: Place, filter: Fields): Fields {
-  const whole = scoped(setup, filter);
-  return Object.keys(whole).length === 0 ? {} : { filter: whole };
-}
+export const SEARCH_INDEX = "words";
 
 /** The documents under each definition that the index may have. */
 function corporaOf({ setup, documents }: View): Corpus[] {
@@ -56,7 +40,11 @@ function corporaOf({ setup, documents }: View): Corpus[] {
 }
 
 /** The matches of a search with their scores, for each definition that the index may have. */
-function rankingsOf(view: View, filter: Fields, scorerIn: (corpus: Corpus) => Scorer): Hit[][] {
+export function rankingsOf(
+  view: View,
+  filter: Fields,
+  scorerIn: (corpus: Corpus) => Scorer,
+): Hit[][] {
   return corporaOf(view)
     .map(scorerIn)
     .map((scorer) =>
@@ -94,9 +82,8 @@ const ranked = readKind<Search, Hit[]>({
     place.collection
       .aggregate<Hit>(
         [
-          { $search: { index: SEARCH_INDEX, ...operator, ...filterOption(place, filter) } },
-          ...(skip === undefined ? [] : [{ $skip: skip }]),
-          ...(limit === undefined ? [] : [{ $limit: limit }]),
+          { $search: { index: SEARCH_INDEX, ...operator, ...filterOption(place.setup, filter) } },
+          ...pageStages({ skip, limit }),
           { $replaceWith: { document: "$$ROOT", score: { $meta: "searchScore" } } },
         ],
         place.options,
@@ -136,7 +123,7 @@ const paged = readKind<Omit<Search, "skip"> & { sort: Sort; isBackwards: boolean
       const stage = {
         index: SEARCH_INDEX,
         ...operator,
-        ...filterOption(place, filter),
+        ...filterOption(place.setup, filter),
         sort,
         ...position,
       };
@@ -175,7 +162,7 @@ export interface Typed {
   readonly fields: readonly string[] | undefined;
 }
 
-function drawTypedWords(draw: Draw): string[] {
+export function drawTypedWords(draw: Draw): string[] {
   return [...new Set(drawWords(draw, 1 + draw.random.below(3)))];
 }
 
@@ -192,7 +179,7 @@ function typedOptions({ words, form, fields }: Typed): { text: string } & Fields
   return present({ ...forms[form], fields });
 }
 
-function typedScorer({ words, form, fields = TEXT_PATHS }: Typed, corpus: Corpus): Scorer {
+export function typedScorer({ words, form, fields = TEXT_PATHS }: Typed, corpus: Corpus): Scorer {
   const inFields = (phrase: readonly string[]): Scorer =>
     sumOf(fields.map((path) => phraseScorer(corpus, path, phrase)));
   const each = words.map((word) => inFields([word]));
@@ -290,7 +277,7 @@ const box = readKind<Box, SearchResult<Doc>>({
     const { filter, sort, skip, limit, facets, highlight } = request;
     const options = {
       ...typedOptions(request),
-      ...filterOption(place, filter),
+      ...filterOption(place.setup, filter),
       index: SEARCH_INDEX,
       total: true,
     };
@@ -342,7 +329,7 @@ const complete = readKind<{ prefix: string; filter: Fields }, Completion[]>({
     place.collection.complete(prefix, {
       index: SEARCH_INDEX,
       fields: "text",
-      ...filterOption(place, filter),
+      ...filterOption(place.setup, filter),
       ...place.options,
     }),
   judge(found, { prefix, filter }, view) {

@@ -65,7 +65,8 @@ async function work(turn: Turn, within: Transaction): Promise<State> {
 async function readAgain(turn: Turn, source: Source): Promise<void> {
   const kinds = turn.setup.features.flatMap(({ reads = [] }) => reads);
   const read = turn.shared.recent.findLast(({ kind }) => kinds.includes(kind));
-  await (read === undefined ? turn.readFamily(source) : turn.read(source, read));
+  if (read !== undefined) await turn.read(source, read);
+  await turn.readUnreached(source);
 }
 
 /** Notes the version of a commit in the timeline and in the keys that it has written. */

@@ -2,18 +2,26 @@
 import { pick } from "@kvs/env";
 import { type SearchResult } from "@kvs/protocol";
 import { scoped } from "../draws.ts";
-import { type Draw, type Feature, type Setup, type View, isSeries, readKind } from "../feature.ts";
-import { drawFilter } from "../filters.ts";
+import {
+  type Draw,
+  type Feature,
+  type Index,
+  type Setup,
+  type View,
+  isSeries,
+  readKind,
+} from "../feature.ts";
+import { drawFilter, drawFilterAcross } from "../filters.ts";
 import { type Hit, judgeRanking } from "../judges.ts";
 import { type Doc, type Fields, compare, present, show } from "../values.ts";
 import { matchesOf } from "./documents.ts";
 
-const VECTOR_INDEX = "near";
+export const VECTOR_INDEX = "near";
 const DIMENSIONS = 4;
 /** Many vectors are this one, so that lists cannot be split by their distances. */
 const EQUAL = [1, 2, 3, 4];
 
-type Vector = readonly number[];
+export type Vector = readonly number[];
 
 function dot(one: Vector, other: Vector): number {
   return one.reduce((sum, value, at) => sum + value * other[at]!, 0);
@@ -38,7 +46,7 @@ function drawVector({ random, state }: Draw): Vector {
 }
 
 /** Mostly a stored vector, or one beside it. */
-function drawQueryVector(draw: Draw): Vector {
+export function drawQueryVector(draw: Draw): Vector {
   const { random, documents } = draw;
   const stored =
     documents.length > 0 && random.chance(0.7)
@@ -47,12 +55,12 @@ function drawQueryVector(draw: Draw): Vector {
   return stored?.map((value) => value + pick(random, [0, 0, 0.125])) ?? drawVector(draw);
 }
 
-function indexOf({ indexes }: Setup): NonNullable<Setup["indexes"][number]["options"]> {
-  return indexes.find(({ name }) => name === VECTOR_INDEX)!.options!;
+function indexOf({ indexes }: Setup): Index {
+  return indexes.find(({ name }) => name === VECTOR_INDEX)!;
 }
 
-function rankingOf(view: View, vector: Vector, filter: Fields): Hit[] {
-  const scoreOf = SCORES[indexOf(view.setup).similarity!]!;
+export function rankingOf(view: View, vector: Vector, filter: Fields): Hit[] {
+  const scoreOf = SCORES[indexOf(view.setup).options!.similarity!]!;
   const placed = matchesOf(view, { filter }).filter(({ v }) => Array.isArray(v));
   return placed.map((document) => ({ document, score: scoreOf(vector, document["v"] as Vector) }));
 }
@@ -94,7 +102,12 @@ const nearest = readKind<Request, Hit[]>({
   weight: 14,
   respects: {
     vector: drawQueryVector,
-    filter: (draw) => (draw.random.chance(0.4) ? {} : drawFilter(draw)),
+    filter: (draw) =>
+      pick<() => Fields>(draw.random, [
+        () => ({}),
+        () => drawFilter(draw),
+        () => drawFilterAcross(draw, indexOf(draw.setup)),
+      ])(),
     limit: ({ random }) => pick(random, [1, 2, 5, 12, 400]),
     exact: ({ random }) => random.chance(0.5),
     isNative: ({ random }) => random.chance(0.25),
@@ -124,7 +137,7 @@ const nearest = readKind<Request, Hit[]>({
   },
   judge(found, { vector, filter, limit, exact }, view) {
     const matching = rankingOf(view, vector, filter);
-    const isExact = exact || indexOf(view.setup).recall === 1;
+    const isExact = exact || indexOf(view.setup).options!.recall === 1;
     return (
       judgeRanking(found, matching, { limit, isApproximate: !isExact }) ??
       judgeTies(found, matching, isExact)
@@ -147,7 +160,8 @@ export const vectors: Feature = {
   indexes(random) {
     const fields = pick(random, [
       { v: "vector" },
-      { v: "vector", n: 1, s: 1 },
+      { v: "vector", n: 1 },
+      { v: "vector", s: 1 },
       { v: "vector", tags: 1, a: 1 },
     ] as const);
     const options = {
