@@ -141,8 +141,9 @@ function judgeReport(file: string, { exitCode, output, usedMs }: Ended, ifNone: 
     .flatMap(({ fullName, failureMessages = [] }) =>
       failureMessages.map((message) => `${fullName}: ${firstLine(message)}`),
     )[0];
-  // A test's own timeout goes by the clock, and so may come from a busy machine.
-  if (/(?:Test|Hook) timed out/u.test(failure ?? "")) return { type: "unfit", reason: failure! };
+  // A test's own timeout goes by the clock, and so may come from a busy machine. A name that is not defined is no subtle bug.
+  if (/(?:Test|Hook) timed out|ReferenceError/u.test(failure ?? ""))
+    return { type: "unfit", reason: failure! };
   if (numFailedTests > 0) return { type: "noticed", reason: failure ?? "a test failed" };
   if (numPassedTests === 0) {
     const message = testResults.find((result) => result.message)?.message;

@@ -10,3 +10,11 @@ test.each(["pager.ignore-checksum", "wal.ack-before-sync"])("%s is noticed", asy
 
   expect(await tryOne({ change, trials: trials.slice(0, 1) })).toMatchObject({ type: "noticed" });
 });
+
+test("a mutant that uses a name which is gone is unfit, although its test fails", async () => {
+  const mutant = listMutants().get("pager.ignore-checksum")!;
+  const change = { ...mutant, replace: `gone(); ${mutant.find}` };
+  const trials = trialsOf(change).filter(({ type }) => type === "tests");
+
+  expect(await tryOne({ change, trials: trials.slice(0, 1) })).toMatchObject({ type: "unfit" });
+});
