@@ -79,8 +79,16 @@ export const mutants = [
     breaks:
       "a write that has waited for a lock returns its document after its token was logged out",
     file: "packages/http/src/gateway.ts",
-    find: 'if (!requests.includes("modify") && !requests.includes("getForUpdate")) return;',
-    replace: "return;",
+    find: 'if (requests.includes("modify") || requests.includes("getForUpdate"))',
+    replace: "if (false)",
     tests: { [TABLE]: "data show as granted" },
+  },
+  {
+    id: "access.error-outlives-logout",
+    breaks: "an insert that has waited for a lock names a document after its token was logged out",
+    file: "packages/http/src/gateway.ts",
+    find: "if (isKvsError(error)) requireLogin(error.outcome);",
+    replace: "",
+    tests: { "packages/http/test/login.test.ts": "does not name the document" },
   },
 ];

@@ -30,7 +30,7 @@ export const mutants = [
     find: "const request = this.#pending.get(id);",
     replace: "const request = [...this.#pending.all()].find((each) => each.channel === channel);",
     tests: {
-      "packages/client/test/faults.test.ts": "connections that break: each write happens once",
+      "packages/client/test/faults.test.ts": "any mixture of faults",
     },
     seeds: { cluster: 1 },
   },

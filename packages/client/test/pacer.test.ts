@@ -1,4 +1,4 @@
-import { type Connection } from "@kvs/env";
+import { type Connection, sleep } from "@kvs/env";
 import {
   type CallerLimits,
   type Database,
@@ -238,6 +238,7 @@ test.each(["stop", "kill"] as const)(
 );
 
 test("a refusal that comes after its node has said that it does not lead goes to the leader", async () => {
+  const retryAfterMs = 5000;
   const asked: number[][] = [[], []];
   const channels: Connection[] = [];
   const script = (connection: Connection, frame: Uint8Array, count: number): void => {
@@ -249,7 +250,8 @@ test("a refusal that comes after its node has said that it does not lead goes to
       if (code === RequestCode.DELETE) asked[isFirst ? 0 : 1]!.push(id);
       if (count > 0 && isFirst) {
         const isMisled = asked[0]!.length === 1 && code === RequestCode.DELETE;
-        const error = protocolError(isMisled ? "NOT_LEADER" : "RATE_LIMITED", "no");
+        const details = { retryAfterMs };
+        const error = protocolError(isMisled ? "NOT_LEADER" : "RATE_LIMITED", "no", { details });
         writeError(answer, id, error);
       } else {
         answer.beginResponse(1, id);
@@ -263,7 +265,11 @@ test("a refusal that comes after its node has said that it does not lead goes to
   await withScript(script, async (environment) => {
     const { kv } = await connectWith(environment, SERVER_URL);
 
-    expect(await Promise.all([kv.delete("a"), kv.delete("b")])).toEqual([true, true]);
+    const answers = Promise.all([kv.delete("a"), kv.delete("b")]);
+
+    // In simulated time: the limit of the old node says nothing about the leader.
+    const waited = sleep(environment.clock, retryAfterMs);
+    expect(await Promise.race([answers, waited])).toEqual([true, true]);
     expect(asked[1]).toEqual(asked[0]);
   });
 });

@@ -5,7 +5,7 @@ export const mutants = [
     breaks: "what has expired is there until another batch is written",
     file: "packages/query/src/rows/row-store.ts",
     find: "    return this.nowMs();\n",
-    replace: "    return timestampToMs(this.publishedTs);\n",
+    replace: "    return Math.floor(this.publishedTs / 4096) + 1_735_689_600_000;\n",
     tests: {
       "tools/simulator/test/database-lives.test.ts": "through crashes and jumps of its clock",
     },

@@ -102,7 +102,6 @@ export const mutants = [
     find: "return !response.isPreVote && response.term === state.term;",
     replace: "return true;",
     tests: { "packages/raft/test/rules.test.ts": "the promise of a vote is no vote" },
-    seeds: { raft: 598 },
   },
   {
     id: "raft.duplicate-vote-counts",

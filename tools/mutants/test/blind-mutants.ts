@@ -132,7 +132,7 @@ export const mutants: readonly Mutant[] = [
     file: "packages/geo/src/region.ts",
     find: "point.y <= max.y",
     replace: "point.y < max.y",
-    tests: { "tools/oracle/test/golden.test.ts": "recorded answers: faults" },
+    tests: { "tools/oracle/test/golden.test.ts": "KVS gives MongoDB's recorded answers" },
   },
   {
     id: "blind.series-groups-not-reset",

@@ -121,6 +121,23 @@ test("writes under way land under the name that they gave, before a rename or af
     expect(await checkIndexes(opened.store)).toEqual([]);
   }));
 
+test("a write that has waited for a lock during a rename lands under the name that it gave", () =>
+  withThings(newStorage(), async ({ database, environment }) => {
+    const a = database.collection("a");
+    await a.insert({ _id: "old" });
+    const holder = await database.begin();
+    await holder.collection("a").insert({ _id: "late" });
+    const waiting = a.insert({ _id: "late" });
+    await sleep(environment.clock, 10);
+
+    await database.renameCollection("a", "b");
+    await holder.rollback();
+    await waiting;
+
+    expect(await a.find().toArray()).toEqual([{ _id: "late" }]);
+    expect(await database.collection("b").find().toArray()).toEqual([{ _id: "old" }]);
+  }));
+
 test("a reader of the target sees all of the old collection or all of the new one", () =>
   withThings(newStorage(), async ({ database, environment }) => {
     await Promise.all([fill(database, "a", 5), fill(database, "b", 2500)]);

@@ -128,7 +128,7 @@ export const mutants = [
     find: "if (!this.isNamed(space, name)) throw collectionMoved(name);",
     replace: "",
     tests: {
-      "packages/query/test/engine/collection-service.test.ts": "writes under way land under",
+      "packages/query/test/engine/collection-service.test.ts": "waited for a lock during a rename",
     },
   },
   {
