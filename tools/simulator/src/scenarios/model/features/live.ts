@@ -147,11 +147,18 @@ export function followLive(turn: Turn): Promise<void> {
   );
 }
 
-/** Writes the first documents of a result, and sometimes those that the query holds in reserve behind them. */
-function writeFirstResults(turn: Turn, query: Query): Promise<void> {
+/**
+ * Writes the first documents of a result, and sometimes those that the query holds in reserve behind them. Mostly it is a
+ * result that its limit cuts short, since only that has a reserve.
+ */
+function writeFirstResults(turn: Turn, queries: readonly Query[]): Promise<void> {
+  const { random } = turn;
   const draw = turn.drawFrom();
-  const sorted = matchesOf(turn.viewOf(draw.state), query).toSorted(orderOf(query.sort ?? {}));
-  const count = pick(turn.random, [1, 2, 2 * (query.limit ?? 1) + 3]);
+  const view = turn.viewOf(draw.state);
+  const cut = queries.filter((each) => matchesOf(view, each).length > 2 * (each.limit ?? Infinity));
+  const query = steady(turn, pick(random, cut.length > 0 && random.chance(0.8) ? cut : queries));
+  const sorted = matchesOf(view, query).toSorted(orderOf(query.sort ?? {}));
+  const count = pick(random, [1, 2, 2 * (query.limit ?? 1) + 3, 2 * (query.limit ?? 1) + 7]);
   return turn.write({
     name: "write of results",
     write: writeOfDocuments(draw, sorted.slice(0, count)),
@@ -193,7 +200,7 @@ async function followWrites(turn: Turn): Promise<void> {
   const write = async (): Promise<void> => {
     for (let left = 3 + random.below(8); left > 0; left--) {
       await sleep(client.environment.clock, pick(random, [0, 0, 5, 60]));
-      if (random.chance(0.35)) await writeFirstResults(turn, steady(turn, pick(random, families)));
+      if (random.chance(0.35)) await writeFirstResults(turn, families);
       else if (random.chance(0.4)) await writeNewResult(turn, pick(random, families));
       else await (random.chance(0.8) ? turn.write() : commitOrRollBack(turn));
     }
