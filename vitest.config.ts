@@ -61,13 +61,13 @@ export default {
  * `TEST_SEEDS=10` makes them ten times as many.
  */
 export function seeds(count: number): number[] {
-  if (!Number.isInteger(count) || count < 1) throw new Error(`${count} seeds would try nothing`);
-  return Array.from({ length: count * Number(SEEDS_FACTOR) }, (_, at) => at + 1);
+  return Array.from({ length: repeats(count) }, (_, at) => at + 1);
 }
 
 /** How often a test repeats an experiment that needs no seed of its own: `count`, and ten times that in the deep run. */
 export function repeats(count: number): number {
-  return seeds(count).length;
+  if (!Number.isInteger(count) || count < 1) throw new Error(`${count} rounds would try nothing`);
+  return count * Number(SEEDS_FACTOR);
 }
 
 /** The size of the fixture of a sweep, which tries every byte or call of it: `usual`, and `deep` in the deep run. */
