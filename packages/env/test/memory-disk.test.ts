@@ -32,18 +32,20 @@ test("a file is what a plain array of bytes is, under writes, cuts and zeros at 
       const from = random.below(4 * BLOCK_BYTES);
       const length = random.below(random.chance(0.5) ? 100 : 2 * BLOCK_BYTES);
       const choice = random.below(4);
+      // As in a real file, an empty range behind the end does not move the end.
+      const sizeAfter = length === 0 ? model.length : Math.max(model.length, from + length);
       if (choice === 0) {
         const bytes = random.fill(new Uint8Array(length));
         if (random.chance(0.5)) expect(await file.writeAt(bytes, from)).toBe(length);
         else await file.writeDurableAt(bytes, from);
-        resize(Math.max(model.length, from + length));
-        model.set(bytes, from);
+        resize(sizeAfter);
+        if (length > 0) model.set(bytes, from);
       } else if (choice === 1) {
         await file.truncate(from);
         resize(from);
       } else if (choice === 2) {
         await file.allocate(from, from + length);
-        resize(Math.max(model.length, from + length));
+        resize(sizeAfter);
         model.fill(0, from, from + length);
       } else {
         const target = new Uint8Array(length).fill(1);

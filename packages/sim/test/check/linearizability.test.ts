@@ -319,7 +319,10 @@ describe("simulated registers", () => {
   test("one stale read among 300 operations is found, and blamed", () => {
     for (const seed of seeds(20)) {
       const events = simulate({ seed, keys: 1, operations: 300, clients: 6 });
-      const stale = operationsByHand(events).find(({ operation }) => operation.type === "write")!;
+      // A write without an answer may take effect last of all.
+      const stale = operationsByHand(events).find(
+        ({ operation, completedAt }) => operation.type === "write" && completedAt < Infinity,
+      )!;
       const index = events.length;
       const read = { process: 1_000_000, f: "read", time: 1e12 } as const;
       const added: HistoryEvent[] = [
