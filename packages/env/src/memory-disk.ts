@@ -188,6 +188,7 @@ class MemoryBytes {
   }
 
   write(source: Uint8Array, position: number): void {
+    if (source.length === 0) return; // as in a real file, it does not move the end
     this.#eachBlock(position, source.length, (block, from, at, length) => {
       this.#writable(block).set(source.subarray(at, at + length), from);
     });
