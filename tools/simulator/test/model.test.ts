@@ -2,11 +2,11 @@ import { NO_FAULTS } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { seeds } from "../../../vitest.config.ts";
 import { type SeedResult } from "../src/scenario.ts";
-import { DocumentsRun } from "../src/scenarios/documents/documents-run.ts";
 import { COLLECTION_KINDS } from "../src/scenarios/model/collection-kinds.ts";
 import { CORE_FEATURES, FEATURES } from "../src/scenarios/model/features.ts";
 import { type FocusName } from "../src/scenarios/model/focuses.ts";
-import { isClusterSeed, runModelCluster } from "../src/scenarios/model.ts";
+import { isClusterSeed, modelScenarios, runModelCluster } from "../src/scenarios/model.ts";
+import { firstRunOf, firstSeedOf } from "./seed-runs.ts";
 
 const TIMEOUT_MS = 3_600_000;
 /** Runs go on for at most so many further seeds until they have reached every state. */
@@ -39,6 +39,9 @@ function everywhere(...reads: string[]): string[] {
   return reads.flatMap((name) => places.map((place) => `${name} ${place}`));
 }
 
+/** What shows that the races beside the model of documents got somewhere. */
+const RACED = ["cluster.seats-raced", "cluster.index-ready"];
+
 /** For each scenario: its runs, and the states that they must reach together, beside those that each run requires. */
 const EMBEDDED: readonly (readonly [string, FocusName, number, readonly string[]])[] = [
   ["all features together", "model", 6, EVERYTHING],
@@ -46,7 +49,7 @@ const EMBEDDED: readonly (readonly [string, FocusName, number, readonly string[]
     "documents and indexes",
     "documents",
     2,
-    ["dropped index", "find by wildcard outside transactions", ...everywhere("find")],
+    [...RACED, "dropped index", "find by wildcard outside transactions", ...everywhere("find")],
   ],
   ["searches by words and vectors", "search", 3, everywhere("$search", "vector search")],
   ["capped collections", "capped", 2, ["tail overtaken by one", "tail nearly overtaken"]],
@@ -57,7 +60,12 @@ const EMBEDDED: readonly (readonly [string, FocusName, number, readonly string[]
     "live queries",
     "live",
     2,
-    ["live document changed", "live document moved", "live in two databases"],
+    [
+      "live document changed",
+      "live document moved",
+      "live in two databases",
+      "live after each write",
+    ],
   ],
 ];
 
@@ -71,10 +79,13 @@ test.for(EMBEDDED)(
   async ([, focus, count, states]) => {
     const missing = new Set(states);
     const { length } = seeds(count);
+    const scenario = modelScenarios.find(({ name }) => name === focus)!;
 
     for (let seed = 1, runs = 0; runs < length + (missing.size > 0 ? FURTHER_SEEDS : 0); seed++) {
       if (isClusterSeed(focus, seed)) continue;
-      const result = await new DocumentsRun(seed, {}, focus).run();
+      const result = await (seed === firstSeedOf(scenario)
+        ? firstRunOf(scenario)
+        : scenario.run(seed, {}));
       runs++;
       expectNoViolation(result, `pnpm sim --scenario ${focus} --seed ${seed}`);
       for (const probe of result.probes.keys()) missing.delete(probe.replace("cluster.model.", ""));
@@ -96,15 +107,20 @@ test.for<FocusName>(["model", "capped", "series", "past", "live"])(
   },
 );
 
-test.for<FocusName>(["documents", "search"])(
+test.for([
+  ["documents", 21, {}, RACED],
+  ["search", 4, { plan: NO_FAULTS }, []],
+] as const)(
   "three nodes that restart in turn equal the model in the scenario %s",
   { timeout: TIMEOUT_MS },
-  async (focus) => {
-    const overrides = { nodes: ["n1", "n2", "n3"], plan: NO_FAULTS, canRoll: true, safetyMs: 2000 };
+  async ([focus, seed, faults, states]) => {
+    const overrides = { nodes: ["n1", "n2", "n3"], ...faults, canRoll: true, safetyMs: 2000 };
 
-    const result = await runModelCluster(focus, 4, {}, overrides);
+    const result = await runModelCluster(focus, seed, {}, overrides);
 
     expectNoViolation(result, "this test");
-    expect([...result.probes.keys()]).toContain("cluster.indexes-checked");
+    expect([...result.probes.keys()]).toEqual(
+      expect.arrayContaining(["cluster.indexes-checked", ...states]),
+    );
   },
 );

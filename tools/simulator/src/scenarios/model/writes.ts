@@ -203,10 +203,13 @@ function byFilter(action: Action, isMany: boolean, weight: number): WriteKind {
   };
 }
 
-/** Deletes or updates these very documents. */
-export function writeOfDocuments(draw: Draw, documents: readonly Doc[]): Write {
+/** Updates these very documents. Without an update, it draws one or deletes them. */
+export function writeOfDocuments(
+  draw: Draw,
+  documents: readonly Doc[],
+  update = draw.random.chance(0.5) ? undefined : drawUpdate(draw),
+): Write {
   const filter = scoped(draw.setup, { _id: { $in: documents.map(({ _id }) => _id) } });
-  const update = draw.random.chance(0.5) ? undefined : drawUpdate(draw);
   return {
     request: [filter, update],
     apply: (draft) =>

@@ -3,14 +3,15 @@
  *
  * 1. A result equals the model at its version.
  * 2. The versions of one reader never go back, and its changes lead from each result to the next.
- * 3. A reader leaves only once it has what a fresh query finds, with ties in the same order.
+ * 3. A reader leaves only once it has what a fresh query finds, with ties in the same order. In the audit, readers must
+ *    get there after each single write, since the next one could make up for a result that was missed.
  */
 import { CancelSource, isKvsError, pick, sleep } from "@kvs/env";
 import { type FindQuery, type LiveResult } from "@kvs/protocol";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
 import { drawFields, drawNewIds, endingWithId } from "../draws.ts";
 import { type Feature, isCaseless, isSeries } from "../feature.ts";
-import { drawLookup, matches } from "../filters.ts";
+import { drawLookup, drawOperand, drawPath, matches } from "../filters.ts";
 import { judgeTexts, orderOf } from "../judges.ts";
 import { type Turn, allSettled, drawRequest, siblingOf } from "../turn.ts";
 import { type Fields, show, textOf } from "../values.ts";
@@ -35,6 +36,8 @@ const LOOK_MS = 60;
 /** A reader that still differs from so many fresh queries is stuck. A node that is cut off is healed sooner. */
 const LOOKS_MAX = 600;
 const NEW_RESULT_TRIES = 20;
+const SINGLE_WRITES = 10;
+const LOOKUPS = 4;
 
 /** Queries to which the engine brings only the documents that have one of their values. */
 const LOOKUP_RESPECTS: typeof QUERY_RESPECTS = {
@@ -49,8 +52,16 @@ function steady({ setup }: Turn, query: Query): Query {
   return hasOnePlan ? query : { ...query, hint: undefined, sort: endingWithId(query.sort) };
 }
 
-/** Follows one query until some writes have ended, and until it has arrived at their result. */
-async function follow(turn: Turn, query: Query, writes: Promise<unknown>): Promise<void> {
+/**
+ * Follows one query until some writes have ended, and until it has arrived at their result.
+ *
+ * @param writes Those under way, or a function that makes them and may wait for the reader in between.
+ */
+async function follow(
+  turn: Turn,
+  query: Query,
+  writes: Promise<unknown> | ((arrive: () => Promise<void>) => Promise<void>),
+): Promise<void> {
   const { client, random, subject, setup } = turn;
   const { clock } = client.environment;
   const { collection } = turn.placeOf(turn.present);
@@ -74,9 +85,9 @@ async function follow(turn: Turn, query: Query, writes: Promise<unknown>): Promi
       last = result;
       if (isSlow) await sleep(clock, random.below(SLOW_MS_MAX));
     }
+    if (!leaving.signal.aborted) turn.broke("a reader goes on until it leaves", show(given));
   };
   const arrive = async (): Promise<void> => {
-    await writes;
     isSlow = false;
     for (let left = LOOKS_MAX; !leaving.signal.aborted; left--) {
       const problem = await differenceFromFresh(turn, given, last);
@@ -87,12 +98,17 @@ async function follow(turn: Turn, query: Query, writes: Promise<unknown>): Promi
     }
   };
   try {
-    await Promise.race([read(), arrive()]);
+    const reading = read();
+    const writing = typeof writes === "function" ? arrive().then(() => writes(arrive)) : writes;
+    // Whoever takes the subject next must not meet these writes, also after the reader has failed.
+    await Promise.race([reading, writing.then(arrive)]).finally(() => {
+      leaving.cancel();
+      return typeof writes === "function" && writing.catch(() => undefined);
+    });
   } catch (error) {
     // A follower may not have the index of the hint yet.
-    if (consistency !== "local" || !isKvsError(error, "QUERY_BAD_HINT")) throw error;
-  } finally {
-    leaving.cancel();
+    const mayLag = consistency === "local" && !setup.isEmbedded;
+    if (!mayLag || !isKvsError(error, "QUERY_BAD_HINT")) throw error;
   }
 }
 
@@ -210,8 +226,55 @@ async function followWrites(turn: Turn): Promise<void> {
   await allSettled([writes, ...readers, followInBoth(turn, pick(random, families), writes)]);
 }
 
+/** Moves single documents in and out of a short result and its reserve, and waits for the reader after each. */
+function followEachMove(turn: Turn): Promise<void> {
+  const { random } = turn;
+  const query = steady(turn, {
+    ...drawRequest(QUERY_RESPECTS, turn.drawFrom()),
+    ...(random.chance(0.7) && { filter: {}, skip: undefined }),
+    sort: { n: pick(random, [1, -1] as const) },
+    limit: 1 + random.below(3),
+    hint: undefined,
+  });
+  return follow(turn, query, async (arrive) => {
+    for (let left = SINGLE_WRITES; left > 0; left--) {
+      const draw = turn.drawFrom();
+      const sorted = matchesOf(turn.viewOf(draw.state), query).toSorted(orderOf(query.sort!));
+      if (sorted.length === 0) return;
+      const document = pick(random, random.chance(0.7) ? sorted.slice(0, query.limit) : sorted);
+      const neighbour = pick(random, [sorted[0]!, sorted.at(-1)!, pick(random, sorted)]);
+      const update = { $set: { n: ((neighbour["n"] as number) ?? 0) + random.below(3) - 1 } };
+      const write = writeOfDocuments(draw, [document], update);
+      await turn.write({ name: "move of a result", write });
+      await arrive();
+      turn.reach("live after each write");
+    }
+  });
+}
+
+/** Follows some lookups, also with null, which equals a missing field. It waits for the reader after each new result. */
+async function followEachInsert(turn: Turn): Promise<void> {
+  for (let left = LOOKUPS; left > 0; left--) {
+    const draw = turn.drawFrom();
+    const [path, drawn] = [drawPath(draw), drawRequest(LOOKUP_RESPECTS, draw)];
+    const filter =
+      left % 2 === 0 ? drawn.filter : { [path]: { $in: [drawOperand(draw, path), null] } };
+    const query = steady(turn, { ...drawn, filter, skip: undefined, limit: undefined });
+    await follow(turn, query, async (arrive) => {
+      await writeNewResult(turn, query).then(arrive);
+      await writeNewResult(turn, query);
+    });
+  }
+}
+
+async function followEachWrite(turn: Turn): Promise<void> {
+  await followEachMove(turn);
+  await followEachInsert(turn);
+}
+
 export const live: Feature = {
   name: "live",
   fits: (kind) => !isSeries(kind),
   steps: [{ name: "live", weight: 4, take: followWrites }],
+  audit: followEachWrite,
 };
