@@ -5,7 +5,7 @@
  */
 import { isKvsError, pick } from "@kvs/env";
 import type { Scope } from "@kvs/mongodb";
-import { withoutViews } from "@kvs/mongodb/views";
+import { withoutViews } from "@kvs/mongodb/testing";
 import {
   type Aggregation,
   type Database,
