@@ -207,7 +207,7 @@ function byFilter(action: Action, isMany: boolean, weight: number): WriteKind {
 export function writeOfDocuments(
   draw: Draw,
   documents: readonly Doc[],
-  update = draw.random.chance(0.5) ? undefined : drawUpdate(draw),
+  update: Update | undefined = draw.random.chance(0.5) ? undefined : drawUpdate(draw),
 ): Write {
   const filter = scoped(draw.setup, { _id: { $in: documents.map(({ _id }) => _id) } });
   return {
