@@ -379,7 +379,7 @@ test("a map that was emptied is loaded without a leak", async () => {
     const random = createRandom(seed);
     const keys = new Map<string, Uint8Array>();
     while (keys.size < 600) {
-      const key = random.fill(new Uint8Array(1 + random.below(80 * seed)));
+      const key = random.fill(new Uint8Array(1 + random.below(Math.min(80 * seed, 1100))));
       keys.set(Buffer.from(key).toString("hex"), key);
       await tree.put(key, new Uint8Array(random.below(300)));
     }

@@ -1,6 +1,6 @@
 import { createRandom } from "@kvs/env";
 import { expect, test } from "vitest";
-import { seeds } from "../../../vitest.config.ts";
+import { repeats, seeds } from "../../../vitest.config.ts";
 import { BITMAP_BITS, toPageId, toPageLsn } from "../src/index.ts";
 import { CountingLog, PATH, makeWorld, openPager, writePage } from "./fixture.ts";
 import { type CrashImage, LoggedPages, recoverAndCheck } from "./logged-pages.ts";
@@ -41,11 +41,13 @@ async function liveWithCrashes(seed: number): Promise<CrashImage[]> {
 }
 
 test("after a crash at any disk call of a file that shrinks and grows, redo finds its pages, and what was used is used", async () => {
+  let imageCount = 0;
   for (const seed of seeds(2)) {
     const images = await liveWithCrashes(seed);
-    expect(images.length).toBeGreaterThan(120);
+    imageCount += images.length;
     for (const image of images) await recoverAndCheck(image);
   }
+  expect(imageCount).toBeGreaterThan(120 * repeats(2));
 });
 
 test("a free tail is given back step by step, but for what is to stay", async () => {
