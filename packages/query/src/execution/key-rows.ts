@@ -116,10 +116,7 @@ export class KeyRows {
     return this.#putBlind(row, value, options) ?? this.#put(row, value, options);
   }
 
-  /**
-   * The fast path, for a put of a client that needs nothing but its own bytes. `undefined` if that way
-   * is closed now.
-   */
+  /** The fast path, for a put of a client that needs nothing but its own bytes. `undefined` if that way is closed now. */
   #putBlind(
     row: Uint8Array,
     value: Uint8Array,
