@@ -231,6 +231,8 @@ test.each(BALLOT)(
       let timelines = sites.status("a1")!.history.length;
 
       for (const victims of subsetsInTurn(STANDBY, BALLOT, moment, repeats)) {
+        // A standby syncs a moment later. One that loses every commit since the last switch ends in a conflict with its primary.
+        await sites.sleep(1000);
         sites.kill("a1");
         await crashAt(sites, { to: "b", isForced: true }, moment, victims);
         // A majority finishes the promotion, and takes a write, without the node that is down.
