@@ -35,7 +35,11 @@ export async function runNode(
       nodeName: name,
       nodes: knobs.nodes.map((each) => ({ name: each, host: each, port: fleet.portOf(each) })),
     },
-    store: { path: "data", ...knobs.store, ...(hasHistory && { historyMs: drawHistoryMs(world) }) },
+    store: {
+      path: "data",
+      ...knobs.store,
+      ...(hasHistory && { historyMs: drawHistoryMs(world, knobs.focus !== "past") }),
+    },
     timing: {
       ...(knobs.leasers.includes(name) && { lease: LEASE }),
       ...(uncommittedMaxBytes !== undefined && { uncommittedMaxBytes }),

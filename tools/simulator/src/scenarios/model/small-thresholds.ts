@@ -36,9 +36,13 @@ export function withSmallThresholds(environment: Environment, seed: number): Env
   };
 }
 
-/** Each process keeps a window of history of its own, or none. */
-export function drawHistoryMs({ random }: Environment): number {
-  return pick(random, WINDOWS_MS);
+/**
+ * Each process keeps a window of history of its own.
+ *
+ * @param mayBeOff False where the past must be reached, and a leader without history could lead for the whole run.
+ */
+export function drawHistoryMs({ random }: Environment, mayBeOff = true): number {
+  return Math.max(pick(random, WINDOWS_MS), mayBeOff ? 0 : WINDOWS_MS[1]!);
 }
 
 /**
