@@ -1,6 +1,7 @@
 /** Each time that the manual names for clients of a server, with the default settings, from both sides. */
 import { expect, test } from "vitest";
 import { codeOf, withAccess } from "./access/access-world.ts";
+import { withReplicas } from "./replicated-world.ts";
 
 const SECOND_MS = 1000;
 const HOUR_MS = 3_600_000;
@@ -43,4 +44,35 @@ test("a token to join works for an hour", () =>
     }
 
     expect(outcomes).toEqual(["JOIN_TOKEN_EXPIRED", "ok"]);
+  }));
+
+test("the build of an index may outlast a timeout that is shorter than the server's wait for it", () =>
+  withReplicas({}, async (world) => {
+    await world.leader();
+    const [patient, hasty] = [await world.connect(), await world.connect({ timeoutMs: 400 })];
+    const id = await patient.collection("things").insert({ n: 1 });
+    // The build of a unique index waits for locked documents.
+    const holder = await patient.begin();
+    await holder.collection("things").update(id, { n: 2 });
+
+    const building = hasty.collection("things").createIndex({ n: 1 }, { unique: true });
+    const early = await Promise.race([building, world.sleep(3 * SECOND_MS)]);
+    await holder.rollback();
+
+    expect([early, await building]).toEqual([undefined, "n_1"]);
+  }));
+
+test("a tail may be idle for longer than a timeout that is shorter than its usual wait", () =>
+  withReplicas({}, async (world) => {
+    await world.leader();
+    const [patient, hasty] = [await world.connect(), await world.connect({ timeoutMs: 400 })];
+    await patient.createCollection("log", { capped: true, size: 10_000 });
+    const tail = hasty.collection("log").find().tail();
+
+    const first = tail.next();
+    await Promise.race([first, world.sleep(3 * SECOND_MS)]);
+    await patient.collection("log").insert({ line: 1 });
+
+    expect((await first).value).toMatchObject({ line: 1 });
+    await tail.return();
   }));

@@ -42,8 +42,8 @@ import { indexError } from "../indexes/index-error.ts";
 
 /** Of one collection, with that of `_id`, as in MongoDB. Each costs every write a row. */
 const INDEXES_MAX = 64;
-/** How long `awaitIndex` waits: well below the timeout of a request. */
-const AWAIT_MS = 1000;
+/** How long `awaitIndex` waits: half of the time that its request has left, within these bounds. */
+const AWAIT_MS = { least: 10, most: 1000 } as const;
 /** Builds whose creator is remembered. A kill lets an older one go on, as it does one from before a restart. */
 const CREATORS_MAX = 1000;
 /** The pause between two looks of `untilDropsEnd`. */
@@ -171,7 +171,7 @@ export class IndexService {
   async await(
     database: string,
     { collection, id }: RequestOf<"awaitIndex">,
-    { kill, principal }: RequestContext,
+    { kill, principal, deadlineMs }: RequestContext,
   ): Promise<boolean> {
     checkCollectionName(collection);
     const space = await this.#spaces.find(database, "collection", collection);
@@ -182,7 +182,8 @@ export class IndexService {
     if (space === undefined) throw dropped();
     const { promise: changed, resolve } = Promise.withResolvers<void>();
     this.#waiting.add(resolve);
-    const timer = this.#rows.clock.schedule(AWAIT_MS, resolve);
+    const { clock } = this.#rows;
+    const timer = clock.schedule(awaitMsOf(clock.monotonicMs(), deadlineMs), resolve);
     kill?.addEventListener("abort", resolve);
     try {
       if (await this.#isReady(space, id)) return true;
@@ -435,4 +436,8 @@ function dropped(): Error {
   return indexError("INDEX_DROPPED", "the index was dropped before it was built", {
     mongoCode: 276,
   });
+}
+
+function awaitMsOf(nowMs: number, deadlineMs = Infinity): number {
+  return Math.min(Math.max((deadlineMs - nowMs) / 2, AWAIT_MS.least), AWAIT_MS.most);
 }
