@@ -403,14 +403,14 @@ test("closing waits for a commit that waits for a lock", async () => {
   expect(await withDatabase(storage, (db) => db.kv.get("a"))).toBe(1);
 });
 
-test("a plain put is answered within its call, unless it waits for a lock or fails", () =>
+test("a read stays behind a put that waits for a lock, and a put after the commit fails", () =>
   withDatabase(newStorage(), async (db) => {
     await db.kv.put("k", 0);
     const executor = hostedExecutor(db);
     const [first, second] = [await executor.begin({}), await executor.begin({})];
     const put = { type: "put", key: "k", value: 1 } as const;
 
-    expect(first.execute(put, {})).toBe(0);
+    expect(await first.execute(put, {})).toBe(0);
     const waiting = second.execute({ ...put, value: 2 }, {});
     const behind = second.execute({ type: "get", key: "k" }, {});
     await first.execute({ type: "commit" }, {});

@@ -63,7 +63,7 @@ test("an entry that is written from the bytes of a document is the entry of its 
       expect(plain.map((each) => [each.key, each.value])).toEqual([[entry.key, entry.value]]);
       expect(flags).toEqual(plainFlags);
     }),
-    { numRuns: repeats(2000), seed: 1 },
+    { numRuns: repeats(4000), seed: 1 },
   );
 
   expect(taken).toBeGreaterThan(1000);
