@@ -196,7 +196,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     return this.#seenVersion;
   }
 
-  /** The longest that a node may hold the poll of a live query or a tail. */
+  /** The longest that a node may hold the poll of a live query. */
   get pollMs(): number {
     return this.#pending.pollMs;
   }

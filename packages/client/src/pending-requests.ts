@@ -15,7 +15,7 @@ export interface PendingOptions {
 
 /** The requests that wait for their answers. Each settles exactly once. */
 export class PendingRequests {
-  /** The longest that a node may hold the poll of a live query or a tail. The rest of the timeout is for the answer. */
+  /** The longest that a node may hold the poll of a live query. The rest of the timeout is for the answer. */
   readonly pollMs: number;
   readonly #options: PendingOptions;
   readonly #settings: ClientSettings;

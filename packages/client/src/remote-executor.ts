@@ -42,9 +42,7 @@ export class RemoteExecutor implements DatabaseExecutor {
     const path = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
     if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);
     if (request.type === "live") return this.#poll(path, request) as Promise<AnswerTo<R>>;
-    // The next step goes on where this one ends, so a shorter wait loses nothing.
-    const waitMs = request.type === "tail" && Math.min(request.waitMs, this.#dispatcher.pollMs);
-    return send(pathWithin(path, span), waitMs === false ? request : { ...request, waitMs });
+    return send(pathWithin(path, span), request);
   }
 
   /** A reader that has a result keeps it while no node answers: after a pause, it hears of no difference and asks again. */

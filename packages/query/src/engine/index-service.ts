@@ -39,10 +39,11 @@ import { ID_INDEX, checkDefinition, haveSameRows } from "../indexes/index-defini
 import type { NamedDefinition } from "../indexes/index-kind.ts";
 import { featureOf, kindOf } from "../indexes/index-kinds.ts";
 import { indexError } from "../indexes/index-error.ts";
+import { pollEndMs } from "../rows/long-poll.ts";
 
 /** Of one collection, with that of `_id`, as in MongoDB. Each costs every write a row. */
 const INDEXES_MAX = 64;
-/** How long `awaitIndex` waits: half of the time that its request has left, within these bounds. */
+/** How long `awaitIndex` waits. */
 const AWAIT_MS = { least: 10, most: 1000 } as const;
 /** Builds whose creator is remembered. A kill lets an older one go on, as it does one from before a restart. */
 const CREATORS_MAX = 1000;
@@ -183,7 +184,9 @@ export class IndexService {
     const { promise: changed, resolve } = Promise.withResolvers<void>();
     this.#waiting.add(resolve);
     const { clock } = this.#rows;
-    const timer = clock.schedule(awaitMsOf(clock.monotonicMs(), deadlineMs), resolve);
+    const nowMs = clock.monotonicMs();
+    const waitMs = pollEndMs(nowMs, AWAIT_MS.most, { deadlineMs }) - nowMs;
+    const timer = clock.schedule(Math.max(waitMs, AWAIT_MS.least), resolve);
     kill?.addEventListener("abort", resolve);
     try {
       if (await this.#isReady(space, id)) return true;
@@ -436,8 +439,4 @@ function dropped(): Error {
   return indexError("INDEX_DROPPED", "the index was dropped before it was built", {
     mongoCode: 276,
   });
-}
-
-function awaitMsOf(nowMs: number, deadlineMs = Infinity): number {
-  return Math.min(Math.max((deadlineMs - nowMs) / 2, AWAIT_MS.least), AWAIT_MS.most);
 }

@@ -75,11 +75,12 @@ export const QUERIES: Queries = {
       false,
     );
   },
-  tail: (request, source) =>
+  tail: (request, source, context) =>
     new TailStep(
       request,
       source,
       (execution, documents) => new FoundDocuments(execution, oneStep(documents), source, false),
+      context,
     ),
   count: ({ query }, source, { signal }) =>
     whileAwaited(new QueryExecution(query, source, false), signal, (execution) =>

@@ -13,6 +13,7 @@ import {
   CURSOR_BATCH_DEFAULT,
   Encoded,
   type FoundDocument,
+  type RequestContext,
   type RequestOf,
   TAIL_WAIT_MS,
   decodeQueryInTurns,
@@ -28,6 +29,7 @@ import {
   isInTransaction,
 } from "../plans/collection-view.ts";
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
+import { pollEndMs } from "../rows/long-poll.ts";
 import { QueryExecution } from "./query-execution.ts";
 
 /** The documents of a step, and the position behind them. */
@@ -49,12 +51,19 @@ export class TailStep implements Batches<FoundDocument> {
   readonly #request: RequestOf<"tail">;
   readonly #source: DocumentSource;
   readonly #project: Project;
+  readonly #context: RequestContext;
   readonly #closing = new CancelSource();
   #execution: QueryExecution | undefined;
   #results: Batches<FoundDocument> | undefined;
 
-  constructor(request: RequestOf<"tail">, source: DocumentSource, project: Project) {
+  constructor(
+    request: RequestOf<"tail">,
+    source: DocumentSource,
+    project: Project,
+    context: RequestContext,
+  ) {
     this.#request = request;
+    this.#context = context;
     this.#source = source;
     this.#project = project;
   }
@@ -92,7 +101,8 @@ export class TailStep implements Batches<FoundDocument> {
   async #await(execution: QueryExecution): Promise<Found> {
     const { clock } = this.#source;
     const { signal } = this.#closing;
-    const endMs = clock.monotonicMs() + Math.min(this.#request.waitMs, TAIL_WAIT_MS);
+    const waitMs = Math.min(this.#request.waitMs, TAIL_WAIT_MS);
+    const endMs = pollEndMs(clock.monotonicMs(), waitMs, this.#context);
     for (let found = await this.#look(execution, this.#request); ;) {
       const leftMs = Math.ceil(endMs - clock.monotonicMs());
       if (found.documents.length > 0 || leftMs <= 0 || signal.aborted) return found;

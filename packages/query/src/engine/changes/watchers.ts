@@ -21,6 +21,7 @@ import {
 import { type Timestamp } from "@kvs/txn";
 import { PipelineRun } from "../../execution/aggregate/pipeline-run.ts";
 import { DocumentRows } from "../../execution/document-rows.ts";
+import { pollEndMs } from "../../rows/long-poll.ts";
 import { type RowSource, type RowStore } from "../../rows/row-store.ts";
 import { type SpaceList } from "../../indexes/space-list.ts";
 import { type Place, changesAfter, locate } from "./log-reader.ts";
@@ -112,9 +113,8 @@ export class Watchers {
     encoder: EventEncoder,
   ): Promise<Step> {
     const { clock } = this.#rows;
-    const { signal, deadlineMs = Infinity } = context;
-    const startMs = clock.monotonicMs();
-    let endMs = startMs + Math.min(request.waitMs, CHANGES_WAIT_MS, (deadlineMs - startMs) / 2);
+    const { signal } = context;
+    let endMs = pollEndMs(clock.monotonicMs(), Math.min(request.waitMs, CHANGES_WAIT_MS), context);
     let from = request.from === undefined ? undefined : encoder.resume(positionOf(request.from));
     const itemsMax = from === undefined ? 0 : Math.min(request.itemsMax, CURSOR_BATCH_MAX);
     const isOver = (): boolean => this.#isClosed || signal?.aborted === true;
@@ -124,7 +124,7 @@ export class Watchers {
       const { place, isAll } = step;
       if (itemsMax === 0 || step.changes.length > 0 || place.phase === 2) return step;
       // A reader that has a part of a commit learns at once that this was all of it.
-      if (step.beganWithin) endMs = startMs;
+      if (step.beganWithin) endMs = -Infinity;
       if (clock.monotonicMs() >= endMs) return step;
       if (isAll) await this.#untilCommit(seenTs, endMs, signal);
       if (isOver()) return step;

@@ -43,6 +43,7 @@ import { LiveCollection, type LiveCollectionDependencies } from "./live-collecti
 import { LiveMemory } from "./live-memory.ts";
 import { LiveQuery, type LiveQueryDependencies } from "./live-query.ts";
 import { textOfBytes } from "./query-dispatch.ts";
+import { pollEndMs } from "../../rows/long-poll.ts";
 
 /** A query without a poll, and a step of a history, are kept for this long, and at most twice as long. */
 const KEPT_MS = 10_000;
@@ -96,9 +97,9 @@ export class LiveQueries {
     const { rows } = this.#deps;
     const { clock } = rows;
     const { since } = request;
-    const { signal, kill, deadlineMs = Infinity } = context;
+    const { signal, kill } = context;
     const [startMs, askedTs] = [clock.monotonicMs(), rows.publishedTs];
-    const endMs = startMs + Math.min(request.waitMs, LIVE_WAIT_MS, (deadlineMs - startMs) / 2);
+    const endMs = pollEndMs(startMs, Math.min(request.waitMs, LIVE_WAIT_MS), context);
     const query = this.#queryOf(database, request, context);
     const ended = signal === undefined ? kill : eitherSignal(signal, kill);
     query.polledAtMs = startMs;
