@@ -6,20 +6,14 @@
  */
 import { type ConnectedDatabase, connectWith } from "@kvs/client";
 import { type Environment, isKvsError, sleep } from "@kvs/env";
-import {
-  type DataRequest,
-  type Database,
-  ExecutorDatabase,
-  type HostedDatabase,
-  type RequestContext,
-  hostedExecutor,
-} from "@kvs/protocol";
+import { type DataRequest, type Database } from "@kvs/protocol";
 import { ReplicatedNode, Server } from "@kvs/server";
 import { Simulation, subsetsInTurn } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { repeats } from "../../../vitest.config.ts";
 import { CommandFailure } from "../src/invocation.ts";
 import { moveTenant } from "../src/tenants/move-tenant.ts";
+import { hooked } from "./hooked-database.ts";
 
 const ROOT = { user: "root", password: "root's password" };
 const SHOP = { user: "shop", password: "shop's password" };
@@ -192,7 +186,7 @@ class Clusters {
     host.kill();
     host.restart(async (environment) => {
       const connect = async (cluster: string, login: object, name?: string): Promise<Database> =>
-        watched(environment, await this.#connect(cluster, login, name, environment), onRequest);
+        hooked(environment, await this.#connect(cluster, login, name, environment), onRequest);
       const outcome = await moveTenant({
         environment,
         name: SHOP.user,
@@ -307,26 +301,6 @@ class Clusters {
     await Server.start(environment, { ...parts, host, insecure: true });
     this.#nodes.set(host, node);
   }
-}
-
-/** The database, which tells of each request before it is sent. */
-function watched(
-  { clock, random }: Environment,
-  database: Database,
-  onRequest: (request: DataRequest) => void,
-): Database {
-  const inner = hostedExecutor(database as HostedDatabase);
-  const execute = (request: DataRequest, context: RequestContext): unknown => {
-    onRequest(request);
-    return inner.execute(request, context);
-  };
-  const executor = { execute: execute as never, begin: inner.begin.bind(inner) };
-  return new ExecutorDatabase(database.name, {
-    clock,
-    random,
-    executor,
-    close: () => database.close(),
-  });
 }
 
 function describe(error: unknown): string {

@@ -6,18 +6,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
 import { type Clock, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import {
-  type DataRequest,
-  type Database,
-  ExecutorDatabase,
-  type HostedDatabase,
-  type RequestContext,
-  hostedExecutor,
-} from "@kvs/protocol";
+import { type DataRequest } from "@kvs/protocol";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { executorOf } from "../src/collection-copy.ts";
 import { type Moved, moveTenant, newLogin } from "../src/tenants/move-tenant.ts";
+import { type Hook, hooked } from "./hooked-database.ts";
 import { readPage } from "./page-shells.ts";
 import { WRITES, contentsOf, fillDatabase } from "./tenant-data.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
@@ -27,8 +21,6 @@ const ROOT = { user: "root", password: "first" };
 const folder = mkdtempSync(join(tmpdir(), "kvsctl-moves-"));
 
 type Side = "old" | "new";
-/** Runs before each request of a move. */
-type Hook = (request: DataRequest) => unknown;
 
 const servers = {} as Record<Side, ServerProcess>;
 const roots = {} as Record<Side, ConnectedDatabase>;
@@ -100,17 +92,6 @@ function codeOf(work: Promise<unknown>): Promise<string> {
   );
 }
 
-function hooked(database: Database, hook: Hook): Database {
-  const inner = hostedExecutor(database as HostedDatabase);
-  const execute = async (request: DataRequest, context: RequestContext): Promise<unknown> => {
-    await hook(request);
-    return inner.execute(request, context);
-  };
-  const executor = { execute: execute as never, begin: inner.begin.bind(inner) };
-  const { clock, random } = createNodeEnvironment();
-  return new ExecutorDatabase(database.name, { clock, random, executor, close: async () => {} });
-}
-
 /** A move in this process. Its pause is late when the test calls what `onPause` gets. */
 async function move(
   name: string,
@@ -130,9 +111,10 @@ async function move(
   return moveTenant({
     environment: { ...environment, clock },
     name,
-    source: hooked(await open("old", name), hook),
-    target: hooked(roots.new, hook),
-    connectAs: async (user, password) => hooked(await open("new", name, { user, password }), hook),
+    source: hooked(environment, await open("old", name), hook),
+    target: hooked(environment, roots.new, hook),
+    connectAs: async (user, password) =>
+      hooked(environment, await open("new", name, { user, password }), hook),
     address: `kvs://${hostOf("new")}`,
     pauseMsMax,
     show: () => {},
