@@ -1,11 +1,11 @@
 /** Builds, replaces and drops the indexes of a subject, while its holder writes. */
 import { encodeDocument } from "@kvs/codec";
 import { isKvsError, pick, sleep } from "@kvs/env";
-import { type Database, type DatabaseExecutor, Encoded } from "@kvs/protocol";
+import { Encoded } from "@kvs/protocol";
 import { collectionOf } from "../documents/workloads/collections.ts";
 import type { Index } from "./feature.ts";
 import { decidePrepared } from "./settle.ts";
-import type { Turn } from "./turn.ts";
+import { type Turn, executorOf } from "./turn.ts";
 
 /** After the last fault, builds of some hundred documents end within this time. */
 const BUILD_MS = 30_000;
@@ -83,14 +83,13 @@ async function build(turn: Turn, index: Index): Promise<void> {
 
 /** Begins to build one of the two definitions of an index in place of the other, as `updateSearchIndex` does. */
 async function replace(turn: Turn, { name, fields, options, otherOptions }: Index): Promise<void> {
-  const { executor } = turn.client.database as Database & { readonly executor: DatabaseExecutor };
   const definition = {
     name,
     key: Object.entries(fields),
     ...pick(turn.random, [options, otherOptions]),
   };
   const encoded = new Encoded(encodeDocument(definition as never));
-  await executor.execute(
+  await executorOf(turn).execute(
     { type: "replaceIndex", collection: turn.setup.name, definition: encoded },
     {},
   );

@@ -193,7 +193,7 @@ function drawList(draw: Draw, path: string, most: number): unknown[] {
 }
 
 /** The operand for a missing value. What null matches behind an array is a matter of the language, which the oracle covers. */
-function absentAt(path: string): unknown {
+export function absentAt(path: string): unknown {
   return path.includes(".") ? 0 : null;
 }
 

@@ -1,6 +1,12 @@
 /** What a client does with a subject while it holds it: writes and reads, each compared with the model. */
 import { type Random, isKvsError, pick, shuffle } from "@kvs/env";
-import { type Database, type ReadOptions } from "@kvs/protocol";
+import {
+  type Database,
+  type DatabaseExecutor,
+  type HostedDatabase,
+  type ReadOptions,
+  hostedExecutor,
+} from "@kvs/protocol";
 import { type ClusterClient, hadNoEffect } from "../cluster/cluster-client.ts";
 import { collectionOf } from "../documents/workloads/collections.ts";
 import { drawWeighted } from "./draws.ts";
@@ -354,4 +360,9 @@ export async function allSettled(promises: readonly Promise<unknown>[]): Promise
 function isEmpty(answer: unknown): boolean {
   const { hits = answer } = (answer ?? {}) as { readonly hits?: unknown };
   return hits === undefined || hits === 0 || (Array.isArray(hits) && hits.length === 0);
+}
+
+/** For requests that have no method of their own. */
+export function executorOf({ client }: Turn): DatabaseExecutor {
+  return hostedExecutor(client.database as HostedDatabase);
 }

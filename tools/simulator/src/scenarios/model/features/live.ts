@@ -11,7 +11,7 @@ import { type FindQuery, type LiveResult } from "@kvs/protocol";
 import { type ClusterClient } from "../../cluster/cluster-client.ts";
 import { drawFields, drawNewIds, endingWithId } from "../draws.ts";
 import { type Feature, isCaseless, isSeries } from "../feature.ts";
-import { drawLookup, drawOperand, drawPath, matches } from "../filters.ts";
+import { absentAt, drawLookup, drawOperand, drawPath, matches } from "../filters.ts";
 import { judgeTexts, orderOf } from "../judges.ts";
 import { type Turn, allSettled, drawRequest, siblingOf } from "../turn.ts";
 import { type Fields, show, textOf } from "../values.ts";
@@ -55,12 +55,12 @@ function steady({ setup }: Turn, query: Query): Query {
 /**
  * Follows one query until some writes have ended, and until it has arrived at their result.
  *
- * @param writes Those under way, or a function that makes them and may wait for the reader in between.
+ * @param writes Makes them, or gives those under way. It may wait for the reader in between.
  */
 async function follow(
   turn: Turn,
   query: Query,
-  writes: Promise<unknown> | ((arrive: () => Promise<void>) => Promise<void>),
+  writes: (arrive: () => Promise<void>) => Promise<unknown>,
 ): Promise<void> {
   const { client, random, subject, setup } = turn;
   const { clock } = client.environment;
@@ -99,11 +99,11 @@ async function follow(
   };
   try {
     const reading = read();
-    const writing = typeof writes === "function" ? arrive().then(() => writes(arrive)) : writes;
+    const writing = writes(arrive);
     // Whoever takes the subject next must not meet these writes, also after the reader has failed.
     await Promise.race([reading, writing.then(arrive)]).finally(() => {
       leaving.cancel();
-      return typeof writes === "function" && writing.catch(() => undefined);
+      return writing.catch(() => undefined);
     });
   } catch (error) {
     // A follower may not have the index of the hint yet.
@@ -156,11 +156,8 @@ function problemAfter(
 /** For a reader that does not hold the subject, and follows whatever others write for a while. */
 export function followLive(turn: Turn): Promise<void> {
   const query = { ...drawRequest(QUERY_RESPECTS, turn.drawFrom()), hint: undefined };
-  return follow(
-    turn,
-    steady(turn, query),
-    sleep(turn.client.environment.clock, turn.random.below(FOLLOW_MS_MAX)),
-  );
+  const pause = sleep(turn.client.environment.clock, turn.random.below(FOLLOW_MS_MAX));
+  return follow(turn, steady(turn, query), () => pause);
 }
 
 /**
@@ -201,7 +198,7 @@ async function followInBoth(turn: Turn, query: Query, writes: Promise<unknown>):
   if (twin === undefined) return;
   // The holder of the twin may drop its collection, and with it the index of a hint.
   const unhinted = steady(turn, { ...query, hint: undefined });
-  await allSettled([turn, twin].map((each) => follow(each, unhinted, writes)));
+  await allSettled([turn, twin].map((each) => follow(each, unhinted, () => writes)));
   turn.reach("live in two databases");
 }
 
@@ -222,7 +219,7 @@ async function followWrites(turn: Turn): Promise<void> {
     }
   };
   const writes = write();
-  const readers = families.map((query) => follow(turn, steady(turn, query), writes));
+  const readers = families.map((query) => follow(turn, steady(turn, query), () => writes));
   await allSettled([writes, ...readers, followInBoth(turn, pick(random, families), writes)]);
 }
 
@@ -237,6 +234,7 @@ function followEachMove(turn: Turn): Promise<void> {
     hint: undefined,
   });
   return follow(turn, query, async (arrive) => {
+    await arrive();
     for (let left = SINGLE_WRITES; left > 0; left--) {
       const draw = turn.drawFrom();
       const sorted = matchesOf(turn.viewOf(draw.state), query).toSorted(orderOf(query.sort!));
@@ -258,9 +256,12 @@ async function followEachInsert(turn: Turn): Promise<void> {
     const draw = turn.drawFrom();
     const [path, drawn] = [drawPath(draw), drawRequest(LOOKUP_RESPECTS, draw)];
     const filter =
-      left % 2 === 0 ? drawn.filter : { [path]: { $in: [drawOperand(draw, path), null] } };
+      left % 2 === 0
+        ? drawn.filter
+        : { [path]: { $in: [drawOperand(draw, path), absentAt(path)] } };
     const query = steady(turn, { ...drawn, filter, skip: undefined, limit: undefined });
     await follow(turn, query, async (arrive) => {
+      await arrive();
       await writeNewResult(turn, query).then(arrive);
       await writeNewResult(turn, query);
     });

@@ -6,18 +6,13 @@
 import { isKvsError, pick } from "@kvs/env";
 import type { Scope } from "@kvs/mongodb";
 import { withoutViews } from "@kvs/mongodb/testing";
-import {
-  type Aggregation,
-  type Database,
-  type DatabaseExecutor,
-  encodeCatalogOptions,
-} from "@kvs/protocol";
+import { type Aggregation, encodeCatalogOptions } from "@kvs/protocol";
 import { type Documents, collectionOf, drawSome } from "../../documents/workloads/collections.ts";
 import { drawSort, endingWithId, scoped } from "../draws.ts";
 import { CASELESS, type Draw, type Feature } from "../feature.ts";
 import { drawFilter, matches } from "../filters.ts";
 import { judgeValue, orderOf } from "../judges.ts";
-import { type Turn, drawRequest } from "../turn.ts";
+import { type Turn, drawRequest, executorOf } from "../turn.ts";
 import { type Doc, type Fields, exactTextOf, present } from "../values.ts";
 import { aggregate } from "./pipelines.ts";
 
@@ -53,10 +48,6 @@ function drawDefinition(draw: Draw): Definition {
         documents.map((it) => ({ ...it, n: 9 - ((it["n"] as number | undefined) ?? 0) })),
     },
   ]);
-}
-
-function executorOf({ client }: Turn): DatabaseExecutor {
-  return (client.database as Database & { readonly executor: DatabaseExecutor }).executor;
 }
 
 /** A collection of which only `aggregate` works, and takes views wherever it takes collections. */
