@@ -221,11 +221,11 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     name: "failed-optimization",
     reason:
-      "MongoDB cannot read back a filter with $all within $elemMatch that it has moved into $unionWith, or past $lookup",
+      "MongoDB cannot read back a filter with $all within $elemMatch that it has moved into $unionWith, past $lookup, or to the buckets of a time series",
     documented: ["aggregation.md", "MongoDB fails on some filters after a `$unionWith`"],
     explains: ({ call, theirs }, kind) =>
       kind === "only MongoDB fails" &&
-      /\$unionWith:|\$lookup:.*\$elemMatch:.*\$all:/.test(show(call)) &&
+      /\$unionWith:|\$elemMatch:.*\$all:/.test(show(call)) &&
       theirs.errors![0]!.message.includes("unknown top level operator"),
   },
   {
