@@ -25,6 +25,8 @@ const LOOKS_MAX: number = 4 * BATCHES_MAX;
 /** Digits of a record's number in the id that it gets. */
 const ID_DIGITS = 9;
 
+const UNREADABLE = "this account may not read the time series";
+
 /** What an import came to. */
 export interface Tally {
   inserted: number;
@@ -144,8 +146,15 @@ export class Importer {
     return this.#ids === "text";
   }
 
+  /** Whether another import of the same records would find what this one has stored. */
+  get isRepeatable(): boolean {
+    return this.#points?.isUnreadable !== true;
+  }
+
   /** What the caller may not expect. */
   hints(): string[] {
+    if (!this.isRepeatable)
+      return [`${UNREADABLE}, so another import of this file would store its points twice`];
     if (!this.hasTextIds || this.#options.ids === "text") return [];
     return [
       "ids are stored as texts, as the collection has them; --extended-json relaxed keeps their types",
@@ -239,6 +248,11 @@ export class Importer {
   /** A time series takes an id twice without an error, so the importer looks before it writes. */
   async #storePoints(batch: readonly Candidate[], points: StoredPoints): Promise<void> {
     const found = await points.find(batch.map(({ document }) => document));
+    const { onExisting } = this.#options;
+    if (points.isUnreadable && (onExisting === "skip" || onExisting === "replace"))
+      throw new TransferFailure(
+        `${UNREADABLE}, so it cannot ${onExisting} the points that are there`,
+      );
     const missing = batch.filter((_, at) => found[at] === undefined);
     const changed = batch.filter(
       (candidate, at) => found[at] !== undefined && this.#isToReplace(candidate, found[at], false),

@@ -24,6 +24,8 @@ export interface SeriesTarget {
 }
 
 export class StoredPoints {
+  /** Whether the role may only write, so that every point is taken for a new one. */
+  isUnreadable = false;
   readonly #target: SeriesTarget;
   readonly #fields: SeriesFields;
   /** The first and the last time before the import. Points outside are new, so a first import or an appended file looks for none. */
@@ -79,8 +81,9 @@ export class StoredPoints {
     try {
       return (await Promise.all([end(1), end(-1)])).flat().map((point) => this.#timeMs(point));
     } catch (error) {
-      if (isKvsError(error, "FORBIDDEN")) return []; // a role that may only write
-      throw error;
+      if (!isKvsError(error, "FORBIDDEN")) throw error;
+      this.isUnreadable = true;
+      return [];
     }
   }
 

@@ -70,7 +70,13 @@ async function importInto(
   documents: readonly object[],
   onExisting: ExistingPolicy = "same",
 ): Promise<Tally> {
-  const importer = new Importer({
+  const importer = importerOf(collection, onExisting);
+  await importer.run(asRecords(documents));
+  return importer.tally;
+}
+
+function importerOf(collection: ImportTarget, onExisting: ExistingPolicy): Importer {
+  return new Importer({
     collection,
     name: "f",
     onExisting,
@@ -80,8 +86,6 @@ async function importInto(
     onLoss: () => undefined,
     onStored: () => undefined,
   });
-  await importer.run(asRecords(documents));
-  return importer.tally;
 }
 
 function numbered(count: number, member = "n"): object[] {
@@ -178,4 +182,19 @@ test("a file that names an id twice is refused; with replace the last one holds"
   const collection = sound();
   await importInto(collection, twice, "replace");
   expect(collection.documents.get("x")).toMatchObject({ a: 2 });
+});
+
+test("a role that may only write is told that its points cannot be compared", async () => {
+  const collection = Object.assign(sound(), {
+    options: { timeseries: { timeField: "at" } },
+    find: () => Promise.reject(new KvsError("FORBIDDEN", "no read", { outcome: "none" })),
+  });
+  const [plain, skipping] = [importerOf(collection, "same"), importerOf(collection, "skip")];
+
+  await plain.run(asRecords([{ _id: "a", at: new Date(0) }]));
+  const skipped = skipping.run(asRecords([{ _id: "b", at: new Date(0) }]));
+
+  await expect(skipped).rejects.toThrow("cannot skip the points that are there");
+  expect([...collection.documents.keys()]).toEqual(["a"]);
+  expect(plain.hints()).toEqual([expect.stringContaining("would store its points twice")]);
 });

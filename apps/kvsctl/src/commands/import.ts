@@ -101,7 +101,7 @@ export async function importFile(
       // A corrected file differs from what it replaces, as it should.
       const differences = flags.replace === true ? [] : known.hints(importer.hasTextIds);
       const hints = [...source.hints(), ...importer.hints(), ...differences];
-      await report(invocation, importer.tally, { ...ending, isNamed, columns, hints });
+      await report(invocation, importer, { ...ending, isNamed, columns, hints });
     });
   } finally {
     source.stop();
@@ -164,7 +164,7 @@ async function run(
   } catch (error) {
     if (error instanceof TakenId) throw choice(error, importer.tally);
     if (storedOf(importer.tally) === 0) throw error;
-    const message = `${explain(error)}\n  ${advice(importer.tally, isNamed)}`;
+    const message = `${explain(error)}\n  ${advice(importer, isNamed)}`;
     throw new CommandFailure(message, { cause: error });
   } finally {
     progress.stop();
@@ -193,11 +193,12 @@ function choice(error: TakenId, { inserted }: Tally): CommandFailure {
 }
 
 /** How far an import came that did not come to its end, and how to go on. */
-function advice(tally: Tally, isNamed: boolean): string {
+function advice({ tally, isRepeatable }: Importer, isNamed: boolean): string {
   const command = isNamed ? "the same command" : "the same command with --resume";
+  const who = isRepeatable ? "" : "with an account that may also read the collection, ";
   return (
     `${counted(storedOf(tally), "document")} of the file stored; ` +
-    `${command} goes on, and leaves them as they are`
+    `${who}${command} goes on, and leaves them as they are`
   );
 }
 
@@ -208,13 +209,14 @@ function sayProblem(text: string, count: number, progress: ImportProgress): void
 
 async function report(
   { output }: Invocation,
-  tally: Tally,
+  importer: Importer,
   ending: Ending &
     Pick<OpenSource, "isNamed"> & {
       readonly columns: readonly Column[];
       readonly hints: readonly string[];
     },
 ): Promise<void> {
+  const { tally } = importer;
   const { seconds, isStopped, isNamed, columns, hints } = ending;
   const documentsPerSecond = Math.round(storedOf(tally) / seconds);
   if (output.isJson) {
@@ -237,7 +239,7 @@ async function report(
     await sayColumns(output, columns);
     await sayHints(output, hints);
   }
-  if (isStopped) process.stderr.write(`kvsctl: stopped; ${advice(tally, isNamed)}\n`);
+  if (isStopped) process.stderr.write(`kvsctl: stopped; ${advice(importer, isNamed)}\n`);
   if (isStopped) process.exitCode = EXIT_INTERRUPTED;
   else if (tally.bad > 0) process.exitCode = 1;
 }

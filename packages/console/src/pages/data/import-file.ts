@@ -182,7 +182,7 @@ export async function importFile(
     await importer.run(known.compare(source.records));
     const differences = plan.onExisting === "replace" ? [] : known.hints(importer.hasTextIds);
     tell(signal.aborted ? "stopped" : "done", {
-      hints: [...losses, ...source.hints(), ...differences],
+      hints: [...losses, ...source.hints(), ...importer.hints(), ...differences],
     });
   } catch (error) {
     if (error === signal.reason) tell("stopped");
