@@ -27,12 +27,12 @@ export async function modifyInParts(
 ): Promise<ModifyAnswer> {
   const total = { matched: 0, modified: 0, deleted: 0 };
   const { filter, hint: _hint, ...query } = operation.query;
-  // Under a collation, `$in` also finds the ids that equal one of a part. Sorted, they follow its last: leave them out.
-  const isCollated = query.collation !== undefined;
+  // `$in` also finds the ids that equal one of a part: under a collation, and in a time series, whose points may share
+  // theirs. Sorted, they follow the part's last id, so the next part leaves that one out.
   let written: readonly DocumentValue[] = [];
   const write = async (ids: readonly DocumentValue[]): Promise<void> => {
     try {
-      const _id = isCollated ? { $in: ids, $nin: written } : { $in: ids };
+      const _id = { $in: ids, $nin: written };
       const part = { ...query, filter: { $and: [{ _id }, filter] } };
       const atomicity = ids.length > 1 ? "document" : undefined;
       const answer = await target.modify({ ...operation, query: part, upsert: false }, atomicity);
@@ -49,8 +49,7 @@ export async function modifyInParts(
     const ids: DocumentValue[] = [];
     let count = 0;
     const whole: FindQuery = operation.query;
-    const finding: FindQuery = isCollated ? { ...whole, sort: { _id: 1 } } : whole;
-    for await (const id of target.ids(finding)) {
+    for await (const id of target.ids({ ...whole, sort: { _id: 1 } })) {
       ids.push(id);
       if (++count % PART_DOCUMENTS === 0) await write(ids.splice(0));
     }

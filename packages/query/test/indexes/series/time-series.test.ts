@@ -116,6 +116,18 @@ describe.each(["appended", "packed"])("points that are %s", (state) => {
       expect((await rowsOf(opened)).buckets).toEqual([]);
     }));
 
+  test("are each updated once in parts, although they share their ids", () =>
+    withSeries(async ({ database }) => {
+      const things = database.collection("things");
+      await things.insertMany(
+        Array.from({ length: 1100 }, (_, n) => ({ ...point(n), _id: n % 7, n: 0 })),
+      );
+
+      const { modifiedCount } = await things.updateMany({}, { $inc: { n: 1 } }, { atomic: false });
+
+      expect([modifiedCount, await things.distinct("n")]).toEqual([1100, [1]]);
+    }));
+
   test("show each write in the change log, and no packing", () =>
     withSeries(async (opened) => {
       const { database, things } = opened;
