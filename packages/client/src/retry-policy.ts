@@ -26,6 +26,9 @@ export type RetryDecision = "again" | "fail";
 /** The most attempts of a request that meets retryable errors. They take about a second and a half. */
 export const ATTEMPTS_MAX = 7;
 
+/** Whatever the outcome, the next copy would be refused, too. */
+const FINAL_CODES: ReadonlySet<string> = new Set(["FORBIDDEN", "WRITE_OVERTAKEN"]);
+
 /** The state of a request that decides about a retry. */
 export interface Repeatable {
   readonly kind: RequestKind;
@@ -53,7 +56,7 @@ export function afterError(request: Repeatable, error: KvsError): RetryDecision 
   if (error.code === "SESSION_EXPIRED") {
     return error.outcome === "none" && isNumbered ? "again" : "fail"; // in another session
   }
-  if (error.code === "FORBIDDEN") return "fail"; // whatever the outcome, the next copy would be refused, too
+  if (FINAL_CODES.has(error.code)) return "fail";
   const isSafe = error.outcome === "none" ? error.retryable : isNumbered;
   // During an election every node answers NOT_LEADER. The deadline bounds these retries, and the pool paces them.
   // A write in doubt is also retried until its deadline.

@@ -21,6 +21,8 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `NOT_LEADER` (retryable): this node is not the leader, and nothing happened; send the request to the leader.
  * - `SESSION_EXPIRED`: the cluster no longer remembers the write's session or number. If `outcome` is `none`, repeat
  *   the write in a new session; otherwise read the data first.
+ * - `WRITE_OVERTAKEN`: the client sent a write again that had changed nothing, and it would now take effect behind later
+ *   writes of that client. It is not made; read the data before you repeat it.
  * - `DEADLINE_EXCEEDED`: the request timed out; check `outcome` before you repeat it.
  * - `OPERATION_KILLED`: somebody has stopped the request, cursor, transaction or index build. A write in parts keeps the
  *   `details.written` documents that it had committed; any other has no effect. Ask why before you repeat it.
@@ -100,6 +102,7 @@ export type ProtocolErrorCode =
   | "SHUTTING_DOWN"
   | "NOT_LEADER"
   | "SESSION_EXPIRED"
+  | "WRITE_OVERTAKEN"
   | "DEADLINE_EXCEEDED"
   | "OPERATION_KILLED"
   | "CURSOR_EXPIRED"

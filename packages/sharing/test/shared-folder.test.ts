@@ -45,6 +45,31 @@ test("writes whose answers die with the owner are answered by the next one, and 
   expect(await machine.until(counters.get("c"))).toMatchObject({ total: 1 });
 });
 
+test("writes that changed nothing are not made by the next owner behind later ones", async () => {
+  const machine = new Machine();
+  const [owner, joined] = [await machine.open(machine.a), await machine.open(machine.b)];
+  await machine.until(joined.kv.put("old", 1));
+
+  const answers = Promise.allSettled([
+    joined.kv.delete("cart"),
+    joined.kv.delete("absent"),
+    joined.kv.put("cart", 1),
+  ]);
+  machine.simulation.network.cut("a", "b");
+  await machine.until(sleep(machine.a.environment.clock, 500));
+  expect(await machine.until(owner.kv.get("cart"))).toBe(1);
+  machine.a.kill();
+  machine.simulation.network.resetConnections("a", "b");
+  machine.simulation.network.heal();
+
+  expect(await machine.until(answers)).toMatchObject([
+    { reason: { code: "WRITE_OVERTAKEN", outcome: "unknown" } },
+    { value: false },
+    { status: "fulfilled" },
+  ]);
+  expect(await machine.until(joined.kv.get("cart"))).toBe(1);
+});
+
 test("a process with another backup or key is refused, and one with the key joins", async () => {
   const machine = new Machine();
   const store = (key: number): FolderRequest["store"] => ({

@@ -23,6 +23,12 @@ interface AnyCommitLog {
   sync(): Promise<void> | undefined;
   /** Throws what `append` would refuse a commit of this number with, because another copy of the write came first. */
   requireNew(number: WriteNumber): void;
+  /**
+   * Hears that a numbered autocommit write has ended without a commit, before the next write gets its locks.
+   *
+   * @param isRefused Whether it has failed for the moment, so that its client will try again.
+   */
+  passOver?(number: WriteNumber, lockKeys: readonly string[], isRefused: boolean): void;
   /** Milliseconds since 1970 by which values expire. */
   nowMs(): number;
 }
@@ -141,6 +147,9 @@ export interface Route {
   /** Takes the place of the change stage and the commit log. Only the deprecated interface gives one. */
   readonly log: Pick<CommitLog, "append"> | undefined;
 }
+
+/** The way of a commit that no client has asked for. */
+export const NO_ROUTE: Route = { number: undefined, log: undefined };
 
 /** The keys of a commit that locks nothing. */
 export const NO_KEYS: WrittenKeys = { lockKeys: [], lockKeySet: undefined };

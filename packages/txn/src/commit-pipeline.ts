@@ -60,6 +60,7 @@ import {
   type CommitListener,
   type CommitLog,
   NO_KEYS,
+  NO_ROUTE,
   type Route,
   type WriteNumber,
 } from "./commit-log.ts";
@@ -720,6 +721,7 @@ export class CommitPipeline {
   /** Ends an autocommit write that has nothing to commit, or has thrown. Its answer waits as invariant 4 says. */
   #endWithoutEffect(write: AutocommitWrite, error?: unknown): Promise<undefined> {
     const durable = this.#untilDurable(write);
+    write.passOver(this.#deps.log, error);
     this.#unlock(write);
     if (durable === undefined)
       return error === undefined ? Promise.resolve(undefined) : Promise.reject(error);
@@ -743,8 +745,6 @@ export class CommitPipeline {
     return write.hasFollowed ? Promise.all([write.untilFollowed(), synced]) : synced;
   }
 }
-
-const NO_ROUTE: Route = { number: undefined, log: undefined };
 
 export interface CommitPipelineDependencies {
   readonly clock: Clock;

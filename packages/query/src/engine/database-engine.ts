@@ -259,7 +259,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
   }
 
   /** What the store keeps of numbered writes. */
-  get answers(): Pick<StoredAnswers, "receipt" | "receipts"> {
+  get answers(): Pick<StoredAnswers, "closure" | "receipt" | "receipts"> {
     return this.#answers;
   }
 

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, type DocumentValue, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
+import { type DocumentValue, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
 import { KvsError, isKvsError, throwIfCanceled } from "@kvs/env";
 import {
   Encoded,
@@ -28,6 +28,7 @@ import {
 import { documentRow, splitChecked, splitInTurns } from "../rows/document-input.ts";
 import { type DocumentRows } from "./document-rows.ts";
 import { untilRoom, withId } from "./append-points.ts";
+import { FoundKeys, tooLarge } from "./found-keys.ts";
 import { ModifyPoints, copyOfPoint } from "./modify-points.ts";
 import { Total } from "./modify-total.ts";
 import { mutationsFor } from "./mutations-for.ts";
@@ -53,8 +54,6 @@ import {
 } from "../rows/write-parts.ts";
 import { withMeta } from "../language/document-meta.ts";
 
-/** Of the documents that are evaluated together, with those of the update. */
-const CHUNK_BYTES: number = 1 << 20;
 /** The limit of a document counts its `_id`. A result of this length fits with any, and is copied within a turn. */
 const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
 /** How often a write of any one document looks for another, after others have changed the one that it found. */
@@ -511,7 +510,10 @@ export class ModifyDocuments {
     const session = isWithin ? undefined : this.#session;
     const locked = session === undefined ? keys : [...keys, session.key];
     const withSession = session?.around(evaluate, () => answer) ?? evaluate;
-    return rows.write(locked, withSession, this.#context.write, call, this.#context).then(
+    const { write } = this.#context;
+    const isOneTry = write !== undefined && !isWithin && !batch.isLast;
+    const origin = isOneTry ? { ...this.#context, triesOtherKeys: true } : this.#context;
+    return rows.write(locked, withSession, write, call, origin).then(
       () => {
         this.#giveGrown();
         if (isCounted) this.#hold(changedBytes);
@@ -757,44 +759,4 @@ function usualAnswer({ type }: Modification): ModifyAnswer {
 function concernsOnlyItsOperation(error: unknown): error is KvsError {
   if (!isKvsError(error) || error.retryable || error.outcome !== "none") return false;
   return /^(?:QUERY|UPDATE|EXPRESSION|INDEX|DUPLICATE|SCHEMA|CODEC|VERSION|BAD)_/u.test(error.code);
-}
-
-function tooLarge(cause?: KvsError): Error {
-  const message =
-    "the changes exceed what one commit holds, and nothing was changed; narrow the filter, " +
-    "or allow several commits with {atomic: false} outside a transaction";
-  return new KvsError("TXN_TOO_LARGE", message, { outcome: "none", cause });
-}
-
-/** Row keys, one behind the other: a million objects would take ten times their memory. */
-class FoundKeys {
-  readonly #writer = new ByteWriter({ initialBytes: 128 });
-  readonly #updateBytes: number;
-  readonly #chunkDocuments: number;
-  #chunk = { count: 0, bytes: 0 };
-
-  constructor(updateBytes: number, chunkDocuments: number) {
-    this.#updateBytes = updateBytes;
-    this.#chunkDocuments = chunkDocuments;
-  }
-
-  /** @throws {KvsError} `TXN_TOO_LARGE` if the keys alone exceed a batch. */
-  add(key: Uint8Array, documentBytes: number): void {
-    if (this.#writer.position > BATCH_BYTES_MAX) throw tooLarge();
-    this.#writer.varint(key.length);
-    this.#writer.bytes(key);
-    this.#chunk.bytes += documentBytes + this.#updateBytes;
-    if (++this.#chunk.count < this.#chunkDocuments && this.#chunk.bytes < CHUNK_BYTES) return;
-    this.#writer.varint(0);
-    this.#chunk = { count: 0, bytes: 0 };
-  }
-
-  *chunks(): Iterable<Uint8Array[]> {
-    const keys: Uint8Array[] = [];
-    for (const reader = new ByteReader(this.#writer.view()); reader.remaining > 0;) {
-      const length = reader.varint();
-      if (length > 0) keys.push(reader.bytes(length));
-      if (length === 0 || reader.remaining === 0) yield keys.splice(0);
-    }
-  }
 }

@@ -13,7 +13,8 @@ const SWEEP_MS = 5000;
 const IDLE_SWEEP_MS = 600_000;
 /** Rows that one batch of a sweep removes. */
 const SWEPT_ROWS = 1000;
-/** The part of a receipt. No answer has so many parts. */
+/** The parts of a closure and of a receipt. No answer has so many parts. */
+const CLOSURE = 254;
 const RECEIPT = 255;
 const WHOLE_SPACE = rowRange(SPACE_ANSWERS, undefined, undefined);
 
@@ -27,7 +28,8 @@ const WHOLE_SPACE = rowRange(SPACE_ANSWERS, undefined, undefined);
  * 1. An answer is written in the batch of its write.
  * 2. It stays for an hour, or until a later answer's floor shows that the client will not ask for it.
  * 3. A store without a cluster's log has no table of sessions. There each numbered write also stores a receipt: part 255,
- *    with no bytes of an answer. The version of that row is the version of the write.
+ *    with no bytes of an answer. The version of that row is the version of the write. A write that had no effect, and
+ *    must have none, gets a closure instead: part 254. Programs that know no closures remove them as they remove answers.
  */
 export class StoredAnswers {
   /** The answers of writes that a gateway numbers. They start and stop with these. */
@@ -65,7 +67,12 @@ export class StoredAnswers {
     return answerRow(write, RECEIPT, NO_BYTES);
   }
 
-  /** The writes that took effect, and that their clients may still repeat. It skips the rows below each session's floor. */
+  /** The row that shows that a write had no effect, and must have none. */
+  closure(write: NumberedWrite): Mutation {
+    return answerRow(write, CLOSURE, NO_BYTES);
+  }
+
+  /** The writes that took effect or are closed, and that their clients may still repeat. It skips the rows below each session's floor. */
   async receipts(): Promise<Receipt[]> {
     const found: Receipt[] = [];
     let range = WHOLE_SPACE;
@@ -77,8 +84,9 @@ export class StoredAnswers {
           session ||= read.session;
           if (read.session !== session || read.sequence < floor) break walk;
           floor = Math.max(floor, read.floor);
-          if (row.key.at(-1) === RECEIPT)
-            found.push({ session, sequence: read.sequence, floor, version: row.version });
+          const part = row.key.at(-1)!;
+          const version = part === RECEIPT ? row.version : undefined;
+          if (part >= CLOSURE) found.push({ session, sequence: read.sequence, floor, version });
         }
       }
       if (session === 0) return found;
@@ -93,7 +101,7 @@ export class StoredAnswers {
    */
   async find(write: NumberedWrite, version: Timestamp): Promise<Uint8Array | undefined> {
     const parts: Uint8Array[] = [];
-    const range = { gte: answerKey(write, 0), lt: answerKey(write, RECEIPT) };
+    const range = { gte: answerKey(write, 0), lt: answerKey(write, CLOSURE) };
     for await (const rows of this.#rows.walk(range))
       parts.push(...rows.map((row) => readRow(row).part));
     if (!this.#isOld(version)) return parts.length === 0 ? undefined : concatBytes(parts);
@@ -131,7 +139,8 @@ export class StoredAnswers {
 }
 
 export interface Receipt extends Pick<NumberedWrite, "session" | "sequence" | "floor"> {
-  readonly version: Timestamp;
+  /** `undefined` if the write is closed. */
+  readonly version: Timestamp | undefined;
 }
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);

@@ -5,8 +5,9 @@
  * receipt (`StoredAnswers`), and the next process that opens the store reads those that a client may still ask for.
  *
  * 1. A receipt is in the batch of its write, so a crash keeps both or neither.
- * 2. That a write had no effect, and must have none, is known in memory only. This is enough, because its other copies can
- *    only arrive on connections to this process.
+ * 2. That a write had no effect, and must have none, is known in memory at first. This is enough for its other copies, which
+ *    can only arrive on connections to this process. The next batch of the session stores it, so that the next process
+ *    does not make the write behind that batch.
  * 3. A session is a random number. Opening one writes nothing, and every number is a valid session.
  */
 import { ByteReader, ByteWriter } from "@kvs/codec";
@@ -30,7 +31,13 @@ import {
   encodeBatch,
 } from "@kvs/txn";
 import { shuttingDown } from "../connection/exchange.ts";
-import { type NumberingLog, outcomeOf, repeatWrite } from "../replication/repeat-write.ts";
+import { PassedWrites } from "../replication/passed-writes.ts";
+import {
+  type NumberingLog,
+  failWrite,
+  outcomeOf,
+  repeatWrite,
+} from "../replication/repeat-write.ts";
 import { answersOf } from "../replication/replicated-executor.ts";
 import { NO_EFFECT } from "../replication/session-table.ts";
 import { answeredBefore, writeKnown } from "../replication/write-claims.ts";
@@ -51,13 +58,26 @@ interface Session {
   usedMs: number;
   /** By sequence, from the floor on: the version, `NO_EFFECT`, or the copy that is under way. */
   readonly writes: Map<number, Timestamp | Proposal>;
+  /** The highest sequence that this process has proposed. */
+  highest: number;
+  /** The sequences of closed writes that no batch has stored yet. */
+  unstored: number[];
 }
 
 export class EmbeddedSessions {
   readonly #environment: Environment;
   readonly #sessions = new Map<number, Session>();
   readonly #scratch = new ByteWriter({ initialBytes: 64 });
+  readonly #passed = new PassedWrites({
+    isUndecided: ({ session, sequence }) => {
+      const known = this.#sessions.get(session);
+      return known === undefined || (sequence >= known.floor && !known.writes.has(sequence));
+    },
+    hasLater: ({ session, sequence }) => (this.#sessions.get(session)?.highest ?? 0) > sequence,
+    close: (write) => this.#closePassed(write),
+  });
   readonly #numbering: NumberingLog = {
+    passed: this.#passed,
     claims: {
       find: (write) => {
         const known = this.#sessionOf(write).writes.get(write.sequence);
@@ -84,6 +104,7 @@ export class EmbeddedSessions {
       append: (commit) =>
         commit.number === undefined ? log.append(commit) : this.#append(commit, commit.number),
       requireNew: (write) => void this.#requireNew(write),
+      passOver: (write, lockKeys, isRefused) => this.#passed.pass(write, lockKeys, isRefused),
     };
   }
 
@@ -91,7 +112,10 @@ export class EmbeddedSessions {
   async serve(engine: DatabaseEngine): Promise<DatabaseProvider> {
     this.#engine = engine;
     for (const { version, ...number } of await engine.answers.receipts())
-      this.#sessionOf({ ...number, isRepeated: false }).writes.set(number.sequence, version);
+      this.#sessionOf({ ...number, isRepeated: false }).writes.set(
+        number.sequence,
+        version ?? NO_EFFECT,
+      );
     return {
       open: async (name) => this.#database(engine, name),
       lockWaits: () => engine.lockWaits(),
@@ -103,9 +127,9 @@ export class EmbeddedSessions {
     const { clock, random } = this.#environment;
     const inner = engine.database(name).executor;
     const execute = (request: DataRequest, context: RequestContext): unknown =>
-      context.write?.isRepeated === true
-        ? this.#repeat(inner, request, context)
-        : inner.execute(request, context);
+      context.write === undefined
+        ? inner.execute(request, context)
+        : this.#write(inner, request, context);
     const executor = { execute, begin: inner.begin.bind(inner) } as DatabaseExecutor;
     const database = new ExecutorDatabase(name, { clock, random, executor, close: async () => {} });
     const replica: HostedReplica = {
@@ -119,13 +143,28 @@ export class EmbeddedSessions {
     return Object.assign(database, { replica });
   }
 
-  #repeat(inner: DatabaseExecutor, request: DataRequest, context: RequestContext): unknown {
+  #write(inner: DatabaseExecutor, request: DataRequest, context: RequestContext): unknown {
     const { isProof, recall } = answersOf(request, (executedAt) =>
       inner.execute(request, { ...context, executedAt }),
     );
     if (recall === undefined) return inner.execute(request, context);
+    const [log, write] = [this.#numbering, context.write!];
     const evaluate = async (): Promise<unknown> => inner.execute(request, context);
-    return repeatWrite(this.#numbering, context.write!, evaluate, { isProof, recall });
+    if (write.isRepeated) return repeatWrite(log, write, evaluate, { isProof, recall });
+    return evaluate().then(
+      (answer) => {
+        if (!isProof(answer)) log.passed.end(write);
+        return answer;
+      },
+      (error: unknown) => failWrite(log, write, error),
+    );
+  }
+
+  #closePassed(write: NumberedWrite): void {
+    if (write.sequence < (this.#sessions.get(write.session)?.floor ?? 0)) return;
+    const session = this.#sessionOf(write);
+    session.writes.set(write.sequence, NO_EFFECT);
+    session.unstored.push(write.sequence);
   }
 
   #openSession(): number {
@@ -139,7 +178,7 @@ export class EmbeddedSessions {
   #sessionOf(write: NumberedWrite): Session {
     let session = this.#sessions.get(write.session);
     if (session === undefined) {
-      session = { floor: 0, usedMs: 0, writes: new Map() };
+      session = { floor: 0, usedMs: 0, writes: new Map(), highest: 0, unstored: [] };
       this.#sessions.set(write.session, session);
     }
     if (write.sequence < session.floor) throw answeredBefore(write);
@@ -159,18 +198,24 @@ export class EmbeddedSessions {
 
   #append(commit: Commit, write: NumberedWrite): void {
     const { listener } = commit;
-    let writes: Session["writes"];
+    let session: Session;
     try {
-      ({ writes } = this.#requireNew(write));
+      session = this.#requireNew(write);
     } catch (error) {
       return listener.onFailed(error);
     }
+    this.#passed.overtake(write, commit.keys.lockKeys);
+    session.highest = Math.max(session.highest, write.sequence);
+    const { writes } = session;
+    const { answers } = this.#engine!;
+    const closed = session.unstored.splice(0).filter((sequence) => sequence >= session.floor);
+    const rows = closed.map((sequence) => answers.closure({ ...write, sequence }));
     const { promise: answered, resolve } = Promise.withResolvers<void>();
     const proposal: Proposal = { answered };
     writes.set(write.sequence, proposal);
     this.#log!.append({
       ...commit,
-      batch: this.#withRow(commit.batch, this.#engine!.answers.receipt(write)),
+      batch: this.#withRows(commit.batch, [...rows, answers.receipt(write)]),
       listener: {
         onApplied: () => listener.onApplied(),
         onProposed: (version) => listener.onProposed(version),
@@ -182,6 +227,7 @@ export class EmbeddedSessions {
         },
         onFailed(error) {
           const version = isKvsError(error) ? error.details["version"] : undefined;
+          session.unstored = [...closed, ...session.unstored];
           if (isKvsError(error) && error.outcome === "none") writes.delete(write.sequence);
           else if (typeof version === "number") proposal.doubtfulVersion = version;
           resolve();
@@ -192,12 +238,14 @@ export class EmbeddedSessions {
   }
 
   /** A batch is a count and its mutations. */
-  #withRow(batch: Uint8Array, row: Mutation): Uint8Array {
-    encodeBatch(this.#scratch, [row]);
-    const added = this.#scratch.view(1);
+  #withRows(batch: Uint8Array, rows: readonly Mutation[]): Uint8Array {
+    encodeBatch(this.#scratch, rows);
+    const encoded = new ByteReader(this.#scratch.view());
+    const count = encoded.varint();
+    const added = this.#scratch.view(encoded.position);
     const reader = new ByteReader(batch);
     const writer = new ByteWriter({ initialBytes: batch.length + added.length + 8 });
-    writer.varint(reader.varint() + 1);
+    writer.varint(reader.varint() + count);
     writer.bytes(batch.subarray(reader.position));
     writer.bytes(added);
     return writer.view();

@@ -12,6 +12,7 @@ import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
 import { type Fence, fenced } from "../standby/fence.ts";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
+import { PassedWrites } from "./passed-writes.ts";
 import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";
 import { WriteClaims } from "./write-claims.ts";
@@ -43,6 +44,11 @@ export interface RaftCommitLogDependencies {
 export class RaftCommitLog implements ReplicatedCommitLog {
   readonly appliesBeforeSync = false;
   readonly claims: WriteClaims;
+  readonly passed: PassedWrites = new PassedWrites({
+    isUndecided: (write) => this.claims.isUndecided(write),
+    hasLater: (write) => this.claims.hasLater(write),
+    close: (write) => this.#closePassed(write),
+  });
   readonly #deps: RaftCommitLogDependencies;
   readonly #encoder = new CommandEncoder();
   /**
@@ -90,6 +96,10 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     this.claims.requireNew(write);
   }
 
+  passOver(write: NumberedWrite, lockKeys: readonly string[], isRefused: boolean): void {
+    this.passed.pass(write, lockKeys, isRefused);
+  }
+
   /** The store has only batches that a majority has synced. */
   sync(): undefined {
     return undefined;
@@ -101,6 +111,8 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     const { batch, number, dependency, listener } = commit;
     let timestamp: Timestamp;
     try {
+      if (number !== undefined && !fence.isRaised)
+        this.passed.overtake(number, commit.keys.lockKeys);
       timestamp = this.#next();
       if (fence.isRaised && !fence.admits(batch)) throw fenced();
       if (number !== undefined) this.claims.claim(number, timestamp);
@@ -137,6 +149,14 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     this.claims.close(write, timestamp);
     this.#barrier = undefined;
     await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, write));
+  }
+
+  /** Nobody waits for this. A log that refuses it also refuses the write that is proposed behind it. */
+  #closePassed(write: NumberedWrite): void {
+    this.close(write).catch((error: unknown) => {
+      if (!isKvsError(error)) throw error;
+      if (error.outcome === "none") this.claims.release(write);
+    });
   }
 
   /** Waits until all earlier proposals are decided. */

@@ -1,6 +1,7 @@
 import { isKvsError } from "@kvs/env";
 import { type NumberedWrite, protocolError } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
+import { type PassedWrites } from "./passed-writes.ts";
 import { NO_EFFECT } from "./session-table.ts";
 import { type WriteClaims } from "./write-claims.ts";
 
@@ -15,6 +16,7 @@ export interface WriteAnswers<T> {
 /** A commit log that knows the numbers of its writes. `RaftCommitLog` and `WriteClaims` explain the members. */
 export interface NumberingLog {
   readonly claims: Pick<WriteClaims, "find" | "isClaimed" | "release">;
+  readonly passed: Pick<PassedWrites, "end">;
   close(write: NumberedWrite): Promise<void>;
   settle(write: NumberedWrite): Promise<void>;
 }
@@ -26,9 +28,10 @@ export type Recall<T> = (version: Timestamp) => T | Promise<T>;
  *
  * 1. If a copy was executed, its answer counts. If one is in flight, this call waits for it.
  * 2. Otherwise the write is evaluated. An answer of "no effect" is given only once no other copy can take effect.
+ * 3. A write that is closed is still evaluated, for its answer. If it would now change something, it fails.
  *
  * @param evaluate Uses the leader's engine in the turn in which it is called.
- * @throws {KvsError} `SESSION_EXPIRED`; as `RaftCommitLog`, and `evaluate`.
+ * @throws {KvsError} `SESSION_EXPIRED`, `WRITE_OVERTAKEN`; as `RaftCommitLog`, and `evaluate`.
  */
 export async function repeatWrite<T>(
   log: NumberingLog,
@@ -39,15 +42,17 @@ export async function repeatWrite<T>(
   for (;;) {
     // Only a write that is evaluated within this call can hold back the requests behind it.
     const version = isUnderWay(log, write) ? await fateOf(log, write) : log.claims.find(write);
-    if (version === NO_EFFECT) throw abortedError(write);
-    if (version !== undefined) return answers.recall(version);
+    if (version !== undefined && version !== NO_EFFECT) return answers.recall(version);
     let settled: PromiseSettledResult<T>;
     try {
       const value = await evaluate();
       if (answers.isProof(value)) return value;
       settled = { status: "fulfilled", value };
     } catch (error) {
-      if (isKvsError(error, "SERVER_WRITE_KNOWN")) continue;
+      if (isKvsError(error, "SERVER_WRITE_KNOWN")) {
+        if (version === NO_EFFECT) throw overtaken("unknown");
+        continue;
+      }
       if (!isFinalRefusal(error)) throw error;
       settled = { status: "rejected", reason: error };
     }
@@ -56,6 +61,22 @@ export async function repeatWrite<T>(
     if (settled.status === "fulfilled") return settled.value;
     throw settled.reason;
   }
+}
+
+/**
+ * Takes note of the error of a numbered write, and throws it. A write that is closed fails as overtaken: its client has
+ * tried again after a refusal, and a later write has come first.
+ */
+export async function failWrite(
+  log: NumberingLog,
+  write: NumberedWrite,
+  error: unknown,
+): Promise<never> {
+  if (isKvsError(error, "SERVER_WRITE_KNOWN")) {
+    const version = isUnderWay(log, write) ? await fateOf(log, write) : log.claims.find(write);
+    if (version === NO_EFFECT) throw overtaken("none");
+  } else if (isFinalRefusal(error)) log.passed.end(write);
+  throw error;
 }
 
 /** What became of a write; one that was not executed by now never will be. */
@@ -87,9 +108,12 @@ async function fateOf(log: NumberingLog, write: NumberedWrite): Promise<Timestam
   return version;
 }
 
-/** The write had no effect and its answer was lost. The reason may no longer hold. */
-function abortedError({ session }: NumberedWrite): Error {
+/** @param outcome `unknown` if an earlier answer was lost. */
+function overtaken(outcome: "none" | "unknown"): Error {
+  const first =
+    outcome === "none" ? "the write was refused at first" : "the answer of the write was lost";
   const message =
-    "the write had no effect, and this session will not make it; begin another session";
-  return protocolError("SESSION_EXPIRED", message, { details: { session } });
+    `${first}, and another try could take effect behind later writes of this client, so none is made; ` +
+    "read the data before you repeat it";
+  return protocolError("WRITE_OVERTAKEN", message, { outcome });
 }

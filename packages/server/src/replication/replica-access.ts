@@ -20,7 +20,7 @@ import { PacedQuestions } from "./paced-questions.ts";
 import { type Replica } from "./replica.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { toClientError } from "./replication-error.ts";
-import { type WriteAnswers, repeatWrite } from "./repeat-write.ts";
+import { type NumberingLog, type WriteAnswers, failWrite, repeatWrite } from "./repeat-write.ts";
 import { type Roster } from "./roster.ts";
 import { type StoreMachine } from "./store-machine.ts";
 
@@ -271,8 +271,9 @@ export class ReplicaAccess implements LocalReplica, Replica {
     const { isProof, recall } = answers;
     const { engine } = this.leadership;
     let answered: Promise<T>;
+    let log: NumberingLog;
     try {
-      const log = this.leadership.require();
+      log = this.leadership.require();
       const isRepeated = write?.isRepeated === true && recall !== undefined;
       answered = isRepeated ? repeatWrite(log, write, body, { isProof, recall }) : body();
     } catch (error) {
@@ -281,10 +282,14 @@ export class ReplicaAccess implements LocalReplica, Replica {
     return answered.then(
       (answer) => {
         if (isProof(answer)) return answer;
+        if (write !== undefined) log.passed.end(write);
         // A request without `recall` may have had its effect, so it is not sent on to the next leader.
         return (recall ? this.#confirmLeading(engine) : this.confirm()).then(() => answer);
       },
-      (error: unknown) => this.#refused(error, engine),
+      (error: unknown) =>
+        (write === undefined ? Promise.reject(error) : failWrite(log, write, error)).catch(
+          (told: unknown) => this.#refused(told, engine),
+        ),
     );
   }
 

@@ -73,6 +73,21 @@ export class WriteClaims {
     return session.find(write.sequence);
   }
 
+  /** Whether `claim` would take the write: its session is alive and its caller's, and no copy is known. */
+  isUndecided(write: NumberedWrite): boolean {
+    const { sequence } = write;
+    const session = this.#table.get(write.session);
+    if (session === undefined || session.owner !== write.owner) return false;
+    if (session.isIdleAt(this.#table.lastTs) || sequence < session.floor) return false;
+    const claims = this.#claims.get(write.session) ?? this.#begin(write);
+    return sequence > Math.max(claims.highest, session.highest) || !this.#isKnown(claims, sequence);
+  }
+
+  /** Whether this leader has proposed a later write of the session. */
+  hasLater({ session, sequence }: NumberedWrite): boolean {
+    return (this.#claims.get(session)?.highest ?? 0) > sequence;
+  }
+
   /** Whether a copy was proposed and may still be undecided. */
   isClaimed({ session, sequence }: NumberedWrite): boolean {
     return this.#claims.get(session)?.sequences.includes(sequence) === true;

@@ -361,4 +361,32 @@ export const mutants = [
         "no put is answered before it is applied while a transaction is open",
     },
   },
+  {
+    id: "server.order-end-unnoted",
+    breaks: "a write by a filter that matched nothing is made behind a later write",
+    file: "packages/server/src/replication/replica-access.ts",
+    find: "if (write !== undefined) log.passed.end(write);",
+    replace: "",
+    tests: {
+      "packages/client/test/overtaken-writes.test.ts": "an update whose filter matches nothing",
+    },
+  },
+  {
+    id: "server.order-pass-unnoted",
+    breaks: "a write that timed out on a lock is made behind a later write of its key",
+    file: "packages/server/src/replication/raft-commit-log.ts",
+    find: "this.passed.pass(write, lockKeys, isRefused);",
+    replace: "",
+    tests: {
+      "packages/client/test/overtaken-writes.test.ts": "fails if a later write has changed its key",
+    },
+  },
+  {
+    id: "server.order-closes-other-tries",
+    breaks: "a write that looks for another document is closed by a later write of the first one",
+    file: "packages/txn/src/transactions/autocommit-write.ts",
+    find: " && this.requester?.triesOtherKeys !== true",
+    replace: "",
+    tests: { "packages/client/test/overtaken-writes.test.ts": "compete for jobs" },
+  },
 ];

@@ -203,8 +203,8 @@ test("a repeated write that is said to have had no effect never has one", async 
     expect(await codeOf(put(database, 2, again(write), 0))).toBe("VERSION_MISMATCH none");
     await database.kv.delete("a");
 
-    expect(await codeOf(put(database, 2, write, 0))).toBe("SERVER_WRITE_KNOWN none");
-    expect(await codeOf(put(database, 2, again(write), 0))).toBe("SESSION_EXPIRED none");
+    expect(await codeOf(put(database, 2, write, 0))).toBe("WRITE_OVERTAKEN none");
+    expect(await codeOf(put(database, 2, again(write), 0))).toBe("WRITE_OVERTAKEN unknown");
     expect(await database.kv.get("a")).toBeUndefined();
   });
 });
@@ -216,9 +216,7 @@ test("a repeated delete that found nothing is not made by a late copy", async ()
     expect(await database.documents("c", again(write)).delete("1")).toBe(false);
     await database.collection("c").insert({ _id: "1" });
 
-    expect(await codeOf(database.documents("c", write).delete("1"))).toBe(
-      "SERVER_WRITE_KNOWN none",
-    );
+    expect(await codeOf(database.documents("c", write).delete("1"))).toBe("WRITE_OVERTAKEN none");
     expect(await database.collection("c").count()).toBe(1);
   });
 });
@@ -284,7 +282,7 @@ test("a write that is given up is not made by a copy that arrives meanwhile", as
       codeOf(put(database, 1, again(second))),
     ]);
 
-    expect([outcome, answer]).toEqual([0, "SESSION_EXPIRED none"]);
+    expect([outcome, answer]).toEqual([0, "WRITE_OVERTAKEN unknown"]);
     expect(await database.kv.get("a")).toBeUndefined();
   });
 });

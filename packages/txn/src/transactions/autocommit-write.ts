@@ -1,6 +1,6 @@
 import { type KvsError, ManyFields, type Span, isKvsError } from "@kvs/env";
 import { MAIN_TREE } from "../batch-format.ts";
-import type { Commit, CommitDependency, Route } from "../commit-log.ts";
+import type { Commit, CommitDependency, CommitLog, Route } from "../commit-log.ts";
 import type { Timestamp } from "../timestamp.ts";
 import type { TreeKey } from "./evaluation.ts";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, type WrittenKeys, lockKeyOf } from "./lock-key.ts";
@@ -131,6 +131,13 @@ export class AutocommitWrite
 
   followedOn(key: string): LockOwner | undefined {
     return this.#followed?.get(key);
+  }
+
+  /** Tells the log that it ends without a commit: see `CommitLog.passOver`. */
+  passOver(log: CommitLog, error: unknown): void {
+    const { number } = this.route;
+    if (number !== undefined && this.requester?.triesOtherKeys !== true)
+      log.passOver?.(number, this.lockKeys, isKvsError(error) && error.retryable);
   }
 
   /** Whether it has read what is not decided yet. */

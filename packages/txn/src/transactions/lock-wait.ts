@@ -6,6 +6,8 @@ export interface Requester {
   readonly kill?: CancelSignal | undefined;
   /** Absent unless the request is traced. */
   readonly span?: Span | undefined;
+  /** Whether the request goes on with other keys if this write changes nothing. */
+  readonly triesOtherKeys?: boolean;
 }
 
 /** A wait for a lock, as an operator sees it. */

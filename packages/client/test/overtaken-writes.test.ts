@@ -1,0 +1,201 @@
+/** A write that has ended without effect is not made behind later writes when its client sends it again. */
+import { isKvsError } from "@kvs/env";
+import { describe, expect, test } from "vitest";
+import { type ConnectedDatabase, connectWith } from "../src/connect-with.ts";
+import { NODES, type ReplicatedWorld, withReplicas } from "./replicated-world.ts";
+
+const KNOBS = { buggify: false, link: { delayMinMs: 5, delayMeanMs: 0 } };
+/** Long enough for a write to be committed, and too short for the client to give up its connection. */
+const EXECUTED_MS = 150;
+/** A write waits this long for a lock, and is then refused for the moment. */
+const LOCK_TIMEOUT_MS = 5000;
+
+type Call = (db: ConnectedDatabase) => Promise<unknown>;
+type Loss = (world: ReplicatedWorld) => Promise<unknown>;
+
+/** The first call changes nothing, but would if it came second. */
+const PAIRS: Readonly<Record<string, readonly [first: Call, second: Call]>> = {
+  "the delete of an absent key": [(db) => db.kv.delete("new"), (db) => db.kv.put("new", 1)],
+  "a put of another version": [
+    (db) => db.kv.put("old", 2, { ifVersion: 0 }),
+    (db) => db.kv.delete("old"),
+  ],
+  "the insert of an id that is taken": [
+    (db) => db.collection("people").insert({ _id: "ada", name: "Twin" }),
+    (db) => db.collection("people").delete("ada"),
+  ],
+  "the insert of a unique value that is taken": [
+    (db) => db.collection("people").insert({ _id: "twin", name: "Ada" }),
+    (db) => db.collection("people").delete("ada"),
+  ],
+  "the update of an absent id": [
+    (db) => db.collection("people").updateOne({ _id: "bob" }, { $set: { isLate: true } }),
+    (db) => db.collection("people").insert({ _id: "bob", name: "Bob" }),
+  ],
+  "an update whose filter matches nothing": [
+    (db) => db.collection("people").updateOne({ name: "Bob" }, { $set: { isLate: true } }),
+    (db) => db.collection("people").insert({ _id: "bob", name: "Bob" }),
+  ],
+  "a delete in a collection that does not exist": [
+    (db) => db.collection("pets").deleteMany({}),
+    (db) => db.collection("pets").insert({ _id: "rex" }),
+  ],
+};
+
+const LOSSES: Readonly<Record<string, Loss>> = {
+  "the connection breaks": async ({ simulation, leader }) =>
+    simulation.network.resetConnections("client", await leader()),
+  "the leader is killed": async (world) => {
+    const name = await world.leader();
+    world.simulation.network.resetConnections("client", name);
+    world.kill(name);
+  },
+  "all nodes restart": async ({ simulation, kill, restart }) => {
+    for (const name of NODES) {
+      simulation.network.resetConnections("client", name);
+      kill(name);
+    }
+    await Promise.all(NODES.map(restart));
+  },
+};
+
+describe.each(Object.entries(LOSSES))("if %s before the answers arrive", (_, lose) => {
+  test.each(Object.entries(PAIRS))("%s does not undo the write behind it", (__, [first, second]) =>
+    withPeople(async (db, world) => {
+      await using twin = await connectWith(world.environment, "kvs://n1,n2,n3/twin");
+      await fill(twin);
+      await outcomeOf(first(twin));
+      await second(twin);
+
+      const outcomes = await withoutAnswers(world, lose, () => [first(db), second(db)]);
+
+      expect(outcomes).toEqual(["WRITE_OVERTAKEN unknown", "ok"]);
+      expect(await contentsOf(db)).toEqual(await contentsOf(twin));
+    }),
+  );
+
+  test("a write that would still change nothing gets its answer", () =>
+    withPeople(async (db, world) => {
+      const outcomes = await withoutAnswers(world, lose, () => [
+        db.kv.delete("absent"),
+        db.kv.put("old", 2, { ifVersion: 0 }),
+        db.kv.put("new", 1),
+      ]);
+
+      expect(outcomes).toEqual(["ok", "VERSION_MISMATCH none", "ok"]);
+    }));
+
+  test("a write that still waited for its lock is made", () =>
+    withPeople(async (db, world) => {
+      const holder = await db.begin();
+      await holder.getForUpdate("old");
+
+      const outcomes = await withoutAnswers(world, lose, () => [
+        db.kv.delete("old"),
+        db.kv.put("new", 1),
+      ]);
+
+      expect(outcomes).toEqual(["ok", "ok"]);
+      expect(await db.kv.get("old")).toBeUndefined();
+    }));
+});
+
+describe("a write that has waited too long for a lock", () => {
+  /** The second call begins a second after the first, and the lock comes free when only the first has been refused. */
+  async function afterTimeout(world: ReplicatedWorld, first: Call, second: Call): Promise<unknown> {
+    await using db = await world.connect({ timeoutMs: 60_000 });
+    const holder = await db.begin();
+    await holder.getForUpdate("new");
+    const refused = outcomeOf(first(db));
+    await world.sleep(1000);
+    const later = outcomeOf(second(db));
+    await world.sleep(LOCK_TIMEOUT_MS - 500);
+    await holder.rollback();
+    return [await refused, await later, await db.kv.get("new")];
+  }
+
+  const put: Call = (db) => db.kv.put("new", 1);
+
+  test.each<[string, Call, unknown]>([
+    ["fails if a later write has changed its key", (db) => db.kv.put("new", 2), 2],
+    ["fails if a later delete has found its key absent", (db) => db.kv.delete("new"), undefined],
+  ])("%s", (_, second, value) =>
+    withPeople(async (__, world) => {
+      expect(await afterTimeout(world, put, second)).toEqual(["WRITE_OVERTAKEN none", "ok", value]);
+    }),
+  );
+
+  test("is tried again beside later writes of other keys", () =>
+    withPeople(async (_, world) => {
+      const other: Call = (db) =>
+        world.sleep(LOCK_TIMEOUT_MS - 800).then(() => db.kv.put("old", 2));
+
+      expect(await afterTimeout(world, put, other)).toEqual(["ok", "ok", 1]);
+    }));
+});
+
+test("workers of one client that compete for jobs each get one", () =>
+  withPeople(async (db, world) => {
+    const jobs = db.collection<{ _id: number; worker: number | null; steps?: number }>("jobs");
+    await jobs.insertMany(Array.from({ length: 16 }, (_, _id) => ({ _id, worker: null })));
+    // The first looks of the workers all find job 0, which later writes change while they look again.
+    const taking = Array.from({ length: 16 }, (_, worker) =>
+      jobs.updateOne({ worker: null }, { $set: { worker } }),
+    );
+    const state = { isDone: false };
+    const taken = Promise.all(taking).finally(() => (state.isDone = true));
+    const steps: Promise<unknown>[] = [];
+
+    while (!state.isDone) {
+      await world.sleep(1);
+      steps.push(jobs.updateOne({ _id: 0 }, { $inc: { steps: 1 } }));
+    }
+    await Promise.all(steps);
+
+    expect((await taken).map(({ modifiedCount }) => modifiedCount)).toEqual(taking.map(() => 1));
+  }));
+
+function withPeople(
+  body: (db: ConnectedDatabase, world: ReplicatedWorld) => Promise<void>,
+): Promise<void> {
+  return withReplicas({ knobs: KNOBS }, async (world) => {
+    await world.leader();
+    await using db = await world.connect({ timeoutMs: 60_000 });
+    await fill(db);
+    await body(db, world);
+  });
+}
+
+type Data = Pick<ConnectedDatabase, "kv" | "collection">;
+
+async function fill(db: Data): Promise<void> {
+  await db.kv.put("old", 1);
+  await db.collection("people").createIndex({ name: 1 }, { unique: true });
+  await db.collection("people").insert({ _id: "ada", name: "Ada" });
+}
+
+function contentsOf(db: Data): Promise<unknown[]> {
+  const documents = ["people", "pets"].map((name) => db.collection(name).find().toArray());
+  return Promise.all([db.kv.get("old"), db.kv.get("new"), ...documents]);
+}
+
+/** Makes calls that the leader executes, and whose answers are lost. */
+async function withoutAnswers(
+  world: ReplicatedWorld,
+  lose: Loss,
+  call: () => Promise<unknown>[],
+): Promise<string[]> {
+  const cut = world.simulation.network.cut(await world.leader(), "client");
+  const outcomes = Promise.all(call().map(outcomeOf));
+  await world.sleep(EXECUTED_MS);
+  await lose(world);
+  cut.heal();
+  return outcomes;
+}
+
+function outcomeOf(call: Promise<unknown>): Promise<string> {
+  return call.then(
+    () => "ok",
+    (error: unknown) => (isKvsError(error) ? `${error.code} ${error.outcome}` : String(error)),
+  );
+}
