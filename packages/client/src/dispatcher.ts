@@ -525,6 +525,13 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
     if (isPaced(request, error)) this.#paceRefused(request, error, pauseMs, redirected);
     else if (request.isNumbered && SHARED_CODES.has(error.code)) {
       this.#repeater.sendInOrder([request], pauseMs);
+    } else if (
+      request.isNumbered &&
+      !request.isInDoubt &&
+      this.session.isResting(request.sequence)
+    ) {
+      // The server keeps the order within a session only, so a later write of its key may have come first.
+      this.#pending.reject(request, error);
     } else this.#repeater.sendLater(request, pauseMs);
   }
 

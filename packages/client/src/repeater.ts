@@ -40,6 +40,8 @@ export class Repeater {
   /** The writes whose answers the lane waits for, and the timer that ends this wait. */
   #awaited: PendingRequest[] = [];
   #holdTimer: Timer | undefined;
+  /** Numbered writes that pause by themselves, with their timers. */
+  readonly #pausing = new Map<PendingRequest, Timer>();
   /** Set while the lane pauses before it asks the same node again. */
   #pauseTimer: Timer | undefined;
 
@@ -52,15 +54,25 @@ export class Repeater {
     return this.#returned.length > 0 || this.#holdTimer !== undefined;
   }
 
-  /** Queues a request in its lane again after a delay. Others may overtake it. */
+  /** Queues a request in its lane again after a delay. Others may overtake it, as far as its node lets them. */
   sendLater(request: PendingRequest, delayMs: number): void {
     request.channel = undefined;
-    this.#deps.clock.schedule(delayMs, () => this.#append(request));
+    const timer = this.#deps.clock.schedule(delayMs, () => {
+      this.#pausing.delete(request);
+      this.#append(request);
+    });
+    if (request.isNumbered) this.#pausing.set(request, timer);
   }
 
   /** Queues requests again, ahead of all that were called after them. @param pauseMs The least time until they leave. */
   sendInOrder(requests: readonly PendingRequest[], pauseMs = 0): void {
     const { clock, lane, flushSoon } = this.#deps;
+    // Only the node that has refused a write keeps the later ones of its key behind it.
+    for (const [request, timer] of this.#pausing) {
+      timer.cancel();
+      this.#returned.push(request);
+    }
+    this.#pausing.clear();
     for (const request of requests) {
       request.channel = undefined;
       if (request.lane === lane) this.#returned.push(request);

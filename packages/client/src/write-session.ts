@@ -94,6 +94,11 @@ export class WriteSession {
     return this.#resting.find(({ from, to }) => from <= sequence && sequence < to)?.id ?? this.#id;
   }
 
+  /** Whether later writes than the one with this number have gone into another session. */
+  isResting(sequence: number): boolean {
+    return sequence < this.#firstSequence;
+  }
+
   /** Changes to another session if this one has gone far ahead of its oldest unanswered write. Replaces expired ones. */
   keepRoom(channel: Channel): void {
     if (!this.isOpen || this.#opening !== undefined) return;

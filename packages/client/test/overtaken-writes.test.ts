@@ -117,13 +117,27 @@ describe("a write that has waited too long for a lock", () => {
   const put: Call = (db) => db.kv.put("new", 1);
 
   test.each<[string, Call, unknown]>([
-    ["fails if a later write has changed its key", (db) => db.kv.put("new", 2), 2],
-    ["fails if a later delete has found its key absent", (db) => db.kv.delete("new"), undefined],
+    ["comes before a later put of its key", (db) => db.kv.put("new", 2), 2],
+    ["comes before a later delete of its key", (db) => db.kv.delete("new"), undefined],
   ])("%s", (_, second, value) =>
     withPeople(async (__, world) => {
-      expect(await afterTimeout(world, put, second)).toEqual(["WRITE_OVERTAKEN none", "ok", value]);
+      expect(await afterTimeout(world, put, second)).toEqual(["ok", "ok", value]);
     }),
   );
+
+  test("keeps its place among sixteen, behind the commit of the lock's holder", () =>
+    withPeople(async (db, world) => {
+      const holder = await db.begin();
+      await holder.put("new", -1);
+      const puts = Array.from({ length: 16 }, (_, n) => db.kv.put("new", n));
+
+      await world.sleep(LOCK_TIMEOUT_MS + 1000);
+      await holder.commit();
+
+      const versions = (await Promise.all(puts)).map(({ version }) => version);
+      expect(versions).toEqual(versions.toSorted((left, right) => left - right));
+      expect(await db.kv.get("new")).toBe(15);
+    }));
 
   test("is tried again beside later writes of other keys", () =>
     withPeople(async (_, world) => {
@@ -133,6 +147,21 @@ describe("a write that has waited too long for a lock", () => {
       expect(await afterTimeout(world, put, other)).toEqual(["ok", "ok", 1]);
     }));
 });
+
+test("the victim of a deadlock comes before a later write of its key", () =>
+  withPeople(async (db, world) => {
+    const holder = await db.begin();
+    await holder.getForUpdate("b");
+    const first = db.kv.batch(["a", "b"].map((key) => ({ type: "put", key, value: 1 })));
+    const second = db.kv.put("a", 2);
+    await world.sleep(EXECUTED_MS);
+
+    await holder.getForUpdate("a");
+    await holder.rollback();
+    await Promise.all([first, second]);
+
+    expect([await db.kv.get("a"), await db.kv.get("b")]).toEqual([2, 1]);
+  }));
 
 test("workers of one client that compete for jobs each get one", () =>
   withPeople(async (db, world) => {

@@ -48,12 +48,15 @@ test("writes whose answers die with the owner are answered by the next one, and 
 test("writes that changed nothing are not made by the next owner behind later ones", async () => {
   const machine = new Machine();
   const [owner, joined] = [await machine.open(machine.a), await machine.open(machine.b)];
-  await machine.until(joined.kv.put("old", 1));
+  const people = joined.collection("people");
+  await machine.until(Promise.all([joined.kv.put("old", 1), people.insert({ name: "Ada" })]));
 
   const answers = Promise.allSettled([
     joined.kv.delete("cart"),
     joined.kv.delete("absent"),
     joined.kv.put("cart", 1),
+    people.updateOne({ name: "Bob" }, { $set: { name: "Late" } }),
+    people.insert({ name: "Bob" }),
   ]);
   machine.simulation.network.cut("a", "b");
   await machine.until(sleep(machine.a.environment.clock, 500));
@@ -65,6 +68,8 @@ test("writes that changed nothing are not made by the next owner behind later on
   expect(await machine.until(answers)).toMatchObject([
     { reason: { code: "WRITE_OVERTAKEN", outcome: "unknown" } },
     { value: false },
+    { status: "fulfilled" },
+    { reason: { code: "WRITE_OVERTAKEN" } },
     { status: "fulfilled" },
   ]);
   expect(await machine.until(joined.kv.get("cart"))).toBe(1);

@@ -23,10 +23,12 @@ interface AnyCommitLog {
   sync(): Promise<void> | undefined;
   /** Throws what `append` would refuse a commit of this number with, because another copy of the write came first. */
   requireNew(number: WriteNumber): void;
+  /** Throws if a numbered autocommit write that has got its locks would overtake an earlier one that was refused. */
+  admit?(number: WriteNumber, lockKeys: readonly string[]): void;
   /**
-   * Hears that a numbered autocommit write has ended without a commit, before the next write gets its locks.
+   * Hears that a numbered autocommit write gives up its locks without a commit, before the next write gets them.
    *
-   * @param isRefused Whether it has failed for the moment, so that its client will try again.
+   * @param isRefused Whether it has failed for the moment, so that it will be tried again.
    */
   passOver?(number: WriteNumber, lockKeys: readonly string[], isRefused: boolean): void;
   /** Milliseconds since 1970 by which values expire. */
@@ -45,7 +47,7 @@ export interface ReplicatedCommitLog extends AnyCommitLog {
   /** True while commits wait for disk space. A commit that is appended now may be refused much later. */
   readonly waitsForSpace: boolean;
   /** Whether `appendBlind` may be called with this batch now. */
-  acceptsBlind(batch: Uint8Array): boolean;
+  acceptsBlind(batch: Uint8Array, number?: WriteNumber): boolean;
   /** As `append`, for a batch whose key nobody has locked. Earlier batches of that key may still be in flight. */
   appendBlind(commit: Commit): void;
 }

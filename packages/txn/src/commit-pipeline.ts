@@ -84,8 +84,10 @@ import {
   type DependentWrite,
   type Evaluator,
   type Evaluation,
+  TURN_KEYS_MAX,
   type TreeKey,
   evaluationResult,
+  isLong,
   outdatedCatalog,
 } from "./transactions/evaluation.ts";
 import type { HotKeys } from "./transactions/hot-keys.ts";
@@ -110,10 +112,6 @@ import type { QueuePosition, WriteOrder } from "./transactions/write-order.ts";
 import type { WriteMemory } from "./transactions/write-set.ts";
 import { withoutEffect } from "./txn-error.ts";
 
-/** A write of more keys takes several turns of the event loop: some milliseconds each. */
-const TURN_KEYS_MAX = 1024;
-/** And so does one of more bytes: each step copies them, which takes half a millisecond a megabyte. */
-const TURN_BYTES_MAX: number = 1 << 20;
 /** A longer batch is handed over as it was encoded, and not copied. */
 const LONG_BATCH_BYTES: number = 1 << 20;
 /** Beyond this size, the reads of a prepared transaction are kept as a few ranges that hold them all. */
@@ -181,6 +179,7 @@ export class CommitPipeline {
     try {
       if (locking !== undefined) await this.#untilLocked(write, locking);
       if (write.lockKeys.length > TURN_KEYS_MAX) await this.#nextTurn();
+      if (evaluating === undefined) write.admit();
       encoded = await this.#evaluate(write, evaluating ?? evaluate());
       while (!this.#validateWrite(encoded)) encoded = await this.#evaluate(write, evaluate());
     } catch (error) {
@@ -294,6 +293,7 @@ export class CommitPipeline {
     let evaluating: Evaluation | Promise<Evaluation> | undefined;
     if (locking === undefined && write.lockKeys.length <= TURN_KEYS_MAX) {
       try {
+        write.admit();
         evaluating = evaluate();
         const mutations =
           evaluating instanceof Promise ? undefined : this.#mutationsOf(write, evaluating);
@@ -319,7 +319,7 @@ export class CommitPipeline {
     const shortcut = shortcuts["blind-put"];
     // The change log reads the value before each write, so the writes of a key must wait for each other.
     if (log.appliesBeforeSync || changes?.takesCommits === true) return undefined;
-    if (!shortcut.isOn || !log.acceptsBlind(batch) || !isUnobserved()) return undefined;
+    if (!shortcut.isOn || !log.acceptsBlind(batch, number) || !isUnobserved()) return undefined;
     if (!locks.isEmpty && !locks.isFree(lockKeyOf(MAIN_TREE, key))) return undefined;
     shortcut.noteTaken();
     const listener = new BlindWrite(this, key, this.inFlight.begin());
@@ -638,6 +638,7 @@ export class CommitPipeline {
         this.#fail(entry, error);
         const isLast = write?.untilLast();
         if (isLast !== undefined) await isLast;
+        write?.passOver(error);
         if (write !== undefined) this.#unlock(write);
         throw error;
       },
@@ -721,7 +722,7 @@ export class CommitPipeline {
   /** Ends an autocommit write that has nothing to commit, or has thrown. Its answer waits as invariant 4 says. */
   #endWithoutEffect(write: AutocommitWrite, error?: unknown): Promise<undefined> {
     const durable = this.#untilDurable(write);
-    write.passOver(this.#deps.log, error);
+    write.passOver(error);
     this.#unlock(write);
     if (durable === undefined)
       return error === undefined ? Promise.resolve(undefined) : Promise.reject(error);
@@ -790,11 +791,4 @@ interface Proposal extends Pick<Commit, "batch" | "keys"> {
 /** A write that has read anything is answered only when it is published. */
 function answersLater(): boolean {
   return false;
-}
-
-function isLong(mutations: readonly Mutation[]): boolean {
-  if (mutations.length > TURN_KEYS_MAX) return true;
-  let bytes = 0;
-  for (const mutation of mutations) if (mutation.type === "put") bytes += mutation.value.length;
-  return bytes > TURN_BYTES_MAX;
 }

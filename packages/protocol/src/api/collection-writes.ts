@@ -1,4 +1,11 @@
-import { type DocumentObject, type DocumentValue, encodeDocument, memberOf } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  encodeDocument,
+  memberOf,
+  toPlain,
+} from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
 import { exact } from "../executors/exact-reads.ts";
 import { type Executor, PLAIN } from "../executors/executor.ts";
 import { Encoded, objectOf } from "../requests/encoded.ts";
@@ -8,6 +15,7 @@ import { BATCH_OPERATIONS_MAX } from "../wire/limits.ts";
 import { batchTooLarge } from "./arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import type { Collection, Stored } from "./collection.ts";
+import type { CollectionDescription } from "../requests/catalog-requests.ts";
 import type { FindQuery } from "./cursor.ts";
 import { isQueryForFilter, listOf } from "./document-input.ts";
 import { modifyInParts } from "./in-parts.ts";
@@ -128,7 +136,22 @@ export class CollectionWrites<T extends object, Id> {
       return this.#modify([operation], "undo", options, returns);
     const modify = (part: Modification, atomicity?: Atomicity): Promise<ModifyAnswer> =>
       this.#modify([part], "undo", { bypassValidation: options.bypassValidation, atomicity });
-    return modifyInParts({ ids: (query) => this.#ids(query), modify }, operation);
+    const mayBeSeries = (): Promise<boolean> => this.#mayBeSeries();
+    return modifyInParts({ ids: (query) => this.#ids(query), mayBeSeries, modify }, operation);
+  }
+
+  async #mayBeSeries(): Promise<boolean> {
+    const { name } = this.#collection;
+    try {
+      const found = await this.#executor.execute({ type: "collections", name }, PLAIN);
+      const listed = toPlain(
+        found as unknown as DocumentValue,
+      ) as unknown as CollectionDescription[];
+      return listed.some((each) => each.name === name && each.options.timeseries !== undefined);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return true; // a role may lack the right to ask, and an old server the request
+    }
   }
 
   async *#ids(query: FindQuery): AsyncGenerator<DocumentValue, void, undefined> {

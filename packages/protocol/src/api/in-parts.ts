@@ -11,6 +11,8 @@ const CUTS_MAX = 64;
 export interface PartsTarget {
   /** The exact `_id`s of the documents that a query finds, as of one moment. */
   ids(query: FindQuery): AsyncIterable<DocumentValue>;
+  /** Whether the collection is a time series, or may be one. */
+  mayBeSeries?(): Promise<boolean>;
   /** @param atomicity `document` if the operation is cut when it is refused. */
   modify(operation: Modification, atomicity?: Atomicity): Promise<ModifyAnswer>;
 }
@@ -28,11 +30,14 @@ export async function modifyInParts(
   const total = { matched: 0, modified: 0, deleted: 0 };
   const { filter, hint: _hint, ...query } = operation.query;
   // `$in` also finds the ids that equal one of a part: under a collation, and in a time series, whose points may share
-  // theirs. Sorted, they follow the part's last id, so the next part leaves that one out.
+  // theirs. Sorted, they follow the part's last id, so the next part leaves that one out. A point cannot be deleted twice.
+  const hasEqualIds =
+    query.collation !== undefined ||
+    (operation.type !== "delete" && (await target.mayBeSeries?.()) === true);
   let written: readonly DocumentValue[] = [];
   const write = async (ids: readonly DocumentValue[]): Promise<void> => {
     try {
-      const _id = { $in: ids, $nin: written };
+      const _id = hasEqualIds ? { $in: ids, $nin: written } : { $in: ids };
       const part = { ...query, filter: { $and: [{ _id }, filter] } };
       const atomicity = ids.length > 1 ? "document" : undefined;
       const answer = await target.modify({ ...operation, query: part, upsert: false }, atomicity);
@@ -49,7 +54,8 @@ export async function modifyInParts(
     const ids: DocumentValue[] = [];
     let count = 0;
     const whole: FindQuery = operation.query;
-    for await (const id of target.ids({ ...whole, sort: { _id: 1 } })) {
+    const finding: FindQuery = hasEqualIds ? { ...whole, sort: { _id: 1 } } : whole;
+    for await (const id of target.ids(finding)) {
       ids.push(id);
       if (++count % PART_DOCUMENTS === 0) await write(ids.splice(0));
     }

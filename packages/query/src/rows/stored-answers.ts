@@ -69,6 +69,7 @@ export class StoredAnswers {
 
   /** The row that shows that a write had no effect, and must have none. */
   closure(write: NumberedWrite): Mutation {
+    this.#sweeps.wake(SWEEP_MS);
     return answerRow(write, CLOSURE, NO_BYTES);
   }
 

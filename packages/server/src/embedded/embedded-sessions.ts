@@ -5,9 +5,8 @@
  * receipt (`StoredAnswers`), and the next process that opens the store reads those that a client may still ask for.
  *
  * 1. A receipt is in the batch of its write, so a crash keeps both or neither.
- * 2. That a write had no effect, and must have none, is known in memory at first. This is enough for its other copies, which
- *    can only arrive on connections to this process. The next batch of the session stores it, so that the next process
- *    does not make the write behind that batch.
+ * 2. That a write had no effect, and must have none, holds at once in memory, for the copies that arrive at this process.
+ *    A closure in the store, ahead of all later batches, tells the next process.
  * 3. A session is a random number. Opening one writes nothing, and every number is a valid session.
  */
 import { ByteReader, ByteWriter } from "@kvs/codec";
@@ -28,6 +27,7 @@ import {
   type LocalCommitLog,
   type Mutation,
   type Timestamp,
+  appendAndWait,
   encodeBatch,
 } from "@kvs/txn";
 import { shuttingDown } from "../connection/exchange.ts";
@@ -60,40 +60,37 @@ interface Session {
   readonly writes: Map<number, Timestamp | Proposal>;
   /** The highest sequence that this process has proposed. */
   highest: number;
-  /** The sequences of closed writes that no batch has stored yet. */
-  unstored: number[];
 }
 
 export class EmbeddedSessions {
   readonly #environment: Environment;
   readonly #sessions = new Map<number, Session>();
   readonly #scratch = new ByteWriter({ initialBytes: 64 });
-  readonly #passed = new PassedWrites({
-    isUndecided: ({ session, sequence }) => {
-      const known = this.#sessions.get(session);
-      return known === undefined || (sequence >= known.floor && !known.writes.has(sequence));
-    },
-    hasLater: ({ session, sequence }) => (this.#sessions.get(session)?.highest ?? 0) > sequence,
-    close: (write) => this.#closePassed(write),
-  });
-  readonly #numbering: NumberingLog = {
-    passed: this.#passed,
-    claims: {
-      find: (write) => {
-        const known = this.#sessionOf(write).writes.get(write.sequence);
-        return typeof known === "number" ? known : undefined;
-      },
-      isClaimed: (write) => this.#sessionOf(write).writes.has(write.sequence),
-      release: () => undefined, // a proposal that fails removes itself
-    },
-    settle: (write) => this.#settle(write),
-    close: (write) => this.#settle(write, NO_EFFECT),
-  };
+  readonly #passed: PassedWrites;
+  readonly #numbering: NumberingLog;
   #log: LocalCommitLog | undefined;
   #engine: DatabaseEngine | undefined;
 
   constructor(environment: Environment) {
     this.#environment = environment;
+    this.#passed = new PassedWrites(environment.clock, {
+      isUndecided: (write) => this.#isUndecided(write),
+      hasLater: ({ session, sequence }) => (this.#sessions.get(session)?.highest ?? 0) > sequence,
+      close: (write) => this.#close(write),
+    });
+    this.#numbering = {
+      passed: this.#passed,
+      claims: {
+        find: (write) => {
+          const known = this.#sessionOf(write).writes.get(write.sequence);
+          return typeof known === "number" ? known : undefined;
+        },
+        isClaimed: (write) => this.#sessionOf(write).writes.has(write.sequence),
+        release: () => undefined, // a proposal that fails removes itself
+      },
+      settle: (write) => this.#settle(write),
+      close: (write) => this.#settle(write, true),
+    };
   }
 
   /** The commit log for the engine. Commits without a number pass unchanged. */
@@ -104,6 +101,7 @@ export class EmbeddedSessions {
       append: (commit) =>
         commit.number === undefined ? log.append(commit) : this.#append(commit, commit.number),
       requireNew: (write) => void this.#requireNew(write),
+      admit: (write, lockKeys) => this.#passed.admit(write, lockKeys),
       passOver: (write, lockKeys, isRefused) => this.#passed.pass(write, lockKeys, isRefused),
     };
   }
@@ -160,11 +158,18 @@ export class EmbeddedSessions {
     );
   }
 
-  #closePassed(write: NumberedWrite): void {
-    if (write.sequence < (this.#sessions.get(write.session)?.floor ?? 0)) return;
-    const session = this.#sessionOf(write);
-    session.writes.set(write.sequence, NO_EFFECT);
-    session.unstored.push(write.sequence);
+  #isUndecided({ session, sequence }: NumberedWrite): boolean {
+    const known = this.#sessions.get(session);
+    return known === undefined || (sequence >= known.floor && !known.writes.has(sequence));
+  }
+
+  /** Nobody waits for the closure. A store that refuses it is full or has failed, and then takes few later writes. */
+  #close(write: NumberedWrite): void {
+    this.#sessionOf(write).writes.set(write.sequence, NO_EFFECT);
+    encodeBatch(this.#scratch, [this.#engine!.answers.closure(write)]);
+    appendAndWait(this.#log!, this.#scratch.toBytes()).catch((error: unknown) => {
+      if (!isKvsError(error)) throw error;
+    });
   }
 
   #openSession(): number {
@@ -178,7 +183,7 @@ export class EmbeddedSessions {
   #sessionOf(write: NumberedWrite): Session {
     let session = this.#sessions.get(write.session);
     if (session === undefined) {
-      session = { floor: 0, usedMs: 0, writes: new Map(), highest: 0, unstored: [] };
+      session = { floor: 0, usedMs: 0, writes: new Map(), highest: 0 };
       this.#sessions.set(write.session, session);
     }
     if (write.sequence < session.floor) throw answeredBefore(write);
@@ -207,15 +212,12 @@ export class EmbeddedSessions {
     this.#passed.overtake(write, commit.keys.lockKeys);
     session.highest = Math.max(session.highest, write.sequence);
     const { writes } = session;
-    const { answers } = this.#engine!;
-    const closed = session.unstored.splice(0).filter((sequence) => sequence >= session.floor);
-    const rows = closed.map((sequence) => answers.closure({ ...write, sequence }));
     const { promise: answered, resolve } = Promise.withResolvers<void>();
     const proposal: Proposal = { answered };
     writes.set(write.sequence, proposal);
     this.#log!.append({
       ...commit,
-      batch: this.#withRows(commit.batch, [...rows, answers.receipt(write)]),
+      batch: this.#withRow(commit.batch, this.#engine!.answers.receipt(write)),
       listener: {
         onApplied: () => listener.onApplied(),
         onProposed: (version) => listener.onProposed(version),
@@ -227,7 +229,6 @@ export class EmbeddedSessions {
         },
         onFailed(error) {
           const version = isKvsError(error) ? error.details["version"] : undefined;
-          session.unstored = [...closed, ...session.unstored];
           if (isKvsError(error) && error.outcome === "none") writes.delete(write.sequence);
           else if (typeof version === "number") proposal.doubtfulVersion = version;
           resolve();
@@ -238,14 +239,12 @@ export class EmbeddedSessions {
   }
 
   /** A batch is a count and its mutations. */
-  #withRows(batch: Uint8Array, rows: readonly Mutation[]): Uint8Array {
-    encodeBatch(this.#scratch, rows);
-    const encoded = new ByteReader(this.#scratch.view());
-    const count = encoded.varint();
-    const added = this.#scratch.view(encoded.position);
+  #withRow(batch: Uint8Array, row: Mutation): Uint8Array {
+    encodeBatch(this.#scratch, [row]);
+    const added = this.#scratch.view(1);
     const reader = new ByteReader(batch);
     const writer = new ByteWriter({ initialBytes: batch.length + added.length + 8 });
-    writer.varint(reader.varint() + count);
+    writer.varint(reader.varint() + 1);
     writer.bytes(batch.subarray(reader.position));
     writer.bytes(added);
     return writer.view();
@@ -254,10 +253,10 @@ export class EmbeddedSessions {
   /**
    * Waits until no copy of a write is under way.
    *
-   * @param otherwise Its outcome from then on, unless a copy took effect.
+   * @param closes Whether it is closed then, unless a copy took effect.
    * @throws {KvsError} with the outcome `unknown` while the store cannot tell whether a copy is durable.
    */
-  async #settle(write: NumberedWrite, otherwise?: Timestamp): Promise<void> {
+  async #settle(write: NumberedWrite, closes = false): Promise<void> {
     const { writes } = this.#sessionOf(write);
     const { sequence } = write;
     for (let copy = writes.get(sequence); typeof copy === "object"; copy = writes.get(sequence)) {
@@ -267,7 +266,7 @@ export class EmbeddedSessions {
       await this.#log!.sync()?.catch((error: unknown) => Promise.reject(inDoubt(error)));
       writes.set(sequence, copy.doubtfulVersion);
     }
-    if (otherwise !== undefined && !writes.has(sequence)) writes.set(sequence, otherwise);
+    if (closes && this.#isUndecided(write)) this.#close(write);
   }
 }
 

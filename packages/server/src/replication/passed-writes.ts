@@ -1,38 +1,44 @@
 /**
  * Keeps a write that has ended without effect from being made behind later writes of its session.
  *
- * Such a write leaves no command. If its client sends it again, because the answer was lost or the refusal was for the
- * moment, nothing tells it from a write that never ran: the delete of an absent key would remove what the put behind it
- * has written. So the write is closed before a later one can overtake it. A closed write can no longer commit.
+ * Such a write leaves no command. If its client sends it again, nothing tells it from a write that never ran: after a lost
+ * answer, the delete of an absent key would remove what the put behind it has written. So the write is closed before a
+ * later one can overtake it. A closed write can no longer commit.
  *
- *   under way ──releases its locks──▶ passed ──its answer is final──▶ ended
- *                                       │                               │
- *                     a later write of one of its keys           any later write
- *                                       └───────────▶ closed ◀──────────┘
+ *   under way ──changes nothing──▶ passed ──its answer is final──▶ ended
+ *       │                            │ a later write of its keys     │ any later write
+ *       │                            ▼                               │
+ *       └──is refused──▶ refused ──▶ closed ◀────────────────────────┘
+ *                               it stays away
  *
  * 1. A write passes in the turn in which it releases its locks. Its answer comes some promises later, and by then the next
  *    write of its key has been proposed.
- * 2. A write that has only passed may go on, or be sent again. Writes of other keys leave it alone.
- * 3. Writes without effect do not close each other, so a caller that polls adds nothing to the log. Only one that was
- *    refused for the moment is closed by such a write of its key, which has seen the key without it.
+ * 2. A write that is refused for the moment, as after a lock timeout, will be sent again. Later writes of its keys are refused
+ *    too, and the client repeats them all in order. It is closed only if it keeps them waiting for `HOLD_MS`.
+ * 3. Writes without effect do not close each other, so a caller that polls adds nothing to the log.
  * 4. A write below the floor of its session has been answered, and is forgotten.
  */
-import { type NumberedWrite } from "@kvs/protocol";
+import { type Clock } from "@kvs/env";
+import { type NumberedWrite, protocolError } from "@kvs/protocol";
 
 /** Stands for all keys. No lock key is empty. */
 const ANY_KEY = "";
 const ANY_KEYS = [ANY_KEY];
 /** A write of more keys is taken for one of all keys. */
 const KEYS_MAX = 4096;
-/** The keys of all writes together, which take about 20 MB. Beyond that the oldest writes are closed. */
-const ALL_KEYS_MAX: number = 1 << 16;
+/** Longer than a client pauses before its first retries, and shorter than it keeps trying. */
+const HOLD_MS = 500;
+/** The memory of all writes together. Beyond that, the account that has the most loses half of its writes: they are closed. */
+const BYTES_MAX: number = 16 << 20;
+/** About what the entries of one key take beside its characters. */
+const KEY_BYTES = 300;
 
 export interface PassedWritesDependencies {
   /** Whether the write's session is alive and its caller's own, and no copy of the write is proposed, executed or closed. */
   readonly isUndecided: (write: NumberedWrite) => boolean;
   /** Whether a later write of the session has been proposed. */
   readonly hasLater: (write: NumberedWrite) => boolean;
-  /** Closes a write at once. That becomes durable no later than whatever is proposed next. */
+  /** Closes a write at once, and logs that ahead of whatever is proposed next. */
   readonly close: (write: NumberedWrite) => void;
 }
 
@@ -40,90 +46,122 @@ interface Passed {
   readonly write: NumberedWrite;
   readonly lockKeys: readonly string[];
   readonly isRefused: boolean;
+  /** When it first kept a later write waiting. */
+  heldSinceMs?: number;
 }
+
+type ByKey = Map<string, Set<Passed>>;
 
 interface Session {
   /** In the order in which they have passed, which is nearly that of their numbers. */
   readonly bySequence: Map<number, Passed>;
-  readonly byKey: Map<string, Set<Passed>>;
-  refusedCount: number;
+  readonly refused: ByKey;
+  readonly others: ByKey;
+}
+
+interface Account {
+  /** The oldest come first. */
+  readonly writes: Set<Passed>;
+  bytes: number;
 }
 
 export class PassedWrites {
+  readonly #clock: Clock;
   readonly #deps: PassedWritesDependencies;
   readonly #sessions = new Map<number, Session>();
-  /** The oldest come first. */
-  readonly #all = new Set<Passed>();
-  #keyCount = 0;
+  /** By `NumberedWrite.owner`. */
+  readonly #accounts = new Map<number | undefined, Account>();
+  #bytes = 0;
 
-  constructor(deps: PassedWritesDependencies) {
+  constructor(clock: Clock, deps: PassedWritesDependencies) {
+    this.#clock = clock;
     this.#deps = deps;
+  }
+
+  /** Whether a write of this session may overtake one, so that its keys must be known. */
+  has({ session }: NumberedWrite): boolean {
+    return this.#sessions.has(session);
+  }
+
+  /** As `CommitLog.admit`. */
+  admit(write: NumberedWrite, lockKeys: readonly string[]): void {
+    const refused = this.#sessions.get(write.session)?.refused;
+    if (refused === undefined || refused.size === 0 || !this.#deps.isUndecided(write)) return;
+    const nowMs = this.#clock.monotonicMs();
+    for (const passed of earlierWrites(refused, write, lockKeys)) {
+      const isAwaited = nowMs - (passed.heldSinceMs ??= nowMs) < HOLD_MS;
+      if (isAwaited && passed.write.sequence >= write.floor) throw refusedBehindOther();
+      this.#close(passed, write.floor);
+    }
   }
 
   /** As `CommitLog.passOver`. */
   pass(write: NumberedWrite, lockKeys: readonly string[], isRefused: boolean): void {
-    if (!this.#deps.isUndecided(write)) return;
-    const session = this.#sessions.get(write.session);
-    if (!isRefused && session !== undefined && session.refusedCount > 0)
-      this.#closeEarlier(write, writesOf(session, lockKeys).filter(wasRefused));
-    const isListed = lockKeys.length > 0 && lockKeys.length <= KEYS_MAX;
-    this.#add({ write, lockKeys: isListed ? lockKeys : ANY_KEYS, isRefused });
+    if (lockKeys.length === 0 || !this.#deps.isUndecided(write)) return;
+    this.#add({ write, lockKeys: lockKeys.length <= KEYS_MAX ? lockKeys : ANY_KEYS, isRefused });
   }
 
   /** Notes that the answer of a write says for good that it had no effect. */
   end(write: NumberedWrite): void {
     if (!this.#deps.isUndecided(write)) return;
-    if (!this.#deps.hasLater(write))
-      return this.#add({ write, lockKeys: ANY_KEYS, isRefused: false });
-    this.#remove(this.#sessions.get(write.session)?.bySequence.get(write.sequence));
+    if (!this.#deps.hasLater(write)) return this.closeWithNext(write);
+    this.#forget(write);
     this.#deps.close(write);
   }
 
-  /**
-   * Closes what a write overtakes. Call it in the turn in which the write is proposed, before that.
-   *
-   * @param lockKeys What it writes; none if that is not known.
-   */
+  /** Has the next write of the session close this one. */
+  closeWithNext(write: NumberedWrite): void {
+    this.#add({ write, lockKeys: ANY_KEYS, isRefused: false });
+  }
+
+  /** Closes what a write overtakes. Call it in the turn in which the write is proposed, before that. */
   overtake(write: NumberedWrite, lockKeys: readonly string[]): void {
     const session = this.#sessions.get(write.session);
     if (session === undefined || !this.#deps.isUndecided(write)) return;
-    this.#remove(session.bySequence.get(write.sequence));
-    this.#closeEarlier(write, writesOf(session, lockKeys));
+    this.#forget(write);
+    for (const passed of earlierWrites(session.others, write, lockKeys))
+      this.#close(passed, write.floor);
   }
 
-  #closeEarlier({ sequence, floor }: NumberedWrite, candidates: readonly Passed[]): void {
-    for (const passed of candidates) {
-      const { write } = passed;
-      if (write.sequence >= sequence) continue;
-      this.#remove(passed);
-      if (write.sequence >= floor) this.#deps.close(write);
-    }
+  #close(passed: Passed, floor: number): void {
+    const { write } = passed;
+    this.#remove(passed);
+    if (write.sequence >= floor && this.#deps.isUndecided(write)) this.#deps.close(write);
   }
 
   #add(passed: Passed): void {
     const { write, lockKeys } = passed;
+    this.#forget(write);
+    const session = this.#sessions.get(write.session) ?? newSession();
+    this.#sessions.set(write.session, session);
+    session.bySequence.set(write.sequence, passed);
+    const byKey = passed.isRefused ? session.refused : session.others;
+    for (const key of lockKeys) byKey.set(key, (byKey.get(key) ?? new Set()).add(passed));
+    const account = this.#accounts.get(write.owner) ?? { writes: new Set(), bytes: 0 };
+    this.#accounts.set(write.owner, account);
+    account.writes.add(passed);
+    this.#charge(account, bytesOf(passed));
+    if (this.#bytes > BYTES_MAX) this.#evict();
+  }
+
+  /** Removes the entry of a write, and those below its floor. */
+  #forget(write: NumberedWrite): void {
     const known = this.#sessions.get(write.session)?.bySequence;
     this.#remove(known?.get(write.sequence));
     for (const each of known?.values() ?? []) {
       if (each.write.sequence >= write.floor) break;
       this.#remove(each);
     }
-    const session = this.#sessions.get(write.session) ?? newSession();
-    this.#sessions.set(write.session, session);
-    session.bySequence.set(write.sequence, passed);
-    for (const key of lockKeys)
-      session.byKey.set(key, (session.byKey.get(key) ?? new Set()).add(passed));
-    if (passed.isRefused) session.refusedCount++;
-    this.#all.add(passed);
-    this.#keyCount += lockKeys.length;
-    if (this.#keyCount > ALL_KEYS_MAX) this.#closeOldest();
   }
 
-  #closeOldest(): void {
-    for (const oldest of this.#all) {
-      if (this.#keyCount <= ALL_KEYS_MAX) return;
-      this.#remove(oldest);
-      if (this.#deps.isUndecided(oldest.write)) this.#deps.close(oldest.write);
+  #evict(): void {
+    const largest = [...this.#accounts.values()].reduce((most, each) =>
+      each.bytes > most.bytes ? each : most,
+    );
+    const keptBytes = largest.bytes / 2;
+    for (const oldest of largest.writes) {
+      if (largest.bytes <= keptBytes) return;
+      this.#close(oldest, 0);
     }
   }
 
@@ -132,30 +170,47 @@ export class PassedWrites {
     const { write, lockKeys } = passed;
     const session = this.#sessions.get(write.session)!;
     session.bySequence.delete(write.sequence);
-    for (const key of lockKeys) {
-      const ofKey = session.byKey.get(key)!;
-      ofKey.delete(passed);
-      if (ofKey.size === 0) session.byKey.delete(key);
-    }
-    if (passed.isRefused) session.refusedCount--;
     if (session.bySequence.size === 0) this.#sessions.delete(write.session);
-    this.#all.delete(passed);
-    this.#keyCount -= lockKeys.length;
+    const byKey = passed.isRefused ? session.refused : session.others;
+    for (const key of lockKeys) {
+      const ofKey = byKey.get(key)!;
+      ofKey.delete(passed);
+      if (ofKey.size === 0) byKey.delete(key);
+    }
+    const account = this.#accounts.get(write.owner)!;
+    account.writes.delete(passed);
+    if (account.writes.size === 0) this.#accounts.delete(write.owner);
+    this.#charge(account, -bytesOf(passed));
+  }
+
+  #charge(account: Account, bytes: number): void {
+    account.bytes += bytes;
+    this.#bytes += bytes;
   }
 }
 
 function newSession(): Session {
-  return { bySequence: new Map(), byKey: new Map(), refusedCount: 0 };
+  return { bySequence: new Map(), refused: new Map(), others: new Map() };
 }
 
-/** The passed writes that have one of these keys, each once. Without keys it gives all. */
-function writesOf({ bySequence, byKey }: Session, lockKeys: readonly string[]): Passed[] {
-  if (lockKeys.length === 0) return [...bySequence.values()];
-  const found = new Set(byKey.get(ANY_KEY));
-  for (const key of lockKeys) for (const passed of byKey.get(key) ?? []) found.add(passed);
-  return [...found];
+function bytesOf({ lockKeys }: Passed): number {
+  return lockKeys.reduce((bytes, key) => bytes + key.length + KEY_BYTES, 0);
 }
 
-function wasRefused({ isRefused }: Passed): boolean {
-  return isRefused;
+/** The writes before this one that have one of these keys, or all keys. The caller removes each, or stops. */
+function* earlierWrites(
+  byKey: ByKey,
+  { sequence }: NumberedWrite,
+  lockKeys: readonly string[],
+): Generator<Passed, void, undefined> {
+  for (const keys of [ANY_KEYS, lockKeys]) {
+    for (const key of keys)
+      for (const passed of byKey.get(key) ?? []) if (passed.write.sequence < sequence) yield passed;
+  }
+}
+
+/** Clients repeat the writes that get this code in the order of their calls. */
+function refusedBehindOther(): Error {
+  const message = "an earlier write of the same key was refused, and has to come first; try again";
+  return protocolError("OVERLOADED", message);
 }

@@ -44,11 +44,7 @@ export interface RaftCommitLogDependencies {
 export class RaftCommitLog implements ReplicatedCommitLog {
   readonly appliesBeforeSync = false;
   readonly claims: WriteClaims;
-  readonly passed: PassedWrites = new PassedWrites({
-    isUndecided: (write) => this.claims.isUndecided(write),
-    hasLater: (write) => this.claims.hasLater(write),
-    close: (write) => this.#closePassed(write),
-  });
+  readonly passed: PassedWrites;
   readonly #deps: RaftCommitLogDependencies;
   readonly #encoder = new CommandEncoder();
   /**
@@ -64,6 +60,11 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     this.#deps = deps;
     this.#time = new HybridClock(clock, machine.nowTs, machine.keepsHistory);
     this.claims = new WriteClaims(machine.sessions);
+    this.passed = new PassedWrites(clock, {
+      isUndecided: (write) => this.claims.isUndecided(write),
+      hasLater: (write) => this.claims.hasLater(write),
+      close: (write) => this.#closePassed(write),
+    });
   }
 
   get waitsForSpace(): boolean {
@@ -83,7 +84,8 @@ export class RaftCommitLog implements ReplicatedCommitLog {
       .catch((error: unknown) => commit.listener.onFailed(error));
   }
 
-  acceptsBlind(batch: Uint8Array): boolean {
+  acceptsBlind(batch: Uint8Array, write?: NumberedWrite): boolean {
+    if (write !== undefined && this.passed.has(write)) return false;
     return this.#deps.diskSpace.canTake(batch);
   }
 
@@ -94,6 +96,10 @@ export class RaftCommitLog implements ReplicatedCommitLog {
 
   requireNew(write: NumberedWrite): void {
     this.claims.requireNew(write);
+  }
+
+  admit(write: NumberedWrite, lockKeys: readonly string[]): void {
+    this.passed.admit(write, lockKeys);
   }
 
   passOver(write: NumberedWrite, lockKeys: readonly string[], isRefused: boolean): void {
@@ -151,11 +157,13 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, write));
   }
 
-  /** Nobody waits for this. A log that refuses it also refuses the write that is proposed behind it. */
+  /** Nobody waits for this. If Raft refuses it, the next write of the session tries again. */
   #closePassed(write: NumberedWrite): void {
     this.close(write).catch((error: unknown) => {
       if (!isKvsError(error)) throw error;
-      if (error.outcome === "none") this.claims.release(write);
+      if (error.outcome !== "none") return;
+      this.claims.release(write);
+      if (this.claims.isUndecided(write)) this.passed.closeWithNext(write);
     });
   }
 

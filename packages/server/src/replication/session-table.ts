@@ -51,6 +51,7 @@ export class SessionState {
 
   /** The version of what a write wrote, `NO_EFFECT`, or `undefined` if it was not executed so far. */
   find(sequence: number): Timestamp | undefined {
+    if (sequence > this.highest) return undefined;
     const records = this.#records;
     for (let at = records.length - 2; at >= 0; at -= 2) {
       if (records[at] === sequence) return records[at + 1];

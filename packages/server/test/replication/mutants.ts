@@ -378,15 +378,23 @@ export const mutants = [
     find: "this.passed.pass(write, lockKeys, isRefused);",
     replace: "",
     tests: {
-      "packages/client/test/overtaken-writes.test.ts": "fails if a later write has changed its key",
+      "packages/client/test/overtaken-writes.test.ts": "comes before a later put of its key",
     },
   },
   {
     id: "server.order-closes-other-tries",
     breaks: "a write that looks for another document is closed by a later write of the first one",
     file: "packages/txn/src/transactions/autocommit-write.ts",
-    find: " && this.requester?.triesOtherKeys !== true",
+    find: " || this.requester?.triesOtherKeys === true",
     replace: "",
     tests: { "packages/client/test/overtaken-writes.test.ts": "compete for jobs" },
+  },
+  {
+    id: "server.order-victim-unnoted",
+    breaks: "the victim of a deadlock is made behind a later write of its key",
+    file: "packages/txn/src/transactions/autocommit-write.ts",
+    find: "this.passOver(error);",
+    replace: "",
+    tests: { "packages/client/test/overtaken-writes.test.ts": "the victim of a deadlock" },
   },
 ];

@@ -25,6 +25,7 @@ export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
 
 /** What an autocommit write uses of the `CommitPipelineDependencies`. */
 export interface AutocommitWriteDependencies {
+  readonly log: Pick<CommitLog, "admit" | "passOver">;
   readonly locks: LockTable;
   readonly proposed: ProposedRows;
   readonly callSite: (() => CallSite) | undefined;
@@ -114,6 +115,7 @@ export class AutocommitWrite
   }
 
   onVictim(error: KvsError): void {
+    this.passOver(error);
     this.#deps.locks.releaseAll(this, () => error);
   }
 
@@ -133,11 +135,19 @@ export class AutocommitWrite
     return this.#followed?.get(key);
   }
 
-  /** Tells the log that it ends without a commit: see `CommitLog.passOver`. */
-  passOver(log: CommitLog, error: unknown): void {
+  /** Call it once the write has its locks. @throws {KvsError} as `CommitLog.admit`. */
+  admit(): void {
     const { number } = this.route;
-    if (number !== undefined && this.requester?.triesOtherKeys !== true)
-      log.passOver?.(number, this.lockKeys, isKvsError(error) && error.retryable);
+    if (number !== undefined) this.#deps.log.admit?.(number, this.lockKeys);
+  }
+
+  /** Call it before the write gives up its locks without a commit: see `CommitLog.passOver`. */
+  passOver(error: unknown): void {
+    const { number } = this.route;
+    if (number === undefined || this.requester?.triesOtherKeys === true) return;
+    // After a full disk no client tries again, and the delete that makes room must not wait for that.
+    const isRefused = isKvsError(error) && error.retryable && error.code !== "DISK_FULL";
+    this.#deps.log.passOver?.(number, this.lockKeys, isRefused);
   }
 
   /** Whether it has read what is not decided yet. */

@@ -66,3 +66,16 @@ export function evaluationResult(evaluated: Evaluation): readonly Mutation[] | D
   if (!("basis" in evaluated)) return evaluated;
   return { catalog: evaluated.basis, mutations: evaluated.mutations, secondary: evaluated.further };
 }
+
+/** A write of more keys takes several turns of the event loop: some milliseconds each. */
+export const TURN_KEYS_MAX = 1024;
+/** And so does one of more bytes: each step copies them, which takes half a millisecond a megabyte. */
+const TURN_BYTES_MAX: number = 1 << 20;
+
+/** Whether these mutations take several turns to encode. */
+export function isLong(mutations: readonly Mutation[]): boolean {
+  if (mutations.length > TURN_KEYS_MAX) return true;
+  let bytes = 0;
+  for (const mutation of mutations) if (mutation.type === "put") bytes += mutation.value.length;
+  return bytes > TURN_BYTES_MAX;
+}
