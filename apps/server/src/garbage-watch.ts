@@ -71,19 +71,19 @@ export class WatchedBudget extends MemoryBudget {
     this.#process = watched;
   }
 
-  override tryTake(bytes: number): boolean {
-    const isTaken = super.tryTake(bytes);
+  override tryTake(bytes: number, owner?: string): boolean {
+    const isTaken = super.tryTake(bytes, owner);
     if (isTaken) this.#note(bytes);
     return isTaken;
   }
 
-  override charge(bytes: number): void {
-    super.charge(bytes);
+  override charge(bytes: number, owner?: string): void {
+    super.charge(bytes, owner);
     this.#note(bytes);
   }
 
-  override give(bytes: number): void {
-    super.give(bytes);
+  override give(bytes: number, owner?: string): void {
+    super.give(bytes, owner);
     this.#note(bytes);
     if (bytes >= LONG_BYTES) this.#releasedBytes += bytes; // after the look: the caller still holds them
   }

@@ -6,33 +6,54 @@ import { KvsError } from "./kvs-error.ts";
 /** Somebody who waits for room. */
 interface Waiting {
   readonly bytes: number;
+  readonly owner: string | undefined;
   readonly admitted: () => void;
 }
 
+/** The part of a budget that an owner may hold of what the other owners leave, unless the budget names another. */
+const SHARE = 1 / 2;
+
 /**
- * The memory that requests, answers, transactions and sorts may hold together. Limits for each of
- * them do not bound the process: a thousand connections below theirs end it all the same.
+ * A pool that callers share: the memory that requests, answers, transactions and sorts may hold together, or a number of
+ * items, each of which then counts as one byte. Limits for each request do not bound the process: a thousand connections below
+ * theirs end it all the same.
  *
- * 1. Waiters are served in the order of arrival: a large request is not passed by small ones for ever.
- * 2. Only a task that holds nothing may wait. Two that hold half of the room each and wait for more would
+ * 1. An *owner* is a tenant or an account, named as messages name it. It may hold only a part of what the others leave, its
+ *    *share*, so some room is left after any number of owners. What is taken without an owner has no share.
+ * 2. Owners that wait take turns, and the waiters of one owner are served in the order of arrival. The waiter whose turn it
+ *    is holds up all others, so a large request is not passed by small ones for ever. A waiter that lacks room because of
+ *    what its own owner holds has no turn, and holds up only that owner.
+ * 3. Only a task that holds nothing may wait. Two that hold half of the room each and wait for more would
  *    wait for each other: a task that needs more than it has calls `tryTake`, and goes to disk or gives up.
- * 3. What is taken is given back in whatever parts, exactly once.
- * 4. What exists already, or frees memory, is noted with `charge`: it may exceed the limit, and then
+ * 4. What is taken is given back in whatever parts, exactly once, and under the same owner. Nothing is kept for an owner that
+ *    holds nothing and does not wait.
+ * 5. What exists already, or frees memory, is noted with `charge`: it may exceed the limit and the share, and then
  *    others wait for longer.
  *
  * Refusing requests while resident memory is high would not work: it falls only when garbage is collected, and does not show
  * what admitted requests will still need. Callers estimate their need from a request's length, so a layer that adds a copy
  * must raise the estimates in the server's `frame-reservation.ts` and in the store's `ValueMemory`.
+ *
+ * Why: docs/decisions/0120-a-share-of-what-others-leave.md.
  */
 export class MemoryBudget {
   readonly limitBytes: number;
-  readonly #waiting = new Set<Waiting>();
+  readonly #share: number;
+  readonly #heldBytes = new Map<string, number>();
+  /** By owner, in the order of their turns. No queue is empty. */
+  readonly #queues = new Map<string | undefined, Set<Waiting>>();
+  #waitingCount = 0;
+  /** Whether a waiter has its turn, and lacks room. */
+  #isBlocked = false;
   #usedBytes = 0;
   #givenBytes = 0;
 
-  constructor(limitBytes: number) {
+  /** @param share The part of rule 1. */
+  constructor(limitBytes: number, share: number = SHARE) {
     assert(Number.isSafeInteger(limitBytes) && limitBytes > 0, "a budget has room for something");
+    assert(share > 0 && share <= 1, "a share is a part of the budget");
     this.limitBytes = limitBytes;
+    this.#share = share;
   }
 
   get usedBytes(): number {
@@ -40,7 +61,7 @@ export class MemoryBudget {
   }
 
   get waitingCount(): number {
-    return this.#waiting.size;
+    return this.#waitingCount;
   }
 
   /** All that was given back so far: whether it grows tells whether waiting is in vain. */
@@ -48,33 +69,61 @@ export class MemoryBudget {
     return this.#givenBytes;
   }
 
-  /** Takes room if there is some and nobody waits for it; otherwise nothing. */
-  tryTake(bytes: number): boolean {
+  /** The most that an owner can hold with `tryTake`, which is its share while nobody else holds anything. */
+  limitOf(owner: string | undefined): number {
+    return owner === undefined ? this.limitBytes : Math.ceil(this.#share * this.limitBytes);
+  }
+
+  heldBy(owner: string): number {
+    return this.#heldBytes.get(owner) ?? 0;
+  }
+
+  /** What an owner may hold now. It shrinks as others take room, but nothing is taken away from the owner. */
+  shareOf(owner: string): number {
+    const leftBytes = this.limitBytes - this.#usedBytes + this.heldBy(owner);
+    return Math.ceil(this.#share * Math.max(0, leftBytes));
+  }
+
+  /** Whether so many more bytes stay within the limit and the owner's share. With 0: whether neither is exceeded. */
+  fits(bytes: number, owner?: string): boolean {
+    if (this.#usedBytes + bytes > this.limitBytes) return false;
+    return owner === undefined || this.heldBy(owner) + bytes <= this.shareOf(owner);
+  }
+
+  /** Whether a new request of this owner would have to wait behind another. */
+  hasWaiters(owner?: string): boolean {
+    return this.#waitingCount > 0 && (this.#isBlocked || this.#queues.has(owner));
+  }
+
+  /** Takes room if it `fits` and nobody waits for it; otherwise nothing. */
+  tryTake(bytes: number, owner?: string): boolean {
     assert(isSize(bytes), "a size is a safe integer of at least 0");
-    if (this.#waiting.size > 0 || this.#usedBytes + bytes > this.limitBytes) return false;
-    this.#usedBytes += bytes;
+    if (this.hasWaiters(owner) || !this.fits(bytes, owner)) return false;
+    this.#add(bytes, owner);
     return true;
   }
 
   /** Takes room whether there is some or not. */
-  charge(bytes: number): void {
+  charge(bytes: number, owner?: string): void {
     assert(isSize(bytes), "a size is a safe integer of at least 0");
-    this.#usedBytes += bytes;
+    this.#add(bytes, owner);
+    if (this.#isBlocked) this.#admit(); // the waiter whose turn it was may be beyond its share now
   }
 
   /**
-   * Takes room as soon as there is some.
+   * Takes room as soon as there is some, and the owner is below its share. One request may so go beyond the share, and a
+   * request of any size that the budget can hold is served in the end.
    *
    * @throws {KvsError} `MEMORY_LIMIT` if there can never be so much; the signal's reason if the
    *   caller gives up. Nothing is taken then.
    */
-  async take(bytes: number, signal?: CancelSignal): Promise<void> {
+  async take(bytes: number, signal?: CancelSignal, owner?: string): Promise<void> {
     throwIfCanceled(signal);
     if (bytes > this.limitBytes) throw memoryLimit(bytes, this.limitBytes);
-    if (this.tryTake(bytes)) return;
+    if (this.tryTake(bytes, owner)) return;
     await new Promise<void>((resolve, reject) => {
       const canceled = (): void => {
-        this.#waiting.delete(waiting);
+        this.#dequeue(waiting);
         this.#admit(); // it may have been the large one at the head that held up the others
         reject(signal!.reason);
       };
@@ -82,9 +131,11 @@ export class MemoryBudget {
         signal?.removeEventListener("abort", canceled);
         resolve();
       };
-      const waiting: Waiting = { bytes, admitted };
-      this.#waiting.add(waiting);
+      const waiting: Waiting = { bytes, owner, admitted };
+      this.#queues.set(owner, (this.#queues.get(owner) ?? new Set<Waiting>()).add(waiting));
+      this.#waitingCount++;
       signal?.addEventListener("abort", canceled);
+      if (!this.#isBlocked) this.#admit();
     });
   }
 
@@ -117,33 +168,68 @@ export class MemoryBudget {
     }
   }
 
-  /** Lets in who waits for the longest, whether there is room or not: for a caller who knows that none comes free. */
+  /** Lets in the waiter whose turn it is, whether there is room or not: for a caller who knows that none comes free. */
   admitFirst(): void {
-    for (const waiting of this.#waiting) {
-      this.#enter(waiting);
-      return;
-    }
+    const waiting = this.#nextInTurn();
+    if (waiting === undefined) return;
+    this.#enter(waiting);
+    this.#admit();
   }
 
-  give(bytes: number): void {
-    assert(isSize(bytes) && bytes <= this.#usedBytes, "what is given back was taken");
-    this.#usedBytes -= bytes;
+  give(bytes: number, owner?: string): void {
+    const heldBytes = owner === undefined ? this.#usedBytes : this.heldBy(owner);
+    assert(isSize(bytes) && bytes <= heldBytes, "what is given back was taken");
+    this.#add(-bytes, owner);
     this.#givenBytes += bytes;
-    this.#admit();
+    if (this.#waitingCount > 0) this.#admit();
   }
 
   /** In the same call as the room appears: nobody can slip in between. */
   #admit(): void {
-    for (const waiting of this.#waiting) {
-      if (this.#usedBytes + waiting.bytes > this.limitBytes) return;
+    let waiting = this.#nextInTurn();
+    while (waiting !== undefined && this.#usedBytes + waiting.bytes <= this.limitBytes) {
       this.#enter(waiting);
+      waiting = this.#nextInTurn();
     }
+    this.#isBlocked = waiting !== undefined;
   }
 
+  /** Rule 2. Cost: it passes the owners that wait for themselves, which are few because each holds much. */
+  #nextInTurn(): Waiting | undefined {
+    for (const [owner, queue] of this.#queues) {
+      const waiting = queue.values().next().value!;
+      if (owner === undefined) return waiting;
+      const heldBytes = this.heldBy(owner);
+      const isBelowShare = heldBytes + Math.min(waiting.bytes, 1) <= this.shareOf(owner);
+      if (heldBytes === 0 || (isBelowShare && heldBytes + waiting.bytes <= this.limitBytes))
+        return waiting;
+    }
+    return undefined;
+  }
+
+  /** The owner's next waiter comes after those of all other owners. */
   #enter(waiting: Waiting): void {
-    this.#usedBytes += waiting.bytes;
-    this.#waiting.delete(waiting);
+    const { bytes, owner } = waiting;
+    const queue = this.#queues.get(owner)!;
+    this.#dequeue(waiting);
+    if (this.#queues.delete(owner)) this.#queues.set(owner, queue);
+    this.#add(bytes, owner);
     waiting.admitted();
+  }
+
+  #dequeue(waiting: Waiting): void {
+    const queue = this.#queues.get(waiting.owner)!;
+    queue.delete(waiting);
+    if (queue.size === 0) this.#queues.delete(waiting.owner);
+    this.#waitingCount--;
+  }
+
+  #add(bytes: number, owner: string | undefined): void {
+    this.#usedBytes += bytes;
+    if (owner === undefined) return;
+    const heldBytes = this.heldBy(owner) + bytes;
+    if (heldBytes === 0) this.#heldBytes.delete(owner);
+    else this.#heldBytes.set(owner, heldBytes);
   }
 }
 

@@ -86,3 +86,67 @@ test("what exists already counts, though there is no room: others wait for longe
   await waiting;
   expect(budget.usedBytes).toBe(100);
 });
+
+test("an owner may hold half of what the others leave, so room is left after many owners", () => {
+  const budget = new MemoryBudget(1000);
+  const fill = (owner: string): number => {
+    while (budget.tryTake(1, owner));
+    return budget.heldBy(owner);
+  };
+
+  expect(["a", "b", "c", "d"].map(fill)).toEqual([500, 250, 125, 63]);
+
+  expect([budget.fits(0, "a"), budget.fits(0, "e"), budget.fits(62)]).toEqual([false, true, true]);
+  expect(() => budget.give(64, "d")).toThrow("what is given back was taken");
+  budget.give(500, "a");
+  expect([budget.heldBy("a"), fill("b")]).toEqual([0, 406]);
+});
+
+test("owners that wait take turns", async () => {
+  const budget = new MemoryBudget(1);
+  const order: string[] = [];
+  const use = async (owner: string): Promise<void> => {
+    await budget.take(1, undefined, owner);
+    order.push(owner);
+    budget.give(1, owner);
+  };
+  budget.charge(1);
+  const uses = ["a", "a", "a", "b", "b", "c"].map(use);
+
+  budget.give(1);
+  await Promise.all(uses);
+
+  expect(order.join("")).toBe("abcaba");
+});
+
+test("an owner that waits because of what it holds itself holds up nobody else", async () => {
+  const budget = new MemoryBudget(100);
+  await budget.take(70, undefined, "loud");
+  budget.charge(10, "large");
+  const waits = [budget.take(1, undefined, "loud"), budget.take(95, undefined, "large")];
+
+  budget.admitFirst();
+
+  expect([budget.waitingCount, budget.tryTake(5, "quiet")]).toEqual([2, true]);
+  budget.give(5, "quiet");
+  budget.give(10, "large");
+  expect(budget.tryTake(5, "quiet")).toBe(false);
+  budget.give(70, "loud");
+  await Promise.all(waits);
+  expect([budget.heldBy("loud"), budget.heldBy("large")]).toEqual([1, 95]);
+});
+
+test("a waiter loses its turn when its owner is charged beyond its share", async () => {
+  const budget = new MemoryBudget(100);
+  budget.charge(30);
+  const source = new CancelSource();
+  const loud = budget.take(80, source.signal, "loud");
+  const quiet = budget.take(10, undefined, "quiet");
+
+  budget.charge(40, "loud");
+  await quiet;
+
+  source.cancel(new Error("gone"));
+  await expect(loud).rejects.toThrow("gone");
+  expect([budget.usedBytes, budget.waitingCount]).toEqual([80, 0]);
+});
