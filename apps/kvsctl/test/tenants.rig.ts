@@ -105,7 +105,7 @@ test("a tenant that fills its part of a node is refused over HTTP and on MongoDB
     while (isLoud) await Promise.allSettled(Array.from({ length: 3000 }, () => db.kv.delete("k")));
   });
 
-  const refusal = ["503", expect.stringContaining("this tenant has")];
+  const refusal = ["503", expect.stringMatching(/the tenant .+ has \d+ requests/)];
   await expect.poll(loud, { timeout: WAIT_MS }).toEqual(refusal);
   expect(await quiet()).toEqual(["404", "null"]);
   isLoud = false;

@@ -224,6 +224,7 @@ export {
 } from "./wire/handshake.ts";
 export { afterParts, cutsAfter, modifyInParts } from "./api/in-parts.ts";
 export { type HttpCaller, type HttpExchange, type HttpGateway } from "./executors/http-gateway.ts";
+export type { OwnedQuota, ShareOwned } from "./executors/shares.ts";
 export { hostedExecutor } from "./executors/hosted-executor.ts";
 export { PassedTransaction } from "./executors/passed-transaction.ts";
 export {
@@ -251,6 +252,7 @@ export {
   type GatewayOperation,
   type GatewayCluster,
   type GatewayCommandKind,
+  type GatewayCursorContext,
   type GatewayConnections,
   type GatewayDoor,
   type GatewayHost,

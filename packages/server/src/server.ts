@@ -60,6 +60,7 @@ import { amongNodes } from "./tls/node-network.ts";
 import { TlsListener } from "./tls/tls-listener.ts";
 import { AddressGate } from "./limits/address-gate.ts";
 import { Limiter } from "./limits/limiter.ts";
+import { Owners } from "./limits/owners.ts";
 import { TenantService } from "./tenants/tenant-service.ts";
 import { WebOrigins, originIn } from "./web-origins.ts";
 
@@ -160,7 +161,9 @@ export class Server extends ManyFields implements AsyncDisposable {
     );
     const operations = new OperationRegistry(environment.clock, nodeId, options.databases);
     this.#tenants = accounts && this.#makeTenants(options, accounts, operations);
-    const counted = { ...options, accounts, tenants: accounts, meters: this.#tenants?.meters };
+    const owners = new Owners(accounts, this.#admission, environment.memory);
+    const meters = this.#tenants?.meters;
+    const counted = { ...options, accounts, tenants: accounts, meters, owners };
     this.#limiter = new Limiter(environment.clock, this.#metrics.registry, counted);
     this.#host = {
       operations,
@@ -170,7 +173,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       nodeId,
       cluster: options.clusterControl ?? new SoleNode(nodeId, () => this.#address()),
       access,
-      guards: this.#makeGuards(options, accounts, operations),
+      guards: this.#makeGuards(options, accounts, operations, owners),
       limits,
       databases: this.#databases,
       admission: this.#admission,
@@ -225,7 +228,6 @@ export class Server extends ManyFields implements AsyncDisposable {
       access: this.#access,
       operations,
       cluster: () => this.#host.cluster,
-      admission: this.#admission,
       addresses: () => ({
         mongodbHosts: this.#gateways.addressesOf("mongodb"),
         isEncrypted: tls !== undefined,
@@ -238,6 +240,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     { authorize }: ServerOptions,
     accounts: ReturnType<typeof accountsOf>,
     operations: OperationRegistry,
+    owners: Owners,
   ): ConnectionHost["guards"] {
     const [environment, audit, access] = [this.#environment, this.#audit, this.#access];
     const { tracer } = environment;
@@ -247,6 +250,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       audit && auditGuard(environment.clock, audit),
       access.guard,
       authorize && ((inner, { database }) => authorized(inner, database, authorize)),
+      owners.guard,
       new AccountRequests(environment.clock, access, accounts, this.#tenants).guard,
       new OperationRequests(
         operations,

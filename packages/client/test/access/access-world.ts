@@ -1,5 +1,12 @@
 import { type DocumentValue, decodeDocument, encodeDocument, newestFormat } from "@kvs/codec";
-import { type ClientTls, type Connection, type Environment, isKvsError, sleep } from "@kvs/env";
+import {
+  type ClientTls,
+  type Connection,
+  type Environment,
+  type MemoryBudget,
+  isKvsError,
+  sleep,
+} from "@kvs/env";
 import { CLUSTER_VERSION, FrameWriter, RequestCode, type Users } from "@kvs/protocol";
 import { type JoinOptions, NetworkTls, ReplicatedNode, Server } from "@kvs/server";
 import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim";
@@ -16,6 +23,8 @@ export interface AccessOptions {
   /** After so many entries the cluster's log is truncated. Default: never. */
   readonly logEntries?: number;
   readonly requestsMax?: number;
+  /** Of the requests of n1. */
+  readonly memory?: MemoryBudget;
   /** A node that knows the formats only up to this one. */
   readonly older?: readonly [name: string, format: number];
 }
@@ -174,8 +183,9 @@ export class AccessWorld {
   }
 
   async #serve(given: Environment, name: string, join?: JoinOptions): Promise<void> {
-    const { isEncrypted = false, logEntries, requestsMax, older } = this.#options;
-    const environment = older?.[0] === name ? knowingFormat(given, older[1]) : given;
+    const { isEncrypted = false, logEntries, requestsMax, older, memory } = this.#options;
+    const own = memory !== undefined && name === "n1" ? { ...given, memory } : given;
+    const environment = older?.[0] === name ? knowingFormat(own, older[1]) : own;
     const credentials = simulatedCredentials(nodeCertificate(name));
     const tls = isEncrypted
       ? new NetworkTls(environment, { encryption: "required", credentials })

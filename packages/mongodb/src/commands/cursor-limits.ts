@@ -12,6 +12,7 @@
  * 4. What cursors hold counts as request memory, and takes at most half of it.
  * 5. An account that stays within an equal share of the limits is never refused. The cursors of the account that holds
  *    the most may all be busy, as those are that wait by rule 3, and would otherwise lock the others out.
+ * 6. All accounts of a tenant count as one.
  */
 import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
 import { type Environment, FreshMap, type KvsError, sleep } from "@kvs/env";
@@ -20,7 +21,7 @@ import { mongoError } from "./errors.ts";
 
 /** Twice the 10,000 databases that may be in use at once. Each cursor pins old versions of documents. */
 const CURSORS_MAX = 20_000;
-/** What an open cursor takes beside its documents: its query, its scan, and the guards of its database. */
+/** What an open cursor takes beside its documents: a short query, its scan, and the guards of its database. */
 const CURSOR_BYTES: number = 16 << 10;
 /** The bound where requests share no budget of memory. */
 const UNBUDGETED_BYTES_MAX: number = 1 << 30;
@@ -32,6 +33,8 @@ const LARGE_ABANDONED_MS = 60_000;
 const WAITING_BYTES_MAX: number = 4 << 20;
 
 export interface BoundedCursor extends OpenCursor {
+  /** Its tenant, or else its account. */
+  readonly holder: string;
   readonly isEnded: boolean;
   /** Of the documents that it holds for its next batch. */
   readonly aheadBytes: number;
@@ -83,22 +86,22 @@ export class CursorLimits {
 
   /** Notes what a cursor holds, and that it is idle from now on. Returns whether that is more than before. */
   note(cursor: BoundedCursor): boolean {
-    const holdings: Holdings = this.#byOwner.get(cursor.owner) ?? { bytes: 0, cursors: new Map() };
+    const holdings: Holdings = this.#byOwner.get(cursor.holder) ?? { bytes: 0, cursors: new Map() };
     const bytes = CURSOR_BYTES + cursor.aheadBytes;
     const addedBytes = bytes - (holdings.cursors.get(cursor)?.bytes ?? 0);
     if (!holdings.cursors.delete(cursor)) this.#count++;
     holdings.cursors.set(cursor, { bytes, idleSinceMs: this.#environment.clock.monotonicMs() });
-    this.#byOwner.set(cursor.owner, holdings);
+    this.#byOwner.set(cursor.holder, holdings);
     this.#add(holdings, addedBytes);
     return addedBytes > 0;
   }
 
   remove(cursor: BoundedCursor): void {
-    const holdings = this.#byOwner.get(cursor.owner);
+    const holdings = this.#byOwner.get(cursor.holder);
     const held = holdings?.cursors.get(cursor);
     if (holdings === undefined || held === undefined) return;
     holdings.cursors.delete(cursor);
-    if (holdings.cursors.size === 0) this.#byOwner.delete(cursor.owner);
+    if (holdings.cursors.size === 0) this.#byOwner.delete(cursor.holder);
     this.#count--;
     this.#add(holdings, -held.bytes);
   }
@@ -117,12 +120,12 @@ export class CursorLimits {
 
   /** The cursor to end by rules 1 and 2, and from when on. The newcomer is busy, so it is never chosen. */
   #victimFor(
-    { owner }: BoundedCursor,
+    { holder }: BoundedCursor,
     abandonedMs: number,
   ): { cursor: BoundedCursor; dueMs: number } | undefined {
     const isForCount = this.#count > CURSORS_MAX;
     const weightOf = ({ bytes, cursors }: Holdings): number => (isForCount ? cursors.size : bytes);
-    const own = this.#byOwner.get(owner)!;
+    const own = this.#byOwner.get(holder)!;
     let largest = own;
     for (const holdings of this.#byOwner.values()) {
       if (weightOf(holdings) > weightOf(largest)) largest = holdings;
@@ -135,8 +138,8 @@ export class CursorLimits {
   }
 
   /** Rule 5. */
-  #isWithinShare({ owner }: BoundedCursor): boolean {
-    const { bytes, cursors } = this.#byOwner.get(owner)!;
+  #isWithinShare({ holder }: BoundedCursor): boolean {
+    const { bytes, cursors } = this.#byOwner.get(holder)!;
     const accountCount = this.#byOwner.size;
     return bytes <= this.#bytesMax / accountCount && cursors.size <= CURSORS_MAX / accountCount;
   }

@@ -5,18 +5,20 @@
  * 2. It ends with its last document, an error, `killCursors`, its transaction, its database or the gateway; when its time
  *    is over (cursor-lifetimes.ts); and to make room for others (cursor-limits.ts). It also ends if a connection closes
  *    while a batch is made for it, since that batch is lost.
- * 3. A cursor that was ended early fails. It never passes for complete.
- * 4. A batch counts as request memory while it grows. Once that is short, it ends at the size of KVS's own batches. A
- *    single batch cannot end early, and is refused: batches that hold memory while they wait for more would block each other.
+ * 3. A cursor that was ended early fails. It never passes for complete. One that the server kills
+ *    gives its memory back at once, and keeps only its id to say why.
+ * 4. A batch counts as its owner's request memory while it grows. Once that is short, it ends at the size of KVS's own batches.
+ *    A single batch cannot end early, and is refused: batches that hold memory while they wait for more would block each other.
  */
 import { DOCUMENT_MAX_BYTES, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
-import { type CancelSignal, type Environment, FreshMap, TurnBudget } from "@kvs/env";
+import { type CancelSignal, type Environment, FreshMap, type KvsError, TurnBudget } from "@kvs/env";
 import {
   type Batch,
   type Batches,
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_DEFAULT,
   type FoundDocument,
+  type GatewayCursorContext,
   type RequestContext,
   type RequestOf,
 } from "@kvs/protocol";
@@ -91,11 +93,19 @@ export class Cursors {
     options: CursorOptions,
     begin: (context: RequestContext) => Batches<FoundDocument> | Promise<Batches<FoundDocument>>,
   ): Promise<Reply> {
-    const batches = await begin(contextOfCursor(scope));
     const id = this.#newId();
+    const context: GatewayCursorContext = {
+      ...contextOfCursor(scope),
+      // A stream reads nothing ahead, and opens and closes the cursors of its steps itself.
+      onCursorClosed: (killedFor) => {
+        if (options.stream === undefined) void this.#open.get(id)?.lose(killedFor ?? killed());
+      },
+    };
+    const batches = await begin(context);
     const cursor: Cursor = new Cursor(this.#environment, batches, {
       ...options,
       owner: command.owner,
+      shareOwner: command.caller.shareOwner,
       database: command.database,
       transactionEnd: scope.transactionEnd,
       limits: this.#limits,
@@ -244,7 +254,7 @@ function notFound(id: bigint): Error {
   return mongoError("CursorNotFound", `cursor id ${id} not found: ${reasons}; begin again`);
 }
 
-function killed(): Error {
+function killed(): KvsError {
   return mongoError("CursorKilled", "the cursor was ended while it was read; begin again");
 }
 
@@ -255,6 +265,7 @@ function cursorId(value: unknown): bigint {
 
 interface CursorFacts extends CursorOptions {
   readonly owner: string;
+  readonly shareOwner: string | undefined;
   readonly database: string;
   readonly transactionEnd: CancelSignal | undefined;
   readonly limits: CursorLimits;
@@ -278,7 +289,8 @@ class Cursor implements BoundedCursor {
   #batchBytes = 0;
   /** What a long document of the latest step is charged with. */
   #stepBytes = 0;
-  #isDropped = false;
+  /** Why its next batch fails, once it has lost its query. */
+  #lostFor: KvsError | undefined;
 
   constructor(environment: Environment, batches: Batches<FoundDocument>, facts: CursorFacts) {
     this.#environment = environment;
@@ -289,6 +301,10 @@ class Cursor implements BoundedCursor {
 
   get owner(): string {
     return this.facts.owner;
+  }
+
+  get holder(): string {
+    return this.facts.shareOwner ?? this.facts.owner;
   }
 
   /** Whether all its documents were given out. */
@@ -302,7 +318,7 @@ class Cursor implements BoundedCursor {
     lost.addEventListener("abort", this.#stop);
     if (lost.aborted || this.facts.transactionEnd?.aborted === true) this.#stop();
     try {
-      if (this.#isDropped) throw mongoError("QueryPlanKilled", "the database was dropped");
+      if (this.#lostFor !== undefined) throw this.#lostFor;
       const batch = await (this.facts.stream ? this.#takeStep(count) : this.#fill(count));
       this.#keepUnused();
       if (this.isComplete || this.facts.isSingleBatch === true) await this.end();
@@ -312,12 +328,17 @@ class Cursor implements BoundedCursor {
       await this.end();
       throw error;
     } finally {
-      this.isBusy = false;
-      this.#environment.memory?.give(this.#batchBytes);
-      this.#batchBytes = 0;
-      this.#chargeStep(0);
       lost.removeEventListener("abort", this.#stop);
+      this.#endBatch();
     }
+  }
+
+  #endBatch(): void {
+    this.isBusy = false;
+    this.#environment.memory?.give(this.#batchBytes, this.facts.shareOwner);
+    this.#batchBytes = 0;
+    this.#chargeStep(0);
+    if (this.#lostFor !== undefined && !this.isEnded) void this.#empty();
   }
 
   async end(): Promise<void> {
@@ -330,11 +351,21 @@ class Cursor implements BoundedCursor {
     this.release?.();
   }
 
-  /** Gives back what it holds. As in MongoDB, its id stays until it is read, which fails, or killed. */
   async loseDatabase(): Promise<void> {
-    if (this.isBusy || this.isEnded) return this.end();
+    if (this.isBusy) return this.end();
+    return this.lose(mongoError("QueryPlanKilled", "the database was dropped"));
+  }
+
+  /** Gives back what it holds, after the batch under way. As in MongoDB, its id stays until it is read, which fails, or killed. */
+  async lose(reason: KvsError): Promise<void> {
+    if (this.isEnded || this.#lostFor !== undefined) return;
+    this.#lostFor = reason;
+    if (!this.isBusy) await this.#empty();
+  }
+
+  async #empty(): Promise<void> {
     const { release } = this;
-    [this.release, this.#isDropped] = [undefined, true];
+    this.release = undefined;
     [this.#step, this.#used, this.aheadBytes] = [{ items: [], isEnd: false }, 0, 0];
     this.facts.limits.note(this);
     await this.#batches.close();
@@ -361,7 +392,7 @@ class Cursor implements BoundedCursor {
       batch.push(found);
       this.#used++;
       this.#batchBytes += bytes;
-      this.#environment.memory?.charge(bytes);
+      this.#environment.memory?.charge(bytes, this.facts.shareOwner);
       if (this.#batchBytes < pauseAt) continue;
       await turns.wait();
       pauseAt = this.#batchBytes + SLICE_BYTES;
@@ -403,8 +434,9 @@ class Cursor implements BoundedCursor {
   #chargeStep(bytes: number): void {
     const { memory } = this.#environment;
     const before = this.#stepBytes;
-    memory?.charge((this.#stepBytes = bytes)); // first, or those who wait would be let in between
-    if (before > 0) memory?.give(before);
+    const { shareOwner } = this.facts;
+    memory?.charge((this.#stepBytes = bytes), shareOwner); // first, or those who wait would be let in between
+    if (before > 0) memory?.give(before, shareOwner);
   }
 
   #keepUnused(): void {
@@ -418,7 +450,8 @@ class Cursor implements BoundedCursor {
   #mustEndBatch(): boolean {
     const { memory } = this.#environment;
     if (memory === undefined || this.#batchBytes < CURSOR_BATCH_BYTES) return false;
-    const isShort = memory.usedBytes > memory.limitBytes || memory.waitingCount > 0;
+    const { shareOwner } = this.facts;
+    const isShort = !memory.fits(0, shareOwner) || memory.hasWaiters(shareOwner);
     if (!isShort || this.facts.isSingleBatch !== true) return isShort;
     const othersBytes = memory.usedBytes - this.#batchBytes - this.#stepBytes;
     if (othersBytes <= memory.limitBytes / 2) return false;

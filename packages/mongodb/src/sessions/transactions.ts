@@ -17,6 +17,7 @@ import {
   type Clock,
   FreshSet,
   KvsError,
+  MemoryBudget,
   Mutex,
   type Timer,
   isKvsError,
@@ -33,6 +34,8 @@ import { TransactionDependencies } from "./transaction-parts.ts";
 /** Half of what a store allows: its own clients need some, too. One owner cannot take all. */
 const OPEN_MAX = 5000;
 const OWNER_OPEN_MAX = 1000;
+/** Of the open transactions that other tenants and accounts leave. */
+const OPEN_SHARE = 1 / 4;
 /** Sessions that are remembered, each in some 500 bytes. */
 const SESSIONS_MAX = 10_000;
 /** MongoDB fails the second writer of a document at once. A short wait often spares the driver a second try. */
@@ -59,6 +62,8 @@ export class Transactions {
   readonly #latest = new Map<string, Transaction>();
   /** Those that have not released their database. */
   readonly #open = new FreshSet<Transaction>();
+  /** Each of those takes 1 of it. */
+  readonly #places = new MemoryBudget(OPEN_MAX, OPEN_SHARE);
 
   constructor(clock: Clock, parameters: ServerParameters, isolation: Isolation = "serializable") {
     this.#parameters = parameters;
@@ -128,7 +133,8 @@ export class Transactions {
       const message = `transaction ${numbering.number} has begun already`;
       throw mongoError("ConflictingOperationInProgress", message);
     }
-    this.#requireRoom(command.owner);
+    const { shareOwner } = command.caller;
+    this.#takePlace(command.owner, shareOwner);
     const name = encodeBase64(numbering.session);
     // A driver does not say that it retries, but it does so in the same session.
     const retryOf = this.#latest.get(name)?.abortedId;
@@ -139,7 +145,9 @@ export class Transactions {
       owner: command.owner,
       retryable: numbering,
       options: retryOf === undefined ? options : { ...options, retryOf },
-      released: () => this.#open.delete(transaction),
+      released: () => {
+        if (this.#open.delete(transaction)) this.#places.give(1, shareOwner);
+      },
     });
     this.#latest.delete(name);
     this.#latest.set(name, transaction);
@@ -151,11 +159,16 @@ export class Transactions {
     return transaction;
   }
 
-  #requireRoom(owner: string): void {
-    if (this.#open.size < OWNER_OPEN_MAX) return;
-    const owned = [...this.#open].filter((each) => each.owner === owner);
-    if (this.#open.size < OPEN_MAX && owned.length < OWNER_OPEN_MAX) return;
-    const message = "too many transactions are open; commit or abort some, and begin again";
+  #takePlace(owner: string, shareOwner: string | undefined): void {
+    const isAtLimit =
+      this.#open.size >= OWNER_OPEN_MAX &&
+      [...this.#open].filter((each) => each.owner === owner).length >= OWNER_OPEN_MAX;
+    if (!isAtLimit && this.#places.tryTake(1, shareOwner)) return;
+    const problem =
+      isAtLimit || shareOwner === undefined
+        ? "too many transactions are open"
+        : `${shareOwner} has its share of ${this.#places.shareOf(shareOwner)} open transactions`;
+    const message = `${problem}; commit or abort some, and begin again`;
     throw mongoError("TooManyLogicalSessions", message);
   }
 }

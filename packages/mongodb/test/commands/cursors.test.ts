@@ -90,7 +90,14 @@ function command(members: Record<string, DocumentValue>): Command {
   const stored = (name: string): Uint8Array | undefined =>
     name in members ? encodeDocument(members[name]!) : undefined;
   const { signal } = new CancelSource();
-  return { name: names[0], database: "db", owner: "ada", signal, body: { names, stored } } as never;
+  return {
+    name: names[0],
+    database: "db",
+    owner: "ada",
+    caller: {},
+    signal,
+    body: { names, stored },
+  } as never;
 }
 
 function documents(count: number, text = ""): Batches<FoundDocument> {

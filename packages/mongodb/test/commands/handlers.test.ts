@@ -362,7 +362,12 @@ describe("writes beyond the memory of one commit", () => {
     const bytes = BSON.serialize(members);
     const body = new MessageBody(bytes);
     body.addDocument(0, bytes.length);
-    const command = { name: body.names[0], database: db.databaseName, body } as unknown as Command;
+    const command = {
+      name: body.names[0],
+      database: db.databaseName,
+      caller: {},
+      body,
+    } as unknown as Command;
     const scope = {
       executor: { execute },
       context: { memoryBytes: 8000 },

@@ -269,7 +269,7 @@ test("idle snapshots of other owners make room for an owner who has fewer", () =
     const database = await new EngineDatabases(environment).open("app");
     const use = { executor: hostedExecutor(database), release: () => undefined };
     const read = async (owner: string, at?: unknown): Promise<unknown> => {
-      const command = { owner, database: "app", open: () => use } as unknown as Command;
+      const command = { owner, caller: {}, database: "app", open: () => use } as unknown as Command;
       return (await snapshots.read(command, at as never, () => OK))["atClusterTime"];
     };
     const oldest = await read("few");
@@ -280,13 +280,32 @@ test("idle snapshots of other owners make room for an owner who has fewer", () =
     expect([await read("new", times[0]), await read("few", oldest)]).toEqual([times[0], oldest]);
   }));
 
+test("accounts that open all the transactions that they may leave some to another", () =>
+  withCluster({ names: [] }, async ({ environment }) => {
+    const transactions = new Transactions(environment.clock, new ServerParameters());
+    const begin = async (owner: string, at: number): Promise<unknown> => {
+      const command = { name: "getMore", owner, caller: { shareOwner: owner } } as Command;
+      const numbering = { type: "start", session: encodeUtf8(owner + at), number: 1 } as const;
+      return transactions.run(command, numbering, async () => OK);
+    };
+    const counts = { a: 1000, b: 1000, c: 750, d: 563, e: 422 };
+
+    for (const [owner, count] of Object.entries(counts))
+      for (let at = 0; at < count; at++) await begin(owner, at);
+
+    await expect(begin("e", 422)).rejects.toThrow("e has its share of 422 open transactions");
+    expect(await begin("quiet", 0)).toBe(OK);
+    await transactions.abortAll("a");
+    expect(await begin("e", 422)).toBe(OK);
+  }));
+
 test("an owner has at most 1000 open transactions", () =>
   withCluster({ names: [] }, async ({ environment }) => {
     const transactions = new Transactions(environment.clock, new ServerParameters());
     const database = await new EngineDatabases(environment).open("app");
     const use = { executor: hostedExecutor(database), release: () => undefined };
     const begin = async (owner: string, at: number): Promise<unknown> => {
-      const command = { owner, database: "app", open: () => use } as unknown as Command;
+      const command = { owner, caller: {}, database: "app", open: () => use } as unknown as Command;
       const numbering = { type: "start", session: encodeUtf8(owner + at), number: 1 } as const;
       return transactions.run(command, numbering, async () => OK);
     };

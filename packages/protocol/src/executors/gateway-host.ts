@@ -13,6 +13,7 @@ import type { AggregateIntoRequest } from "../requests/aggregate.ts";
 import type { MemberRole, NodeLocation } from "../wire/cluster-status.ts";
 import type { DatabaseExecutor, RequestContext } from "./executor.ts";
 import type { LocalReplica } from "./hosted-database.ts";
+import type { ShareOwned } from "./shares.ts";
 import type { Principal } from "../security/principal.ts";
 
 export interface GatewayHost {
@@ -103,7 +104,7 @@ export interface GatewayMember extends Pick<NodeLocation, "region" | "zone"> {
  */
 export type GatewayCommandKind = "greeting" | "release" | "commit" | "step" | "work";
 
-export interface GatewayClient {
+export interface GatewayClient extends ShareOwned {
   /** The connection as logs name it. */
   readonly id: number;
   readonly remote: { readonly host: string; readonly port: number };
@@ -212,6 +213,12 @@ export interface GatewayUse {
   readonly executor: DatabaseExecutor;
   /** Called once, at any time, also after the connection has closed. */
   release(): void;
+}
+
+/** The context of a request whose cursor a gateway keeps. */
+export interface GatewayCursorContext extends RequestContext {
+  /** Called if the cursor is closed before its end, also by a kill. The gateway then drops what it has read ahead. */
+  readonly onCursorClosed?: ((killedFor: KvsError | undefined) => void) | undefined;
 }
 
 /** @deprecated Use `GatewayHost`. */

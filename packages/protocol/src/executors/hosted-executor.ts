@@ -11,12 +11,14 @@ import type { DocumentCondition } from "../api/collection.ts";
 import type { FindQuery } from "../api/cursor.ts";
 import type {
   Batches,
+  BeginOptions,
   DatabaseExecutor,
   Executor,
   RequestContext,
   RequestMethods,
   TransactionExecutor,
 } from "./executor.ts";
+import type { ShareOwned } from "./shares.ts";
 import type { AnswerTo, DataRequest, RequestType } from "../requests/requests.ts";
 import { ExecutorDatabase } from "../api/database.ts";
 import { Encoded, FOUND_LIMITS, type FoundDocument, keyBytes } from "../requests/encoded.ts";
@@ -46,8 +48,11 @@ export function hostedExecutor(hosted: HostedDatabase): DatabaseExecutor {
     ...executorOf(methods, replaced, own),
     begin: isBeginOwn
       ? (options) => own.begin(options)
-      : async ({ retryOf: _retryOf, ...options }) =>
-          transactionExecutor(await hosted.begin(options)),
+      : async ({
+          retryOf: _retryOf,
+          shareOwner: _shareOwner,
+          ...options
+        }: BeginOptions & ShareOwned) => transactionExecutor(await hosted.begin(options)),
   };
 }
 

@@ -19,6 +19,7 @@ import { ChangeLog } from "./changes/change-log.ts";
 import { LogRetention } from "./changes/log-retention.ts";
 import { Watchers } from "./changes/watchers.ts";
 import { DecodingMemory } from "../language/decoding-memory.ts";
+import { FilterMemory } from "../language/filter-memory.ts";
 import { SlowQueryTable } from "../rows/slow-query-table.ts";
 import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
 import { IndexService } from "./index-service.ts";
@@ -105,7 +106,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     const { sortMemory = new MemoryBudget(MEMORY_BYTES), whenLost } = environment;
     const { memory = sortMemory } = environment;
     const decoding = environment.memory && new DecodingMemory(environment.memory);
-    const sortSpace = { memory, decoding, temporaryFile: deps.temporaryFile, whenLost };
+    const filters = environment.memory && new FilterMemory(environment.memory);
+    const sortSpace = { memory, decoding, filters, temporaryFile: deps.temporaryFile, whenLost };
     const enable = (feature: Feature): Promise<void> => this.enable(feature);
     const { trace } = environment;
     const slowQueries = new SlowQueryTable(trace, environment.slowQueryMs, environment.onSlowQuery);

@@ -32,9 +32,13 @@ const STEP_BYTES: number = 48 << 20;
 /** With two, one step computes while another waits for its commit. More would share the same thread. */
 const STEPS_AT_ONCE = 2;
 
-/** What the packers of one engine share, so that their memory does not grow with the number of indexes. */
-export function newPackingMemory(): MemoryBudget {
-  return new MemoryBudget(STEPS_AT_ONCE * STEP_BYTES);
+/**
+ * What the packers of one engine share, so that their memory does not grow with the number of indexes. It comes on top of the
+ * memory of requests, so a server on which two steps would be more than half as much again has one.
+ */
+export function newPackingMemory(requestBytes: number = Infinity): MemoryBudget {
+  const isSmall = requestBytes < 2 * STEPS_AT_ONCE * STEP_BYTES;
+  return new MemoryBudget((isSmall ? 1 : STEPS_AT_ONCE) * STEP_BYTES);
 }
 
 /** Runs a step of a packer once that memory has room for it. */

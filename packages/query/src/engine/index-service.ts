@@ -8,7 +8,7 @@ import {
   isEncodedObject,
   toPlain,
 } from "@kvs/codec";
-import { KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
+import { KvsError, type MemoryBudget, type TestHooks, isKvsError, sleep } from "@kvs/env";
 import {
   type Answers,
   type CollectionChanges,
@@ -32,6 +32,7 @@ import {
   withState,
 } from "../indexes/catalog.ts";
 import { IndexBuilder } from "./index-builder.ts";
+import { requestMemoryOf } from "../language/sort/external-sorter.ts";
 import { IndexPacker, newPackingMemory } from "./index-packer.ts";
 import { SeriesPacker } from "./series-packer.ts";
 import { checkSeriesIndex } from "../indexes/series/series-options.ts";
@@ -63,7 +64,7 @@ export class IndexService {
     number,
     { readonly space: number; readonly packer: IndexPacker | SeriesPacker }
   >();
-  readonly #packingMemory = newPackingMemory();
+  readonly #packingMemory: MemoryBudget;
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
   /** The accounts that have begun the latest builds, by the space of the index. */
@@ -73,6 +74,7 @@ export class IndexService {
 
   constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks) {
     this.#hooks = hooks;
+    this.#packingMemory = newPackingMemory(requestMemoryOf(rows.sortSpace)?.limitBytes);
     this.#rows = rows;
     this.#spaces = spaces;
     this.#catalogs = spaces.catalogs;

@@ -53,6 +53,8 @@ export class QueryExecution extends ManyFields implements Turns {
   readonly #meter: QueryMeter;
   #search: DocumentSearch | undefined;
   #sink: Sink | undefined;
+  /** Gives back the memory of a large filter. */
+  #releaseFilter: (() => void) | undefined;
   #explains = false;
   #sliced: SlicedFilter | undefined;
   #isCanceled = false;
@@ -271,7 +273,9 @@ export class QueryExecution extends ManyFields implements Turns {
   async #begin(need: Need): Promise<DocumentSearch | undefined> {
     this.#meter.start();
     if (this.#plan instanceof Encoded) await this.#planInTurns(this.#plan);
-    const { under } = this.plan;
+    const { under, sizeBytes } = this.plan;
+    const { filters, quota } = this.#source.sortSpace;
+    this.#releaseFilter ??= filters?.hold(sizeBytes, quota);
     const finding = under && this.#source.collation?.();
     const own = finding instanceof Promise ? await finding : finding;
     if (own !== undefined) {
@@ -296,6 +300,8 @@ export class QueryExecution extends ManyFields implements Turns {
 
   #end(): Promise<unknown> | undefined {
     this.#meter.stop();
+    this.#releaseFilter?.();
+    this.#releaseFilter = undefined;
     this.#search?.logIfSlow();
     return this.#search?.close();
   }

@@ -29,6 +29,7 @@ import { type OrderIndex, Sequences, isOrderDefinition } from "./natural/order-i
 import { capOf } from "./natural/order-options.ts";
 import { Backlogs } from "./packed/backlog.ts";
 import type { PackedIndex } from "./packed/packed-view.ts";
+import { requestMemoryOf } from "../language/sort/external-sorter.ts";
 import { PendingCache } from "./packed/pending-documents.ts";
 import { RecentlyPacked } from "./series/recently-packed.ts";
 import type { Series } from "./series/series-rows.ts";
@@ -189,7 +190,7 @@ export class Catalogs {
   constructor(rows: RowStore) {
     this.#rows = rows;
     this.reads = new IndexReads(() => rows.clock.wallMs());
-    this.pending = new PendingCache(rows.clock);
+    this.pending = new PendingCache(rows.clock, requestMemoryOf(rows.sortSpace));
     this.backlogs = new Backlogs(rows);
     this.sequences = new Sequences(rows);
   }

@@ -29,6 +29,8 @@ export interface QueryPlan extends UnindexedFilter {
   /** Which values the filter must be given. `whole`: exact ones of every member, whatever `names` says. */
   readonly decoding: "plain" | "exact" | "whole";
   readonly filter: FilterNode;
+  /** About the memory of the compiled filter. */
+  readonly sizeBytes: number;
   /** The operator that only an index can answer, such as `$text`. Documents must match it beside `filter`. */
   readonly indexSearch: IndexSearch | undefined;
   readonly collation: Collation | undefined;
@@ -60,7 +62,11 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
     FIND_QUERY.read(query);
   const collation = parseCollation(options.collation);
   const variables = variablesOf(options.let, collation);
-  const { filter: parsed, indexSearch } = known ?? parseConditions([filter], variables?.names);
+  const {
+    filter: parsed,
+    indexSearch,
+    sizeBytes,
+  } = known ?? parseConditions([filter], variables?.names);
   const natural = naturalSort(sort);
   const order = natural === undefined ? parseSort(sort ?? {}, collation, true) : [];
   const scope = { nowMs: Number.NaN };
@@ -72,6 +78,7 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
     names: namesOf(parsed, order),
     decoding: isExact ? (fieldsOf(parsed) === "all" ? "whole" : "exact") : "plain",
     filter: parsed,
+    sizeBytes,
     indexSearch,
     collation,
     scope,
@@ -105,7 +112,7 @@ function isAbsent(option: unknown): option is null | undefined {
   return option === undefined || option === null;
 }
 
-export type Conditions = Pick<QueryPlan, "filter" | "indexSearch">;
+export type Conditions = Pick<QueryPlan, "filter" | "indexSearch" | "sizeBytes">;
 
 /** Parses filters that all have to hold. The limits of a filter apply to each by itself. */
 export function parseConditions(
@@ -126,10 +133,12 @@ export function parseConditions(
         2,
       );
   };
-  const filters = given.map((each) => parseFilterDeferring(each ?? {}, variables, take));
+  const parsed = given.map((each) => parseFilterDeferring(each ?? {}, variables, take));
+  const filters = parsed.map(({ filter }) => filter);
   return {
     filter: filters.length === 1 ? filters[0]! : { type: "and", filters },
     indexSearch,
+    sizeBytes: parsed.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 0),
   };
 }
 
@@ -148,6 +157,7 @@ export function narrowed(plan: QueryPlan, further: QueryPlan): QueryPlan {
     names: namesOf(filter, plan.sort),
     decoding: plan.decoding === "plain" ? further.decoding : plan.decoding,
     testCost: further.testCost + plan.testCost,
+    sizeBytes: further.sizeBytes + plan.sizeBytes,
     id: plan.indexSearch === undefined ? (further.id ?? plan.id) : undefined,
     under: undefined,
   };

@@ -3,17 +3,27 @@ import { assert } from "@kvs/env";
 /**
  * Counts the requests that wait for a database, and their bytes, over all connections. The bound is
  * checked before a request begins, so one request at most goes beyond it.
+ *
+ * Every request passes here, so the part of an owner is an object with a fixed share. A `MemoryBudget` would look the owner up.
  */
 export class Admission {
   readonly #requestsMax: number;
   readonly #bytesMax: number;
   /** Of a part: the whole, in which its requests count too. */
   readonly #whole: Admission | undefined;
+  /** Of a part: as `Owner.name`. While there is none, only the bounds of the whole hold. */
+  readonly #owner: (() => string | undefined) | undefined;
   #requests = 0;
   #bytes = 0;
   #polls: Admission | undefined;
 
-  constructor(requestsMax: number, bytesMax: number, whole?: Admission) {
+  constructor(
+    requestsMax: number,
+    bytesMax: number,
+    whole?: Admission,
+    owner?: () => string | undefined,
+  ) {
+    this.#owner = owner;
     this.#whole = whole;
     this.#requestsMax = requestsMax;
     this.#bytesMax = bytesMax;
@@ -32,23 +42,29 @@ export class Admission {
    * they would take the room of writes, and a closing server would wait for them.
    */
   get polls(): Admission {
-    return (this.#polls ??= new Admission(this.#requestsMax, this.#bytesMax, this.#whole?.polls));
+    return (this.#polls ??= new Admission(
+      this.#requestsMax,
+      this.#bytesMax,
+      this.#whole?.polls,
+      this.#owner,
+    ));
   }
 
-  /** Whether it is a part that is full while the whole has room. */
-  get isFullPart(): boolean {
-    return this.#whole?.hasCapacity === true && !this.hasCapacity;
+  /** Its owner, if it is a part that is full while the whole has room. */
+  get fullOwner(): string | undefined {
+    return this.#whole?.hasCapacity === true && !this.hasCapacity ? this.#owner!() : undefined;
   }
 
-  /** The admission of one tenant, which has this share of the bounds. */
-  part(share: number): Admission {
-    return new Admission(Math.ceil(this.#requestsMax * share), this.#bytesMax * share, this);
+  /** The admission of one owner, which has this share of the bounds. */
+  part(share: number, owner: () => string | undefined): Admission {
+    return new Admission(Math.ceil(this.#requestsMax * share), this.#bytesMax * share, this, owner);
   }
 
   /** Whether one more may begin. */
   get hasCapacity(): boolean {
     if (this.#whole?.hasCapacity === false) return false;
-    return this.#requests < this.#requestsMax && this.#bytes < this.#bytesMax;
+    if (this.#requests < this.#requestsMax && this.#bytes < this.#bytesMax) return true;
+    return this.#owner !== undefined && this.#owner() === undefined;
   }
 
   enter(bytes: number): void {

@@ -53,6 +53,7 @@ import { type ClusterControl, withCluster } from "../cluster-control.ts";
 import { ConnectionLogin } from "../login/connection-login.ts";
 import { type Logins } from "../login/logins.ts";
 import { type Limiter } from "../limits/limiter.ts";
+import { type Throttle } from "../limits/throttle.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type DatabaseLease, type OpenDatabases } from "../open-databases.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
@@ -302,26 +303,34 @@ export class ClientConnection extends ManyFields {
       this.#hangUp(tooLong(frameBytes, memory));
       return never(); // nothing of it is read
     }
-    const waiting = this.#takeMemory(reservedBytesFor(frameBytes, memory));
-    const arrive = (): void => this.#expect(frameBytes);
+    const owner = this.#outbox.owner?.name;
+    const waiting = this.#takeMemory(reservedBytesFor(frameBytes, memory), owner);
+    const arrive = (): void => this.#expect(frameBytes, owner);
     if (waiting !== undefined) return waiting.then(arrive);
     arrive();
     return undefined;
   }
 
   /** Takes memory as soon as it is available, or beyond the budget if others wait for this connection's locks. */
-  #takeMemory(bytes: number): Promise<void> | undefined {
+  #takeMemory(bytes: number, owner?: string): Promise<void> | undefined {
     const memory = this.#host.environment.memory!;
-    if (memory.tryTake(bytes)) return undefined;
+    if (memory.tryTake(bytes, owner)) return undefined;
     this.#awaitedFrames++;
     this.#host.metrics.framesAwaited.add();
-    const taken = memory.take(bytes, this.#waiting.signal).catch(() => memory.charge(bytes));
+    const taken = memory
+      .take(bytes, this.#waiting.signal, owner)
+      .catch(() => memory.charge(bytes, owner));
     return taken.then(() => void this.#awaitedFrames--);
   }
 
-  #expect(frameBytes: number): void {
+  #expect(frameBytes: number, owner: string | undefined): void {
     const nowMs = this.#host.environment.clock.monotonicMs();
-    const reservation = new FrameReservation(this.#host.environment.memory!, frameBytes, nowMs);
+    const reservation = new FrameReservation(
+      this.#host.environment.memory!,
+      frameBytes,
+      nowMs,
+      owner,
+    );
     if (this.#state === "closed") {
       reservation.release();
       return;
@@ -479,7 +488,7 @@ export class ClientConnection extends ManyFields {
     const { database: name, takesNotes, suspects = [] } = hello;
     const { databases, environment, admission, metrics, limits } = this.#host;
     const caller = this.#callerOf(principal, hello);
-    const throttle = this.#host.limiter?.enter(caller, hello.repeatsInOrder === true);
+    const throttle = this.#enterLimits(caller, hello);
     const admitted = this.#host.access?.admit(caller);
     if (admitted !== undefined) await admitted;
     const lease = await databases.acquire(name);
@@ -530,6 +539,13 @@ export class ClientConnection extends ManyFields {
       this.#outbox.compression!.begin();
     }
     this.#proceed();
+  }
+
+  /** @throws {KvsError} `RATE_LIMITED`. */
+  #enterLimits(caller: Caller, { repeatsInOrder }: Hello): Throttle | undefined {
+    const throttle = this.#host.limiter?.enter(caller, repeatsInOrder === true);
+    this.#outbox.owner = throttle?.owner;
+    return throttle;
   }
 
   #callerOf(principal: Principal, { database, client }: Hello): Caller {

@@ -8,6 +8,7 @@ import {
   type TestHooks,
   type TurnBudget,
   assert,
+  isKvsError,
 } from "@kvs/env";
 import {
   CURSOR_BATCH_BYTES,
@@ -199,7 +200,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   constructor(deps: ExchangeDependencies) {
     super();
     const { limits, hooks } = deps;
-    const admission = deps.throttle?.meter?.admission;
+    const admission = deps.throttle?.owner?.admission;
     this.#deps = admission === undefined ? deps : { ...deps, admission };
     this.executor = deps.executor;
     this.replica = deps.replica;
@@ -467,6 +468,8 @@ export class Exchange extends ManyFields implements HandledRequest {
     const frame = this.#deps.outbox.writer();
     frame.beginResponse(writer.fields, id);
     writer.write(frame, value);
+    const isLong = frame.sizeBytes - frame.messageFrom > LONG_FRAME_BYTES;
+    if (isLong && REFUSED_WHEN_LONG.has(kind.code)) this.#deps.outbox.requireShare();
     frame.end();
     const { compression } = this.#deps.outbox;
     compression?.noteAnswer(frame, writer.itemsOf?.(value) ?? writer, writer.messageOf?.(value));
@@ -607,6 +610,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       } catch (error) {
         this.#deps.outbox.abort();
         if (error instanceof AssertionFailure) this.#deps.crash(error);
+        else if (isKvsError(error, "OVERLOADED")) this.#refuse(request.id, error);
         else this.#refuse(request.id, unwritable(request.kind, error));
       }
     }
@@ -686,6 +690,13 @@ const NEVER_LIMITED: ReadonlySet<RequestCode> = new Set([
   RequestCode.ROLLBACK_TO,
 ]);
 
+/** Reads of one value, which a client repeats if its owner has no memory for their answers. */
+const REFUSED_WHEN_LONG: ReadonlySet<RequestCode> = new Set([
+  RequestCode.GET,
+  RequestCode.FETCH,
+  RequestCode.FETCH_ENVELOPE,
+]);
+
 /** Requests that end the transaction in their first field. */
 const ENDS_TRANSACTION: ReadonlySet<RequestCode> = new Set([
   RequestCode.COMMIT,
@@ -753,8 +764,9 @@ function unwritable(kind: RequestKind, cause: unknown): KvsError {
   return protocolError("INTERNAL", message, { outcome: kind.isWrite ? "applied" : "none", cause });
 }
 
-export function overloaded({ requests, bytes, isFullPart }: Admission): Error {
-  const [who, most] = isFullPart ? ["this tenant", "it may"] : ["the server", "it accepts"];
+export function overloaded({ requests, bytes, fullOwner }: Admission): Error {
+  const [who, most] =
+    fullOwner === undefined ? ["the server", "it accepts"] : [fullOwner, "it may"];
   return protocolError(
     "OVERLOADED",
     `${who} has ${requests} requests of ${bytes} bytes under way, as much as ${most}; ` +

@@ -1,5 +1,5 @@
 import { KvsError, type MemoryBudget } from "@kvs/env";
-import { type FrameReader } from "@kvs/protocol";
+import { type FrameReader, protocolError } from "@kvs/protocol";
 
 /**
  * Request memory that a write needs at most, in multiples of its length: the frame, the rows, the batch, the command,
@@ -27,6 +27,29 @@ export function tooLong(requestBytes: number, memory: MemoryBudget): KvsError {
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
 }
 
+/** The part of the memory that an owner may hold before its reads are refused, however little the others leave. */
+const UNREFUSED_SHARE = 1 / 8;
+
+/**
+ * Whether the long answers of an owner's reads are refused. Long values on their way from their pages have no owner, and can
+ * leave little for some turns, so the share alone would refuse a client that reads its answers in time.
+ */
+export function isBeyondShare(memory: MemoryBudget, owner: string | undefined): owner is string {
+  if (owner === undefined) return false;
+  return (
+    memory.heldBy(owner) > Math.max(memory.shareOf(owner), memory.limitBytes * UNREFUSED_SHARE)
+  );
+}
+
+/** `OVERLOADED`: an owner's long requests and unread answers hold its share of the memory. */
+export function beyondShare(memory: MemoryBudget, owner: string): KvsError {
+  const [heldBytes, limitBytes] = [memory.heldBy(owner), memory.shareOf(owner)];
+  const message =
+    `the requests and unread answers of ${owner} hold ${heldBytes} bytes of memory, and its share is ${limitBytes}; ` +
+    "read the answers, and try again";
+  return protocolError("OVERLOADED", message, { details: { heldBytes, limitBytes } });
+}
+
 /** A frame that has not arrived within this time is slow: see `FrameReservation`. */
 const SLOW_MS = 1000;
 
@@ -34,17 +57,25 @@ const SLOW_MS = 1000;
  * Memory that a long frame shares with its requests. It returns to the budget when the last of them releases it.
  *
  * A slow frame keeps memory for its own bytes only, so that others do not wait for its network: 6 MB at 200 kB/s take
- * 30 s. It takes the rest again once it has arrived.
+ * 30 s. It takes the rest again once it has arrived. It waits for that rest without an owner, because several slow frames
+ * may hold their owner's whole share, and would wait for each other.
  */
 export class FrameReservation {
   readonly #memory: MemoryBudget;
+  readonly #owner: string | undefined;
   readonly #frameBytes: number;
   readonly #sinceMs: number;
   #bytes: number;
   #holders = 1;
 
-  /** The caller has already taken `reservedBytesFor(frameBytes)`, at `sinceMs`. */
-  constructor(memory: MemoryBudget, frameBytes: number, sinceMs: number) {
+  /** The caller has already taken `reservedBytesFor(frameBytes)` for this owner, at `sinceMs`. */
+  constructor(
+    memory: MemoryBudget,
+    frameBytes: number,
+    sinceMs: number,
+    owner: string | undefined,
+  ) {
+    this.#owner = owner;
     this.#memory = memory;
     this.#frameBytes = frameBytes;
     this.#sinceMs = sinceMs;
@@ -61,14 +92,18 @@ export class FrameReservation {
     const spareBytes = this.#bytes - this.#frameBytes;
     if (nowMs - this.#sinceMs < SLOW_MS || spareBytes <= 0) return;
     this.#bytes -= spareBytes;
-    this.#memory.give(spareBytes);
+    this.#memory.give(spareBytes, this.#owner);
   }
 
-  /** Call it after taking `missingBytes`. */
+  /** Call it after taking `missingBytes` without an owner. */
   complete(): void {
     const missingBytes = this.missingBytes;
-    if (this.#holders === 0) this.#memory.give(missingBytes);
-    else this.#bytes += missingBytes;
+    if (missingBytes === 0) return;
+    if (this.#holders > 0) {
+      this.#bytes += missingBytes;
+      this.#memory.charge(missingBytes, this.#owner); // first, or those who wait would be let in between
+    }
+    this.#memory.give(missingBytes);
   }
 
   /** @throws {KvsError} `MEMORY_LIMIT` if the reader's current request could not even be executed alone. */
@@ -92,6 +127,6 @@ export class FrameReservation {
 
   release(): void {
     this.#holders--;
-    if (this.#holders === 0) this.#memory.give(this.#bytes);
+    if (this.#holders === 0) this.#memory.give(this.#bytes, this.#owner);
   }
 }

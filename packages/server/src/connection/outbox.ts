@@ -6,8 +6,10 @@ import {
   TurnBudget,
 } from "@kvs/env";
 import { FRAME_MESSAGES_MAX, FrameWriter, NO_REQUEST } from "@kvs/protocol";
+import { type Owner } from "../limits/owners.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type AnswerCompression } from "./answer-compression.ts";
+import { beyondShare, isBeyondShare } from "./frame-reservation.ts";
 
 /** Writers kept for the next turn: each may hold 1 MiB. */
 const SPARE_WRITERS_MAX = 32;
@@ -74,9 +76,12 @@ export interface NotedVersions {
  *
  * 1. The outbox is blocked from the send that fills the socket's buffer until that drains, and the connection begins no
  *    request meanwhile. Answers to requests in flight queue here, because a connection breaks if it is given too much.
- * 2. Unread answers count against the memory budget, which holds back the long frames of other connections.
+ * 2. Unread answers count against the memory budget, which holds back the long frames of other connections. Beyond
+ *    their owner's share they hold back only those of that owner, whose long reads are refused.
  */
 export class Outbox {
+  /** Set at the login. */
+  owner: Owner | undefined = undefined;
   readonly #deps: OutboxDependencies;
   #writer: FrameWriter | undefined;
   #isBlocked = false;
@@ -85,6 +90,7 @@ export class Outbox {
   #queuedBytes = 0;
   /** What is counted in the budget. */
   #countedBytes = 0;
+  #countedOwner: string | undefined;
   #isClosed = false;
   #versions: NotedVersions | undefined;
   #toldData = 0;
@@ -109,6 +115,12 @@ export class Outbox {
   get isOverfull(): boolean {
     const limitBytes = this.#deps.memory?.limitBytes ?? Infinity;
     return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_SHARE;
+  }
+
+  /** @throws {KvsError} `OVERLOADED` while the connection's owner holds more than its share of the memory. */
+  requireShare(): void {
+    const [{ memory }, owner] = [this.#deps, this.owner?.name];
+    if (memory !== undefined && isBeyondShare(memory, owner)) throw beyondShare(memory, owner);
   }
 
   /** Tells the client with its answers how new the data and the list of members are, from now on. */
@@ -193,9 +205,10 @@ export class Outbox {
     if (memory === undefined) return;
     const bytes = this.#isClosed ? 0 : this.#unsentBytes;
     const more = bytes - this.#countedBytes;
+    if (this.#countedBytes === 0) this.#countedOwner = this.owner?.name;
     this.#countedBytes = bytes;
-    if (more > 0) memory.charge(more);
-    else if (more < 0) memory.give(-more);
+    if (more > 0) memory.charge(more, this.#countedOwner);
+    else if (more < 0) memory.give(-more, this.#countedOwner);
   }
 
   /** Drops everything, because the connection is closed. */

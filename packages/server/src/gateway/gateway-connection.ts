@@ -137,6 +137,10 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     return this.#login?.owner ?? "";
   }
 
+  get shareOwner(): string | undefined {
+    return this.stream.owner?.name;
+  }
+
   /** Whether a command has begun that a closing port waits for. */
   get isBusy(): boolean {
     return this.#admittedBytes !== undefined;
@@ -192,7 +196,7 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
   }
 
   #admit(isLimited: boolean): void {
-    const admission = this.#tenantAdmission ?? this.#host.admission;
+    const admission = this.stream.owner?.admission ?? this.#host.admission;
     const kind = this.#kind;
     const isClosing = this.#port.isClosing() && (kind === "work" || kind === "commit");
     if (isClosing || this.stream.isEnded) throw shuttingDown();
@@ -201,10 +205,6 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     this.#admittedBytes = this.stream.hasLongMessage ? 0 : this.stream.takenBytes;
     this.#admission = admission;
     admission.enter(this.#admittedBytes);
-  }
-
-  get #tenantAdmission(): Admission | undefined {
-    return this.#login?.throttle?.meter?.admission;
   }
 
   async forward(
@@ -312,6 +312,7 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
   logOut(): void {
     this.#login?.close();
     this.#login = undefined;
+    this.stream.owner = undefined;
   }
 
   /** Ends what has waited for too long. Called a few times a second. */
@@ -380,6 +381,7 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
       this.#note(principal, toKvsError(error, "none").code);
       throw error;
     }
+    this.stream.owner = this.#login.throttle?.owner;
     this.#note(principal, "ok");
   }
 

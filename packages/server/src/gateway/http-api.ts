@@ -16,7 +16,8 @@ import {
   type HttpResponse,
   type KvsError,
   LONG_FRAME_BYTES,
-  type MemoryBudget,
+  ManyFields,
+  MemoryBudget,
   type Span,
   endWith,
   isKvsError,
@@ -26,11 +27,18 @@ import {
   type HttpExchange,
   type HttpGateway,
   REQUEST_TIMEOUT_MS,
+  type ShareOwned,
   protocolError,
 } from "@kvs/protocol";
 import { type Admission } from "../connection/admission.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
-import { longestRequest, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
+import {
+  beyondShare,
+  isBeyondShare,
+  longestRequest,
+  reservedBytesFor,
+  tooLong,
+} from "../connection/frame-reservation.ts";
 import { type Limiter } from "../limits/limiter.ts";
 import { type Throttle } from "../limits/throttle.ts";
 import { type WebOrigins } from "../web-origins.ts";
@@ -64,6 +72,8 @@ export class HttpApi {
   readonly #callers: HttpCallers;
   readonly #metrics: GatewayMetrics;
   readonly #running = new Set<Exchange>();
+  /** Each exchange takes 1 of it after its login. */
+  readonly #places = new MemoryBudget(EXCHANGES_MAX);
   #loading: Promise<HttpGateway> | undefined;
   #gateway: HttpGateway | undefined;
 
@@ -120,7 +130,7 @@ export class HttpApi {
       const message = `this node serves ${EXCHANGES_MAX} HTTP requests at once; try again`;
       return gateway.refuse(request, protocolError("OVERLOADED", message));
     }
-    const exchange = new Exchange(this.#host, this.#callers, request);
+    const exchange = new Exchange(this.#host, this.#callers, this.#places, request);
     this.#running.add(exchange);
     let response: HttpResponse;
     try {
@@ -150,22 +160,32 @@ export class HttpApi {
 
 type Kind = Parameters<HttpExchange["begin"]>[0];
 
-class Exchange implements HttpExchange {
+class Exchange extends ManyFields implements HttpExchange, ShareOwned {
   readonly request: HttpRequest;
   readonly deadlineMs: number;
   span: Span | undefined;
+  shareOwner: string | undefined;
   readonly #host: HttpApiDependencies;
   readonly #callers: HttpCallers;
+  readonly #places: MemoryBudget;
   readonly #beganMs: number;
   #cancel: CancelSource | undefined;
   #caller: SharedCaller | undefined;
   #name: string | undefined;
   #reservedBytes = 0;
+  #hasPlace = false;
   /** Whether a tenant is billed for it here: it has passed the rates, and no other node has answered it. */
   #isMetered = false;
   #admittedBytes: number | undefined;
 
-  constructor(host: HttpApiDependencies, callers: HttpCallers, request: HttpRequest) {
+  constructor(
+    host: HttpApiDependencies,
+    callers: HttpCallers,
+    places: MemoryBudget,
+    request: HttpRequest,
+  ) {
+    super();
+    this.#places = places;
     this.request = request;
     this.#host = host;
     this.#callers = callers;
@@ -200,6 +220,7 @@ class Exchange implements HttpExchange {
     this.#caller = caller;
     this.span = this.#beginSpan(name); // after the login, so that strangers cannot have spans exported
     const { throttle } = caller;
+    this.#takePlace(throttle, isLimited);
     throttle?.refresh();
     if (throttle?.isActive === true) await this.#pay(throttle, kind);
     const waiting = isLimited || length > LONG_FRAME_BYTES ? this.#reserve(length) : undefined;
@@ -208,6 +229,17 @@ class Exchange implements HttpExchange {
     this.#admit(isLimited);
     this.#isMetered = isLimited;
     return caller;
+  }
+
+  /** It comes before all waits, so that the requests of one owner that wait leave places to others. */
+  #takePlace(throttle: Throttle | undefined, isLimited: boolean): void {
+    const owner = throttle?.owner?.name;
+    this.shareOwner = owner;
+    if (owner === undefined || !isLimited) return;
+    this.#hasPlace = this.#places.tryTake(1, owner);
+    if (this.#hasPlace) return;
+    const message = `${owner} has its share of ${this.#places.shareOf(owner)} HTTP requests under way; try again`;
+    throw protocolError("OVERLOADED", message);
   }
 
   /** The path may hold a key, so the span has the name of the route in its place. */
@@ -227,9 +259,9 @@ class Exchange implements HttpExchange {
     return throttle.wait({ bytes, deadlineMs }, "nothing happened, try again");
   }
 
-  /** That of the caller's tenant, if it has one. */
+  /** That of the caller's owner, if it has one. */
   get #admission(): Admission {
-    return this.#caller?.throttle?.meter?.admission ?? this.#host.admission;
+    return this.#caller?.throttle?.owner?.admission ?? this.#host.admission;
   }
 
   #admit(isLimited: boolean): void {
@@ -239,16 +271,17 @@ class Exchange implements HttpExchange {
     admission.enter(this.#admittedBytes);
   }
 
-  /** A short request takes nothing, but waits while the budget is overdrawn. */
+  /** A short request takes nothing, but waits while the budget or its owner's share is overdrawn. */
   #reserve(length: number): Promise<void> | undefined {
     const { memory } = this.#host.environment;
     if (memory === undefined) return undefined;
     if (length > longestRequest(memory)) throw tooLong(length, memory);
     const bytes = length > LONG_FRAME_BYTES ? reservedBytesFor(JSON_FACTOR * length, memory) : 0;
-    if (bytes === 0 && memory.usedBytes <= memory.limitBytes) return undefined;
-    return memory.take(bytes, this.signal).then(
+    const owner = this.shareOwner;
+    if (bytes === 0 && memory.fits(0, owner)) return undefined;
+    return memory.take(bytes, this.signal, owner).then(
       () => void (this.#reservedBytes = bytes),
-      () => Promise.reject(noMemory()),
+      () => Promise.reject(noMemory(memory, owner)),
     );
   }
 
@@ -279,7 +312,7 @@ class Exchange implements HttpExchange {
   /**
    * Has the caller pay for an answer, and charges a long one to the memory.
    *
-   * @throws {KvsError} `OVERLOADED` for the long answer of a read, while the budget is overdrawn.
+   * @throws {KvsError} `OVERLOADED` for the long answer of a read, while the budget or the owner's share is overdrawn.
    */
   meter(response: HttpResponse): HttpResponse {
     const caller = this.#caller;
@@ -287,16 +320,21 @@ class Exchange implements HttpExchange {
     const { memory } = this.#host.environment;
     const { body, stream } = response;
     this.#bill(caller, body);
-    if (stream !== undefined) return { ...response, stream: metered(stream, caller, memory) };
+    const owner = this.shareOwner;
+    if (stream !== undefined)
+      return { ...response, stream: metered(stream, caller, memory, owner) };
     if (body === undefined) return response;
     const isLong = body.length > PART_BYTES && memory !== undefined;
-    if (isLong && this.request.method === "GET" && memory.usedBytes > memory.limitBytes) {
-      throw noMemory();
-    }
+    if (
+      isLong &&
+      this.request.method === "GET" &&
+      (!memory.fits(0) || isBeyondShare(memory, owner))
+    )
+      throw noMemory(memory, owner);
     if (caller.throttle?.isActive === true) caller.throttle.payBytes(body.length);
     if (!isLong) return response;
     const headers = new Map(response.headers).set("content-length", String(body.length));
-    return { status: response.status, headers, stream: charged(body, memory) };
+    return { status: response.status, headers, stream: charged(body, memory, owner) };
   }
 
   #bill({ throttle }: SharedCaller, answer: Uint8Array | undefined): void {
@@ -308,7 +346,8 @@ class Exchange implements HttpExchange {
   finish(metrics: GatewayMetrics, status: number): void {
     const { environment } = this.#host;
     if (this.#admittedBytes !== undefined) this.#admission.leave(this.#admittedBytes);
-    if (this.#reservedBytes > 0) environment.memory!.give(this.#reservedBytes);
+    if (this.#reservedBytes > 0) environment.memory!.give(this.#reservedBytes, this.shareOwner);
+    if (this.#hasPlace) this.#places.give(1, this.shareOwner);
     this.#caller?.release();
     this.span?.set("http.response.status_code", status);
     this.span?.end(status >= 500 ? status : undefined);
@@ -318,12 +357,16 @@ class Exchange implements HttpExchange {
 }
 
 /** A body in parts. It counts as used memory until it is closed. */
-function charged(body: Uint8Array, memory: MemoryBudget): HttpBodyStream {
+function charged(
+  body: Uint8Array,
+  memory: MemoryBudget,
+  owner: string | undefined,
+): HttpBodyStream {
   let at = 0;
-  memory.charge(body.length);
+  memory.charge(body.length, owner);
   return {
     next: async () => (at < body.length ? body.subarray(at, (at += PART_BYTES)) : undefined),
-    close: () => memory.give(body.length),
+    close: () => memory.give(body.length, owner),
   };
 }
 
@@ -332,12 +375,13 @@ function metered(
   stream: HttpBodyStream,
   caller: SharedCaller,
   memory: MemoryBudget | undefined,
+  owner: string | undefined,
 ): HttpBodyStream {
   const closing = new CancelSource();
   let heldBytes = 0;
   const hold = (bytes: number): void => {
-    memory?.give(heldBytes);
-    memory?.charge(bytes);
+    memory?.give(heldBytes, owner);
+    memory?.charge(bytes, owner);
     heldBytes = bytes;
   };
   const waitForTurn = async (bytes: number): Promise<void> => {
@@ -345,7 +389,7 @@ function metered(
     throttle?.refresh();
     const isPaid = throttle?.isActive === true && bytes > FREE_BYTES;
     if (isPaid) await throttle.wait({ bytes, deadlineMs: Infinity }, "");
-    if (memory && memory.usedBytes > memory.limitBytes) await memory.take(0, closing.signal);
+    if (memory?.fits(0, owner) === false) await memory.take(0, closing.signal, owner);
   };
   return {
     async next() {
@@ -365,6 +409,7 @@ function metered(
   };
 }
 
-function noMemory(): KvsError {
+function noMemory(memory: MemoryBudget, owner: string | undefined): KvsError {
+  if (isBeyondShare(memory, owner)) return beyondShare(memory, owner);
   return protocolError("OVERLOADED", "the server has no memory for this request now; try again");
 }

@@ -15,6 +15,7 @@ import {
   LONG_FRAME_BYTES,
 } from "@kvs/env";
 import { FrameReservation, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
+import { type Owner } from "../limits/owners.ts";
 import { type ServerLimits } from "../server-options.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -24,6 +25,8 @@ const PIECE_BYTES: number = 256 << 10;
 export class MeteredStream {
   /** Of the current message. */
   takenBytes = 0;
+  /** Of the connection's login. */
+  owner: Owner | undefined = undefined;
   readonly #environment: Environment;
   readonly #stream: ByteStream;
   readonly #tell: () => void;
@@ -89,15 +92,16 @@ export class MeteredStream {
     const { memory, clock } = this.#environment;
     if (memory === undefined || messageBytes <= LONG_FRAME_BYTES) return undefined;
     if (messageBytes > memory.limitBytes) throw tooLong(messageBytes, memory);
-    return this.#takeMemory(reservedBytesFor(messageBytes, memory)).then(() => {
-      this.#reservation = new FrameReservation(memory, messageBytes, clock.monotonicMs());
+    const owner = this.owner?.name;
+    return this.#takeMemory(reservedBytesFor(messageBytes, memory), owner).then(() => {
+      this.#reservation = new FrameReservation(memory, messageBytes, clock.monotonicMs(), owner);
       this.#noteProgress();
     });
   }
 
   /**
-   * Waits until a command has the memory that it needs: what a slow message has yielded, or else until the budget is no
-   * longer exceeded, as it is by answers that nobody reads.
+   * Waits until a command has the memory that it needs: what a slow message has yielded, or else until neither the budget
+   * nor the owner's share is exceeded, as they are by answers that nobody reads.
    *
    * @throws {KvsError} `MEMORY_LIMIT`.
    */
@@ -106,7 +110,8 @@ export class MeteredStream {
     const reservation = this.#reservation;
     if (memory === undefined) return undefined;
     if (reservation === undefined) {
-      return memory.usedBytes > memory.limitBytes ? this.#takeMemory(0) : undefined;
+      const owner = this.owner?.name;
+      return memory.fits(0, owner) ? undefined : this.#takeMemory(0, owner);
     }
     reservation.requireWholeFit();
     if (reservation.missingBytes === 0) return undefined;
@@ -164,11 +169,12 @@ export class MeteredStream {
 
   async #sendLong(bytes: Uint8Array): Promise<void> {
     const { memory } = this.#environment;
-    memory?.charge(bytes.length);
+    const owner = this.owner?.name;
+    memory?.charge(bytes.length, owner);
     for (let at = 0; at < bytes.length && !this.signal.aborted; at += PIECE_BYTES) {
       if (!this.#stream.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#untilRoom();
     }
-    memory?.give(bytes.length);
+    memory?.give(bytes.length, owner);
   }
 
   #untilRoom(): Promise<void> {
@@ -177,9 +183,9 @@ export class MeteredStream {
   }
 
   /** Once the client has gone, the memory is taken at once: it is given back soon. */
-  #takeMemory(bytes: number): Promise<void> {
+  #takeMemory(bytes: number, owner?: string): Promise<void> {
     const memory = this.#environment.memory!;
-    return memory.take(bytes, this.signal).catch(() => memory.charge(bytes));
+    return memory.take(bytes, this.signal, owner).catch(() => memory.charge(bytes, owner));
   }
 
   #receive(chunk: Uint8Array): void {

@@ -12,6 +12,7 @@ import { type Caller } from "../connection/guard.ts";
 import { type Metrics } from "../observe/metrics.ts";
 import { type Meters } from "../tenants/meters.ts";
 import { countedAddress } from "./networks.ts";
+import { type Owners } from "./owners.ts";
 import { CONNECTION_RETRY_MS, type Excess, Refusals } from "./refusals.ts";
 import { type Share, Throttle, type ThrottleDependencies, excessOf, pay } from "./throttle.ts";
 import { type Usage, UsageTable } from "./usage.ts";
@@ -26,6 +27,7 @@ export interface LimiterOptions {
   readonly accounts?: Pick<Accounts, "limitsOf" | "revision"> | undefined;
   readonly tenants?: Pick<Accounts, "tenantOf" | "revision"> | undefined;
   readonly meters?: Meters | undefined;
+  readonly owners?: Owners | undefined;
 }
 
 const NO_LIMITS: Required<CallerLimits> = {
@@ -61,6 +63,7 @@ export class Limiter {
   readonly #ofTenants = new UsageTable();
   readonly #tenants: LimiterOptions["tenants"];
   readonly #meters: Meters | undefined;
+  readonly #owners: Owners | undefined;
   /** Oldest first. */
   readonly #entered = new Set<Entered>();
 
@@ -70,6 +73,7 @@ export class Limiter {
     this.#accounts = options.accounts;
     this.#tenants = options.tenants;
     this.#meters = options.meters;
+    this.#owners = options.owners;
     this.#defaults = { ...NO_LIMITS, ...checkCallerLimits(options.callerLimits ?? {}) };
     const ofAddress = { ...NO_LIMITS, ...checkCallerLimits(options.addressLimits ?? {}) };
     this.#ofAddress = Object.values(ofAddress).some((max) => max > 0) ? ofAddress : undefined;
@@ -98,6 +102,7 @@ export class Limiter {
       ...parts,
       ...ofAccount,
       ...this.#joinTenant(caller, ofAccount),
+      owner: this.#owners?.hold(caller),
     });
     for (const share of shares) {
       const excess = tooMany(share, share.usage.holders);

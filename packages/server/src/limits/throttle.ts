@@ -18,6 +18,7 @@
 import { CancelSource, type Clock, sleep } from "@kvs/env";
 import { CURSOR_BATCH_BYTES, type CallerLimits, type RequestKind } from "@kvs/protocol";
 import { type Meter } from "../tenants/meters.ts";
+import { type Owner } from "./owners.ts";
 import { type Excess, type Refusals, type Scope } from "./refusals.ts";
 import { type Usage } from "./usage.ts";
 
@@ -44,6 +45,7 @@ export interface ThrottleDependencies {
   /** Whether the client repeats refused requests under their ids, in the order of their refusals. */
   readonly repeatsInOrder: boolean;
   readonly meter?: Meter | undefined;
+  readonly owner?: Owner | undefined;
 }
 
 /** A request as the limits see it. */
@@ -73,6 +75,8 @@ export class Throttle {
   stepBytes: number = CURSOR_BATCH_BYTES;
   /** Of a tenant. Each protocol counts in it the requests that have passed, and their answers. */
   readonly meter: Meter | undefined;
+  /** Whose shares of the node's pools the connection uses. */
+  readonly owner: Owner | undefined;
   readonly #deps: ThrottleDependencies;
   readonly #ended = new CancelSource();
   #turn: Turn | undefined;
@@ -81,6 +85,7 @@ export class Throttle {
   constructor(deps: ThrottleDependencies) {
     this.#deps = deps;
     this.meter = deps.meter;
+    this.owner = deps.owner;
     this.refresh();
   }
 

@@ -7,6 +7,7 @@ import {
   type DataRequest,
   type DatabaseExecutor,
   type Executor,
+  type GatewayCursorContext,
   OpenBatches,
   PassedTransaction,
   REQUEST_FORMATS,
@@ -28,7 +29,7 @@ export type OwnRequests = (request: DataRequest, caller: Caller) => unknown;
 interface Passing {
   readonly executor: Executor;
   readonly request: DataRequest;
-  readonly context: RequestContext;
+  readonly context: GatewayCursorContext;
   readonly transaction: Operation | undefined;
 }
 
@@ -194,6 +195,7 @@ export class TrackedExecutor implements DatabaseExecutor {
       cursor,
       kind: usageKindOf(request),
       count,
+      onClosed: context.onCursorClosed,
     });
   }
 
@@ -210,6 +212,7 @@ interface CursorParts {
   /** What its first step counts as. */
   readonly kind: UsageKind;
   readonly count: (kind: UsageKind, beganMs: number) => void;
+  readonly onClosed: GatewayCursorContext["onCursorClosed"];
 }
 
 /** A cursor that is killed gives its snapshot and memory back at once, and its client learns of it at the next step. */
@@ -248,8 +251,11 @@ class TrackedCursor implements Batches<unknown> {
   }
 
   close(): Promise<void> {
-    this.#parts.cursor.end();
-    return this.#parts.batches.close();
+    const { cursor, batches, onClosed } = this.#parts;
+    const wasOpen = !cursor.hasEnded;
+    cursor.end();
+    if (wasOpen) onClosed?.(cursor.reason);
+    return batches.close();
   }
 
   /** The bytes of the request are valid only until its first answer. */

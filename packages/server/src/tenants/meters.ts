@@ -1,11 +1,6 @@
 import { type TransactionExecutor } from "@kvs/protocol";
-import { type Admission } from "../connection/admission.ts";
 import { type Caller } from "../connection/guard.ts";
-import { TenantMemory } from "./tenant-memory.ts";
 import { type Counts, type TenantRecord } from "./tenant-rows.ts";
-
-/** One tenant may have this part of the requests, and of their bytes, that a server accepts at once. */
-const ADMITTED_SHARE = 1 / 8;
 
 /** The counts of one tenant in a report. The id keeps them from a later tenant of the same name. */
 export interface TenantCounts extends Counts {
@@ -25,13 +20,9 @@ export class Meter {
   beginningCount = 0;
   holders = 0;
   readonly name: string;
-  readonly admission: Admission;
-  readonly memory: TenantMemory;
 
-  constructor(name: string, admission: Admission) {
+  constructor(name: string) {
     this.name = name;
-    this.admission = admission;
-    this.memory = new TenantMemory(name);
   }
 
   forgetEndedTransactions(): void {
@@ -53,11 +44,6 @@ export class Meter {
 export class Meters {
   /** By the id of the tenant. */
   readonly #meters = new Map<string, Meter>();
-  readonly #admission: Admission;
-
-  constructor(admission: Admission) {
-    this.#admission = admission;
-  }
 
   get size(): number {
     return this.#meters.size;
@@ -69,7 +55,7 @@ export class Meters {
 
   /** The meter of a tenant, which stays for as long as the caller does. */
   hold({ id, name }: TenantRecord, caller: Caller): Meter {
-    const meter = this.#meters.get(id) ?? new Meter(name, this.#admission.part(ADMITTED_SHARE));
+    const meter = this.#meters.get(id) ?? new Meter(name);
     this.#meters.set(id, meter);
     meter.holders++;
     caller.onEnd(() => void meter.holders--);
@@ -87,8 +73,7 @@ export class Meters {
       [meter.requests, meter.bytesIn, meter.bytesOut] = [0, 0, 0];
       meter.forgetEndedTransactions();
       this.#meters.delete(id);
-      // A live query outlasts the connection of its last reader.
-      if (meter.holders > 0 || meter.memory.usedBytes > 0) this.#meters.set(id, meter);
+      if (meter.holders > 0) this.#meters.set(id, meter);
     }
     return taken;
   }

@@ -6,7 +6,6 @@
  * 3. It hides the past of an earlier tenant of the same name, which history and change log may still hold.
  * 4. It lets a tenant have only a part of the transactions that a store can hold open.
  * 5. It names the tenant as the owner of each request and each step of a cursor, so that long work takes turns by tenant.
- * 6. It makes the queries of a tenant share its quota of memory.
  */
 import { type KvsError, isKvsError, quote } from "@kvs/env";
 import {
@@ -85,9 +84,8 @@ export class TenantGuard implements DatabaseExecutor {
 
   readonly #noteWrite = (): void => this.#deps.survey.noteWrite(this.#deps.tenant.name);
 
-  #pass(executor: Executor, request: DataRequest, given: RequestContext): unknown {
+  #pass(executor: Executor, request: DataRequest, context: RequestContext): unknown {
     const { tenant } = this.#deps;
-    const context = this.#withMemory(given);
     this.#takeTurn();
     const { kind, isOneValue, answer: format } = REQUEST_FORMATS[request.type];
     if (context.at !== undefined && context.at <= tenant.afterVersion) throw beforeTenant(tenant);
@@ -103,14 +101,6 @@ export class TenantGuard implements DatabaseExecutor {
       return this.#inTurns(new OpenBatches(answer as Batches<unknown>));
     if (isWrite && answer instanceof Promise) answer.then(this.#noteWrite, this.#noteWrite);
     return answer;
-  }
-
-  /** Rule 6. */
-  #withMemory(context: RequestContext): RequestContext {
-    const { accounts, tenant, meter } = this.#deps;
-    const max = accounts.tenants.get(tenant.name)?.quotas.queryMemoryBytes;
-    meter.memory.limitBytes = max ?? Infinity;
-    return max === undefined ? context : { ...context, memoryQuota: meter.memory };
   }
 
   #inTurns(batches: Batches<unknown>): Batches<unknown> {

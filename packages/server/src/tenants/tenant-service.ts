@@ -5,9 +5,9 @@
  * |---|---|
  * | isolation, and the states | the roles of its accounts, and tenancy.ts as a part of their rights |
  * | quotas of rates and connections | a share in the `Limiter` |
- * | the quota of memory | tenant-memory.ts, which queries ask |
+ * | the quota of memory | limits/owners.ts, which queries ask |
  * | the quota of storage | storage-survey.ts measures, and tenant-guard.ts refuses |
- * | fairness | a part of the `Admission`, tenant-guard.ts, turn-sharing.ts and the `TurnBudget` |
+ * | fairness | limits/owners.ts, tenant-guard.ts, turn-sharing.ts and the `TurnBudget` |
  * | moves and restores | tenant-moves.ts |
  * | metering | meters.ts counts, and usage-reports.ts commits |
  *
@@ -32,7 +32,6 @@ import {
 } from "@kvs/protocol";
 import { type Access } from "../access/access.ts";
 import { type Accounts } from "../access/account-view.ts";
-import { type Admission } from "../connection/admission.ts";
 import { type Caller } from "../connection/guard.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import {
@@ -58,12 +57,11 @@ const SERVER: Principal = { type: "node", name: "", method: "none", connection: 
 export interface TenantServiceDependencies extends Omit<UsageReportsDependencies, "meters"> {
   readonly access: Access;
   readonly operations: OperationRegistry;
-  readonly admission: Admission;
   readonly addresses: () => Pick<TenantChanged, "mongodbHosts" | "isEncrypted">;
 }
 
 export class TenantService {
-  readonly meters: Meters;
+  readonly meters: Meters = new Meters();
   readonly #deps: TenantServiceDependencies;
   readonly #environment: Environment;
   readonly #accounts: Accounts;
@@ -76,7 +74,6 @@ export class TenantService {
   #revision = 0;
 
   constructor(deps: TenantServiceDependencies) {
-    this.meters = new Meters(deps.admission);
     this.#deps = deps;
     this.#environment = deps.environment;
     this.#accounts = deps.accounts;
@@ -253,19 +250,26 @@ export class TenantService {
     return removal;
   }
 
-  /** A connection that is closed ends its reads and transactions, but a long write would go on. */
+  /** A connection that is closed ends its reads and transactions, but a long write would go on, and so would the cursor of a gateway. */
   #killHalted(): void {
     const { accounts, operations } = this.#deps;
     if (this.#revision === accounts.revision) return;
     this.#revision = accounts.revision;
-    if (this.meters.size === 0) return;
     for (const operation of operations.snapshot().keys()) {
       const { state: own } = accounts.tenantOf(operation.asker.principal) ?? {};
       const { state } = accounts.tenants.get(operation.database ?? "") ?? {};
       const isHalted = own === "suspended" || own === "moved" || state === "dropping";
-      if (isHalted) operations.kill(operation, SERVER);
+      const isOrphan =
+        operation.type === "cursor" && isRemoved(accounts, operation.asker.principal);
+      if ((isHalted && this.meters.size > 0) || isOrphan) operations.kill(operation, SERVER);
     }
   }
+}
+
+/** It also holds for the accounts of a tenant that was dropped between two sweeps. */
+function isRemoved(accounts: Accounts, { type, name, keyId = "" }: Principal): boolean {
+  if (type === "key") return accounts.key(keyId) === undefined;
+  return type === "user" && accounts.user(name) === undefined;
 }
 
 /** Whether `TenantService.answer` takes a request. */

@@ -1,4 +1,4 @@
-import { type ErrorDetails, KvsError } from "@kvs/env";
+import { type ErrorDetails, KvsError, type MemoryBudget } from "@kvs/env";
 import { txnError } from "../txn-error.ts";
 import { keyOfLockKey, treeOfLockKey } from "./lock-key.ts";
 
@@ -99,10 +99,16 @@ export function readOnlyError(id: string): KvsError<TransactionErrorCode> {
 }
 
 /** Others hold what it needs: it may go on later, or be begun again. */
-export function noMemoryError(id: string, bytesMax: number): KvsError {
-  const message =
-    `open transactions hold the ${bytesMax} bytes that their writes may take together; ` +
-    `try again later: transaction ${id} is still open`;
+export function noMemoryError(
+  id: string,
+  memory: MemoryBudget,
+  owner: string | undefined,
+): KvsError {
+  const problem =
+    owner === undefined
+      ? `open transactions hold the ${memory.limitBytes} bytes that their writes may take together`
+      : `the writes of the open transactions of ${owner} need more than its share of ${memory.shareOf(owner)} bytes`;
+  const message = `${problem}; try again later: transaction ${id} is still open`;
   return txnError("TXN_OVERLOADED", message, { retryable: true, details: { transaction: id } });
 }
 

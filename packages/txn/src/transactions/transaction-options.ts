@@ -31,6 +31,8 @@ export interface TransactionOptions {
   readonly retryOf?: string | undefined;
   /** Who may repeat it: a retry with the same name here. Without one, no retry inherits from it. */
   readonly database?: string | undefined;
+  /** The owner, as `MemoryBudget` takes it, whose shares of the open transactions and of their memory it uses. */
+  readonly shareOwner?: string | undefined;
 }
 
 const TIMEOUT_MS_DEFAULT = 60_000;
@@ -44,6 +46,15 @@ export function resolveTransactionOptions(
   const given: TransactionOptions = typeof options === "string" ? { isolation: options } : options;
   const { isolation = "serializable", mode = "pessimistic", readOnly = false } = given;
   const { timeoutMs = TIMEOUT_MS_DEFAULT, lockTimeoutMs = LOCK_TIMEOUT_MS_DEFAULT } = given;
-  const { locksOnlyChanges = false, database } = given;
-  return { isolation, mode, readOnly, timeoutMs, lockTimeoutMs, locksOnlyChanges, database };
+  const { locksOnlyChanges = false, database, shareOwner } = given;
+  return {
+    isolation,
+    mode,
+    readOnly,
+    timeoutMs,
+    lockTimeoutMs,
+    locksOnlyChanges,
+    database,
+    shareOwner,
+  };
 }

@@ -636,19 +636,22 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   /** Some more than it needs, so that small writes mostly find it. @throws {KvsError} `TXN_TOO_LARGE`, `TXN_OVERLOADED`. */
   #holdMemory(bytes: number): void {
-    const { writeMemory: memory } = this.#context;
+    const memory = this.#context.writeMemory?.held;
     if (memory === undefined || bytes <= this.#heldBytes) return;
-    if (bytes > memory.maxBytes)
-      throw tooLargeError(this.id, this.#writes.sizeBytes, memory.maxBytes);
-    const wanted = Math.min(bytes + FREE_BYTES, memory.maxBytes);
-    if (!memory.tryHold(wanted - this.#heldBytes)) throw noMemoryError(this.id, memory.maxBytes);
+    const { shareOwner: owner } = this.options;
+    const bytesMax = memory.limitOf(owner);
+    if (bytes > bytesMax) throw tooLargeError(this.id, this.#writes.sizeBytes, bytesMax);
+    const wanted = Math.min(bytes + FREE_BYTES, bytesMax);
+    if (!memory.tryTake(wanted - this.#heldBytes, owner))
+      throw noMemoryError(this.id, memory, owner);
     this.#heldBytes = wanted;
   }
 
   #letGo(): void {
     this.#snapshot?.close();
     if (this.#shared !== undefined) for (const snapshot of this.#shared) snapshot.close();
-    this.#context.writeMemory?.letGo(this.#heldBytes);
+    if (this.#heldBytes > 0)
+      this.#context.writeMemory!.held.give(this.#heldBytes, this.options.shareOwner);
     this.#heldBytes = 0;
   }
 

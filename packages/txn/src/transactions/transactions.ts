@@ -4,6 +4,7 @@ import {
   FreshMap,
   type KvsError,
   ManyFields,
+  MemoryBudget,
   type Span,
   type Timer,
   TurnBudget,
@@ -119,6 +120,8 @@ export class Transactions extends ManyFields {
   readonly #hotKeys: HotKeys;
   /** By number. */
   readonly #open = new FreshMap<number, Transaction>();
+  /** Each open transaction takes 1 of it. */
+  readonly #places: MemoryBudget;
   /** An open transaction keeps two slabs in memory at most, which no budget counts. */
   readonly #copies = new ByteSlabs(FREE_BYTES / 2);
   readonly #writeMemory: WriteMemory | undefined;
@@ -158,6 +161,7 @@ export class Transactions extends ManyFields {
     this.#retries = this.#makeRetries();
     this.#hotKeys = new HotKeys({ clock, locks: this.#locks, window: this.#window, isOn });
     this.#order = log.appliesBeforeSync ? new WriteOrder() : undefined;
+    this.#places = new MemoryBudget(options.openMax ?? OPEN_MAX);
     this.#writeMemory = memory && new WriteMemory(memory, clock);
     // Writes in order wait for earlier ones, which must not wait for their memory.
     this.#rewriteMemory =
@@ -215,17 +219,18 @@ export class Transactions extends ManyFields {
   begin(options?: (TransactionOptions & { readonly joins?: string }) | Isolation): Transaction {
     if (typeof options === "object" && options.joins !== undefined)
       return this.#join(options.joins);
-    const openMax = this.#options.openMax ?? OPEN_MAX;
-    if (this.#open.size >= openMax) {
-      const message = `${openMax} transactions are open already; begin this one again later`;
+    const resolved = resolveTransactionOptions(options);
+    const { shareOwner: owner } = resolved;
+    if (!this.#places.tryTake(1, owner)) {
+      const problem =
+        owner === undefined || !this.#places.fits(1)
+          ? `${this.#places.limitBytes} transactions are open already`
+          : `${owner} has its share of ${this.#places.shareOf(owner)} open transactions`;
+      const message = `${problem}; begin this one again later`;
       throw transactionError("TXN_TOO_MANY", message, { open: this.#open.size });
     }
     this.#pipeline.lockBlindWrites();
-    const transaction = new Transaction(
-      this.#context,
-      resolveTransactionOptions(options),
-      this.#attemptsBefore(options),
-    );
+    const transaction = new Transaction(this.#context, resolved, this.#attemptsBefore(options));
     this.#open.set(transaction.number, transaction);
     this.#scheduleSweep();
     return transaction;
@@ -468,7 +473,7 @@ export class Transactions extends ManyFields {
       rolledBack: this.#rolledBack,
       inDoubt: this.#prepared?.count ?? 0,
       inDoubtOldestMs: this.#prepared?.oldestMs ?? 0,
-      writeBytes: this.#writeMemory?.heldBytes ?? 0,
+      writeBytes: this.#writeMemory?.held.usedBytes ?? 0,
     };
   }
 
@@ -576,7 +581,7 @@ export class Transactions extends ManyFields {
   #noteEnd(transaction: Transaction, isCommitted: boolean): void {
     if (isCommitted) this.#committed++;
     else this.#rolledBack++;
-    this.#open.delete(transaction.number);
+    if (this.#open.delete(transaction.number)) this.#places.give(1, transaction.options.shareOwner);
     this.#hotKeys.release(transaction);
     this.#retries.noteEnd(transaction, !isCommitted && !transaction.isAbandoned);
     this.#trimSometimes();

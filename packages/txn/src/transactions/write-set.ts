@@ -1,5 +1,5 @@
 import { type ByteSlabs, ByteWriter } from "@kvs/codec";
-import { type Clock, type MemoryBudget, type TurnBudget, assert } from "@kvs/env";
+import { type Clock, MemoryBudget, type TurnBudget, assert } from "@kvs/env";
 import { type Mutation, encodeDistinctInTurns, writeMutation } from "../batch-format.ts";
 import { type PastWrite } from "../commit-log.ts";
 import {
@@ -291,6 +291,8 @@ function compareLockKeys(a: string, b: string): number {
 export const FREE_BYTES: number = 64 << 10;
 /** Of the budget for requests: what open transactions may hold besides. */
 const SHARE = 1 / 3;
+/** Of that memory, for one owner. It also bounds a single transaction, so it is more than the usual half. */
+const OWNER_SHARE = 2 / 3;
 /** What a commit takes in the length of its writes: the batch, the command, and the log's record. */
 const COPIES = 3;
 /** How often a commit that waits for memory looks whether others have come to wait for its locks. */
@@ -302,33 +304,19 @@ const LOOK_MS = 100;
  * A transaction keeps it for as long as its client likes. If it came out of the budget of requests, a request might
  * have to wait for it, and its client might be the one who has to commit. So transactions have a part of their own, and
  * one that finds none there is refused. A commit waits for requests that end by themselves. One that waits for a
- * lock of the same transaction does not: then the commit goes on without.
+ * lock of the same transaction does not: then the commit goes on without. It waits without an owner, because the request
+ * that asks for it may hold all of its owner's share.
  */
 export class WriteMemory {
-  readonly maxBytes: number;
+  /** What the writes hold until their transaction ends. */
+  readonly held: MemoryBudget;
   readonly #memory: MemoryBudget;
   readonly #clock: Clock;
-  #heldBytes = 0;
 
   constructor(memory: MemoryBudget, clock: Clock) {
     this.#memory = memory;
     this.#clock = clock;
-    this.maxBytes = Math.floor(memory.limitBytes * SHARE);
-  }
-
-  get heldBytes(): number {
-    return this.#heldBytes;
-  }
-
-  tryHold(bytes: number): boolean {
-    if (this.#heldBytes + bytes > this.maxBytes) return false;
-    this.#heldBytes += bytes;
-    return true;
-  }
-
-  letGo(bytes: number): void {
-    this.#heldBytes -= bytes;
-    assert(this.#heldBytes >= 0, "what is let go was held");
+    this.held = new MemoryBudget(Math.max(1, Math.floor(memory.limitBytes * SHARE)), OWNER_SHARE);
   }
 
   /** Runs the commit of so many bytes once there is memory for it, or others wait for the committer. */

@@ -221,6 +221,19 @@ test("a commit that is the victim while it still asks for locks asks for no more
     await last.commit();
   }));
 
+test("an owner has only its share of the open transactions", () =>
+  withStore(newStorage(), async (store, environment) => {
+    const transactions = makeTransactions(environment, store, { openMax: 4 });
+    const begin = (shareOwner: string) => transactions.begin({ shareOwner });
+    const open = [begin("loud"), begin("loud")];
+
+    expect(() => begin("loud")).toThrow("loud has its share of 2 open transactions");
+    await begin("quiet").commit();
+    await open[0]!.rollback();
+    expect(begin("loud").isOpen).toBe(true);
+    transactions.close();
+  }));
+
 test("more transactions than may be open are refused", () =>
   withStore(newStorage(), async (store, environment) => {
     const transactions = makeTransactions(environment, store, { openMax: 3 });

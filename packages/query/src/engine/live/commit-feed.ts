@@ -7,9 +7,11 @@
  * 2. The queue is bounded. Where it has no room, it notes a *gap* for the collection, after which its queries run again.
  *    A change of the collection's name or catalog is a gap too, and so is a batch whose bytes are not known.
  * 3. While a gap waits in the queue, later commits of its collection only extend it.
+ * 4. Each tenant or account has a queue of its own, and a share of the bytes that may wait. The queues are delivered side by side,
+ *    and take turns. A collection is in the queue of the owner whose query was its first.
  */
 import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec";
-import { type TurnBudget, yieldTurn } from "@kvs/env";
+import { MemoryBudget, type TurnBudget, yieldTurn } from "@kvs/env";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE, type Timestamp } from "@kvs/txn";
 import { type RowSource, type RowStore } from "../../rows/row-store.ts";
 import { SPACE_BYTES, SPACE_CATALOG, SPACE_LIST, spaceAt } from "../../rows/rows.ts";
@@ -39,6 +41,8 @@ export interface WrittenRow {
 export interface Subscriber {
   /** The row of that name in the list of spaces. */
   readonly listKey: Uint8Array;
+  /** Whose queue its commits wait in, as `MemoryBudget` takes it. */
+  readonly owner: string | undefined;
   /** The next commit follows once a promise has resolved. */
   receive(commit: CollectionCommit): Promise<void> | undefined;
 }
@@ -48,6 +52,14 @@ interface Subscription {
   space: number | undefined;
   /** Its latest commit that is still in the queue. */
   last: CollectionCommit | undefined;
+}
+
+/** The commits that wait for the collections of one owner. It exists only while there are some. */
+interface Queue {
+  commits: (readonly [Subscription, CollectionCommit])[];
+  deliveredTs: Timestamp;
+  /** Who waits for the commits up to a timestamp, in ascending order. */
+  readonly waiting: { readonly timestamp: Timestamp; readonly resolve: () => void }[];
 }
 
 const NONE: readonly Subscription[] = [];
@@ -60,30 +72,29 @@ export class CommitFeed {
   readonly #byName = new Map<string, Subscription>();
   /** After a rename, two names have the same space until the old one has noticed. */
   readonly #bySpace = new Map<number, readonly Subscription[]>();
-  #queue: (readonly [Subscription, CollectionCommit])[] = [];
-  /** Who waits for the commits up to a timestamp, in ascending order. */
-  readonly #waiting: { readonly timestamp: Timestamp; readonly resolve: () => void }[] = [];
-  #queuedBytes = 0;
+  readonly #queues = new Map<string | undefined, Queue>();
+  /** The rows in the queues. */
+  readonly #queued: MemoryBudget;
   #heardTs: Timestamp = 0;
-  /** `undefined` while every commit is delivered. */
-  #deliveredTs: Timestamp | undefined;
   #stopListening: (() => void) | undefined;
 
   constructor(rows: RowStore, source: RowSource) {
     this.#rows = rows;
     this.#source = source;
+    this.#queued = new MemoryBudget(rows.thresholds.liveWaitingBytes);
   }
 
-  /** Subscribers have received every commit up to this one. */
-  get deliveredTs(): Timestamp {
-    return this.#deliveredTs ?? this.#rows.publishedTs;
+  /** The subscriber has received every commit up to this one. */
+  deliveredTs({ owner }: Subscriber): Timestamp {
+    return this.#queues.get(owner)?.deliveredTs ?? this.#rows.publishedTs;
   }
 
-  /** Calls back once a commit that is published has been delivered; never if that has happened already. */
-  whenDelivered(version: Timestamp, resolve: () => void): void {
+  /** Calls back once a commit that is published has been delivered to the subscriber; never if that has happened already. */
+  whenDelivered({ owner }: Subscriber, version: Timestamp, resolve: () => void): void {
+    const queue = this.#queues.get(owner);
     // The newest commit in its place keeps the list in order.
-    if (this.deliveredTs < version)
-      this.#waiting.push({ timestamp: this.#rows.publishedTs, resolve });
+    if (queue !== undefined && queue.deliveredTs < version)
+      queue.waiting.push({ timestamp: this.#rows.publishedTs, resolve });
   }
 
   /** The subscriber hears of the name at once, and of documents after `setSpace`. */
@@ -143,19 +154,18 @@ export class CommitFeed {
     if (commit.rows === undefined) return;
     const { bytes: batch, keyFrom, keyTo, valueFrom, valueTo, type } = this.#reader;
     const bytes = ROW_BYTES + valueTo - keyFrom;
-    if (this.#queuedBytes + bytes > this.#rows.thresholds.liveWaitingBytes)
+    if (!this.#queued.tryTake(bytes, subscription.subscriber.owner))
       return this.#noteGap(subscription, timestamp);
     const key = this.#copies.copy(batch, keyFrom, keyTo);
     const value =
       type === MUTATION_DELETE ? undefined : this.#copies.copy(batch, valueFrom, valueTo);
     commit.rows.push({ key, value });
     commit.bytes += bytes;
-    this.#queuedBytes += bytes;
   }
 
   #noteGap(subscription: Subscription, timestamp: Timestamp): void {
     const commit = this.#commitOf(subscription, timestamp);
-    this.#queuedBytes -= commit.bytes;
+    this.#queued.give(commit.bytes, subscription.subscriber.owner);
     commit.bytes = 0;
     commit.rows = undefined;
   }
@@ -168,38 +178,43 @@ export class CommitFeed {
     }
     const commit = { beforeTs: this.#heardTs, timestamp, rows: [], bytes: 0 };
     subscription.last = commit;
-    this.#queue.push([subscription, commit]);
-    if (this.#deliveredTs === undefined) {
-      this.#deliveredTs = commit.beforeTs;
-      void this.#deliver(this.#rows.budget);
+    const { owner } = subscription.subscriber;
+    let queue = this.#queues.get(owner);
+    if (queue === undefined) {
+      queue = { commits: [], deliveredTs: commit.beforeTs, waiting: [] };
+      this.#queues.set(owner, queue);
+      void this.#deliver(owner, queue, this.#rows.budget);
     }
+    queue.commits.push([subscription, commit]);
     return commit;
   }
 
-  async #deliver(turns: TurnBudget): Promise<void> {
+  async #deliver(owner: string | undefined, queue: Queue, turns: TurnBudget): Promise<void> {
     await yieldTurn(this.#rows.clock);
-    while (this.#queue.length > 0) {
-      const queue = this.#queue;
-      this.#queue = [];
-      for (const [at, [subscription, commit]] of queue.entries()) {
-        this.#reach(commit.beforeTs);
+    // Otherwise it would share its turns with the long work of the tenant that was served last.
+    if (owner !== undefined) turns.owner = queue;
+    while (queue.commits.length > 0) {
+      const { commits } = queue;
+      queue.commits = [];
+      for (const [at, [subscription, commit]] of commits.entries()) {
+        reach(queue, commit.beforeTs);
         const pause = at % COMMITS_AT_ONCE === 0 ? turns.wait() : undefined;
         if (pause !== undefined) await pause;
         if (subscription.last === commit) subscription.last = undefined;
         const receiving = subscription.subscriber.receive(commit);
         if (receiving !== undefined) await receiving;
-        this.#queuedBytes -= commit.bytes;
+        this.#queued.give(commit.bytes, owner);
       }
     }
-    this.#reach(Infinity);
-    this.#deliveredTs = undefined;
+    this.#queues.delete(owner);
+    reach(queue, Infinity);
   }
+}
 
-  #reach(timestamp: Timestamp): void {
-    this.#deliveredTs = timestamp;
-    const waiting = this.#waiting;
-    while (waiting.length > 0 && waiting[0]!.timestamp <= timestamp) waiting.shift()!.resolve();
-  }
+function reach(queue: Queue, timestamp: Timestamp): void {
+  queue.deliveredTs = timestamp;
+  const { waiting } = queue;
+  while (waiting.length > 0 && waiting[0]!.timestamp <= timestamp) waiting.shift()!.resolve();
 }
 
 /** Commits that are delivered between two looks at the clock. One that affects a query looks by itself. */

@@ -46,6 +46,7 @@ export class LiveCollection implements Subscriber {
   /** Its database and name, as one text. */
   readonly key: string;
   readonly listKey: Uint8Array;
+  readonly owner: string | undefined;
   readonly queries: Set<LiveQuery> = new Set();
   /** Those that run. They get every commit, since nobody knows yet which documents they will hold. */
   readonly running: Set<LiveQuery> = new Set();
@@ -63,7 +64,9 @@ export class LiveCollection implements Subscriber {
   constructor(
     deps: LiveCollectionDependencies,
     { key, database, name }: Readonly<Record<"key" | "database" | "name", string>>,
+    owner: string | undefined,
   ) {
+    this.owner = owner;
     this.key = key;
     this.#deps = deps;
     this.#name = name;

@@ -1,4 +1,4 @@
-import { KvsError, type MemoryBudget } from "@kvs/env";
+import { KvsError, MemoryBudget } from "@kvs/env";
 
 /** Of a server's memory for requests. Live queries hold theirs for long, so most of it stays for others. */
 const SHARE = 1 / 4;
@@ -6,6 +6,8 @@ const SHARE = 1 / 4;
 const LIMIT_BYTES: number = 256 << 20;
 /** Open queries may grow beyond the limit, so that new ones which fill it do not end them. */
 const GROWTH_FACTOR = 1.5;
+/** The part of what other owners leave of the limit that one owner's new queries may fill. */
+const NEW_SHARE = 1 / 2;
 /** The whole result travels in one frame, and is written into it within one turn. */
 const RESULT_BYTES_MAX: number = 16 << 20;
 
@@ -17,39 +19,50 @@ export class LiveMemory {
   readonly resultBytesMax: number;
   readonly #budget: MemoryBudget | undefined;
   readonly #limitBytes: number;
-  #usedBytes = 0;
+  /** It has room for the growth beyond the limit. */
+  readonly #held: MemoryBudget;
 
   constructor(budget: MemoryBudget | undefined, reclaim: () => void) {
     this.#budget = budget;
     this.#limitBytes = budget === undefined ? LIMIT_BYTES : Math.floor(budget.limitBytes * SHARE);
     this.resultBytesMax = Math.min(RESULT_BYTES_MAX, Math.floor(this.#limitBytes / 3));
+    this.#held = new MemoryBudget(Math.max(1, Math.floor(this.#limitBytes * GROWTH_FACTOR)));
     this.reclaim = reclaim;
   }
 
   get usedBytes(): number {
-    return this.#usedBytes;
+    return this.#held.usedBytes;
   }
 
   /** @param isNew Whether the query has given no result yet. */
-  hasRoom(bytes: number, isNew: boolean): boolean {
-    return this.#usedBytes + bytes <= this.#limitBytes * (isNew ? 1 : GROWTH_FACTOR);
+  hasRoom(bytes: number, isNew: boolean, owner: string | undefined): boolean {
+    const held = this.#held;
+    if (!isNew) return held.fits(bytes, owner);
+    if (owner === undefined) return held.usedBytes + bytes <= this.#limitBytes;
+    return held.heldBy(owner) + bytes <= this.#newShareOf(owner);
   }
 
   /** @throws {KvsError} `MEMORY_LIMIT` unless it `hasRoom`. */
-  take(bytes: number, isNew: boolean): void {
-    if (!this.hasRoom(bytes, isNew)) {
-      const limitBytes = this.#limitBytes;
+  take(bytes: number, isNew: boolean, owner: string | undefined): void {
+    if (!this.hasRoom(bytes, isNew, owner)) {
+      const limitBytes = owner === undefined ? this.#limitBytes : this.#newShareOf(owner);
+      const whose = owner === undefined ? "all live queries" : `the live queries of ${owner}`;
       const message =
-        `the results of all live queries together may hold ${limitBytes} bytes of memory, and have no room for this one; ` +
+        `the results of ${whose} together may hold ${limitBytes} bytes of memory, and have no room for this one; ` +
         "keep fewer or smaller live queries open, or give the server more memory";
       throw new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { limitBytes } });
     }
-    this.#usedBytes += bytes;
+    this.#held.charge(bytes, owner);
     this.#budget?.charge(bytes);
   }
 
-  give(bytes: number): void {
-    this.#usedBytes -= bytes;
+  give(bytes: number, owner: string | undefined): void {
+    this.#held.give(bytes, owner);
     this.#budget?.give(bytes);
+  }
+
+  #newShareOf(owner: string): number {
+    const othersBytes = this.#held.usedBytes - this.#held.heldBy(owner);
+    return Math.floor(NEW_SHARE * Math.max(0, this.#limitBytes - othersBytes));
   }
 }

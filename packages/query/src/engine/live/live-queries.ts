@@ -33,6 +33,7 @@ import {
   protocolError,
   queryDocument,
   type MemoryLimits,
+  type OwnedQuota,
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { type SpaceList } from "../../indexes/space-list.ts";
@@ -125,12 +126,15 @@ export class LiveQueries {
     ended: CancelSignal | undefined,
   ): Promise<void> {
     return query.untilNews(ended, (wake) => {
-      this.#deps.feed.whenDelivered(version, wake);
+      this.#deps.feed.whenDelivered(query.collection, version, wake);
       return undefined;
     });
   }
 
-  /** Callers with different limits of memory share no query, so that each is held to its own. */
+  /**
+   * Callers with different limits of memory share no query, so that each is held to its own. Accounts with equal limits do, and
+   * the query counts towards the shares of the one that asked first.
+   */
   #queryOf(
     database: string,
     request: LiveRequest,
@@ -140,11 +144,14 @@ export class LiveQueries {
     checkCollectionName(request.collection);
     const encoded = encodedQuery(request.query);
     const name = JSON.stringify([database, request.collection]);
-    const key = `${name}${memoryBytes ?? ""}${memoryQuota === undefined ? ":" : ";"}${textOfBytes(encoded)}`;
+    const quota: OwnedQuota | undefined = memoryQuota;
+    const hasQuota = quota !== undefined && quota.isShareOnly !== true;
+    const key = `${name}${memoryBytes ?? ""}${hasQuota ? ";" : ":"}${textOfBytes(encoded)}`;
     const known = this.#queries.get(key);
     if (known !== undefined) return known;
     const collection =
-      this.#collections.get(name) ?? this.#addCollection(name, database, request.collection);
+      this.#collections.get(name) ??
+      this.#addCollection(name, database, request.collection, quota?.shareOwner);
     const token = [0, 1, 2].map(() => this.#random.nextUint32().toString(36)).join("-");
     const options = {
       key,
@@ -161,10 +168,15 @@ export class LiveQueries {
     return query;
   }
 
-  #addCollection(key: string, database: string, name: string): LiveCollection {
+  #addCollection(
+    key: string,
+    database: string,
+    name: string,
+    owner: string | undefined,
+  ): LiveCollection {
     if (!this.#canFollow)
       throw protocolError("BAD_OPTION", "the store of this database does not serve live queries");
-    const collection = new LiveCollection(this.#deps, { key, database, name });
+    const collection = new LiveCollection(this.#deps, { key, database, name }, owner);
     this.#collections.set(key, collection);
     this.#deps.feed.subscribe(collection);
     return collection;

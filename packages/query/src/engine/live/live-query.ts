@@ -128,10 +128,14 @@ export class LiveQuery extends ManyFields {
     return this.#closing.signal;
   }
 
+  get #owner(): string | undefined {
+    return this.#source.sortSpace.quota?.shareOwner;
+  }
+
   /** The newest version of which the history is known to hold the result. */
   get #currentTs(): Timestamp {
     if (this.#state !== "following") return this.#version;
-    return Math.max(this.#version, this.#deps.feed.deliveredTs);
+    return Math.max(this.#version, this.#deps.feed.deliveredTs(this.collection));
   }
 
   /** Runs the query, as soon as its pause is over and there is room for another run. */
@@ -282,10 +286,10 @@ export class LiveQuery extends ManyFields {
     const { clock } = rows;
     const pauseMs = this.#nextRunMs - clock.monotonicMs();
     if (pauseMs > 0) await sleep(clock, pauseMs, this.closed);
-    await runs.take(1, this.closed);
+    await runs.take(1, this.closed, this.#owner);
     const isFirst = this.#history === undefined;
     const startMs = clock.monotonicMs();
-    const result = await this.#read().finally(() => runs.give(1));
+    const result = await this.#read().finally(() => runs.give(1, this.#owner));
     throwIfCanceled(this.closed);
     const endMs = clock.monotonicMs();
     // The first run is often followed at once by the creation of the collection.
@@ -389,7 +393,7 @@ export class LiveQuery extends ManyFields {
     const { memory } = this.#deps;
     const missing = (): number =>
       QUERY_BYTES +
-      QUERY_BYTE_FACTOR * this.#encoded.length +
+      Math.max(QUERY_BYTE_FACTOR * this.#encoded.length, this.#result?.plan.sizeBytes ?? 0) +
       (this.#result?.bytes ?? 0) +
       this.#formerBytes +
       (this.#history?.bytes ?? 0) -
@@ -397,18 +401,18 @@ export class LiveQuery extends ManyFields {
     const { quota } = this.#source.sortSpace;
     if (quota?.hasSpare(missing()) === false) this.forgetSteps(this.#version);
     const isNew = this.#history === undefined;
-    if (!memory.hasRoom(missing(), isNew)) memory.reclaim();
+    if (!memory.hasRoom(missing(), isNew, this.#owner)) memory.reclaim();
     throwIfCanceled(this.closed);
     const bytes = missing();
     if (bytes <= 0) return this.#give(-bytes);
     quota?.require(bytes);
-    memory.take(bytes, isNew);
+    memory.take(bytes, isNew, this.#owner);
     quota?.add(bytes);
     this.#chargedBytes += bytes;
   }
 
   #give(bytes: number): void {
-    this.#deps.memory.give(bytes);
+    this.#deps.memory.give(bytes, this.#owner);
     this.#source.sortSpace.quota?.add(-bytes);
     this.#chargedBytes -= bytes;
   }

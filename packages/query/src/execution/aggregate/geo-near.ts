@@ -42,14 +42,17 @@ export function geoNearConditions(call: StageCall): Conditions {
   if (!isDocument(query)) throw call.malformed(`query is ${describe(query)}; give a filter`, 14);
   if (path !== undefined && (typeof path !== "string" || path === ""))
     throw call.malformed("key is no path; name the field of a geo index", path === "" ? 2 : 14);
-  const { filter, indexSearch } = parseConditions([query], [...call.within.scope.variables.keys()]);
+  const { indexSearch, ...parsed } = parseConditions(
+    [query],
+    [...call.within.scope.variables.keys()],
+  );
   refuseNear(indexSearch, call.at);
   if (indexSearch !== undefined)
     throw call.malformed(`${indexSearch.operator} needs an index of its own; leave it out`, 2);
   const nearness = nearnessOf(call, members);
   const search = new NearSearch(SPHERE_KIND, { operator: GEO_NEAR, path, nearness });
   if (members.has("includeLocs")) search.prepareMeta({ $meta: "geoNearPoint" });
-  return { filter, indexSearch: search };
+  return { ...parsed, indexSearch: search };
 }
 
 /** @throws {KvsError} `QUERY_BAD_OPERAND` if a filter of a pipeline has `$near`, which would sort its documents. */

@@ -94,11 +94,18 @@ export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPla
 
 /** Keeps the documents that the filter of a plan matches. */
 export function filtering(run: PipelineRun, plan: QueryPlan): Stage {
-  const execution = new QueryExecution(plan, run.noSource, false);
+  const source = run.noSource;
+  const execution = new QueryExecution(plan, source, false);
+  const { filters, quota } = source.sortSpace;
   return async function* (input) {
-    for await (const some of input) {
-      const found = await execution.matching(some);
-      if (found.length > 0) yield found;
+    const release = filters?.hold(plan.sizeBytes, quota);
+    try {
+      for await (const some of input) {
+        const found = await execution.matching(some);
+        if (found.length > 0) yield found;
+      }
+    } finally {
+      release?.();
     }
   };
 }

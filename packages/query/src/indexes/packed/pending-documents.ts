@@ -10,8 +10,9 @@
  *    the key of its pending row stands for one.
  */
 import type { MemberNames, Turns } from "@kvs/codec";
-import { type Clock, KvsError, Mutex, type Timer, scheduleUpkeep } from "@kvs/env";
+import { type Clock, KvsError, MemoryBudget, Mutex, type Timer, scheduleUpkeep } from "@kvs/env";
 import type { Timestamp } from "@kvs/txn";
+import type { QueryMemory } from "../../language/query-memory.ts";
 import { showValue } from "../../language/show-value.ts";
 import { keyOfRow, rowKey } from "../../rows/rows.ts";
 import type { PackedIndex } from "./packed-view.ts";
@@ -30,6 +31,10 @@ import {
 
 /** The derived forms of one query. Writers wait long before that, so only a transaction of tens of megabytes reaches it. */
 const SET_BYTES_MAX: number = 192 << 20;
+/** On a server, the part of the memory of requests that the cache may hold, and that queries may derive from their transactions' writes. */
+const SERVER_SHARE = 1 / 2;
+/** What a query derives from its transaction's writes without being counted, so that large transactions do not fail small ones. */
+const FREE_BYTES: number = 1 << 20;
 /**
  * The cache keeps as much for all indexes while queries need a large set, and shrinks when none has for a while. That must be longer than
  * one search of the largest set takes, or each search of such a transaction would derive all of it again.
@@ -76,6 +81,8 @@ interface PendingSource<Derived> {
 /** The latest sets of the packed indexes of one engine. */
 export class PendingCache {
   readonly #clock: Clock;
+  readonly #bytesMax: number;
+  readonly #memory: OwnMemory | undefined;
   /** By the space of the index, the most recently changed last. */
   readonly #indexes = new Map<number, CachedSets>();
   readonly #shared = new Map<string, unknown>();
@@ -84,8 +91,12 @@ export class PendingCache {
   /** Whether a query has needed a large set since the timer was set. */
   #wasUsed = false;
 
-  constructor(clock: Clock) {
+  /** @param requests The memory of a server's requests. */
+  constructor(clock: Clock, requests?: QueryMemory) {
     this.#clock = clock;
+    const shareBytes = Math.ceil((requests?.limitBytes ?? Infinity) * SERVER_SHARE);
+    this.#bytesMax = Math.min(SET_BYTES_MAX, shareBytes);
+    this.#memory = requests && { requests, derived: new MemoryBudget(this.#bytesMax) };
   }
 
   /** @throws {KvsError} `MEMORY_LIMIT`; errors of reading. */
@@ -103,7 +114,8 @@ export class PendingCache {
     const make = async (): Promise<PendingSet> => {
       if (cached[slot]?.isOf(generation, pendingRows) === true) return cached[slot];
       const earlier = [cached[slot], cached[slot === "own" ? "committed" : "own"]];
-      const set = await new SetMaker(source, generation, earlier, this.shared).make(pendingRows);
+      const maker = new SetMaker(source, generation, earlier, this.shared);
+      const set = await maker.make(pendingRows, this.#memory);
       // A transaction with an old snapshot must not push out what all other queries need.
       const isWanted = slot === "own" || generation >= (cached.committed?.generation ?? 0);
       if (isWanted && isSteady()) this.#keep(index.space, cached, slot, set);
@@ -143,7 +155,7 @@ export class PendingCache {
     cached.bytes = (cached.committed?.bytes ?? 0) + (cached.own?.bytes ?? 0);
     this.#indexes.set(space, cached);
     this.#bytes += cached.bytes;
-    this.#trim(SET_BYTES_MAX, space);
+    this.#trim(Math.max(this.#bytesMax, IDLE_BYTES_MAX), space);
     this.#trimWhenIdle();
   }
 
@@ -168,6 +180,12 @@ export class PendingCache {
     this.#bytes -= this.#indexes.get(space)?.bytes ?? 0;
     this.#indexes.delete(space);
   }
+}
+
+/** Counts the forms of transactions' own writes in the sets that are being made. Unlike committed ones, no packer bounds them. */
+interface OwnMemory {
+  readonly derived: MemoryBudget;
+  readonly requests: QueryMemory;
 }
 
 interface CachedSets {
@@ -200,6 +218,13 @@ class PendingSet implements PendingDocuments<unknown> {
 
   constructor(generation: number) {
     this.generation = generation;
+  }
+
+  add(name: string, id: PendingId): void {
+    this.ids.set(name, id);
+    this.idKeys.push(id.idKey);
+    if (id.derived !== undefined) this.documents.push(id);
+    this.bytes += id.bytes;
   }
 
   has(idKey: Uint8Array): boolean {
@@ -243,20 +268,36 @@ class SetMaker<Derived> {
     this.#names = decodedNames(source.index);
   }
 
-  async make(rows: readonly PendingRow[]): Promise<PendingSet> {
+  async make(rows: readonly PendingRow[], memory: OwnMemory | undefined): Promise<PendingSet> {
     const set = this.#set;
     const { turns, index } = this.#source;
     const names = await this.#listIds(rows);
-    for (const [at, name] of names.entries()) {
-      const idKey = this.#changed.get(name);
-      const id = idKey === undefined ? this.#base!.ids.get(name)! : await this.#read(name, idKey);
-      if (idKey !== undefined || at % SLICE_IDS === 0) await turns.wait();
-      set.ids.set(name, id);
-      set.idKeys.push(id.idKey);
-      if (id.derived !== undefined) set.documents.push(id);
-      if ((set.bytes += id.bytes) > SET_BYTES_MAX) throw tooMuchPending(index.name, names.length);
+    let [ownBytes, takenBytes] = [0, 0];
+    try {
+      for (const [at, name] of names.entries()) {
+        const idKey = this.#changed.get(name);
+        const id = idKey === undefined ? this.#base!.ids.get(name)! : await this.#read(name, idKey);
+        if (idKey !== undefined || at % SLICE_IDS === 0) await turns.wait();
+        set.add(name, id);
+        if (set.bytes > SET_BYTES_MAX)
+          throw tooMuchPending(index.name, names.length, SET_BYTES_MAX);
+        if (memory === undefined || !this.#ownRows.has(name)) continue;
+        if ((ownBytes += id.bytes) > FREE_BYTES) takenBytes += this.#take(memory, id, names.length);
+      }
+      return set;
+    } finally {
+      memory?.derived.give(takenBytes);
+      memory?.requests.give(takenBytes);
     }
-    return set;
+  }
+
+  /** @returns The bytes that it has taken. @throws {KvsError} `MEMORY_LIMIT`. */
+  #take({ derived, requests }: OwnMemory, id: PendingId, count: number): number {
+    const bytes = Math.ceil(id.bytes);
+    if (!derived.tryTake(bytes))
+      throw tooMuchPending(this.#source.index.name, count, derived.limitBytes);
+    requests.charge(bytes);
+    return bytes;
   }
 
   /** @returns The names of all ids, in order. */
@@ -306,9 +347,13 @@ class SetMaker<Derived> {
   }
 }
 
-function tooMuchPending(index: string, count: number): KvsError<"MEMORY_LIMIT"> {
+function tooMuchPending(
+  index: string,
+  count: number,
+  limitBytes: number,
+): KvsError<"MEMORY_LIMIT"> {
   const message =
     `the search must hold ${count} documents that the index ${showValue(index)} has not packed yet, and they take more than ` +
-    `${SET_BYTES_MAX} bytes of memory; write fewer documents in one transaction, or search again shortly after its commit`;
+    `${limitBytes} bytes of memory; write fewer documents in one transaction, or search again shortly after its commit`;
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { index } });
 }

@@ -47,10 +47,10 @@ export function parseFilterDeferring(
   filter: unknown,
   variables?: readonly string[],
   takeIndexOperator?: IndexOperatorSink,
-): FilterNode {
+): { readonly filter: FilterNode; readonly sizeBytes: number } {
   const reader = new QueryReader(EXPRESSIONS_AT_ONCE, variables);
   reader.takeIndexOperator = takeIndexOperator;
-  return parseDocumentFilter(reader, filter, TOP);
+  return { filter: parseDocumentFilter(reader, filter, TOP), sizeBytes: reader.sizeBytes };
 }
 
 /** The operand of `$elemMatch` in a projection, as a test of an array. */

@@ -26,6 +26,15 @@ import { copyDate, isDate } from "./value-kind.ts";
 /** Each `$expr` and `$jsonSchema` may take milliseconds to compile, and as long for each document. */
 const WHOLE_TESTS_MAX = 100;
 
+/** About the memory of a compiled filter, for each of its parts. A position of a shape is three values, and gets an edge and a box. */
+const PART_BYTES = {
+  test: 400,
+  value: 64,
+  shapeValue: 256,
+  expression: 4096,
+  character: 2,
+} as const;
+
 /** Is given one of `INDEX_OPERATORS` with its operand, and where it stands. */
 export type IndexOperatorSink = (operator: string, operand: DocumentValue, at: string) => void;
 
@@ -42,17 +51,29 @@ export class QueryReader {
   #isInShape = false;
   #shapeSteps: Steps | undefined;
   #bytes = 0;
-  #expressionsLeft: number;
+  #expressions = 0;
+  readonly #expressionsAtOnce: number;
 
   /** @param expressionsAtOnce Regular expressions after so many are a `DeferredRegex`. */
   constructor(expressionsAtOnce: number = Infinity, variables?: readonly string[]) {
     this.variables = variables;
-    this.#expressionsLeft = expressionsAtOnce;
+    this.#expressionsAtOnce = expressionsAtOnce;
+  }
+
+  /** About the memory that what it has read takes once it is compiled. */
+  get sizeBytes(): number {
+    return (
+      this.#tests * PART_BYTES.test +
+      this.#values * PART_BYTES.value +
+      this.#shapeValues * PART_BYTES.shapeValue +
+      this.#expressions * PART_BYTES.expression +
+      this.#bytes * PART_BYTES.character
+    );
   }
 
   /** Parses a regular expression, now or when it is first used. */
   expression(parse: () => RegexTest): RegexTest {
-    return this.#expressionsLeft-- > 0 ? parse() : new DeferredRegex(parse);
+    return this.#expressions++ < this.#expressionsAtOnce ? parse() : new DeferredRegex(parse);
   }
 
   /** @throws {KvsError} `QUERY_TOO_LARGE` at the condition that is one too many. */

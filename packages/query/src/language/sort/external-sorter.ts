@@ -1,6 +1,6 @@
 import { ByteSlabs, type DocumentValue, ListedObject, type Turns, chunksOf } from "@kvs/codec";
 import { type Environment, type KvsError, ManyFields } from "@kvs/env";
-import { type MemoryLimits, type MemoryQuota } from "@kvs/protocol";
+import { type MemoryLimits, type OwnedQuota } from "@kvs/protocol";
 import { type TemporaryFile } from "@kvs/txn";
 import { DecodingMemory } from "../decoding-memory.ts";
 import { queryError } from "../query-error.ts";
@@ -18,6 +18,7 @@ import {
   mergeRuns,
 } from "./sorted-runs.ts";
 import { type Comparator, TopK } from "./top-k.ts";
+import { type FilterMemory } from "../filter-memory.ts";
 import { metaOf, withMeta } from "../document-meta.ts";
 
 /** What sorts may use. */
@@ -26,6 +27,8 @@ export interface SortSpace {
   readonly memory: QueryMemory;
   /** Bounds decoded values; absent where the process has no limit of memory. */
   readonly decoding?: DecodingMemory | undefined;
+  /** Bounds compiled filters; absent where the process has no limit of memory. */
+  readonly filters?: FilterMemory | undefined;
   /** Where what has no room in memory goes; without it, a larger sort is refused. */
   readonly temporaryFile: (() => Promise<TemporaryFile>) | undefined;
   /** Gives back what a walk holds that was left in its middle, without a word. */
@@ -33,7 +36,12 @@ export interface SortSpace {
   /** The limit of this query, if its caller has one. */
   readonly queryBytes?: number | undefined;
   /** What the query shares with others of its caller. `memory` and `decoding` count in it. */
-  readonly quota?: MemoryQuota | undefined;
+  readonly quota?: OwnedQuota | undefined;
+}
+
+/** The memory of all requests; `undefined` where the process has no limit of memory. */
+export function requestMemoryOf({ memory, decoding }: SortSpace): QueryMemory | undefined {
+  return decoding === undefined ? undefined : memory;
 }
 
 /** The space of a query whose caller has limits of memory. */

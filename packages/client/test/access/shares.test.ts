@@ -1,0 +1,232 @@
+/** In each test a loud tenant or account meets its share of a pool, and a quiet one is served. */
+import { encodeDocument, encodeKey } from "@kvs/codec";
+import { MemoryBudget } from "@kvs/env";
+import { FrameWriter, RequestCode } from "@kvs/protocol";
+import { expect, test } from "vitest";
+import { type ConnectedDatabase } from "../../src/connect-with.ts";
+import { type AccessWorld, codeOf, helloOf, withAccess } from "./access-world.ts";
+
+interface Neighbours {
+  readonly world: AccessWorld;
+  readonly loud: ConnectedDatabase;
+  readonly quiet: ConnectedDatabase;
+  readonly memory: MemoryBudget;
+}
+
+/** Runs a body with two tenants, and looks whether all memory is given back once they are dropped. */
+function withTenants(
+  limitBytes: number,
+  body: (given: Neighbours) => Promise<void>,
+): Promise<void> {
+  const memory = new MemoryBudget(limitBytes);
+  return withAccess({ memory }, async (world) => {
+    const tenants = world.root.tenants();
+    const tenant = async (name: string): Promise<ConnectedDatabase> => {
+      await tenants.create(name, { password: name });
+      return world.connect({ user: name, password: name }, name);
+    };
+    await body({ world, memory, loud: await tenant("loud"), quiet: await tenant("quiet") });
+    await tenants.drop("loud");
+    await tenants.drop("quiet");
+    await world.sleep(60_000);
+    expect([memory.usedBytes, memory.waitingCount]).toEqual([0, 0]);
+  });
+}
+
+/** Repeats work until it is refused. @returns How often it was not, and the refusal's message. */
+async function untilRefused(work: (at: number) => Promise<unknown>): Promise<[number, string]> {
+  for (let count = 0; count < 100; count++) {
+    const refusal = await work(count).then(
+      () => undefined,
+      (error: unknown) => (error as Error).message,
+    );
+    if (refusal !== undefined) return [count, refusal];
+  }
+  return [100, "nothing was refused"];
+}
+
+const TEXT = "x".repeat(50_000);
+
+test("the open transactions of a tenant hold only its share of their memory", () =>
+  withTenants(6 << 20, async ({ loud, quiet }) => {
+    const [first, second] = [await loud.begin(), await loud.begin()];
+
+    const [count, tooLarge] = await untilRefused((at) => first.put(["a", at], TEXT));
+    const [, refusal] = await untilRefused((at) => second.put(["b", at], TEXT));
+
+    expect([count, tooLarge]).toEqual([27, expect.stringContaining("TXN_TOO_LARGE")]);
+    expect(refusal).toMatch(
+      /TXN_OVERLOADED.*the tenant "loud" need more than its share of \d+ bytes/,
+    );
+    await quiet.transaction((transaction) => transaction.put("report", TEXT.repeat(6)));
+    await first.rollback();
+    expect(await codeOf(second.put("more", TEXT.repeat(6)))).toBe("ok");
+  }));
+
+test("an account has shares only while the server has another, also on a connection that is open", () =>
+  withAccess({ memory: new MemoryBudget(6 << 20) }, async (world) => {
+    const largest = async (): Promise<number> => {
+      const transaction = await world.root.begin();
+      const [count] = await untilRefused((at) => transaction.put(["a", at], TEXT));
+      await transaction.rollback();
+      return count;
+    };
+
+    const alone = await largest();
+    await world.users.create("ann", { password: "ann" });
+    const shared = await largest();
+    await world.users.remove("ann");
+
+    expect([alone, shared, await largest()]).toEqual([41, 27, 41]);
+  }));
+
+test("an account that floods is refused beyond its part of the requests, and another is served", () =>
+  withAccess({ requestsMax: 80 }, async (world) => {
+    const locking = await world.root.begin();
+    await locking.getForUpdate("k");
+    const wire = await world.loggedIn(
+      "n1",
+      await world.users.createApiKey("k", { roles: ["write"] }),
+    );
+    const put = [RequestCode.PUT, encodeKey("k"), encodeDocument(1), null, null] as const;
+
+    const last = await wire.ask(...Array.from({ length: 100 }, () => put));
+
+    expect(last.fields[1]).toContain('the API key "k" has 40 requests');
+    expect(await codeOf(world.root.kv.put("other", 1))).toBe("ok");
+  }));
+
+test("the answers that a tenant does not read hold only its share of the memory", () =>
+  withTenants(32 << 20, async ({ world, loud, quiet, memory }) => {
+    await loud.kv.put("video", "x".repeat(3 << 20));
+    const apiKey = await world.users.createApiKey("k", { tenant: "loud", roles: ["read"] });
+    for (let count = 0; count < 12; count++) {
+      const connection = await world.environment.network.connect("ws://n1:5000/v1");
+      connection.start({ frame: () => undefined, closed: () => undefined });
+      connection.pause();
+      const frame = new FrameWriter();
+      const requests = [helloOf(apiKey, "loud"), [RequestCode.GET, encodeKey("video")] as const];
+      for (const [at, [code, field]] of requests.entries()) {
+        frame.beginRequest(1, at + 1, code, 10_000);
+        frame.bytes(field as Uint8Array);
+        frame.end();
+      }
+      connection.send(frame.take());
+      await world.sleep(100);
+    }
+    await world.sleep(1000);
+
+    expect(memory.heldBy('the tenant "loud"') >> 20).toBeGreaterThanOrEqual(9);
+    expect(memory.usedBytes >> 20).toBeLessThan(20);
+    expect(await codeOf(quiet.kv.put("picture", "x".repeat(1 << 20)))).toBe("ok");
+    expect(memory.heldBy('the tenant "loud"')).toBeGreaterThan(0);
+  }));
+
+function within(vertexCount: number): object {
+  const ring = Array.from({ length: vertexCount }, (_, at) => {
+    const angle = (2 * Math.PI * at) / vertexCount;
+    return [Math.cos(angle), Math.sin(angle)];
+  });
+  return {
+    at: { $geoWithin: { $geometry: { type: "Polygon", coordinates: [[...ring, ring[0]]] } } },
+  };
+}
+
+const PLACES = Array.from({ length: 1100 }, () => ({ at: [0, 0] }));
+
+test.each([
+  ["queries", (db: ConnectedDatabase) => db.collection("places").find({ filter: within(500) })],
+  [
+    "pipelines",
+    (db: ConnectedDatabase) =>
+      db.collection("places").aggregate([{ $set: { at: "$at" } }, { $match: within(500) }]),
+  ],
+])("the filters of a tenant's open %s hold only its share of their memory", (_, query) =>
+  withTenants(4 << 20, async ({ loud, quiet, memory }) => {
+    for (const db of [loud, quiet]) await db.collection("places").insertMany(PLACES);
+
+    const [count, refusal] = await untilRefused(() => query(loud)[Symbol.asyncIterator]().next());
+
+    expect([count, refusal]).toEqual([
+      2,
+      expect.stringMatching(/MEMORY_LIMIT.*of the tenant "loud"/),
+    ]);
+    expect(memory.usedBytes).toBeGreaterThan(750_000);
+    expect(await query(quiet).toArray()).toHaveLength(PLACES.length);
+  }),
+);
+
+test("a filter counts towards the quota of its tenant", () =>
+  withTenants(32 << 20, async ({ world, loud }) => {
+    await world.root.tenants().setQuotas("loud", { queryMemoryBytes: 1 << 20 });
+    const count = (vertexCount: number): Promise<string> =>
+      codeOf(
+        loud
+          .collection("places")
+          .find({ filter: within(vertexCount) })
+          .toArray(),
+      );
+
+    expect([await count(1000), await count(2000), await count(1000)]).toEqual([
+      "ok",
+      "MEMORY_LIMIT",
+      "ok",
+    ]);
+  }));
+
+test("the open sorts of a tenant without a quota hold only its share of the memory", () =>
+  withTenants(2 << 20, async ({ loud, quiet }) => {
+    for (const db of [loud, quiet]) await db.collection("places").insertMany(PLACES);
+    const sorted = (db: ConnectedDatabase) => db.collection("places").find({ sort: { at: -1 } });
+
+    const [, refusal] = await untilRefused(() => sorted(loud)[Symbol.asyncIterator]().next());
+
+    expect(refusal).toContain('the queries of the tenant "loud" need more than its share of');
+    expect(await sorted(quiet).toArray()).toHaveLength(PLACES.length);
+  }));
+
+test("the live queries of a tenant hold only its share of their memory", () =>
+  withTenants(4 << 20, async ({ loud, quiet }) => {
+    for (const db of [loud, quiet]) await db.collection("notes").insertOne({ n: 1000, text: TEXT });
+    const readers: AsyncIterator<unknown>[] = [];
+    const follow = (db: ConnectedDatabase, at: number): Promise<unknown> => {
+      readers.push(
+        db
+          .collection("notes")
+          .find({ filter: { n: { $gt: at } } })
+          .live(),
+      );
+      return readers.at(-1)!.next();
+    };
+
+    const [, refusal] = await untilRefused((at) => follow(loud, at));
+
+    expect(refusal).toContain(
+      'the live queries of the tenant "loud" together may hold 524288 bytes',
+    );
+    expect(await codeOf(follow(quiet, 0))).toBe("ok");
+    for (const reader of readers) await reader.return?.();
+  }));
+
+test("the live queries of a tenant that run for long leave places for those of another", () =>
+  withTenants(4 << 20, async ({ world, loud, quiet, memory }) => {
+    await loud.collection("notes").insertOne({ n: 1000, text: TEXT.repeat(3) });
+    await quiet.collection("notes").insertOne({ n: 1000 });
+    const follow = (db: ConnectedDatabase, at: number) =>
+      db
+        .collection("notes")
+        .find({ filter: { n: { $gt: at } }, projection: { n: 1 } })
+        .live();
+    memory.charge(memory.limitBytes); // a run that reads a long document waits for memory
+    const readers = Array.from({ length: 10 }, (_, at) => follow(loud, at));
+    const results = readers.map((reader) => reader.next());
+    await world.until(() => memory.waitingCount >= 4);
+
+    readers.push(follow(quiet, 0));
+    await readers.at(-1)!.next();
+
+    expect(memory.waitingCount).toBe(4);
+    memory.give(memory.limitBytes);
+    await Promise.all(results);
+    for (const reader of readers) await reader.return?.();
+  }));

@@ -1,0 +1,50 @@
+import { MemoryBudget } from "@kvs/env";
+import { expect, test } from "vitest";
+import { RawClient, startWithAccounts, until } from "./raw-client.ts";
+import { memoryEnvironment } from "./world.ts";
+
+const SHOP = { $db: "shop" };
+
+test("a cursor that is killed, or whose account is removed, gives its memory back at once", async () => {
+  const memory = new MemoryBudget(64 << 20);
+  await using world = await startWithAccounts({ environment: { ...memoryEnvironment(), memory } });
+  await world.addUser("ann", ["read"]);
+  const [root, ann] = [await RawClient.at(world, "root"), await RawClient.at(world, "ann")];
+  const documents = Array.from({ length: 50 }, (_, n) => ({ n, text: "x".repeat(10_000) }));
+  await root.ask({ insert: "files", documents, ...SHOP });
+  const find = { find: "files", batchSize: 2, sort: { n: -1 }, ...SHOP };
+  const { id } = (await ann.ask(find))["cursor"];
+  expect(memory.usedBytes).toBeGreaterThan(400_000);
+
+  const pipeline = [
+    { $currentOp: { allUsers: true, idleCursors: true } },
+    { $match: { type: "idleCursor" } },
+  ];
+  const listed = await root.ask({ aggregate: 1, pipeline, cursor: {}, $db: "admin" });
+  const [{ opid }] = listed["cursor"].firstBatch;
+  await root.ask({ killOp: 1, op: opid, $db: "admin" });
+
+  await until(() => memory.usedBytes < 20_000);
+  const more = await ann.ask({ getMore: id, collection: "files", batchSize: 1, ...SHOP });
+  expect(more["errmsg"]).toContain("was killed");
+  await ann.ask(find);
+  await world.change({ action: "removeUser", name: "ann" });
+  await until(() => memory.usedBytes < 20_000);
+});
+
+test("the answers that an account does not read hold up only that account", async () => {
+  const memory = new MemoryBudget(64 << 20);
+  await using world = await startWithAccounts({ environment: { ...memoryEnvironment(), memory } });
+  await world.addUser("loud", ["read"]);
+  const [root, loud] = [await RawClient.at(world, "root"), await RawClient.at(world, "loud")];
+  memory.charge(40 << 20, 'the user "loud"');
+
+  const waiting = loud.ask({ find: "files", ...SHOP });
+  await until(() => memory.waitingCount === 1);
+  const documents = [{ text: "x".repeat(1 << 20) }];
+
+  expect(await root.ask({ insert: "files", documents, ...SHOP })).toMatchObject({ n: 1 });
+  expect(memory.waitingCount).toBe(1);
+  memory.give(40 << 20, 'the user "loud"');
+  expect((await waiting)["cursor"].firstBatch).toHaveLength(1);
+});

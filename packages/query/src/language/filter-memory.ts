@@ -1,0 +1,62 @@
+import { KvsError, MemoryBudget } from "@kvs/env";
+import { type OwnedQuota } from "@kvs/protocol";
+
+/** Smaller filters are bounded by the number of requests and cursors. */
+const FREE_BYTES: number = 16 << 10;
+/** Of the memory of all requests. A cursor keeps its filter for as long as its client likes. */
+const SHARE = 1 / 2;
+/** The part of this memory that the only large filter of an owner must leave, if it is beyond the owner's share. */
+const LEFT_SHARE = 1 / 8;
+
+/**
+ * Bounds what the compiled filters of running queries and open cursors hold together: a polygon of 1.5 MB takes 60 MB. The
+ * filter exists when its size is known, so it cannot wait, and one too many is refused.
+ */
+export class FilterMemory {
+  readonly #requests: MemoryBudget;
+  readonly #filters: MemoryBudget;
+
+  constructor(requests: MemoryBudget) {
+    this.#requests = requests;
+    this.#filters = new MemoryBudget(Math.ceil(requests.limitBytes * SHARE));
+  }
+
+  /**
+   * Counts a filter here, in the memory of requests, and in the quota of its caller.
+   *
+   * @returns What gives the memory back, to be called once; `undefined` if the filter is small.
+   * @throws {KvsError} `MEMORY_LIMIT`.
+   */
+  hold(bytes: number, quota: OwnedQuota | undefined): (() => void) | undefined {
+    if (bytes <= FREE_BYTES) return undefined;
+    const owner = quota?.shareOwner;
+    quota?.require(bytes);
+    if (!this.#hasRoom(bytes, owner)) throw this.#noRoom(bytes, owner);
+    this.#filters.charge(bytes, owner);
+    this.#requests.charge(bytes);
+    quota?.add(bytes);
+    return () => {
+      this.#filters.give(bytes, owner);
+      this.#requests.give(bytes);
+      quota?.add(-bytes);
+    };
+  }
+
+  /** A filter that is alone may be larger, so that a small server can run the largest, one at a time. */
+  #hasRoom(bytes: number, owner: string | undefined): boolean {
+    const filters = this.#filters;
+    if (filters.fits(bytes, owner)) return true;
+    if (owner === undefined) return filters.usedBytes === 0;
+    return filters.heldBy(owner) === 0 && filters.fits(bytes + filters.limitBytes * LEFT_SHARE);
+  }
+
+  #noRoom(bytes: number, owner: string | undefined): KvsError {
+    const limitBytes =
+      owner === undefined ? this.#filters.limitBytes : this.#filters.shareOf(owner);
+    const message =
+      `the filter takes ${bytes} bytes of memory, and those of all open queries${owner === undefined ? "" : ` of ${owner}`} ` +
+      `may hold ${limitBytes}; close cursors, use smaller shapes and lists, or give the server more memory`;
+    const details = { bytes, limitBytes, mongoCode: 146 };
+    return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
+  }
+}

@@ -1,0 +1,161 @@
+/**
+ * Says whose share of a node's pools a caller uses: that of its tenant, or else that of its account.
+ *
+ * 1. A server with one account or none has no shares. That can change while a connection is open, so whoever takes room
+ *    reads `Owner.name` once, and gives the room back under that name.
+ * 2. The subject of a JWT always has a share, because the server cannot know how many subjects there are.
+ * 3. The pools count by name, so what outlasts an owner's last connection, such as a live query, still counts when it is back.
+ */
+import { KvsError, MemoryBudget } from "@kvs/env";
+import {
+  type BeginOptions,
+  type DatabaseExecutor,
+  type Executor,
+  type OwnedQuota,
+  PassedTransaction,
+  type Principal,
+  type ShareOwned,
+} from "@kvs/protocol";
+import { type Accounts } from "../access/account-view.ts";
+import { type Admission } from "../connection/admission.ts";
+import { type Caller, type Guard } from "../connection/guard.ts";
+
+/** The parts of the requests, and of their bytes, that a server accepts at once. Tenants are many, and accounts often two. */
+const ADMITTED_SHARE = { ofTenant: 1 / 8, ofAccount: 1 / 2 } as const;
+/** Of the memory of queries. One query may take half of that memory, and must leave its owner room for others. */
+const QUERIES_SHARE = 3 / 4;
+/** Of that memory, for each owner whatever the others hold. Scans of long documents can exceed it for a moment. */
+const QUERIES_SHARE_MIN = 1 / 16;
+/** Sorts and groups can go on in a file, so they leave the rest of a quota or a share to the queries that cannot. */
+const SPARE_SHARE = 0.75;
+
+const NOUNS = { user: "the user", key: "the API key", jwt: "the JWT subject" } as const;
+
+/** The owners that have a caller on this node. */
+export class Owners {
+  readonly #accounts: Accounts | undefined;
+  readonly #admission: Admission;
+  /** Counts by owner what queries hold of the memory of requests. */
+  readonly #queries: MemoryBudget;
+  readonly #owners = new Map<string, Owner>();
+
+  constructor(
+    accounts: Accounts | undefined,
+    admission: Admission,
+    memory: MemoryBudget | undefined,
+  ) {
+    this.#accounts = accounts;
+    this.#admission = admission;
+    this.#queries = new MemoryBudget(memory?.limitBytes ?? Number.MAX_SAFE_INTEGER, QUERIES_SHARE);
+  }
+
+  /** The owner of a caller, which stays for as long as the caller does. Nodes and anonymous callers have none. */
+  hold(caller: Caller): Owner | undefined {
+    const { type, name } = caller.principal;
+    if (type === "anonymous" || type === "node") return undefined;
+    const tenant = this.#accounts?.tenantOf(caller.principal)?.name;
+    const label = `${tenant === undefined ? NOUNS[type] : "the tenant"} ${JSON.stringify(tenant ?? name)}`;
+    const owner = this.#owners.get(label) ?? this.#make(label, type, tenant);
+    this.#owners.set(label, owner);
+    owner.holders++;
+    caller.onEnd(() => {
+      if (--owner.holders === 0) this.#owners.delete(label);
+    });
+    return owner;
+  }
+
+  /** Names the owner in the requests and transactions of a caller. A get or a put runs no query, and keeps its context. */
+  readonly guard: Guard = (inner, caller) => {
+    const owner = this.hold(caller);
+    if (owner === undefined) return inner;
+    const passTo =
+      (executor: Executor): Executor["execute"] =>
+      (request, context) => {
+        const isPlain =
+          request.type === "get" || request.type === "put" || owner.name === undefined;
+        return executor.execute(
+          request,
+          isPlain ? context : { ...context, memoryQuota: owner.quota },
+        );
+      };
+    const begin: DatabaseExecutor["begin"] = async (options) => {
+      const owned: BeginOptions & ShareOwned = { ...options, shareOwner: owner.name };
+      const transaction = await inner.begin(owned);
+      return new PassedTransaction(transaction, passTo(transaction));
+    };
+    return { execute: passTo(inner), begin };
+  };
+
+  #make(label: string, type: Principal["type"], tenant: string | undefined): Owner {
+    const accounts = this.#accounts;
+    const hasShares = (): boolean =>
+      type === "jwt" || (accounts !== undefined && accounts.users.size + accounts.keys.size > 1);
+    const quotaBytes = (): number | undefined =>
+      tenant === undefined ? undefined : accounts!.tenants.get(tenant)?.quotas.queryMemoryBytes;
+    const share = tenant === undefined ? ADMITTED_SHARE.ofAccount : ADMITTED_SHARE.ofTenant;
+    const name = (): string | undefined => (hasShares() ? label : undefined);
+    return {
+      get name() {
+        return name();
+      },
+      admission: this.#admission.part(share, name),
+      quota: new QueryQuota(this.#queries, label, quotaBytes),
+      holders: 0,
+    };
+  }
+}
+
+export interface Owner {
+  /** As `MemoryBudget` takes it; `undefined` while the server has no shares. */
+  readonly name: string | undefined;
+  readonly admission: Admission;
+  readonly quota: OwnedQuota;
+  holders: number;
+}
+
+/** Holds the queries of one owner to its share, and those of a tenant to its quota too. */
+class QueryQuota implements OwnedQuota {
+  readonly shareOwner: string;
+  readonly #queries: MemoryBudget;
+  readonly #quotaBytes: () => number | undefined;
+
+  constructor(queries: MemoryBudget, owner: string, quotaBytes: () => number | undefined) {
+    this.shareOwner = owner;
+    this.#queries = queries;
+    this.#quotaBytes = quotaBytes;
+  }
+
+  get isShareOnly(): boolean {
+    return this.#quotaBytes() === undefined;
+  }
+
+  hasSpare(bytes: number): boolean {
+    return this.#queries.heldBy(this.shareOwner) + bytes <= this.#limitBytes * SPARE_SHARE;
+  }
+
+  require(bytes: number): void {
+    const limitBytes = this.#limitBytes;
+    if (this.#queries.heldBy(this.shareOwner) + bytes <= limitBytes) return;
+    const [limit, remedy] =
+      limitBytes === this.#quotaBytes()
+        ? ["its", "ask for a larger quota"]
+        : ["its share of", "give the server more memory"];
+    const message =
+      `the queries of ${this.shareOwner} need more than ${limit} ${limitBytes} bytes of memory; ` +
+      `run fewer at once, close cursors and live queries, or ${remedy}`;
+    const details = { limitBytes, mongoCode: 146 };
+    throw new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
+  }
+
+  add(bytes: number): void {
+    if (bytes > 0) this.#queries.charge(bytes, this.shareOwner);
+    else if (bytes < 0) this.#queries.give(-bytes, this.shareOwner);
+  }
+
+  get #limitBytes(): number {
+    const queries = this.#queries;
+    const leastBytes = Math.floor(queries.limitBytes * QUERIES_SHARE_MIN);
+    const shareBytes = Math.max(queries.shareOf(this.shareOwner), leastBytes);
+    return Math.min(shareBytes, this.#quotaBytes() ?? Infinity);
+  }
+}

@@ -1,0 +1,220 @@
+/**
+ * The pools, caches, queues and tables that grow with callers. A new `MemoryBudget`, or a new bound on a number of things that
+ * callers hold, fails here until it is listed. docs/decisions/0120-a-share-of-what-others-leave.md has the rules.
+ */
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+
+const PACKAGES = join(import.meta.dirname, "..", "..", "..", "packages");
+
+/** What marks a pool in a source file: a budget, or a constant that bounds one of these things. */
+const THINGS =
+  "CURSORS|STREAMS|SESSIONS|TRANSACTIONS|CONNECTIONS|SOCKETS|REQUESTS|EXCHANGES|DATABASES|OPEN|WAITING|WAITS|REMEMBERED|PREPARED|UNPROVEN|CHECKS";
+const MARK = new RegExp(
+  `new (MemoryBudget)\\(|const (\\w*(?:(?:${THINGS})_MAX|CACHE_BYTES))\\b`,
+  "g",
+);
+/** The packages that serve callers. */
+const SOURCES = "{http,mongodb,node,protocol,query,search,server,sharing,txn}/src/**/*.ts";
+
+/** A file below `packages`, and marks or other words that it has. */
+type Place = `${string}.ts ${string}`;
+
+interface SharedPool {
+  readonly what: string;
+  readonly at: readonly Place[];
+  /** In each, a loud owner meets its share and a quiet one is served: the file, and a part of the test's name. */
+  readonly tests: readonly Place[];
+}
+
+const OF_CLIENT = "client/test/access/shares.test.ts";
+
+const SHARED: readonly SharedPool[] = [
+  {
+    what: "the memory of long requests and unread answers",
+    at: ["server/src/connection/frame-reservation.ts isBeyondShare"],
+    tests: [
+      `${OF_CLIENT} the answers that a tenant does not read`,
+      "http/test/shares.test.ts the answers that an account does not read",
+      "mongodb/test/shares.test.ts the answers that an account does not read",
+    ],
+  },
+  {
+    what: "requests under way, and their bytes",
+    at: ["server/src/connection/admission.ts Admission"],
+    tests: [
+      `${OF_CLIENT} an account that floods`,
+      "client/test/access/tenants.test.ts a tenant that floods",
+    ],
+  },
+  {
+    what: "requests of the HTTP API under way",
+    at: ["server/src/gateway/http-api.ts EXCHANGES_MAX MemoryBudget"],
+    tests: ["http/test/shares.test.ts only its share of the places"],
+  },
+  {
+    what: "the writes of open transactions",
+    at: ["txn/src/transactions/write-set.ts MemoryBudget"],
+    tests: [`${OF_CLIENT} the open transactions of a tenant`],
+  },
+  {
+    what: "open transactions",
+    at: [
+      "txn/src/transactions/transactions.ts OPEN_MAX MemoryBudget",
+      "server/src/tenants/tenant-guard.ts TRANSACTIONS_MAX",
+    ],
+    tests: ["txn/test/transactions/transaction.test.ts only its share of the open transactions"],
+  },
+  {
+    what: "the transactions of MongoDB's drivers",
+    at: ["mongodb/src/sessions/transactions.ts OPEN_MAX OWNER_OPEN_MAX MemoryBudget"],
+    tests: ["mongodb/test/sessions/sessions.test.ts leave some to another"],
+  },
+  {
+    what: "the cursors of MongoDB's drivers, of which the owner with the most loses one",
+    at: ["mongodb/src/commands/cursor-limits.ts CURSORS_MAX"],
+    tests: ["mongodb/test/commands/cursors.test.ts loses a cursor to another at once"],
+  },
+  {
+    what: "the snapshots of MongoDB's drivers, of which the account with the most loses one",
+    at: ["mongodb/src/sessions/snapshots.ts OPEN_MAX OWNER_OPEN_MAX"],
+    tests: ["mongodb/test/sessions/sessions.test.ts make room for an owner who has fewer"],
+  },
+  {
+    what: "the memory of sorts, groups, updates and decoded documents",
+    at: ["server/src/limits/owners.ts MemoryBudget"],
+    tests: [`${OF_CLIENT} the open sorts of a tenant without a quota`],
+  },
+  {
+    what: "compiled filters",
+    at: ["query/src/language/filter-memory.ts MemoryBudget"],
+    tests: [`${OF_CLIENT} the filters of a tenant's open`],
+  },
+  {
+    what: "the results of live queries",
+    at: ["query/src/engine/live/live-memory.ts MemoryBudget"],
+    tests: [`${OF_CLIENT} the live queries of a tenant hold only`],
+  },
+  {
+    what: "commits that wait for live queries",
+    at: ["query/src/engine/live/commit-feed.ts MemoryBudget"],
+    tests: ["query/test/engine/live/commit-feed.test.ts the commits of one owner"],
+  },
+  {
+    what: "live queries that run at once",
+    at: ["query/src/engine/live/live-queries.ts MemoryBudget"],
+    tests: [`${OF_CLIENT} the live queries of a tenant that run`],
+  },
+];
+
+/** Pools that one owner can fill, or in which it can make others wait, each with what happens then. */
+const WITHOUT_SHARE: Readonly<Record<Place, string>> = {
+  "http/src/event-streams.ts STREAMS_MAX": "ten accounts can hold all streams of events",
+  "node/src/http-service.ts BODIES_MAX_BYTES": "bodies are collected before the login; then 503",
+  "node/src/http-service.ts REQUESTS_MAX":
+    "requests with a slow short body count before the login; then 503",
+  "node/src/open-port.ts CONNECTIONS_MAX PLAIN_SOCKETS_MAX":
+    "only quotas and the limits of addresses bound one caller's sockets",
+  "http/src/cursors.ts NODE_CURSORS_MAX":
+    "what the pages of idle cursors hold is request memory without an owner",
+  "server/src/connection/cursor-table.ts CursorTable":
+    "what idle cursors hold is not counted, and unread steps are not refused",
+  "txn/src/store-reads.ts ValueMemory":
+    "reads of long values wait for memory in the order of arrival",
+  "txn/src/transactions/rewrite-memory.ts MemoryBudget":
+    "updates of long documents wait in the order of arrival",
+  "query/src/language/decoding-memory.ts DecodingMemory":
+    "long documents are decoded one at a time, in the order of arrival",
+  "query/src/rows/implicit-transactions.ts rows.transactions.begin":
+    "the transaction of a single request names no owner",
+  "txn/src/transactions/lock-table.ts LOCK_WAITS_MAX":
+    "only the share of the requests under way bounds one owner's waits",
+  "txn/src/transactions/conflict-window.ts WINDOW_KEYS_MAX":
+    "one owner's writes can make the old transactions of others fail",
+  "txn/src/transactions/prepared-transactions.ts PREPARED_MAX":
+    "tenants cannot prepare, but one account can take all",
+  "server/src/replication/session-table.ts SESSIONS_MAX":
+    "the sessions of writes are part of the replicated state",
+  "server/src/open-databases.ts OpenDatabases":
+    "a tenant has one database, but one account can open all",
+  "query/src/indexes/packed/pending-documents.ts MemoryBudget":
+    "large transactions of one owner can fail the searches in those of another",
+  "query/src/indexes/packed/pending-documents.ts PendingCache":
+    "the index that was changed last stays; it is not request memory",
+  "query/src/indexes/vector/inverted-lists.ts CACHE_BYTES":
+    "one cache of vectors for all; it is not request memory",
+  "search/src/analysis/word-cache.ts WORDS_MAX": "one cache of analyzed words for all",
+  "query/src/engine/index-packer.ts MemoryBudget":
+    "packers take turns by index, not by owner; it is not request memory",
+  "query/src/plans/choice-cache.ts SHAPES_MAX":
+    "the cached plans are bounded for each collection, and not together",
+  "server/src/tenants/turn-sharing.ts TurnSharing":
+    "long work takes turns by tenant, but not by account",
+  "mongodb/src/commands/profiler.ts DATABASES_MAX":
+    "the databases that are profiled; tenants cannot profile",
+};
+
+/** Bounds that need no share, each with the reason. */
+const NO_POOL: Readonly<Record<Place, string>> = {
+  "protocol/src/wire/limits.ts CURSORS_MAX TRANSACTIONS_MAX": "of one connection",
+  "http/src/transactions.ts TRANSACTIONS_MAX": "of one account",
+  "http/src/event-streams.ts OWN_STREAMS_MAX": "of one account",
+  "mongodb/src/sessions/transaction-parts.ts DATABASES_MAX": "of one transaction",
+  "mongodb/src/sessions/transactions.ts SESSIONS_MAX":
+    "it forgets only what the store can tell again",
+  "mongodb/src/commit-delay.ts WAITING_MAX": "beyond it, writes go on at once",
+  "node/src/http-service.ts BATCH_REQUESTS_MAX": "beyond it, requests begin at once",
+  "query/src/engine/database-engine.ts MemoryBudget":
+    "the sorts of an embedded database, which has no accounts",
+  "query/src/indexes/search/search-index.ts CHECK_CACHE_BYTES": "of one check of an index",
+  "query/src/indexes/series/bucket-writer.ts OPEN_MAX": "of one step of a packer",
+  "server/src/access/access.ts REMEMBERED_MAX": "rights that are forgotten are worked out again",
+  "server/src/login/connection-login.ts UNPROVEN_MAX": "before the login there is no owner",
+  "server/src/login/jwt-verifier.ts CHECKS_MAX": "before the login there is no owner",
+  "server/src/login/password-check.ts WAITING_MAX REMEMBERED_MAX":
+    "before the login there is no owner",
+  "server/src/operations/operation-requests.ts CONNECTIONS_MAX": "of one answer",
+};
+
+const PLACES = [
+  ...SHARED.flatMap(({ at }) => at),
+  ...Object.keys({ ...WITHOUT_SHARE, ...NO_POOL }),
+];
+/** Each as `file word`. */
+const LISTED = PLACES.flatMap((place) => {
+  const [file, ...words] = place.split(" ");
+  return words.map((word) => `${file!} ${word}`);
+});
+
+function read(file: string): string {
+  return readFileSync(join(PACKAGES, file), "utf8");
+}
+
+/** Whether the file has the text that follows its name. */
+function exists(place: string): boolean {
+  const at = place.indexOf(" ");
+  return read(place.slice(0, at)).includes(place.slice(at + 1));
+}
+
+test("every budget, and every bound on what callers hold, is listed", () => {
+  const found = globSync(SOURCES, { cwd: PACKAGES }).flatMap((file) =>
+    Array.from(
+      read(file).matchAll(MARK),
+      ([, budget, bound]) => `${file.replaceAll("\\", "/")} ${budget ?? bound!}`,
+    ),
+  );
+
+  const marked = LISTED.filter((each) => found.includes(each));
+  expect(found.toSorted()).toEqual(marked.toSorted());
+  expect(found).toContain("txn/src/transactions/write-set.ts MemoryBudget");
+});
+
+test("everything that is listed exists", () => {
+  expect(LISTED.filter((place) => !exists(place))).toEqual([]);
+});
+
+test.for(SHARED)("a test shows the shares of $what", ({ tests }) => {
+  expect(tests.filter(exists)).toEqual(tests);
+  expect(tests).not.toEqual([]);
+});
