@@ -97,12 +97,15 @@ export class RemoteBatches<I> implements Batches<I> {
   }
 
   async #open(itemsMax: number): Promise<void> {
-    const { kind, fields, write } = REQUEST_FORMATS[this.#request.type] as unknown as RequestFormat;
+    const format = REQUEST_FORMATS[this.#request.type] as unknown as RequestFormat;
+    const { kind, write, afterItemsMax } = format;
+    const fields = format.fields + 1 + (afterItemsMax?.fields ?? 0);
     const writeAll = (frame: FrameWriter): void => {
       write(frame, this.#request);
       frame.uint(itemsMax);
+      afterItemsMax?.write(frame, this.#request);
     };
-    const first = await ask(this.#path, kind, fields + 1, this.#readStep, writeAll);
+    const first = await ask(this.#path, kind, fields, this.#readStep, writeAll);
     this.#channel = first.channel;
     this.#cursor = first.cursor;
     this.#ahead.push(first.items);

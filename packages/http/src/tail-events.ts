@@ -1,4 +1,4 @@
-/** A tailable cursor as server-sent events. The `id` of an event is the reader's position, `COLLECTION:AFTER`. */
+/** A tailable cursor as server-sent events. The `id` of an event is the reader's position, `COLLECTION:AFTER:PROOF`. */
 import { type ExtendedJson } from "@kvs/codec";
 import { type CancelSignal } from "@kvs/env";
 import {
@@ -19,7 +19,7 @@ import { badRequest } from "./errors.ts";
 import { type Events } from "./event-streams.ts";
 import { Data, jsonOf } from "./reply.ts";
 
-type Position = Pick<RequestOf<"tail">, "id" | "after">;
+type Position = Pick<RequestOf<"tail">, "id" | "after" | "proof">;
 
 export class TailEvents implements Events {
   readonly #fields: QueryFields;
@@ -67,13 +67,15 @@ export class TailEvents implements Events {
   }
 
   #idLine(): string {
-    return `id: ${this.#position.id}:${this.#position.after}\n`;
+    const { id, after, proof } = this.#position;
+    return `id: ${id}:${after}${proof === undefined ? "" : `:${proof}`}\n`;
   }
 }
 
 /** Any other id is refused, since to begin again would give the reader documents twice. */
 function positionOf(text = "0:0"): Position {
-  const [id, after] = (/^(\d{1,16}):(\d{1,16})$/.exec(text) ?? []).slice(1).map(Number);
-  if (Number.isSafeInteger(id) && Number.isSafeInteger(after)) return { id: id!, after: after! };
+  const [, first, second, proof] = /^(\d{1,16}):(\d{1,16})(?::([\w.]{1,64}))?$/.exec(text) ?? [];
+  const [id, after] = [Number(first), Number(second)];
+  if (Number.isSafeInteger(id) && Number.isSafeInteger(after)) return { id, after, proof };
   throw badRequest("Last-Event-ID takes the id of an earlier event of this route");
 }

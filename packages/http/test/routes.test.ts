@@ -339,6 +339,8 @@ test("a capped collection is followed, and a reader goes on after its last event
     { _id: "k", n: { $numberLong: "3" } },
   ]);
   expectToFit("/components/schemas/TailEvent", first.data);
+  const ofOtherCommit = { "last-event-id": first.id!.replace(/:\d+$/, ":7") };
+  expect(await outcome(`GET ${at}/tail`, undefined, ofOtherCommit)).toBe("410 HISTORY_LOST");
   await Promise.all([events, resumed].map((stream) => stream.return(undefined)));
   expect((await read(`GET ${at}`)).options).toMatchObject({ capped: true, size: 100_000, max: 3 });
   expect(await outcome("PUT /databases/kinds/collections/inbox", { insertionOrder: true })).toBe(

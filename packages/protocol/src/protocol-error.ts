@@ -80,7 +80,7 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `BULK_WRITE_FAILED`: operations of a list have failed, and the others are committed; the error has `result` and
  *   `writeErrors`.
  * - `HISTORY_LOST`: a capped collection has evicted documents before a tailable cursor reached them; or the change log
- *   does not reach back to this token, or the token is from other data. Read the data again and watch from there;
+ *   does not reach back to this token; or the token, the cursor or the version in `at` is from other data. Read the data again and watch from there;
  *   `details.oldestToken` is the oldest token that works.
  * - `HISTORY_OFF`: `at` needs the past to be kept; set the option `history`, or `--history` on each node.
  * - `MOMENT_TOO_OLD`: the moment is not within the window of `history`; `details.oldestVersion` and `details.oldestMs` name the

@@ -125,7 +125,7 @@ class TailableCursor implements Stream {
       await step.close();
     }
     const [position, ...documents] = all;
-    this.#request = { ...this.#request, ...objectOf(position!) };
+    this.#request = { ...this.#request, proof: undefined, ...objectOf(position!) };
     // The position holds on every node, so the cursor goes on here if another node becomes the leader.
     this.#context = { consistency: LOCAL };
     return documents;

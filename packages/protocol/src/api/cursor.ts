@@ -72,7 +72,8 @@ export interface Cursor<T> extends AsyncIterable<T> {
    * ```ts
    * for await (const line of log.find({ filter: { level: "error" } }).tail()) console.log(line);
    * ```
-   * @throws {KvsError} `HISTORY_LOST` if documents were evicted before the cursor reached them; `COLLECTION_NOT_FOUND`;
+   * @throws {KvsError} `HISTORY_LOST` if documents were evicted before the cursor reached them, or if a forced promotion or a
+   *   restore has lost documents that it has read; `COLLECTION_NOT_FOUND`;
    *   `BAD_OPTION` for a collection that is not capped, a sort, skip or limit, and within a transaction.
    */
   tail(options?: {
@@ -215,7 +216,8 @@ export class ExecutorCursor<T> implements Cursor<T> {
     for (;;) {
       if (signal?.aborted === true) return;
       const [position, ...documents] = await readAll(step);
-      Object.assign(request, position);
+      // An older server answers without a proof, and the last one is not that of the new position.
+      Object.assign(request, { proof: undefined }, position);
       yield* documents as T[];
     }
   }

@@ -4,7 +4,7 @@ import type { Explanation } from "../api/explanation.ts";
 import type { Batches } from "../executors/executor.ts";
 import { DOCUMENTS, EXPLANATION, NUMBER } from "../wire/answer-formats.ts";
 import type { Encoded, FoundDocument } from "./encoded.ts";
-import { readQuery, writeQuery } from "./request-fields.ts";
+import { readQuery, writeQuery, writeTextIfAny } from "./request-fields.ts";
 import type { RequestRows } from "./request-row.ts";
 
 export type QueryRequest =
@@ -20,6 +20,8 @@ export interface TailPosition {
   readonly id: number;
   /** The sequence number of the last document that was tested. */
   readonly after: number;
+  /** Tells this position from the same number in another history. Absent at the number 0, and with programs of 3f42e9e0. */
+  readonly proof?: string | undefined;
 }
 
 /** The longest that one request `tail` waits for a document. */
@@ -115,6 +117,11 @@ export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinc
         after: reader.uint(),
         waitMs: reader.uint(),
       }),
+      afterItemsMax: {
+        fields: 1,
+        write: (frame, { proof }) => writeTextIfAny(frame, proof),
+        read: (reader, request) => ({ ...request, proof: reader.textIfAny() }),
+      },
       answer: DOCUMENTS,
     },
   };

@@ -68,6 +68,13 @@ export interface RequestRow<T extends RequestType = RequestType> {
   read(this: void, reader: FrameReader): RequestOf<T>;
   /** As `read`, for a request with a list that may be long. It pauses where a server can serve other connections. */
   readInSteps?(this: void, reader: FrameReader): ReadSteps<RequestOf<T>>;
+  /** The first step of a cursor has `itemsMax` behind the fields above, so fields that older programs lack must follow that. */
+  readonly afterItemsMax?: {
+    readonly fields: number;
+    write(this: void, frame: FrameWriter, request: RequestOf<T>): void;
+    /** The request with these fields. */
+    read(this: void, reader: FrameReader, request: RequestOf<T>): RequestOf<T>;
+  };
   readonly answer: AnswerFormats[T];
 }
 

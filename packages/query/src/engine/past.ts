@@ -16,6 +16,7 @@ import {
   REQUEST_FORMATS,
   type RequestContext,
   type RequestType,
+  VERSIONS_PER_MS,
   badArgument,
   protocolError,
 } from "@kvs/protocol";
@@ -28,6 +29,7 @@ import {
 } from "@kvs/txn";
 import { KeyRows } from "../execution/key-rows.ts";
 import { SpaceList } from "../indexes/space-list.ts";
+import { readTimelines } from "../indexes/stored-timelines.ts";
 import { Expiry } from "../rows/expiry.ts";
 import { isoTime } from "../rows/iso-time.ts";
 import { type RowSource, RowStore, type RowStoreDependencies } from "../rows/row-store.ts";
@@ -92,7 +94,7 @@ export class Past {
     return { windowMs, oldestVersion: oldestTs, oldestMs: timestampToMs(oldestTs) };
   }
 
-  /** @throws {KvsError} `BAD_OPTION` for what is no read; as `untilPassed`; `MOMENT_TOO_OLD`. */
+  /** @throws {KvsError} `BAD_OPTION` for what is no read; as `untilPassed`; `MOMENT_TOO_OLD`, `HISTORY_LOST`. */
   execute(database: string, request: DataRequest, context: RequestContext, at: Timestamp): unknown {
     if (!READS.has(request.type)) {
       const message = `the request "${request.type}" cannot be made of the past; make it without at`;
@@ -144,6 +146,7 @@ export class Past {
     await this.untilPassed(at);
     // A commit has its timestamp before it is durable. In a cluster, the server has waited for such commits.
     if (at > rows.publishedTs && !isFollowing) await log.sync();
+    if (await this.#isOfLostCommit(at)) throw ofLostCommit(at);
     const snapshot = rows.snapshotAt!(at);
     if (snapshot === undefined) throw tooOld(at, this.status!);
     const known = this.#moments.find((each) => each.isOf(at, snapshot));
@@ -151,6 +154,25 @@ export class Past {
     this.#moments = [...this.#moments.filter((each) => each !== known), moment].slice(-MOMENTS_MAX);
     moment.enter(snapshot);
     return moment;
+  }
+
+  /**
+   * Whether a version lies between the fork of a timeline and the commit that has begun it. These data have no commit of a
+   * caller there, so the version is that of one which a forced promotion or a restore has lost. A date arrives as the last
+   * version of its millisecond, and names no commit.
+   */
+  async #isOfLostCommit(at: Timestamp): Promise<boolean> {
+    if (at % VERSIONS_PER_MS === VERSIONS_PER_MS - 1) return false;
+    const { rows } = this.#deps;
+    for (let next: Snapshot | undefined = rows.snapshot(); next !== undefined;) {
+      const snapshot = next;
+      const reading = readTimelines({ read: (key) => rows.read(key, { snapshot }) });
+      const { timelines, version } = await reading.finally(() => snapshot.close());
+      if (version <= at || timelines.length < 2) return false;
+      if (at > timelines.at(-1)!.forkTs) return true;
+      next = rows.snapshotAt!(version - 1);
+    }
+    return false;
   }
 }
 
@@ -266,6 +288,11 @@ function tooOld(at: Timestamp, { windowMs, oldestVersion, oldestMs }: HistorySta
       : `${at === 0 ? "that moment" : isoTime(timestampToMs(at))} is not kept`;
   const details = { windowMs, oldestVersion, oldestMs };
   return protocolError("MOMENT_TOO_OLD", `${cause}; ${oldest}`, { details });
+}
+
+function ofLostCommit(at: Timestamp): Error {
+  const message = `version ${at} is that of a commit which these data never had, as after a forced promotion or a restore; give another version, or a date`;
+  return protocolError("HISTORY_LOST", message, { details: { mongoCode: 239 } });
 }
 
 function inFuture(at: Timestamp, nowMs: number): Error {

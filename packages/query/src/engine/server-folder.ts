@@ -16,14 +16,13 @@
 import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
 import { type Environment, TurnBudget, readFullyAt } from "@kvs/env";
 import { type Store, type Timestamp, findLogEnd, replaceFile } from "@kvs/txn";
+import { HISTORY_ROW } from "../indexes/stored-timelines.ts";
 import { KeyFollower } from "./key-follower.ts";
 
 /** It says who the node is. */
 const NODE_FILE = "node.json";
 const NOTE_FILE = "standalone";
 const FORK_FILE = "fork";
-/** Where a cluster keeps its history. */
-const HISTORY_ROW = { database: "_cluster", key: "history" } as const;
 const LOG_DIRECTORY = "raft";
 const SESSIONS_FILE = "sessions";
 /** More than a position has digits. */

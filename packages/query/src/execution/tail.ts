@@ -3,6 +3,7 @@
  *
  * The inserts of a capped collection commit in the order of their numbers (ordered-writes.ts). So a snapshot that has a
  * number has all lower ones, and whoever goes on behind it misses nothing, unless a document was evicted first.
+ * That holds within one history, so a position carries the proof of its own: tail-proof.ts.
  */
 import { encodeDocument } from "@kvs/codec";
 import { CancelSource, quote } from "@kvs/env";
@@ -22,6 +23,7 @@ import {
 import { rowKeyOfEntry } from "../indexes/index-rows.ts";
 import { cappedStateKey, decodeCappedState } from "../indexes/natural/capped-state.ts";
 import { type OrderIndex, entriesAfter, numberOfEntry } from "../indexes/natural/order-index.ts";
+import { readTimelines } from "../indexes/stored-timelines.ts";
 import type { StoredDocument } from "../language/sort/sorted-runs.ts";
 import {
   type CollectionView,
@@ -31,12 +33,13 @@ import {
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
 import { pollEndMs } from "../rows/long-poll.ts";
 import { QueryExecution } from "./query-execution.ts";
+import { type Standing, proofOf, standingOf } from "./tail-proof.ts";
+
+type Position = Pick<RequestOf<"tail">, "id" | "after" | "proof">;
 
 /** The documents of a step, and the position behind them. */
-interface Found {
+interface Found extends Position {
   readonly documents: readonly StoredDocument[];
-  readonly id: number;
-  readonly after: number;
   /** Of the snapshot that was read. */
   readonly timestamp: number;
 }
@@ -73,10 +76,11 @@ export class TailStep implements Batches<FoundDocument> {
     if (itemsMax === 0) return { items: [], isEnd: false };
     const execution = new QueryExecution(await this.#plan(), this.#source, false);
     this.#execution = execution;
-    const { documents, id, after } = await this.#await(execution);
+    const { documents, id, after, proof } = await this.#await(execution);
     this.#results = this.#project(execution, documents);
     const batch = await this.#results.next(itemsMax - 1, bytesMax);
-    return { ...batch, items: [{ data: encodeDocument({ id, after }) }, ...batch.items] };
+    const position = encodeDocument({ id, after, ...(proof !== undefined && { proof }) });
+    return { ...batch, items: [{ data: position }, ...batch.items] };
   }
 
   async close(): Promise<void> {
@@ -111,7 +115,7 @@ export class TailStep implements Batches<FoundDocument> {
     }
   }
 
-  async #look(execution: QueryExecution, from: Pick<Found, "id" | "after">): Promise<Found> {
+  async #look(execution: QueryExecution, from: Position): Promise<Found> {
     const { collection } = this.#source;
     const isFirst = from.id === 0;
     await execution.wait();
@@ -122,13 +126,46 @@ export class TailStep implements Batches<FoundDocument> {
       const { order } = await view.catalog();
       if (order?.cap === undefined)
         throw badTail(`needs a capped collection, and ${quote(collection)} is not capped`);
-      const { evicted } = decodeCappedState(await view.rows.read(cappedStateKey(order)));
-      if (!isFirst && evicted > from.after) throw overtaken(collection);
-      const found = await matchesAfter(view, order, isFirst ? evicted : from.after, execution);
+      const found = await this.#readAfter(view, order, from, execution);
       return { ...found, id: view.space, timestamp: view.rows.timestamp! };
     } finally {
       view?.close();
     }
+  }
+
+  async #readAfter(
+    view: CollectionView,
+    order: OrderIndex,
+    from: Position,
+    execution: QueryExecution,
+  ): Promise<Pick<Found, "documents" | "after" | "proof">> {
+    const { collection } = this.#source;
+    const isFirst = from.id === 0;
+    const { evicted, last } = decodeCappedState(await view.rows.read(cappedStateKey(order)));
+    const standing = isFirst ? "same" : await this.#standing(view, order, from, last);
+    if (standing === "other") throw ofOtherHistory(collection);
+    if (standing === "behind") return { documents: [], after: from.after, proof: from.proof };
+    if (!isFirst && evicted > from.after) throw overtaken(collection);
+    const found = await matchesAfter(view, order, isFirst ? evicted : from.after, execution);
+    const hasMoved = found.after > (isFirst ? 0 : from.after);
+    return {
+      ...found,
+      proof: hasMoved ? await proofOf(view.rows, order, found.after) : from.proof,
+    };
+  }
+
+  /** @param last The highest number that the collection has given. */
+  async #standing(
+    { rows }: CollectionView,
+    order: OrderIndex,
+    { after, proof }: Position,
+    last: number,
+  ): Promise<Standing> {
+    if (proof !== undefined) return standingOf(rows, order, after, proof);
+    // Programs of 3f42e9e0 send no proof. Only a number that current data have never given shows their history to be lost.
+    const isCurrent = (this.#context.consistency?.consistency ?? "linearizable") === "linearizable";
+    if (after <= last || !isCurrent) return "same";
+    return (await readTimelines(rows)).timelines.length > 1 ? "other" : "behind";
   }
 }
 
@@ -174,6 +211,13 @@ function notFound(collection: string, isFirst: boolean): Error {
     : `the collection ${quote(collection)} was dropped, renamed or replaced while it was tailed; begin again`;
   const details = { mongoCode: isFirst ? 26 : 175 };
   return protocolError("COLLECTION_NOT_FOUND", message, { details });
+}
+
+function ofOtherHistory(collection: string): Error {
+  const message =
+    `the cursor has read documents of ${quote(collection)} that these data never had, ` +
+    "as after a forced promotion or a restore; begin again";
+  return protocolError("HISTORY_LOST", message, { details: { mongoCode: 136 } });
 }
 
 function overtaken(collection: string): Error {

@@ -103,8 +103,9 @@ type Handler = (handled: HandledRequest, reader: FrameReader) => void;
 /** Any request of the table: its format says how it is read and answered. */
 function handleData(handled: HandledRequest, reader: FrameReader, format: RequestFormat): void {
   if (format.answer.type === "batches") {
-    const request = format.read(reader);
-    openCursor(handled, { itemsMax: reader.uint(), request, format: format.answer });
+    const [first, itemsMax] = [format.read(reader), reader.uint()];
+    const request = format.afterItemsMax?.read(reader, first) ?? first;
+    openCursor(handled, { itemsMax, request, format: format.answer });
   } else if (format.readInSteps === undefined) execute(handled, format.read(reader), format);
   else readStep(handled, format.readInSteps(reader), format);
 }
