@@ -107,19 +107,21 @@ export async function createEmpty(
   return (await executorOf(target).execute(request, {})) !== "different";
 }
 
-/** Inserts documents in their order, as they are encoded. */
+/** Inserts documents in their order, as they are encoded. Those with a number take that place in the insertion order. */
 export async function insertEncoded(
   target: Database,
   collection: string,
-  all: readonly Uint8Array[],
+  all: readonly DumpItem[],
 ): Promise<void> {
   for (let at = 0; at < all.length;) {
-    const documents: Encoded[] = [];
+    const [documents, from]: [Encoded[], number] = [[], at];
     for (let bytes = 0; at < all.length && documents.length < STEP_ITEMS && bytes < STEP_BYTES;) {
-      bytes += all[at]!.length;
-      documents.push(new Encoded(all[at++]!));
+      bytes += all[at]!.value!.length;
+      documents.push(new Encoded(all[at++]!.value!));
     }
-    await executorOf(target).execute({ type: "insert", collection, documents }, {});
+    const numbers = all.slice(from, at).flatMap(({ number }) => number ?? []);
+    const sequences = numbers.length === documents.length ? numbers : undefined;
+    await executorOf(target).execute({ type: "insert", collection, documents, sequences }, {});
   }
 }
 

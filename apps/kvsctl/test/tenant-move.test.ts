@@ -339,6 +339,43 @@ test("what changes in the catalog and the accounts just before the pause is move
   await open("new", "busy", { user: "busy", password: "the latest" });
 });
 
+test("a move keeps the insertion order, whatever the order of the commits and of their changes", async () => {
+  await createTenant("queues");
+  const db = await open("old", "queues");
+  await db.createCollection("ordered", { insertionOrder: true });
+  await db.createCollection("capped", { capped: true, size: 10_000 });
+  const names = ["ordered", "capped"];
+  const [early, prepared] = [await db.begin(), await db.begin()];
+  await early.collection("ordered").insert({ _id: "early" });
+  await prepared.collection("ordered").insertMany([{ _id: "z" }, { _id: "y" }]);
+  for (const name of names) await db.collection(name).insertMany([{ _id: "b" }, { _id: "a" }]);
+  await prepared.collection("capped").insertMany([{ _id: "z" }, { _id: "y" }]);
+  await prepared.prepare("queues");
+  let isChanged = false;
+
+  await move("queues", async (request) => {
+    if (stepOf(request) !== "pause" || isChanged) return;
+    isChanged = true;
+    await db.commitPrepared("queues");
+    await db.transaction(async (transaction) => {
+      for (const jobs of names.map((name) => transaction.collection(name))) {
+        await jobs.insertMany([{ _id: "d" }, { _id: "c" }]);
+        await jobs.delete("b");
+        await jobs.insert({ _id: "b" });
+        for (const _id of ["b", "d"]) await jobs.updateOne({ _id }, { $set: { n: 1 } });
+      }
+    });
+    await early.commit();
+  });
+  const arrived = await open("new", "queues");
+  for (const name of names) await arrived.collection(name).insert({ _id: "later" });
+
+  const idsOf = async (name: string): Promise<string> =>
+    (await arrived.collection(name).find().toArray()).map(({ _id }) => _id).join(" ");
+  expect(await idsOf("ordered")).toBe("early z y a d c b later");
+  expect(await idsOf("capped")).toBe("a z y d c b later");
+});
+
 test("a move waits for a prepared transaction, and a suspended tenant stays suspended", async () => {
   await createTenant("prepared");
   const db = await open("old", "prepared");

@@ -290,7 +290,7 @@ async function copyDocuments(
   let read = 0;
   await dump(old, { part: "documents", collection: described.name }, (items) => {
     progress.show(`documents: ${Math.max(stored, read)} of ${total}`);
-    const documents = items.slice(Math.max(0, stored - read)).map(({ value }) => value!);
+    const documents = items.slice(Math.max(0, stored - read));
     read += items.length;
     return insertEncoded(live, staging, documents);
   });

@@ -140,8 +140,7 @@ export class DatabaseCopy {
     };
     const insert = (items: readonly DumpItem[]): Promise<void> => {
       this.#show(`${collection}: ${(count += items.length)} documents`);
-      const documents = items.map(({ value }) => value!);
-      return insertEncoded(this.#target, collection, documents);
+      return insertEncoded(this.#target, collection, items);
     };
     const undo = (): Promise<void> => this.#drop(collection).then(create);
     await create();

@@ -24,6 +24,8 @@ interface Effect {
   /** Whether `value` is inserted. If not, it replaces the document in its place. */
   readonly isInserted: boolean;
   readonly value: Uint8Array | undefined;
+  /** The place of an inserted document in the insertion order of the original. */
+  readonly number?: number | undefined;
 }
 
 /**
@@ -53,7 +55,10 @@ export async function replayChanges(
       if (!result.value) return false;
     }
   }
-  const inserted = effects.flatMap(({ value, isInserted }) => (value && isInserted ? [value] : []));
+  const inserted = effects.filter(({ value, isInserted }) => value !== undefined && isInserted);
+  // A capped copy draws its own numbers. Its original commits them in their order, but a commit lists its changes in any.
+  if (inserted.every(({ number }) => number !== undefined))
+    inserted.sort((one, other) => one.number! - other.number!);
   await insertEncoded(database, collection, inserted);
   return true;
 }
@@ -64,16 +69,17 @@ export async function replayChanges(
  */
 function effectsOf(changes: readonly RawChange[], isOrdered: boolean): Effect[] {
   const effects = new Map<string, Effect>();
-  for (const { type, value, previous } of changes) {
+  for (const { type, value, previous, sequence } of changes) {
     const id = decodeExactMembers((value ?? previous)!, ID)["_id"]!;
     const name = toHex(encodeValueKey(id));
-    const { isDeleted = false, isInserted = false } = effects.get(name) ?? {};
-    if (type === "insert") {
+    const { isDeleted = false, isInserted = false, number } = effects.get(name) ?? {};
+    if (type === "insert" || sequence !== undefined) {
       effects.delete(name);
-      effects.set(name, { id, isDeleted, isInserted: true, value });
+      const wasThere = isDeleted || type !== "insert";
+      effects.set(name, { id, isDeleted: wasThere, isInserted: true, value, number: sequence });
     } else if (type === "delete" || !isOrdered) {
       effects.set(name, { id, isDeleted: true, isInserted: true, value });
-    } else effects.set(name, { id, isDeleted, isInserted, value });
+    } else effects.set(name, { id, isDeleted, isInserted, value, number });
   }
   return [...effects.values()];
 }
@@ -99,7 +105,11 @@ async function replayPoints(
     const { deletedCount } = await database.collection(collection).deleteMany(filter);
     if (deletedCount !== some.length) return false;
   }
-  await insertEncoded(database, collection, [...inserted.values()].flat());
+  await insertEncoded(
+    database,
+    collection,
+    [...inserted.values()].flat().map((value) => ({ value })),
+  );
   return true;
 }
 

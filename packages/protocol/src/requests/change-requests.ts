@@ -12,7 +12,7 @@ import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
 import { KnownOptions } from "../api/known-options.ts";
 import { protocolError } from "../protocol-error.ts";
-import { writeTextIfAny } from "./request-fields.ts";
+import { readNumbersIfAny, writeNumbersIfAny, writeTextIfAny } from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows } from "./request-row.ts";
 import { SHOWS_DOCUMENTS } from "./targets.ts";
 
@@ -87,6 +87,8 @@ export interface RawChange {
   /** Encoded: a value, a document with its `_id`, or the event of a stream. */
   readonly value?: Uint8Array | undefined;
   readonly previous?: Uint8Array | undefined;
+  /** The new place of a document in the insertion order. A replacement has one if its commit has deleted and inserted it. */
+  readonly sequence?: number | undefined;
 }
 
 export interface RawChanges {
@@ -147,7 +149,7 @@ const CHANGE_ELEMENTS = 8;
 
 const CHANGES: AnswerFormat<RawChanges> = {
   type: "value",
-  fields: 5,
+  fields: 6,
   write(frame, { changes, token, version, isPartial, isEnd }) {
     frame.text(token);
     frame.uint(version);
@@ -161,13 +163,20 @@ const CHANGES: AnswerFormat<RawChanges> = {
       for (const name of [change.collection, change.to]) writeTextIfAny(frame, name);
       for (const bytes of [change.key, change.value, change.previous]) frame.bytesIfAny(bytes);
     }
+    const hasSequences = changes.some(({ sequence }) => sequence !== undefined);
+    writeNumbersIfAny(
+      frame,
+      hasSequences ? changes.map(({ sequence = 0 }) => sequence) : undefined,
+    );
   },
-  read: (reader) => ({
-    token: reader.text(),
-    version: reader.uint(),
-    isPartial: reader.bool(),
-    isEnd: reader.bool(),
-    changes: Array.from({ length: reader.array() / CHANGE_ELEMENTS }, () => ({
+  read(reader) {
+    const [token, version, isPartial, isEnd] = [
+      reader.text(),
+      reader.uint(),
+      reader.bool(),
+      reader.bool(),
+    ];
+    const plain = Array.from({ length: reader.array() / CHANGE_ELEMENTS }, () => ({
       token: reader.text(),
       version: reader.uint(),
       type: reader.text(),
@@ -176,8 +185,13 @@ const CHANGES: AnswerFormat<RawChanges> = {
       key: reader.bytesIfAny(),
       value: reader.bytesIfAny(),
       previous: reader.bytesIfAny(),
-    })),
-  }),
+    }));
+    const sequences = readNumbersIfAny(reader);
+    const changes = sequences
+      ? plain.map((change, at) => ({ ...change, sequence: sequences[at] || undefined }))
+      : plain;
+    return { token, version, isPartial, isEnd, changes };
+  },
 };
 
 function writeWatch(frame: FrameWriter, { from, waitMs, itemsMax, selection }: WatchFields): void {

@@ -2,7 +2,16 @@
 import type { DocumentValue } from "@kvs/codec";
 import { DOCUMENT, FLAG, IDS } from "../wire/answer-formats.ts";
 import type { Encoded, FoundDocument } from "./encoded.ts";
-import { inSteps, readId, readList, readValue, writePlace, writeValue } from "./request-fields.ts";
+import {
+  inSteps,
+  readId,
+  readList,
+  readNumbersIfAny,
+  readValue,
+  writeNumbersIfAny,
+  writePlace,
+  writeValue,
+} from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
 
 export type DocumentRequest =
@@ -18,6 +27,11 @@ export interface InsertRequest {
   readonly documents: readonly (object | Encoded)[];
   /** Ids for the documents without an `_id`, by position. If absent, the database generates them. */
   readonly ids?: readonly (string | undefined)[];
+  /**
+   * For a copy: the place of each document in the insertion order, as `dump` and `watch` give it. Only a collection that has
+   * insertion order and is not capped takes them.
+   */
+  readonly sequences?: readonly number[] | undefined;
 }
 
 export interface UpdateRequest {
@@ -67,15 +81,18 @@ export const DOCUMENT_ROWS: RequestRows<{
       newIds: (ids) => ids,
     },
     onRepeat: { isProof: () => true, answer: "givenIds" },
-    fields: 2,
-    write(frame, { collection, documents, ids }) {
+    fields: 3,
+    write(frame, { collection, documents, ids, sequences }) {
       frame.text(collection);
       frame.array(documents.length);
       for (const [at, document] of documents.entries()) writeValue(frame, document, ids?.[at]);
+      writeNumbersIfAny(frame, sequences);
     },
     ...inSteps(function* (reader) {
       const collection = reader.text();
-      return { type: "insert", collection, documents: yield* readList(reader, readValue) };
+      const documents = yield* readList(reader, readValue);
+      const sequences = readNumbersIfAny(reader);
+      return { type: "insert", collection, documents, ...(sequences && { sequences }) };
     }),
     answer: IDS,
   },

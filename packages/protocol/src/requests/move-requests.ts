@@ -23,7 +23,7 @@ export interface DumpRequest {
  * |---|---|---|---|
  * | the first one | | | the version of the snapshot |
  * | of `catalog` | | a `DumpedCollection` | |
- * | of `documents` | | the document with its `_id`, in natural order | |
+ * | of `documents` | | the document with its `_id`, in natural order | its place in the insertion order, unless the collection has none or is capped |
  * | of `keys` | the key | its value | the milliseconds until it expires |
  */
 export interface DumpItem {

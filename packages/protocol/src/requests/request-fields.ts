@@ -36,6 +36,23 @@ export function writeTextIfAny(frame: FrameWriter, text: string | undefined): vo
   else frame.text(text);
 }
 
+export function writeNumbersIfAny(
+  frame: FrameWriter,
+  numbers: readonly number[] | undefined,
+): void {
+  if (numbers === undefined) return frame.nil();
+  frame.array(numbers.length);
+  for (const number of numbers) frame.uint(number);
+}
+
+/** `undefined` for nil, and for a field that an older program does not send. */
+export function readNumbersIfAny(reader: FrameReader): number[] | undefined {
+  const count = reader.arrayIfAny();
+  if (count === undefined) return undefined;
+  if (count > BATCH_OPERATIONS_MAX) throw batchTooLarge(count);
+  return Array.from({ length: count }, () => reader.uint());
+}
+
 export function writePlace(
   frame: FrameWriter,
   { collection, id }: { readonly collection: string; readonly id: DocumentValue },

@@ -147,6 +147,11 @@ export class FrameReader {
     return count;
   }
 
+  /** The same, or `undefined` for nil and for a field that is not there. */
+  arrayIfAny(): number | undefined {
+    return this.#isAbsent() ? undefined : this.array();
+  }
+
   /** Skips one field, of any type. */
   skip(): void {
     this.#position = afterValue(this.#bytes, this.#field("a value"), 0);

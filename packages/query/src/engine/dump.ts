@@ -9,8 +9,12 @@ import {
   OpenBatches,
   type RequestContext,
 } from "@kvs/protocol";
+import { DocumentRows } from "../execution/document-rows.ts";
 import { living } from "../indexes/catalog.ts";
+import { rowKeyOfEntry } from "../indexes/index-rows.ts";
+import { type OrderIndex, entriesAfter, numberOfEntry } from "../indexes/natural/order-index.ts";
 import { wholeBytes } from "../language/sort/sorted-runs.ts";
+import { type CollectionView } from "../plans/collection-view.ts";
 import { decodeValueRow, keyOfRow, rowKey, rowRange } from "../rows/rows.ts";
 import { type MomentOfDatabase } from "./past.ts";
 
@@ -79,6 +83,34 @@ export class Dump implements Batches<DumpItem> {
   }
 
   async *#documents(
+    collection: string,
+    context: RequestContext,
+  ): AsyncGenerator<DumpItem, void, undefined> {
+    const view = await new DocumentRows(this.#moment).source(collection).open();
+    try {
+      const { order } = (await view?.catalog()) ?? {};
+      const isNumbered = order !== undefined && order.cap === undefined;
+      yield* isNumbered ? this.#numbered(view!, order) : this.#found(collection, context);
+    } finally {
+      view?.close();
+    }
+  }
+
+  /** A transaction that is open now may commit a document that belongs between these, so a copy needs their numbers. */
+  async *#numbered(
+    view: CollectionView,
+    order: OrderIndex,
+  ): AsyncGenerator<DumpItem, void, undefined> {
+    for await (const entries of view.rows.walk(entriesAfter(order, 0))) {
+      for (const entry of entries) {
+        const document = (await view.documentAt(rowKeyOfEntry(view.space, entry)))!;
+        yield { value: wholeBytes(document).slice(), number: numberOfEntry(entry) }; // it may be a view of a page
+      }
+      await this.#moment.rows.budget.wait();
+    }
+  }
+
+  async *#found(
     collection: string,
     context: RequestContext,
   ): AsyncGenerator<DumpItem, void, undefined> {

@@ -55,6 +55,7 @@ import { isoTime } from "../rows/iso-time.ts";
 import { seriesError } from "../indexes/series/series-options.ts";
 import { PointInsertion } from "./append-points.ts";
 import { type CollectionRows, mutationsFor } from "./mutations-for.ts";
+import { checkSequences } from "./ordered-writes.ts";
 import { objectWith } from "./queries.ts";
 import { KEYS_AT_ONCE_MAX, type RowAccess, type WriteOrigin } from "../rows/row-access.ts";
 import { decodeDocumentRow, rowKey, storedDocument } from "../rows/rows.ts";
@@ -170,6 +171,7 @@ export class DocumentRows {
     checkCollectionName(collection);
     if (documents.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(documents.length);
     if (documents.length === 0) return [];
+    if (request.sequences !== undefined) checkSequences(request.sequences, documents.length);
     if (this.#spaces.knownSeries(this.#database, collection) !== undefined)
       return this.#insertPoints(request, context, session);
     if (isLong(documents)) {
@@ -200,6 +202,7 @@ export class DocumentRows {
         keys,
         ids,
         rows,
+        sequences: request.sequences,
         call,
         hasOnlyOldTypes: insertion.hasOnlyOldTypes,
         origin: context,
@@ -252,7 +255,7 @@ export class DocumentRows {
 
   /** Lets others have their turns in between. */
   async #insertInTurns(
-    { collection, documents, ids: given }: InsertRequest,
+    { collection, documents, ids: given, sequences }: InsertRequest,
     context: RequestContext,
     session: SessionRow | undefined,
   ): Promise<DocumentValue[]> {
@@ -286,6 +289,7 @@ export class DocumentRows {
         keys,
         ids,
         rows,
+        sequences,
         call: named,
         hasOnlyOldTypes: insertion.hasOnlyOldTypes,
         origin: context,
@@ -529,12 +533,13 @@ export class DocumentRows {
     keys,
     ids,
     rows,
+    sequences,
     call,
     origin,
     session,
     hasOnlyOldTypes,
   }: NewDocuments): Promise<unknown> {
-    const target = Object.assign(this.target(collection, space), { hasOnlyOldTypes });
+    const target = Object.assign(this.target(collection, space), { hasOnlyOldTypes, sequences });
     const evaluate = (): Evaluation | Promise<Evaluation> => {
       const mutationsIfAbsent = (taken: number): Evaluation | Promise<Evaluation> => {
         if (taken >= 0) throw duplicateId(collection, ids[taken]!);
@@ -641,6 +646,7 @@ interface NewDocuments {
   readonly keys: readonly Uint8Array[];
   readonly ids: readonly DocumentValue[];
   readonly rows: readonly Uint8Array[];
+  readonly sequences: InsertRequest["sequences"];
   readonly call: WriteCall | undefined;
   readonly origin: WriteOrigin;
   readonly session: SessionRow | undefined;

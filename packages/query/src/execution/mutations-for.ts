@@ -23,6 +23,8 @@ export interface CollectionRows {
   readonly hasOnlyOldTypes?: boolean;
   /** Whether the change log is to tell the new documents as replacements. */
   readonly marksReplaced?: boolean;
+  /** As `InsertRequest.sequences`, if the changes are those of an insert. */
+  readonly sequences?: readonly number[] | undefined;
   /** Counts the changes, if they are a part of a longer write. */
   readonly part?: PartSize | undefined;
 }
@@ -88,7 +90,9 @@ async function withOrder(
   const write = new OrderedWrite(rows, space, order);
   if (order.cap === undefined) {
     const counter = await catalogs.sequences.counterOf(space, order);
-    return write.uncapped(changes, counter, (all) => withEntries(target, catalog, all));
+    const derive = (all: readonly DocumentChange[]): DependentWrite | Promise<DependentWrite> =>
+      withEntries(target, catalog, all);
+    return write.uncapped(changes, counter, derive, target.sequences);
   }
   // Evictions do not count for a part: a shorter one might need as many.
   if (part !== undefined) for (const change of changes) part.addDocument(change);

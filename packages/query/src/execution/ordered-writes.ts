@@ -11,6 +11,7 @@
  * 3. A transaction is never evaluated again. It locks the state first, or its commit conflicts.
  * 4. Only inserts evict, and the newest document always stays, as in MongoDB.
  */
+import { protocolError } from "@kvs/protocol";
 import type { DependentWrite, Mutation, SecondaryWrites } from "@kvs/txn";
 import { rowKeyOfEntry } from "../indexes/index-rows.ts";
 import {
@@ -34,6 +35,8 @@ import type { DocumentChange } from "../rows/write-parts.ts";
 /** What an insert evicts at most beyond its own documents and bytes. A cap that was lowered is reached in such steps. */
 const EVICTED_DOCUMENTS_MAX = 10_000;
 const EVICTED_BYTES_MAX: number = 4 << 20;
+/** Half of what an entry can hold, so that the counter has room behind any number that a caller gives. */
+const GIVEN_SEQUENCE_MAX: number = 2 ** 47;
 /** Documents between two looks at the clock. */
 const SLICE_DOCUMENTS = 64;
 
@@ -55,13 +58,14 @@ export class OrderedWrite {
     this.#order = order;
   }
 
-  /** The write of a collection that is not capped. */
+  /** The write of a collection that is not capped. @param sequences The numbers of its inserts, if they are not drawn. */
   async uncapped(
     changes: readonly DocumentChange[],
     counter: Counter,
     derive: Derive,
+    sequences?: readonly number[],
   ): Promise<DependentWrite> {
-    await this.#addAll(changes, counter);
+    await this.#addAll(changes, counter, sequences);
     const derived = await derive(this.#changes);
     if (this.#entries.length === 0) return derived;
     return { ...derived, secondary: joined(this.#entries, derived.secondary) };
@@ -96,16 +100,21 @@ export class OrderedWrite {
     return { catalog: dependency, mutations, secondary: checked };
   }
 
-  async #addAll(changes: readonly DocumentChange[], counter: Counter): Promise<void> {
+  async #addAll(
+    changes: readonly DocumentChange[],
+    counter: Counter,
+    sequences?: readonly number[],
+  ): Promise<void> {
     for (const [at, change] of changes.entries()) {
       if (at % SLICE_DOCUMENTS === SLICE_DOCUMENTS - 1) await this.#rows.budget.wait();
-      this.#add(change, counter);
+      this.#add(change, counter, sequences?.[at]);
     }
   }
 
-  #add(change: DocumentChange, counter: Counter): void {
+  #add(change: DocumentChange, counter: Counter, given: number | undefined): void {
     const { key, before } = change;
-    const number = before === undefined ? ++counter.last : sequenceOf(before);
+    const number = before === undefined ? (given ?? ++counter.last) : sequenceOf(before);
+    if (given !== undefined) counter.last = Math.max(counter.last, given);
     if (change.type === "delete") {
       this.#changes.push(change);
       this.#entries.push({ type: "delete", key: orderEntry(this.#order, number, key).key });
@@ -182,6 +191,15 @@ export class OrderedWrite {
     const unpublished = Math.max(published.last, number) + 1;
     return Math.min(unpublished, (await findNumber(this.#rows, this.#order, number)) ?? Infinity);
   }
+}
+
+/** @throws {KvsError} `BAD_OPTION` unless each of so many documents has a number that an entry can hold. */
+export function checkSequences(sequences: readonly number[], count: number): void {
+  const isValid = (number: number): boolean =>
+    Number.isInteger(number) && number >= 1 && number <= GIVEN_SEQUENCE_MAX;
+  if (sequences.length === count && sequences.every(isValid)) return;
+  const message = `an insert with sequence numbers needs one from 1 to ${GIVEN_SEQUENCE_MAX} for each document`;
+  throw protocolError("BAD_OPTION", message);
 }
 
 /** Rows that need no read, before the secondary writes of the other indexes. */

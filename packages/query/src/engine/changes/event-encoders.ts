@@ -26,7 +26,7 @@ import { type PipelineRun, resultTooLarge } from "../../execution/aggregate/pipe
 import { checkStageName, compilePipeline } from "../../execution/aggregate/pipeline.ts";
 import { type GivenStage, givenStages } from "../../execution/aggregate/stage.ts";
 import { type DocumentRows } from "../../execution/document-rows.ts";
-import { decodeValueRow, keyOfRow, storedDocument } from "../../rows/rows.ts";
+import { decodeValueRow, keyOfRow, sequenceOf, storedDocument } from "../../rows/rows.ts";
 import { isSeriesKey } from "../../indexes/series/series-rows.ts";
 import { errorAt } from "../../language/expression/operator.ts";
 import { type Place } from "./log-reader.ts";
@@ -156,7 +156,9 @@ export class EventEncoder {
     ];
     if ((value ?? previous) === undefined) return undefined;
     const told = value === undefined ? "delete" : previous === undefined ? "insert" : type;
-    return { ...commit, type: told, collection, value, previous };
+    const [now, was] = rows.map((row) => (row && !isSeriesKey(key) ? sequenceOf(row) : 0));
+    const sequence = now === 0 || now === was ? undefined : now;
+    return { ...commit, type: told, collection, value, previous, ...(sequence && { sequence }) };
   }
 }
 

@@ -6,7 +6,8 @@
  *           value  as in index-rows.ts
  *   state   key    00 04, in a capped collection: capped-state.ts
  *
- * 1. An insert draws a number when it is evaluated. Updates and replacements keep it.
+ * 1. An insert draws a number when it is evaluated, unless it is a copy and brings that of its original. Updates and
+ *    replacements keep it.
  * 2. The leader counts in memory, from the highest number that is stored, so inserts do not wait for each other.
  *    A transaction that an earlier leader has prepared may hold a number that is drawn again. The id in the key keeps
  *    both entries apart.
