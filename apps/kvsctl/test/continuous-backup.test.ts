@@ -60,6 +60,27 @@ function scratchFolders(): string[] {
   return readdirSync(folder).filter((name) => /^kvs-(?:restore|verify)-/.test(name));
 }
 
+/** Runs a command over a link that carries nothing from the first chunk on that `stalls`, and kills it then. */
+async function killAtStall(words: string[], stalls: (chunk: Buffer) => boolean): Promise<void> {
+  const { port } = new URL(url());
+  const stalled = Promise.withResolvers<void>();
+  let isStalled = false;
+  const link = createServer((client) => {
+    const server = createConnection(Number(port), "127.0.0.1");
+    client.on("data", (chunk: Buffer) => {
+      isStalled ||= stalls(chunk);
+      if (isStalled) stalled.resolve();
+      else server.write(chunk);
+    });
+    client.on("error", () => undefined).on("close", () => server.destroy());
+    server.pipe(client);
+  }).listen(0, "127.0.0.1");
+  onTestFinished(() => void link.close());
+  await once(link, "listening");
+  const through = `kvs://127.0.0.1:${(link.address() as AddressInfo).port}`;
+  await runKvsctl([...words, "--url", through], { cwd: folder, killWhen: stalled.promise });
+}
+
 beforeAll(async () => {
   {
     await using shop = await open(join(folder, "source"), {
@@ -129,24 +150,10 @@ test("a collection comes back into a running server with its exact values, index
 });
 
 test("an interrupted restore of a collection shows nothing under its name, and resumes", async () => {
-  // A link that carries the first batches of documents, and then nothing.
-  const { port } = new URL(url());
-  const stalled = Promise.withResolvers<void>();
   let carried = 0;
-  const link = createServer((client) => {
-    const server = createConnection(Number(port), "127.0.0.1");
-    client.on("data", (chunk: Buffer) =>
-      (carried += chunk.length) < 55_000 ? server.write(chunk) : stalled.resolve(),
-    );
-    client.on("error", () => undefined).on("close", () => server.destroy());
-    server.pipe(client);
-  }).listen(0, "127.0.0.1");
-  onTestFinished(() => void link.close());
-  await once(link, "listening");
   const words = ["restore", "--from", "target", "--at", version, "--collection", "orders"];
-  const through = `kvs://127.0.0.1:${(link.address() as AddressInfo).port}`;
 
-  await runKvsctl([...words, "--url", through], { cwd: folder, killWhen: stalled.promise });
+  await killAtStall(words, (chunk) => (carried += chunk.length) >= 55_000); // after the first batches
   const left = await withServer(async (live) => {
     const names = (await live.stats()).collections.filter((name) => name !== "found");
     return { names, count: await live.collection(names[0]!).count() };
@@ -156,6 +163,33 @@ test("an interrupted restore of a collection shows nothing under its name, and r
   expect(left).toEqual({ names: [expect.stringMatching(/^restoring-/)], count: 1000 });
   expect(stderr).toMatch(/^resuming the restore in /);
   expect(await withServer((live) => contentOf(live, "orders"))).toEqual(before);
+  expect(scratchFolders()).toEqual([]);
+});
+
+test("an interrupted restore is not resumed by words that mean a later moment by now", async () => {
+  const target = join(folder, "growing");
+  const write = async (day: string): Promise<void> => {
+    await using source = await open(join(folder, "days"), { ...SMALL, backupTo: target });
+    await source.collection("days").insert({ _id: day });
+    await source.continuousBackup!.flush();
+  };
+  await write("Monday");
+  const words = ["restore", "--from", "growing", "--collection", "days", "--into"];
+  const forms = { relative: ["--at", "now"], newest: [] };
+  for (const [into, at] of Object.entries(forms)) {
+    const earlier = scratchFolders();
+    const isUnpacked = (name: string): boolean =>
+      !earlier.includes(name) && existsSync(join(folder, name, "store/pages.kvs"));
+    await killAtStall([...words, into, ...at], () => scratchFolders().some(isUnpacked));
+  }
+  await write("Friday");
+
+  for (const [into, at] of Object.entries(forms)) {
+    const refusal = await failure(...words, into, ...at);
+    const advised = /holds an interrupted restore .* give --at (\S+) to resume/.exec(refusal)![1]!;
+    expect((await run(...words, into, "--at", advised)).stderr).toMatch(/^resuming the restore/);
+    expect(await withServer((live) => live.collection(into).distinct("_id"))).toEqual(["Monday"]);
+  }
   expect(scratchFolders()).toEqual([]);
 });
 

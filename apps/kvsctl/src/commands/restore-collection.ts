@@ -10,7 +10,14 @@
 import { hash } from "node:crypto";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type ReadOptions, type RestoredBackup, restoreBackup } from "@kvs/archive";
+import { isDeepStrictEqual } from "node:util";
+import {
+  type ReadOptions,
+  type RestoredBackup,
+  readRestoreWindow,
+  restoreBackup,
+} from "@kvs/archive";
+import { isoOf } from "@kvs/codec";
 import { type Environment, closestName, isKvsError } from "@kvs/env";
 import { createNodeEnvironment, renameFile } from "@kvs/node";
 import { type Database, checkCollectionName, checkDatabaseName } from "@kvs/protocol";
@@ -33,10 +40,12 @@ import {
   advisingOnInterrupt,
   asOf,
   noteDoubts,
+  resumeAdvice,
   restoringStore,
 } from "./restore.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
+const NOTE_FILE = "restore.json";
 
 /** What the steps of one run share. */
 export interface Job {
@@ -55,7 +64,7 @@ interface Copy {
   readonly staging: string;
 }
 
-/** The file `restore.json` in the scratch folder. It fixes the moment, so that "10m ago" does not move when the command is repeated. */
+/** The file `restore.json` in the scratch folder. It says of which moment the folder is, since the same words may mean another one later. */
 interface Note {
   /** What was typed for the moment and the timeline. */
   readonly typed: string;
@@ -141,10 +150,9 @@ async function requireRights(live: Database, absent: string, into: string): Prom
 }
 
 /** The scratch folder stays only after a failure from which the same command can resume. */
-export async function withScratch<T>(
-  { scratch, progress }: Job,
-  body: () => Promise<T>,
-): Promise<T> {
+export async function withScratch<T>(job: Job, body: () => Promise<T>): Promise<T> {
+  const { scratch, progress, flags } = job;
+  await refuseOtherMoment(job);
   await mkdir(scratch, { recursive: true, mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     throw new CommandFailure(
       `${scratch} cannot be made (${error.code}); name another folder with --scratch-dir`,
@@ -152,7 +160,7 @@ export async function withScratch<T>(
   });
   const lock = await createNodeEnvironment().disk.lock(join(scratch, "lock"));
   let isKept = false;
-  const advice = `repeat the command to resume, or remove ${scratch}`;
+  const advice = resumeAdvice(flags, scratch);
   try {
     return await advisingOnInterrupt(progress, advice, body);
   } catch (error) {
@@ -165,6 +173,54 @@ export async function withScratch<T>(
   }
 }
 
+/**
+ * Refuses words that an interrupted restore has also had, and that mean a later moment by now. Either moment may be the one that
+ * is wanted: the earlier attempt may have been given up days ago, and the later moment may lie after the accident.
+ */
+async function refuseOtherMoment({ environment, source, flags, scratch }: Job): Promise<void> {
+  const note = await readNote(scratch);
+  if (note?.typed !== typedOf(flags)) return;
+  const refuse = (moment: string, cause: string, at: string | number): never => {
+    const advice = `give --at ${at} to resume it, or remove that folder to begin again`;
+    throw new CommandFailure(
+      `${scratch} holds an interrupted restore ${moment}, and ${cause}; ${advice}`,
+    );
+  };
+  const { at, restored } = note;
+  if (flags.at?.isRelative === true && at !== undefined && "timeMs" in at) {
+    const time = isoOf(at.timeMs);
+    refuse(`to ${time}`, `"${flags.at.typed}" is a later moment by now`, time);
+  }
+  // A store that is not complete yet goes on to the commit that is the newest now.
+  if (flags.at !== undefined || restored === undefined) return;
+  const { ranges } = await readRestoreWindow(environment, source);
+  const newest = ranges.findLast(({ timeline }) => timeline === (flags.timeline ?? timeline));
+  if (newest?.toVersion !== restored.version || newest.timeline !== restored.timeline)
+    refuse(asOf(restored), "that is not the newest commit of the backup", restored.version);
+}
+
+function typedOf({ at, timeline }: RestoreFlags): string {
+  return `${at?.typed ?? "newest"} in ${timeline ?? "any"}`;
+}
+
+function readNote(scratch: string): Promise<Note | undefined> {
+  return readFile(join(scratch, NOTE_FILE), "utf8").then(
+    (text) => JSON.parse(text) as Note,
+    () => undefined,
+  );
+}
+
+/** Whether the flags name the moment of a note, in its words or as the time or version that `refuseOtherMoment` advises. */
+function isOfMoment(note: Note, flags: RestoreFlags): boolean {
+  if (note.typed === typedOf(flags) && flags.at?.isRelative !== true) return true;
+  if (flags.at === undefined || !note.typed.endsWith(` in ${flags.timeline ?? "any"}`))
+    return false;
+  const { at } = flags.at;
+  return (
+    isDeepStrictEqual(at, note.at) || ("version" in at && at.version === note.restored?.version)
+  );
+}
+
 export async function restoreStore({
   environment,
   source,
@@ -172,21 +228,18 @@ export async function restoreStore({
   flags,
   scratch,
 }: Job): Promise<RestoredBackup> {
-  const [path, notePath] = [join(scratch, "store"), join(scratch, "restore.json")];
+  const [path, notePath] = [join(scratch, "store"), join(scratch, NOTE_FILE)];
   const save = async (note: Note): Promise<void> => {
     await writeFile(`${notePath}.new`, JSON.stringify(note), { flush: true });
     await renameFile(`${notePath}.new`, notePath);
   };
-  const typed = `${flags.at?.typed ?? "newest"} in ${flags.timeline ?? "any"}`;
-  let note = await readFile(notePath, "utf8").then(
-    (text) => JSON.parse(text) as Note,
-    () => undefined,
-  );
-  if (note?.typed === typed) progress.note(`resuming the restore in ${scratch}`);
+  let note = await readNote(scratch);
+  if (note !== undefined && isOfMoment(note, flags))
+    progress.note(`resuming the restore in ${scratch}`);
   else {
     await rm(notePath, { force: true });
     await rm(path, { recursive: true, force: true });
-    note = { typed, at: flags.at?.at };
+    note = { typed: typedOf(flags), at: flags.at?.at };
     await save(note);
   }
   if (note.restored !== undefined) return note.restored;

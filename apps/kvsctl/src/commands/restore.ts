@@ -42,7 +42,7 @@ export function restoreFolder({ output }: Invocation, flags: RestoreFlags): Prom
       store: restoringStore(),
       onProgress: progress.ofRestore,
     };
-    const restored = await advisingOnInterrupt(progress, resumeAdvice(flags), () =>
+    const restored = await advisingOnInterrupt(progress, resumeAdvice(flags, dataDir), () =>
       restoreBackup(createNodeEnvironment(), options),
     );
     noteDoubts(progress, restored);
@@ -52,10 +52,10 @@ export function restoreFolder({ output }: Invocation, flags: RestoreFlags): Prom
   });
 }
 
-function resumeAdvice({ at, dataDir }: RestoreFlags): string {
+export function resumeAdvice({ at }: RestoreFlags, folder: string): string {
   const moment =
     at?.isRelative === true && "timeMs" in at.at ? ` with --at ${isoOf(at.at.timeMs)}` : "";
-  return `repeat the command${moment} to resume, or remove ${dataDir}`;
+  return `repeat the command${moment} to resume, or remove ${folder}`;
 }
 
 /** The log changes pages all over the indexes, and a small cache would read and write each of them again and again. */
