@@ -19,9 +19,10 @@ import {
   versionOfMoment,
 } from "@kvs/protocol";
 import type { Cursors } from "./cursors.ts";
+import { type Condition, TagWitness } from "./entity-tags.ts";
 import type { EventStreams } from "./event-streams.ts";
 import { Data } from "./reply.ts";
-import { type Condition, type Members, parseJson } from "./request-input.ts";
+import { type Members, parseJson } from "./request-input.ts";
 import type { Transactions } from "./transactions.ts";
 import type { Turns } from "./turns.ts";
 
@@ -43,7 +44,7 @@ export interface Asked {
   readonly parameters: ReadonlyMap<string, string>;
   readonly query: Members;
   readonly body: unknown;
-  readonly condition: Condition;
+  readonly condition: Condition | undefined;
 }
 
 /** What a route works with: its input, and the database or the transaction that its URL names. */
@@ -54,6 +55,7 @@ export class Call implements DatabaseExecutor {
   readonly #database: DatabaseExecutor;
   readonly #executor: Executor;
   readonly #at: number | undefined;
+  #witness: TagWitness | undefined;
 
   /** @throws {KvsError} `BAD_OPTION`. */
   constructor(asked: Asked, database: DatabaseExecutor, transaction?: Executor) {
@@ -79,12 +81,19 @@ export class Call implements DatabaseExecutor {
     const own: RequestContext = {
       consistency: this.consistency,
       at: this.#at,
+      witness: this.#witness,
       deadlineMs: answer.type === "batches" ? undefined : exchange.deadlineMs,
       signal: isLong === true && answer.type !== "batches" ? exchange.signal : undefined,
       ...traceOf(exchange),
     };
     return this.#executor.execute(request, Object.assign(own, context, NOT_DECODED));
   };
+
+  /** Has the database show the row of the next request to a witness. @param condition What a write demands of that row. */
+  witness(of: "key" | "document", condition?: Condition): TagWitness {
+    const transaction = this.asked.query["transaction"] as string | undefined;
+    return (this.#witness = new TagWitness(of, condition, transaction));
+  }
 
   /** Ends work of several requests or steps, for whose answer nobody waits any more. @throws {KvsError} `DEADLINE_EXCEEDED`. */
   requireTime(): void {

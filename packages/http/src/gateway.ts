@@ -5,6 +5,7 @@
  *
  * A caller without a login learns nothing, not even whether a route exists, beyond what the OpenAPI document says.
  */
+import { decodeUtf8 } from "@kvs/codec";
 import {
   type Environment,
   type HttpRequest,
@@ -24,12 +25,13 @@ import {
 import { type Asked, Call, type Services } from "./call.ts";
 import { EventStreams } from "./event-streams.ts";
 import { Cursors, cursorGone } from "./cursors.ts";
+import { Condition, bareVersionOf, unmetCondition } from "./entity-tags.ts";
 import { badRequest, httpError } from "./errors.ts";
 import { nodeOf } from "./holdings.ts";
 import { writeOnce } from "./idempotency.ts";
 import { openApiDocument } from "./open-api.ts";
 import { type Reply, committed, failure, responseOf } from "./reply.ts";
-import { type Members, readBody, readCondition, readQuery } from "./request-input.ts";
+import { type Members, readBody, readQuery } from "./request-input.ts";
 import type { CompleteRoute, Route } from "./route.ts";
 import { Router } from "./router.ts";
 import { ROUTES } from "./routes/routes.ts";
@@ -165,7 +167,7 @@ class Gateway implements HttpGateway {
       ? toHolder(exchange, holder, route)
       : (toNamed(exchange, query) ?? (route.needsLeader && toLeader(exchange)));
     if (elsewhere) return elsewhere;
-    const [body, condition] = [readBody(request, route), readCondition(request, route)];
+    const [body, condition] = [readBody(request, route), Condition.of(request, route)];
     const services = this.#services;
     const asked = {
       services,
@@ -193,7 +195,8 @@ class Gateway implements HttpGateway {
     try {
       if (isKeyed) return await this.#runOnce(route, asked, use.executor);
       const within = id === undefined ? id : transactions.find(asked, id, outcomeIfGone(route));
-      return await route.run(new Call(asked, use.executor, within));
+      const reply = await route.run(new Call(asked, use.executor, within));
+      return route.isWrite ? reply : ifMet(asked.condition, reply);
     } finally {
       if (id !== undefined) transactions.forgetIfEnded(asked.caller, id);
       use.release();
@@ -244,6 +247,13 @@ function whileLoggedIn(
       throw error;
     },
   );
+}
+
+/** The answer of a read under its condition: RFC 9110, 13.2.2. */
+function ifMet(condition: Condition | undefined, reply: Reply): Reply {
+  const unmet = condition?.unmetBy(reply);
+  if (unmet === "If-Match") throw unmetCondition(unmet);
+  return unmet === undefined ? reply : { status: 304, version: reply.version, stamp: reply.stamp };
 }
 
 /** The network leaves the body out of what it answers to a HEAD. */
@@ -325,9 +335,22 @@ async function forward(
   node: string,
   unreached: () => Error,
 ): Promise<HttpResponse> {
-  const response = await exchange.forward(node);
+  let response = await exchange.forward(node);
+  const headers = response && headersForOldNode(exchange.request, response);
+  if (headers !== undefined) response = await exchange.forward(node, { headers });
   if (response === undefined) throw unreached();
   return response;
+}
+
+/** A node of 3f42e9e0 refuses the tag of a document before it does anything. It is asked again with the version in that tag. */
+function headersForOldNode(
+  { headers }: HttpRequest,
+  { status, body }: HttpResponse,
+): HttpRequest["headers"] | undefined {
+  const version = status === 400 ? bareVersionOf(headers.get("if-match") ?? "") : undefined;
+  if (version === undefined || body === undefined) return undefined;
+  const isOfTag = decodeUtf8(body).includes("If-Match takes one ETag");
+  return isOfTag ? new Map(headers).set("if-match", version) : undefined;
 }
 
 /** Lets an allowed page read the headers of an answer. */

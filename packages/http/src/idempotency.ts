@@ -149,7 +149,7 @@ class KeyedRequest {
       throw httpError("HTTP_KEY_REUSED", message);
     }
     if (kept.reply.isCommit === true) return committed(version);
-    if (!kept.isOfReader || this.#mayRead()) return kept.reply;
+    if (!kept.isOfReader || this.#mayRead()) return withCommit(kept.reply, version);
     const message =
       "the request with this Idempotency-Key was executed, but the caller has lost the right to read its answer";
     throw protocolError("FORBIDDEN", message, { outcome: "unknown" });
@@ -165,6 +165,11 @@ class KeyedRequest {
     const kept: Kept = { fingerprint: this.#fingerprint, reply, isOfReader };
     return encodeDocument(kept as never, KEPT_LIMITS);
   }
+}
+
+/** The tag of a document that the request has written lacks the version of the commit. */
+function withCommit(reply: Reply, commit: number): Reply {
+  return reply.stamp?.commit === 0 ? { ...reply, stamp: { ...reply.stamp, commit } } : reply;
 }
 
 /** Under its key, a write whose outcome is unknown may be sent again. */

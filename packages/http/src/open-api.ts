@@ -9,6 +9,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   201: "Created.",
   202: "Begun; it goes on in the background.",
   204: "Done.",
+  304: "It has an ETag of If-None-Match.",
   409: "Some operations have failed, and the others are committed; or another conflict.",
 };
 
@@ -56,7 +57,12 @@ function operationOf(route: CompleteRoute, components: Components): object {
     {
       description: MEANINGS[status],
       ...(route.hasVersion && {
-        headers: { ETag: { description: "The version, where it is known.", schema: TEXT } },
+        headers: {
+          ETag: {
+            description: "Names this state of the key or document, where it is known.",
+            schema: TEXT,
+          },
+        },
       }),
       ...(schema && {
         content: route.isStream ? components.events(schema) : components.json(schema),
@@ -95,11 +101,12 @@ function parametersOf(route: CompleteRoute, components: Components): object[] {
     return { name, in: "query", description: schema.description, ...form };
   });
   const headers = {
-    ...(route.hasVersion &&
-      route.isWrite && {
-        "If-Match": "Writes only if this is the ETag.",
-        "If-None-Match": "With *, writes only if there is nothing yet.",
-      }),
+    ...(route.hasVersion && {
+      "If-Match": "Fails with 412 unless the current ETag or version is in this list.",
+      "If-None-Match": route.isWrite
+        ? "With *, writes only if there is nothing yet. With a list, only if the current ETag is not in it."
+        : "Answers 304 if the current ETag is in this list.",
+    }),
     ...(route.takesIdempotencyKey && {
       "Idempotency-Key":
         "For 30 minutes, a repeated request has no effect and gets the first answer.",

@@ -2,17 +2,16 @@
 import { type ExtendedJson, encodeUtf8, entriesOf, isDocument, toJson } from "@kvs/codec";
 import { type HttpBodyStream, type HttpResponse, type KvsError, withoutCode } from "@kvs/env";
 import { retryAfterMsOf } from "@kvs/protocol";
+import { type Tagged, tagOf } from "./entity-tags.ts";
 import { statusOf } from "./errors.ts";
 import { FLAG, OBJECT, type Schema, TEXT, choice, described, output } from "./schema.ts";
 
-export interface Reply {
+export interface Reply extends Tagged {
   /** Default: 200, or 204 without a body. */
   readonly status?: number;
   /** JSON. */
   readonly body?: string;
   readonly stream?: HttpBodyStream;
-  /** For `ETag`. 0 within a transaction, where a write has no version yet. */
-  readonly version?: number | undefined;
   /** Whether `version` is that of the commit, and the body holds nothing else. */
   readonly isCommit?: boolean;
   /** In ASCII. */
@@ -72,10 +71,12 @@ export function failure(error: KvsError): Reply {
   return { ...reply, headers: { "retry-after": String(seconds) } };
 }
 
-export function responseOf({ status, body, stream, version, headers: own }: Reply): HttpResponse {
+export function responseOf(reply: Reply): HttpResponse {
+  const { status, body, stream, headers: own } = reply;
+  const tag = tagOf(reply);
   const headers = new Map<string, string>();
   headers.set("cache-control", "no-store").set("x-content-type-options", "nosniff");
-  if (version !== undefined && version > 0) headers.set("etag", `"${version}"`);
+  if (tag !== undefined) headers.set("etag", `"${tag}"`);
   if (own !== undefined) for (const [name, value] of Object.entries(own)) headers.set(name, value);
   if (stream !== undefined) return { status: 200, headers, stream };
   if (body === undefined) return { status: status ?? 204, headers };

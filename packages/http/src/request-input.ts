@@ -1,4 +1,4 @@
-/** Reads the query, the body and the conditions of a request, as its route describes them. All failures are `HTTP_…`. */
+/** Reads the query and the body of a request, as its route describes them. All failures are `HTTP_…`. */
 import {
   type DocumentValue,
   type ReadNotes,
@@ -71,21 +71,4 @@ export function parseJson(text: string, at: string): DocumentValue {
   const loss = notes.losses.find((each) => !ROUNDED.test(each));
   if (loss !== undefined) throw badRequest(`in ${at}, ${loss.split(";")[0]!}`);
   return value;
-}
-
-/** The version that a write demands: 0 for none, and `*` for any. */
-export type Condition = number | "*" | undefined;
-
-export function readCondition({ headers }: HttpRequest, route: CompleteRoute): Condition {
-  const [match, noneMatch] = [headers.get("if-match"), headers.get("if-none-match")];
-  if (!route.isWrite || (match ?? noneMatch) === undefined) return undefined;
-  if (route.hasVersion !== true) throw badRequest("this route takes no If-Match or If-None-Match");
-  if (noneMatch === "*" && match === undefined) return 0;
-  if (noneMatch !== undefined)
-    throw badRequest("a write takes either If-Match, or If-None-Match: *");
-  if (match === "*") return match;
-  // A proxy that compresses an answer marks its tag as weak, and a shell removes the quotes.
-  const version = Number(/^(?:W\/)?("?)([1-9]\d*)\1$/.exec(match!)?.[2]);
-  if (Number.isSafeInteger(version)) return version;
-  throw badRequest('If-Match takes one ETag of an earlier answer, such as "3"');
 }

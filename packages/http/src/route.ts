@@ -22,7 +22,7 @@ export interface Route {
   readonly body?: Schema;
   /** By status. `undefined` is an answer without a body. */
   readonly answers: Readonly<Record<number, Schema | undefined>>;
-  /** Whether it answers with an `ETag` if it reads, and takes `If-Match` if it writes. */
+  /** Whether it answers with an `ETag`, and takes `If-Match` and `If-None-Match`. */
   readonly hasVersion?: true;
   /** Whether it takes no part in transactions, although the scope of its request allows that. */
   readonly isAlone?: true;

@@ -1,10 +1,12 @@
 /** Three nodes in a simulation, with virtual time. */
 import { decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type Environment, isKvsError, sleep } from "@kvs/env";
+import { type Environment, type HttpRequest, type HttpResponse, isKvsError, sleep } from "@kvs/env";
 import { ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
 import { Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { createHttpGateway } from "../src/index.ts";
+import { badRequest } from "../src/errors.ts";
+import { failure, responseOf } from "../src/reply.ts";
 import { type Answer, type Headers, ROOT, SMALL_STORE, WITH_ROOT, outcomeOf } from "./world.ts";
 
 const NAMES = ["n1", "n2", "n3"];
@@ -25,7 +27,7 @@ interface Cluster {
     line: string,
     body?: unknown,
     headers?: Headers,
-  ): Promise<Pick<Answer, "status" | "text" | "body">>;
+  ): Promise<Pick<Answer, "status" | "text" | "body"> & { readonly tag?: string | undefined }>;
   /** Waits for a leader. @returns It, and the other nodes that run. */
   roles(this: void): Promise<[leader: string, ...followers: string[]]>;
   crash(this: void, node: string): void;
@@ -38,10 +40,12 @@ interface ClusterOptions extends Partial<ServerOptions> {
   readonly names?: readonly string[];
   /** After it, a client gives a request up. */
   readonly timeoutMs?: number;
+  /** Answers a forwarded request in place of the node, unless it gives `undefined`. */
+  readonly ofForwarded?: (request: HttpRequest) => HttpResponse | undefined;
 }
 
 async function withCluster(
-  { seed = 1, names = NAMES, timeoutMs = 120_000, ...options }: ClusterOptions,
+  { seed = 1, names = NAMES, timeoutMs = 120_000, ofForwarded, ...options }: ClusterOptions,
   body: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
   const simulation = new Simulation({ seed });
@@ -65,7 +69,16 @@ async function withCluster(
       host,
       await Server.start(environment, {
         ...own,
-        httpGateway: () => createHttpGateway(environment),
+        httpGateway() {
+          const gateway = createHttpGateway(environment);
+          const answer = gateway.answer.bind(gateway);
+          gateway.answer = async (exchange) => {
+            const { request } = exchange;
+            const given = request.headers.has("kvs-forwarded") ? ofForwarded?.(request) : undefined;
+            return given ?? answer(exchange);
+          };
+          return gateway;
+        },
         ...options,
       }),
     );
@@ -102,13 +115,15 @@ async function withCluster(
         timeoutMs,
       };
       try {
-        const { status, body: bytes } = await network.request(
-          `http://${node}:5000/v1${path}`,
-          request,
-        );
+        const {
+          status,
+          headers: given,
+          body: bytes,
+        } = await network.request(`http://${node}:5000/v1${path}`, request);
         const text = decodeUtf8(bytes!);
         return {
           status,
+          tag: given?.get("etag"),
           text,
           body: text.startsWith("retry") || text === "" ? undefined : JSON.parse(text),
         };
@@ -210,6 +225,28 @@ test("writes with different keys do not lose each other, and a key keeps its fir
       { key: "k", value: 1, ...put.body },
     ]);
     expect(outcomeOf(await keyed("drop", `DELETE ${SHOP}`))).toBe("400 HTTP_BAD_REQUEST");
+  }));
+
+/** As a node of 3f42e9e0, which takes only a version in `If-Match`. */
+function refuseTags({ headers }: HttpRequest): HttpResponse | undefined {
+  if (/^"\d+"$/.test(headers.get("if-match") ?? '"1"')) return undefined;
+  return responseOf(
+    failure(badRequest('If-Match takes one ETag of an earlier answer, such as "3"')),
+  );
+}
+
+test("a follower gives an old leader the version in the tag of a document", () =>
+  withCluster({ ofForwarded: refuseTags }, async ({ ask, roles }) => {
+    const [, follower] = (await roles()) as [string, string];
+    const at = `${SHOP}/collections/c/documents/1`;
+    await ask(follower, `PUT ${at}`, {});
+    const { tag } = await ask(follower, `GET ${at}`);
+
+    const put = async (): Promise<string> =>
+      outcomeOf(await ask(follower, `PUT ${at}`, {}, { "if-match": tag! }));
+
+    expect(tag).toMatch(/^"1-/);
+    expect([await put(), await put()]).toEqual(["204", "412 VERSION_MISMATCH"]);
   }));
 
 type Write = readonly [line: string, body?: unknown, headers?: Headers];

@@ -38,6 +38,7 @@ const JOINED_BYTES_MAX = 1024;
 /** Stands for a status when nobody is left to be told one. */
 const HUNG_UP = 0;
 const STATUS_NO_CONTENT = 204;
+const STATUS_NOT_MODIFIED = 304;
 const STATUS_FORBIDDEN = 403;
 const STATUS_NOT_FOUND = 404;
 const STATUS_TOO_LARGE = 413;
@@ -241,7 +242,9 @@ function write(to: ServerResponse, response: HttpResponse): void {
   const length = String(response.body?.length ?? 0);
   const headers: Record<string, string> = {};
   for (const [name, value] of response.headers ?? []) headers[name] = value;
-  if (response.status !== STATUS_NO_CONTENT) headers["content-length"] = length; // RFC 9110, 8.6
+  const hasLength =
+    response.status !== STATUS_NO_CONTENT && response.status !== STATUS_NOT_MODIFIED;
+  if (hasLength) headers["content-length"] = length; // RFC 9110, 8.6
   to.writeHead(response.status, headers);
   const { body } = response;
   // Node.js joins a text with the head into one write, and sends bytes as a second buffer.

@@ -111,7 +111,9 @@ export {
   type QueryObserver,
   type RequestContext,
   type RequestMethods,
+  type RowWitness,
   type TransactionExecutor,
+  type WitnessedRow,
 } from "./executors/executor.ts";
 export { type RequestKind } from "./requests/request-kind.ts";
 export {

@@ -18,7 +18,9 @@ export interface Answer<T> {
   readonly status: number;
   /** `undefined` if the answer has no body. */
   readonly value: T;
-  /** The version in `ETag`. */
+  /** The `ETag`, for `If-Match`. */
+  readonly tag: string | undefined;
+  /** The version with which that tag begins. */
   readonly version: number | undefined;
 }
 
@@ -76,9 +78,16 @@ export class Api {
   async call<T>(method: Method, to: string, options: CallOptions<T> = {}): Promise<Answer<T>> {
     const response = await this.#fetch(method, to, options);
     const text = await response.text().catch(() => failConnection(method, options.signal));
-    const tag = /\d+/.exec(response.headers.get("etag") ?? "")?.[0];
+    // A proxy that compresses an answer may mark its tag as weak, or append the name of its method.
+    const [tag, version] =
+      /(\d+)(?:-[\da-z]+-[\da-z]+)?/.exec(response.headers.get("etag") ?? "") ?? [];
     const value = (text === "" ? undefined : (options.read ?? JSON.parse)(text)) as T;
-    return { status: response.status, value, version: tag === undefined ? tag : Number(tag) };
+    return {
+      status: response.status,
+      value,
+      tag: tag && `"${tag}"`,
+      version: tag === undefined ? tag : Number(version),
+    };
   }
 
   /** The pages of a long answer. Each is asked for when the reader wants it. A reader that stops early closes the cursor. */

@@ -11,6 +11,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import type { Call } from "../call.ts";
+import type { TagWitness, Tagged } from "../entity-tags.ts";
 import { notFound } from "../errors.ts";
 import { ERROR, NO_CONTENT, type Reply, errorMembers, json } from "../reply.ts";
 import { COLLECTION, type Route } from "../route.ts";
@@ -111,13 +112,18 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
       const body = call.body<object>();
       const documents: object[] = Array.isArray(body) ? body : [body];
       if (documents.length > BATCH_OPERATIONS_MAX) throw batchTooLarge(documents.length);
+      const witness = Array.isArray(body) ? undefined : call.witness("document");
       const ids = await call.execute(
         { type: "insert", collection: call.collectionName, documents },
         {},
       );
       if (Array.isArray(body)) return json({ insertedIds: call.data(ids) }, 201);
       const headers = { location: locationOf(call, ids[0]!) };
-      return { ...json({ insertedId: call.data(ids[0]) }, 201), version: 1, headers };
+      return {
+        ...json({ insertedId: call.data(ids[0]) }, 201),
+        ...(witness!.after ?? { version: 1 }),
+        headers,
+      };
     },
   },
   {
@@ -126,13 +132,14 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
     summary: "Reads a document.",
     requests: ["fetchEnvelope"],
     query: TYPE,
-    answers: { 200: DOCUMENT },
+    answers: { 200: DOCUMENT, 304: undefined },
     hasVersion: true,
     async run(call) {
+      const witness = call.witness("document");
       const found = await call.collection.getDocument(idOf(call), { exact: true });
       if (found === undefined) throw notFound("document");
       const document = documentOf([["_id", found._id], ...entriesOf(found.data as never)]);
-      return { body: call.data(document).text, version: found._version };
+      return { body: call.data(document).text, version: found._version, ...witness.before };
     },
   },
   {
@@ -147,14 +154,15 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
     async run(call) {
       const { condition } = call.asked;
       checkReplacement(call.body());
-      const options = { ...versionOf(call), upsert: condition === undefined || condition === 0 };
+      const witness = witnessOf(call);
+      const options = { ...versionOf(call), upsert: condition?.demandsPresence !== true };
       if (!(await call.collection.update(idOf(call), call.body<object>(), options))) {
         throw protocolError(
           "VERSION_MISMATCH",
           "there is no such document, and If-Match demands one",
         );
       }
-      return { version: nextVersion(call, 1) };
+      return nextTag(call, witness, 1);
     },
   },
   {
@@ -169,9 +177,10 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
     async run(call) {
       const id = idOf(call);
       const filter = { _id: typeof id === "object" ? { $eq: id } : id }; // an id is never an operator
+      const witness = witnessOf(call);
       const result = await call.collection.updateOne(filter, call.body(), versionOf(call));
       if (result.matchedCount === 0) throw notFound("document");
-      return { ...updated(call, result), version: nextVersion(call, result.modifiedCount) };
+      return { ...updated(call, result), ...nextTag(call, witness, result.modifiedCount) };
     },
   },
   {
@@ -183,6 +192,7 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
     answers: { 204: undefined },
     hasVersion: true,
     async run(call) {
+      witnessOf(call);
       if (await call.collection.delete(idOf(call), versionOf(call))) return NO_CONTENT;
       throw notFound("document");
     },
@@ -281,9 +291,17 @@ function locationOf(call: Call, id: DocumentValue): string {
   return `/v1/databases/${database}/collections/${collection}/documents/${last}${isText ? "" : "?type=json"}`;
 }
 
-/** The version of a document counts its writes, so it is known where the one before was. */
-function nextVersion({ asked: { condition } }: Call, writes: number): number | undefined {
-  return typeof condition === "number" ? condition + writes : undefined;
+/** Has the condition of a write checked. A write without one, or with `If-Match: *`, needs no check and learns no tag. */
+function witnessOf(call: Call): TagWitness | undefined {
+  const { condition } = call.asked;
+  return condition?.ifVersion === undefined ? undefined : call.witness("document", condition);
+}
+
+/** The tag after so many writes. Where the witness has seen nothing, the version that was demanded is all that is known. */
+function nextTag(call: Call, witness: TagWitness | undefined, writes: number): Tagged {
+  if (witness === undefined) return {};
+  const seen = writes === 0 ? witness.before : witness.after;
+  return seen ?? { version: versionOf(call).ifVersion! + writes };
 }
 
 function updated(call: Call, { upsertedId, ...counts }: UpdateResult<DocumentValue>): Reply {

@@ -48,7 +48,7 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: "Reads the value of a key.",
     requests: ["get", "getForUpdate"],
     query: { ...TYPE, forUpdate: described(FLAG, "Within a transaction: locks the key.") },
-    answers: { 200: VALUE },
+    answers: { 200: VALUE, 304: undefined },
     hasVersion: true,
     async run(call) {
       const isLocking = call.asked.query["forUpdate"] === true;
@@ -72,8 +72,10 @@ export const KEY_ROUTES: readonly Route[] = [
     answers: { 200: COMMITTED },
     hasVersion: true,
     async run(call) {
-      const { condition: ifVersion, query, body: value } = call.asked;
-      if (ifVersion === "*") throw badRequest("the put of a key takes an ETag in If-Match, not *");
+      const { condition, query, body: value } = call.asked;
+      if (condition?.isAny === true)
+        throw badRequest("the put of a key takes an ETag in If-Match, not *");
+      const { ifVersion } = keyCondition(call);
       const ttlMs = query["ttlMs"] as number | undefined;
       return committed(
         await call.execute({ type: "put", key: keyOf(call), value, ifVersion, ttlMs }, {}),
@@ -89,7 +91,7 @@ export const KEY_ROUTES: readonly Route[] = [
     answers: { 204: undefined },
     hasVersion: true,
     async run(call) {
-      const request = { type: "delete", key: keyOf(call), ...versionOf(call) } as const;
+      const request = { type: "delete", key: keyOf(call), ...keyCondition(call) } as const;
       if (await call.execute(request, {})) return NO_CONTENT;
       throw notFound("key");
     },
@@ -159,7 +161,14 @@ function valueReply(call: Call, entry: RawEntry | undefined): Reply {
   return { body: call.data(decodeExact(entry.value)).text, version: entry.version };
 }
 
-/** The condition of a write that needs its key or document to exist anyway. */
-export function versionOf({ asked: { condition } }: Call): { readonly ifVersion?: number } {
-  return typeof condition === "number" ? { ifVersion: condition } : {};
+function keyCondition(call: Call): { readonly ifVersion?: number } {
+  const { condition } = call.asked;
+  if (condition !== undefined) call.witness("key", condition);
+  return versionOf(call);
+}
+
+/** The option with which the request of a conditional write is made. */
+export function versionOf({ asked }: Call): { readonly ifVersion?: number } {
+  const ifVersion = asked.condition?.ifVersion;
+  return ifVersion === undefined ? {} : { ifVersion };
 }

@@ -56,6 +56,8 @@ export interface RequestContext {
   readonly kill?: CancelSignal | undefined;
   /** Whether a collection that the request creates gets insertion order. Gateways set it; it has no form on the wire. */
   readonly insertionOrder?: boolean | undefined;
+  /** Sees the row of a request about one key or one document. It has no form on the wire, so a remote executor never calls it. */
+  readonly witness?: RowWitness | undefined;
   /** Is told of the queries that the request runs, for a profiler. It has no form on the wire. */
   readonly queries?: QueryObserver | undefined;
   /** Called when a read begins that has waited for the cluster, so that its caller can name the owner of the turn again. */
@@ -71,6 +73,27 @@ export interface RequestContext {
    * is called; further calls of it do nothing.
    */
   readonly hold?: (() => () => void) | undefined;
+}
+
+/** Lets a gateway make entity tags, and check a condition atomically with its write. */
+export interface RowWitness {
+  /**
+   * Called with what a request finds. A write holds the lock of the row then, and calls it again if it is evaluated again.
+   *
+   * @param key Differs for each key and document of a store.
+   * @returns What a write demands in place of the `ifVersion` of its request.
+   * @throws {KvsError} to refuse the write.
+   */
+  found(key: Uint8Array, row: WitnessedRow | undefined): number | undefined;
+  /** Called when the write of a document is committed, unless it is a part of the caller's transaction. */
+  committed(version: number): void;
+}
+
+export interface WitnessedRow {
+  /** As `ifVersion` names it. */
+  readonly version: number;
+  /** The version of the commit that has written the row; 0 if the caller's transaction has. */
+  readonly commit: number;
 }
 
 /** Bounds what some queries hold together. Nobody waits for room, since a query that asks holds some already. */

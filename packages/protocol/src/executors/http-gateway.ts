@@ -44,13 +44,13 @@ export interface HttpExchange {
   /**
    * Has another member answer a request for the caller. A request that was forwarded is not forwarded again.
    *
-   * @param request Default: this one.
+   * @param request What differs from this one.
    * @returns `undefined` if that member was not reached, or has not taken the request: nothing happened.
    * @throws {KvsError} `NOT_LEADER` with the outcome `unknown`: the member was lost before it answered.
    */
   forward(
     member: string,
-    request?: Pick<HttpRequest, "method" | "path" | "query" | "body">,
+    request?: Partial<Pick<HttpRequest, "method" | "path" | "query" | "body" | "headers">>,
   ): Promise<HttpResponse | undefined>;
 }
 

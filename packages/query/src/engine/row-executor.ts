@@ -115,8 +115,8 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   /** What is long is checked over several turns, unless the caller cannot hold what it asks for next: then order counts. */
   put(request: PutRequest, context: RequestContext): number | Promise<number> {
     const { value, ifVersion, ttlMs } = request;
-    const { write, principal, span } = context;
-    const options = { ifVersion, ttlMs, write, principal, span };
+    const { write, principal, span, witness } = context;
+    const options = { ifVersion, ttlMs, write, principal, span, witness };
     if (!(value instanceof Encoded)) {
       const encoded = encodeDocument(value as DocumentValue);
       return this.keys.put(keyBytes(request.key), encoded, options);
@@ -136,9 +136,9 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
 
   delete(
     { key, ifVersion }: RequestOf<"delete">,
-    { write, kill, span }: RequestContext,
+    { write, kill, span, witness }: RequestContext,
   ): Promise<boolean> {
-    return this.keys.delete(keyBytes(key), { ifVersion, write, kill, span });
+    return this.keys.delete(keyBytes(key), { ifVersion, write, kill, span, witness });
   }
 
   batch({ operations }: RequestOf<"batch">, context: RequestContext): Promise<number> {

@@ -19,7 +19,9 @@ import {
   type RemoveRequest,
   type RequestContext,
   type RequestOf,
+  type RowWitness,
   type UpdateRequest,
+  type WitnessedRow,
   batchTooLarge,
   checkCollectionName,
   protocolError,
@@ -175,8 +177,9 @@ export class DocumentRows {
     if (this.#spaces.knownSeries(this.#database, collection) !== undefined)
       return this.#insertPoints(request, context, session);
     if (isLong(documents)) {
+      const { write, witness } = context;
       return whileMoved((isFirst) =>
-        this.#insertInTurns(request, isFirst ? context : { write: context.write }, session),
+        this.#insertInTurns(request, isFirst ? context : { write, witness }, session),
       ).catch((error: unknown) => this.#insertIfSeries(error, request, context, session));
     }
     this.#encoder ??= new ByteWriter({ initialBytes: 1024 });
@@ -334,9 +337,9 @@ export class DocumentRows {
   /** The document with what the database knows of it. */
   async fetchEnvelope(
     { collection, id }: RequestOf<"fetchEnvelope">,
-    { decodes }: RequestContext,
+    { decodes, witness }: RequestContext,
   ): Promise<FoundDocument | undefined> {
-    const found = await this.#find(collection, checkedIdKey(id));
+    const found = await this.#find(collection, checkedIdKey(id), witness);
     if (found === undefined) return undefined;
     const { version: _version, data: stored, hasId } = decodeDocumentRow(found.value);
     const { id: _id, rest: data } = hasId
@@ -350,7 +353,14 @@ export class DocumentRows {
   async update(request: UpdateRequest, context: RequestContext): Promise<boolean> {
     const { collection, id, replacement, upsert = false } = request;
     checkCollectionName(collection);
-    const target = { collection, idKey: checkedIdKey(id), makes: upsert, origin: context };
+    const { ifVersion } = request;
+    const target = {
+      collection,
+      idKey: checkedIdKey(id),
+      ifVersion,
+      makes: upsert,
+      origin: context,
+    };
     if (!(replacement instanceof Encoded)) {
       const document = splitChecked(encodeDocument(replacement as DocumentObject));
       return this.#writeOne(target, replacing(request, document, this.memory));
@@ -378,9 +388,15 @@ export class DocumentRows {
   async remove(request: RemoveRequest, context: RequestContext): Promise<boolean> {
     const { collection, id, ifVersion } = request;
     checkCollectionName(collection);
-    const target = { collection, idKey: checkedIdKey(id), makes: false, origin: context };
-    return this.#writeOne(target, (key, before) => {
-      requireVersion(id, ifVersion, before);
+    const target = {
+      collection,
+      idKey: checkedIdKey(id),
+      ifVersion,
+      makes: false,
+      origin: context,
+    };
+    return this.#writeOne(target, (key, before, demanded) => {
+      requireVersion(id, demanded, before);
       return before === undefined ? [] : [{ type: "delete", key, before }];
     });
   }
@@ -437,13 +453,18 @@ export class DocumentRows {
     };
   }
 
-  async #find(collection: string, idKey: Uint8Array): Promise<VersionedValue | undefined> {
+  async #find(
+    collection: string,
+    idKey: Uint8Array,
+    witness?: RowWitness,
+  ): Promise<VersionedValue | undefined> {
     let space = await this.space(collection);
     while (space !== undefined) {
       const reading = this.rows.read(rowKey(space, idKey));
       const found = reading instanceof Promise ? await reading : reading;
       const now = this.#spaces.isNamed(space, collection) ? space : await this.space(collection);
       if (found === undefined && this.isSeries(now)) throw notById(collection);
+      witness?.found(rowKey(space, idKey), witnessed(found));
       if (now === space) return found;
       space = now;
     }
@@ -480,14 +501,19 @@ export class DocumentRows {
   }
 
   #writeOnce(target: WriteTarget, evaluate: RowEvaluator): Promise<boolean> {
-    const { collection, idKey, makes, origin } = target;
-    const { rows } = this;
+    const { collection, idKey, ifVersion, makes, origin } = target;
+    const [{ rows }, { witness }] = [this, origin];
     const write = async (space: number | undefined, call = target.call): Promise<boolean> => {
-      if (space === undefined) return evaluate(idKey, undefined).length > 0;
+      if (space === undefined) return evaluate(idKey, undefined, ifVersion).length > 0;
       if (this.isSeries(space)) throw notById(collection);
       const key = rowKey(space, idKey);
-      const evaluateFound = (found: VersionedValue | undefined): Evaluation | Promise<Evaluation> =>
-        mutationsFor(this.target(collection, space, true), evaluate(key, found?.value));
+      const evaluateFound = (
+        found: VersionedValue | undefined,
+      ): Evaluation | Promise<Evaluation> => {
+        const demanded = witness ? witness.found(key, witnessed(found)) : ifVersion;
+        const changes = evaluate(key, found?.value, demanded);
+        return mutationsFor(this.target(collection, space, true), changes);
+      };
       const evaluateRow = (): Evaluation | Promise<Evaluation> => {
         const reading = rows.readForWrite(key);
         if (target.isLong === true) return this.#afterPause(reading).then(evaluateFound);
@@ -543,6 +569,7 @@ export class DocumentRows {
     const evaluate = (): Evaluation | Promise<Evaluation> => {
       const mutationsIfAbsent = (taken: number): Evaluation | Promise<Evaluation> => {
         if (taken >= 0) throw duplicateId(collection, ids[taken]!);
+        origin.witness?.found(keys[0]!, undefined);
         return mutationsFor(
           target,
           keys.map((key, at): DocumentChange => new InsertedRow(key, rows[at]!)),
@@ -592,6 +619,7 @@ function withId(
 interface WriteTarget {
   readonly collection: string;
   readonly idKey: Uint8Array;
+  readonly ifVersion: number | undefined;
   /** Whether the collection is made if it is not there yet. */
   readonly makes: boolean;
   /** Whether reading the old document and copying the new one are too much for one turn. */
@@ -603,11 +631,15 @@ interface WriteTarget {
 }
 
 /** @param before The row of the document; `undefined` if it is absent. */
-type RowEvaluator = (key: Uint8Array, before: Uint8Array | undefined) => readonly DocumentChange[];
+type RowEvaluator = (
+  key: Uint8Array,
+  before: Uint8Array | undefined,
+  ifVersion: number | undefined,
+) => readonly DocumentChange[];
 
 /** @throws {KvsError} `QUERY_BAD_ID` if the replacement has another `_id`. */
 function replacing(
-  { id, ifVersion, upsert = false }: UpdateRequest,
+  { id, upsert = false }: UpdateRequest,
   { id: given, rest }: SplitDocument,
   memory: ByteSlabs,
 ): RowEvaluator {
@@ -617,7 +649,7 @@ function replacing(
       `the document has the _id ${showValue(given)}, not ${showValue(id)}`,
     );
   }
-  return (key, before) => {
+  return (key, before, ifVersion) => {
     const version = requireVersion(id, ifVersion, before);
     if (before === undefined && !upsert) return [];
     // Equal numbers of different types are one id, and the document keeps its own.
@@ -625,6 +657,11 @@ function replacing(
       before === undefined || typeof id === "string" ? id : idOf(storedDocument(key, before));
     return [{ type: "put", key, value: documentRow(version + 1, kept, rest, memory), before }];
   };
+}
+
+/** The row of a document, as `RowWitness.found` takes it. */
+function witnessed(row: VersionedValue | undefined): WitnessedRow | undefined {
+  return row && { version: decodeDocumentRow(row.value).version, commit: row.version };
 }
 
 /** The `_version` of a row, 0 if there is none. @throws {KvsError} `VERSION_MISMATCH`. */

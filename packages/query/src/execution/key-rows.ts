@@ -234,7 +234,7 @@ export class KeyRows {
     const evaluate = (): readonly Mutation[] | Promise<readonly Mutation[]> =>
       ifVersion === undefined
         ? this.#evaluatePut(row, value, ttlMs)
-        : this.#evaluateIf(row, ifVersion, () => this.#evaluatePut(row, value, ttlMs));
+        : this.#evaluateIf(row, options, () => this.#evaluatePut(row, value, ttlMs));
     const written = this.#rows.write([row], evaluate, number, call, options) as Promise<number>; // of one mutation at least
     if (ttlMs === undefined) return written;
     return written.then((version) => {
@@ -244,9 +244,9 @@ export class KeyRows {
   }
 
   #delete(row: Uint8Array, condition: RawCondition, call?: WriteCall): Promise<boolean> {
-    const { ifVersion, write: number } = condition;
+    const { write: number } = condition;
     const evaluate = (): readonly Mutation[] | Promise<readonly Mutation[]> =>
-      this.#evaluateIf(row, ifVersion, (found) =>
+      this.#evaluateIf(row, condition, (found) =>
         found === undefined ? [] : [{ type: "delete", key: row }],
       );
     return this.#rows.write([row], evaluate, number, call, condition).then(isSomething);
@@ -303,12 +303,13 @@ export class KeyRows {
   /** @throws {KvsError} `VERSION_MISMATCH`, also through the promise. */
   #evaluateIf(
     row: Uint8Array,
-    ifVersion: number | undefined,
+    { ifVersion: given, witness }: RawCondition & WriteOrigin,
     mutations: (found: RawEntry | undefined) => readonly Mutation[] | Promise<readonly Mutation[]>,
   ): readonly Mutation[] | Promise<readonly Mutation[]> {
     const evaluate = (stored: VersionedValue | undefined): ReturnType<typeof mutations> => {
       const found = this.visible(stored);
       const version = found?.version ?? 0;
+      const ifVersion = witness ? witness.found(row, found && { version, commit: version }) : given;
       if (ifVersion !== undefined && version !== ifVersion) throw mismatch(ifVersion, version);
       return mutations(found);
     };

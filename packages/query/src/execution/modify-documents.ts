@@ -13,7 +13,13 @@ import {
   encodeModifyAnswer,
   hasModified,
 } from "@kvs/protocol";
-import { BATCH_BYTES_MAX, type Evaluation, type Mutation, type WriteCall } from "@kvs/txn";
+import {
+  BATCH_BYTES_MAX,
+  type Evaluation,
+  type Mutation,
+  type VersionedValue,
+  type WriteCall,
+} from "@kvs/txn";
 import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
 import { type CompiledUpdate, type UpdateContext } from "../language/update/compile-update.ts";
 import { type Steps, awaited, finish } from "../language/update/effort.ts";
@@ -558,7 +564,7 @@ export class ModifyDocuments {
       }
       documents.part?.requireRoom(changes.length, bytes);
       matched++;
-      const change = yield* settled(this.#changeOf(operation, key, row.value));
+      const change = yield* settled(this.#changeOf(operation, key, row));
       returned = this.#toReturn(key, row.value, change);
       if (change === undefined) continue;
       changes.push(change);
@@ -582,13 +588,16 @@ export class ModifyDocuments {
   #changeOf(
     operation: WriteOperation,
     key: Uint8Array,
-    before: Uint8Array,
+    { value: before, version: commit }: VersionedValue,
   ): Soon<DocumentChange | undefined> {
     return andThen(operation.update(), (compiled): Soon<DocumentChange | undefined> => {
       const update = compiled && this.#documents.traced(compiled);
       const row = decodeDocumentRow(before);
-      const { ifVersion = row.version } = operation.given;
-      if (ifVersion !== row.version)
+      const { witness } = this.#context;
+      const ifVersion = witness
+        ? witness.found(key, { version: row.version, commit })
+        : operation.given.ifVersion;
+      if (ifVersion !== undefined && ifVersion !== row.version)
         throw versionMismatch(idOf(storedDocument(key, before)), ifVersion, row.version);
       if (update === undefined) return { type: "delete", key, before };
       const whole = (): Soon<Uint8Array | undefined> =>

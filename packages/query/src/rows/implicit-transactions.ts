@@ -179,7 +179,8 @@ export class ImplicitTransactions {
     try {
       if (keepsWritersOut) await rows.transactions.prioritize(transaction, ...rangesOf(scope));
       const result = await body(new TransactionRows(rows, transaction));
-      await transaction.commit(context.write);
+      const { version } = await transaction.commit(context.write);
+      context.witness?.committed(version);
       return result;
     } catch (error) {
       // A scan may first notice that its snapshot is closed.

@@ -144,7 +144,7 @@ export interface RowAccess {
 }
 
 /** What a write takes of the context of its request. */
-export type WriteOrigin = Pick<RequestContext, "write" | "kill" | "principal" | "span">;
+export type WriteOrigin = Pick<RequestContext, "write" | "kill" | "principal" | "span" | "witness">;
 
 /** What a request writes within `RowAccess.atomically`. */
 export interface WriteScope {

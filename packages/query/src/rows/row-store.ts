@@ -249,7 +249,7 @@ export class RowStore extends ManyFields implements RowAccess {
     call?: WriteCall,
     origin?: WriteOrigin,
   ): Promise<Timestamp | undefined> {
-    return this.transactions.write(
+    const written = this.transactions.write(
       keys.map((key) => ({ key })),
       () => {
         const hasTime = this.budget.begin();
@@ -259,6 +259,12 @@ export class RowStore extends ManyFields implements RowAccess {
       call,
       origin,
     );
+    const witness = origin?.witness;
+    if (witness === undefined) return written;
+    return written.then((version) => {
+      if (version !== undefined) witness.committed(version);
+      return version;
+    });
   }
 
   writeBlind(

@@ -22,6 +22,8 @@ export interface Versioned {
   readonly value: DocumentValue;
   /** Absent if the server does not give it. */
   readonly version: number | undefined;
+  /** Its `ETag`. Unlike the version, it differs for a document that was deleted and inserted again. */
+  readonly tag?: string | undefined;
 }
 
 /** The writes fail with `VERSION_MISMATCH` if what is stored is not `base`. */
@@ -157,7 +159,7 @@ async function isMisread(
     .catch(() => undefined);
   if (answer?.count !== 0) return false;
   const now = await stored.read();
-  return now?.version === base.version && areSame(now?.value, base.value);
+  return now?.tag === base.tag && areSame(now?.value, base.value);
 }
 
 function filterOfWhole(document: DocumentValue, filter: IdFilter): object {
@@ -191,7 +193,7 @@ function storedAt(writer: Writer, to: string, ttlMs?: number): Stored {
 }
 
 function conditionOf(base: Versioned | undefined): Record<string, string> {
-  return base === undefined ? { "if-none-match": "*" } : { "if-match": `"${base.version}"` };
+  return base === undefined ? { "if-none-match": "*" } : { "if-match": base.tag ?? "" };
 }
 
 /** An id such as an object has no URL, and so its document no `ETag`. Its writes demand the whole old document instead. */
