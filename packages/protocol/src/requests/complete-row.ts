@@ -32,6 +32,7 @@ export function completeRow(
     write,
     read,
     readInSteps,
+    afterItemsMax: row.afterItemsMax,
     answer,
   } as Omit<RequestFormat, "kind">;
 }
