@@ -11,6 +11,8 @@ export interface LimitConfig {
   readonly networkAllow?: string;
   /** The same; "" for none. */
   readonly networkDeny?: string;
+  /** The same; "" for none. */
+  readonly trustedProxies?: string;
   readonly limitUserRequests?: number;
   readonly limitUserBytes?: number;
   readonly limitUserConnections?: number;
@@ -45,6 +47,12 @@ export const LIMIT_SETTINGS: {
     "only these may connect: 10.0.0.0/8,…",
   ),
   networkDeny: row("network.deny", "network-deny", NETWORKS, "these may not connect"),
+  trustedProxies: row(
+    "network.trusted_proxies",
+    "trusted-proxies",
+    NETWORKS,
+    "reverse proxies whose X-Forwarded-For and X-Forwarded-Prefix are believed",
+  ),
   limitUserRequests: row(
     "limits.user.requests_per_second",
     "limit-user-requests",
@@ -155,6 +163,7 @@ export function limitOptions(
     networks: {
       allow: entriesOf(valueOf("networkAllow")),
       deny: entriesOf(valueOf("networkDeny")),
+      proxies: entriesOf(valueOf("trustedProxies")),
       resolve: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
     },
   };

@@ -2,7 +2,7 @@ import { parseConnectionUrl } from "@kvs/client";
 import { type Environment, isKvsError, withoutCode } from "@kvs/env";
 import { type NetworkTls, NodeSource, addressOf } from "@kvs/server";
 import { type AcrossConfig } from "./across-settings.ts";
-import { tlsToOtherCluster } from "./load-other-site.ts";
+import { NO_PROXY, tlsToOtherCluster } from "./load-other-site.ts";
 import { mistake, readSetting } from "./setting-file.ts";
 
 /**
@@ -31,7 +31,8 @@ function parseLine(line: string, number: number): ReturnType<typeof parseConnect
   let why = "the user needs a password: kvs://user:password@host:port";
   try {
     const url = parseConnectionUrl(line);
-    if (url.user === undefined || url.password !== undefined) return url;
+    if (url.hosts[0]!.prefix !== undefined) why = NO_PROXY;
+    else if (url.user === undefined || url.password !== undefined) return url;
   } catch (error) {
     if (!isKvsError(error)) throw error;
     why = withoutCode(error);

@@ -14,6 +14,8 @@ import { type ServerConfig } from "./settings.ts";
 import { STANDBY_SETTINGS, isClusterUrl } from "./standby-settings.ts";
 import { mistake, readSetting } from "./setting-file.ts";
 
+export const NO_PROXY = "nodes connect to each other directly, so the URL takes no prefix";
+
 export interface LoadedSite extends OtherSite {
   /** Closes the connections to a backup target. Call it after the node has closed. */
   close?(): void;
@@ -58,6 +60,7 @@ async function loadCluster(
   own: NetworkTls | undefined,
 ): Promise<LoadedSite> {
   const { hosts, isEncrypted, user, password } = parseConnectionUrl(config.standbyOf!);
+  if (hosts[0]!.prefix !== undefined) throw mistake("standbyOf", NO_PROXY);
   const addresses = hosts.map(({ host, port }) => addressOf(host, port));
   const shared = addresses.find((address) => ownAddresses(config).includes(address));
   if (shared !== undefined) {

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { resolve } from "node:path";
 import {
   type Compressors,
@@ -62,7 +63,12 @@ export async function serve(
   const compressors = hasNetworkThread ? createThreadedCompressors(log) : undefined;
   const environment = createEnvironment(log, network, compressors);
   const { clock } = environment;
-  telemetry = await startTelemetry({ clock, trace: log, version, nodeId: config.nodeId });
+  telemetry = await startTelemetry({
+    clock,
+    trace: log,
+    version,
+    instanceId: instanceIdOf(config),
+  });
   const world = { ...environment, memory, tracer: telemetry?.tracer };
   server = await start(world, config, () => void (isServing = true));
   started.resolve(server);
@@ -71,6 +77,12 @@ export async function serve(
   log.event("info", "server", "ready", { ...placesOf(config, server), duration_ms: durationMs });
   if (isText) greet(config, server);
   tuneGarbageCollector(totalBytes);
+}
+
+/** Servers that run alone all have the default name, and a collector would mix their metrics. */
+function instanceIdOf({ nodeId, clusterNodes, join, port }: ServerConfig): string {
+  const isNamed = nodeId !== SETTINGS.nodeId.fallback || clusterNodes !== "" || join !== "";
+  return isNamed ? nodeId : `${hostname()}:${port === 0 ? `pid-${process.pid}` : port}`;
 }
 
 function placesOf(config: ServerConfig, { port, mongodbPort }: RunningServer): TraceFields {

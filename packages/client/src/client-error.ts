@@ -101,18 +101,24 @@ export function explainSocketFailure(address: string, cause: KvsError): string |
         ? `the server at ${address} does not speak TLS; write kvs://, or turn its network.encryption on`
         : `no TLS with ${address}: ${cause.details["reason"] ?? cause.message}`;
     case "NET_REJECTED":
-      if (cause.details["status"] === 426) {
-        return `the server at ${address} takes only TLS; write kvss:// in place of kvs://`;
-      }
-      if (cause.details["reason"] !== undefined) {
-        return `the server at ${address} refused the connection: ${cause.details["reason"]}`;
-      }
-      return cause.details["status"] === 503
-        ? `the server at ${address} has as many connections as it takes; try again later`
-        : `what answers at ${address} is no KVS server, or is just closing; check host and port`;
+      return explainRejection(address, cause);
     default:
       return undefined;
   }
+}
+
+function explainRejection(address: string, { details: { status, reason } }: KvsError): string {
+  if (status === 426)
+    return `the server at ${address} takes only TLS; write kvss:// in place of kvs://`;
+  if (reason !== undefined) return `the server at ${address} refused the connection: ${reason}`;
+  if (status === 403) {
+    return `the server or proxy at ${address} refuses this client (status 403); check network.allow and network.deny`;
+  }
+  if (status === 502 || status === 504)
+    return `the proxy at ${address} reaches no server; try again later`;
+  return status === 503
+    ? `the server at ${address} has as many connections as it takes; try again later`
+    : `what answers at ${address} is no KVS server, or is just closing; check host and port`;
 }
 
 /**

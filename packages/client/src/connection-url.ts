@@ -19,6 +19,8 @@ export interface HostAddress {
   /** A host name or an IP address; IPv6 without brackets. */
   readonly host: string;
   readonly port: number;
+  /** Present if the host is a reverse proxy: the path under which it serves the server, such as `/kvs`, or "". */
+  readonly prefix?: string;
 }
 
 /** The most hosts in one URL: the size of the largest cluster. */
@@ -26,8 +28,8 @@ const HOSTS_MAX = 100;
 const NO_MEANING = "the URL has parts that have no meaning here";
 
 /**
- * Parses `kvs://[user[:password]@]host[:port][,host[:port]…][/database][?region=R&zone=Z]`, or the same with `kvss://` for TLS. The port
- * is 5000 and the database `default` unless given; an IPv6 address is written in brackets. User, password and database
+ * Parses `kvs://[user[:password]@]host[:port][,host[:port]…][/database][?region=R&zone=Z&prefix=/P]`, or the same with `kvss://` for
+ * TLS. The port is 5000 and the database `default` unless given; an IPv6 address is written in brackets. User, password and database
  * are percent-encoded.
  *
  * @throws {KvsError} `BAD_URL`, `BAD_DATABASE_NAME`.
@@ -35,30 +37,45 @@ const NO_MEANING = "the URL has parts that have no meaning here";
 export function parseConnectionUrl(given: string): ConnectionTarget {
   const url = textOf(given);
   if (FOLDER.test(url)) throw folderGiven(url);
-  const match = /^(kvss?):\/\/(?:([^/?#]*)@)?([^/?#@]*)(?:\/([^/?#]*))?(?:\?([^/?#@]*))?$/.exec(
-    url,
-  );
+  const match = /^(kvss?):\/\/(?:([^/?#]*)@)?([^/?#@]*)(?:\/([^/?#]*))?(?:\?([^?#@]*))?$/.exec(url);
   // Otherwise the part of a password before its slash would be shown as a host.
   if (match === null || match[4]?.includes("@") === true) throw badUrl(url, reasonFor(url));
   const [, scheme, login, authority = "", path = "", query = ""] = match;
   const names = authority.split(",");
   if (names.length > HOSTS_MAX) throw badUrl(url, `more than ${HOSTS_MAX} hosts`);
-  const hosts = names.map((name) => parseHost(name, url));
+  const { prefix, ...location } = parseQuery(query, url);
+  const hosts = names.map((name) => ({
+    ...parseHost(name, url),
+    ...(prefix !== undefined && { prefix }),
+  }));
   const database = path === "" ? DEFAULT_DATABASE : parseDatabase(path, url);
   checkDatabaseName(database);
   const credentials = login === undefined ? {} : parseLogin(login, url);
-  const location = parseLocation(query, url);
   return { hosts, database, isEncrypted: scheme === "kvss", ...credentials, ...location };
 }
 
-function parseLocation(query: string, url: string): Pick<ConnectionTarget, "region" | "zone"> {
-  const location: { region?: string; zone?: string } = {};
+type Query = Partial<Record<"region" | "zone" | "prefix", string>>;
+
+function parseQuery(query: string, url: string): Query {
+  const values: Query = {};
   for (const part of query === "" ? [] : query.split("&")) {
+    if (part.startsWith("prefix=")) {
+      values.prefix = parsePrefix(part.slice("prefix=".length), url);
+      continue;
+    }
     const [, name, value] = /^(region|zone)=([\w.-]*)$/.exec(part) ?? [];
-    if (name === undefined) throw badUrl(url, `${NO_MEANING}; after ? stand region=NAME&zone=NAME`);
-    if (value !== "") location[name as "region" | "zone"] = value!;
+    if (name === undefined)
+      throw badUrl(url, `${NO_MEANING}; after ? stand region=NAME&zone=NAME&prefix=/PATH`);
+    if (value !== "") values[name as "region" | "zone"] = value!;
   }
-  return location;
+  return values;
+}
+
+/** `URLSearchParams` writes a slash as `%2F`. */
+function parsePrefix(text: string, url: string): string {
+  const path = text.replaceAll(/%2f/gi, "/");
+  if (path !== "" && /^(?:\/\w[\w.~-]*)*\/?$/.test(path)) return path.replace(/\/$/, "");
+  throw badUrl(url, "the prefix of a proxy is a path such as /kvs, or / for none");
 }
 
 function parseDatabase(path: string, url: string): string {
@@ -83,7 +100,7 @@ function parseLogin(text: string, url: string): Pick<ConnectionTarget, "user" | 
 
 /** The WebSocket URL of a host. */
 export function wireUrl(address: HostAddress, isEncrypted: boolean = false): string {
-  return `${isEncrypted ? "wss" : "ws"}://${describeHost(address)}${WIRE_PATH}`;
+  return `${isEncrypted ? "wss" : "ws"}://${describeHost(address)}${address.prefix ?? ""}${WIRE_PATH}`;
 }
 
 /** Formats an address as `host:port`. */

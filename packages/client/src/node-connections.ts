@@ -57,7 +57,9 @@ export class NodeConnections {
     const { target, settings, onEvent } = options;
     const { database, hosts } = target;
     const { clock } = environment;
-    const topology = new Topology(hosts, settings.directConnection, options.isWeb);
+    // The addresses of the nodes behind a proxy are mostly private, as they are to a web page.
+    const prefersSeeds = options.isWeb === true || hosts[0]!.prefix !== undefined;
+    const topology = new Topology(hosts, settings.directConnection, prefersSeeds);
     const notify = createNotifier((call) => clock.defer(call), onEvent);
     const dialer = new Dialer(environment, database, settings.name, options);
     this.#topology = topology;

@@ -66,6 +66,20 @@ test.each([
   expect(() => parseConnectionUrl(url as string)).toThrow("BAD_URL");
 });
 
+test.each([
+  ["kvss://a:443/app?prefix=/db/kvs/&region=eu", "wss://a:443/db/kvs/v1"],
+  ["kvs://a?prefix=%2Fkvs", "ws://a:5000/kvs/v1"],
+  ["kvs://a/app?prefix=/", "ws://a:5000/v1"],
+])("%s names a proxy", (url, expected) => {
+  const { hosts, isEncrypted } = parseConnectionUrl(url);
+
+  expect(wireUrl(hosts[0]!, isEncrypted)).toBe(expected);
+});
+
+test.each(["", "kvs", "//b", "/../a"])("the prefix %j is refused", (prefix) => {
+  expect(() => parseConnectionUrl(`kvs://a/app?prefix=${prefix}`)).toThrow("a path such as /kvs");
+});
+
 test("a URL may be an object, as of the class URL", () => {
   const url = new URL("kvs://localhost:7000/app") as unknown as string;
   expect(parseConnectionUrl(url)).toMatchObject({ hosts: [{ port: 7000 }], database: "app" });

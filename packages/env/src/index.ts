@@ -87,6 +87,7 @@ export {
   type Network,
   type NetworkErrorCode,
   type PeerIdentity,
+  type ProxiedClient,
   SEND_BUFFER_BYTES,
   SEND_BUFFER_MAX_BYTES,
   type ServerTls,

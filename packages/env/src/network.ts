@@ -101,6 +101,8 @@ export interface ListenOptions {
    * three times as long. Default: 10,000.
    */
   readonly handshakeTimeoutMs?: number;
+  /** How long a socket of plain HTTP may be idle between two requests. Default: 5,000. */
+  readonly idleTimeoutMs?: number;
   /**
    * Decides about each socket by the address of its peer, before anything is read from it. It returns a function that
    * is called once when the socket has closed, or `undefined` to refuse it: the peer then sees `NET_REFUSED`. In a
@@ -115,6 +117,14 @@ export interface ListenOptions {
    */
   readonly acceptsHeaders?: (headers: ReadonlyMap<string, string>, path: string) => boolean;
   /**
+   * Says for whom the peer of an accepted handshake asks. `false` refuses it with status 403. A simulated network has no
+   * headers, and does not ask. Default: each peer asks for itself.
+   */
+  readonly clientOf?: (
+    arrival: Arrival,
+    headers: ReadonlyMap<string, string>,
+  ) => ProxiedClient | undefined | false;
+  /**
    * Why a request, or a request for a connection, is refused; `undefined` if it is not. The peer gets status 403 and
    * this text, in `details.reason` or as the body. Asked before a body is read.
    */
@@ -123,6 +133,11 @@ export interface ListenOptions {
   readonly connection: (connection: Connection) => void;
   /** Answers plain HTTP requests; without it they get status 404. */
   readonly http?: HttpHandler;
+}
+
+/** A client whose connection comes through a reverse proxy. */
+export interface ProxiedClient {
+  readonly host: string;
 }
 
 /** Who asks a listener for what. */
@@ -218,6 +233,8 @@ export interface Connection {
   readonly identity: PeerIdentity | undefined;
   /** Whether it runs over TLS. Missing counts as false. */
   readonly isEncrypted?: boolean;
+  /** Whether it comes through a reverse proxy. Then `remote.host` is the client's, and `identity` is the proxy's. */
+  readonly isProxied?: boolean;
   /** Whether frames can still be sent. It may tell of the end during a pause, unlike `closed`. Missing counts as true. */
   readonly isOpen?: boolean;
   /** Bytes given to `send` that the system has not taken yet. */
@@ -304,6 +321,11 @@ export interface HttpRequest {
   readonly identity: PeerIdentity | undefined;
   /** Whether it came over TLS. Missing counts as false. */
   readonly isEncrypted?: boolean;
+  /**
+   * A server adds this to a request that has come through a proxy which it trusts; `remote.host` is then the client's. The
+   * proxy has cut `prefix`, such as `/kvs`, from the path. It may be empty.
+   */
+  readonly proxy?: { readonly prefix: string };
 }
 
 export interface HttpResponse {

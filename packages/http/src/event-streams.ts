@@ -3,20 +3,41 @@
  *
  * 1. The next step is read only when the reader has taken the events before, so a slow reader has no queue.
  * 2. Each step passes the guards. A failure is the event `failure`, which ends the stream.
+ * 3. A stream waits out an election. A node that finds no leader for longer ends it, so that the reader can try another node.
+ * 4. `EventSource` gives up for good at any status but 200 (9.2.3). So a refusal that may pass is sent to it as a stream.
  */
 import { encodeUtf8 } from "@kvs/codec";
-import { type CancelSignal, CancelSource, type HttpBodyStream, isKvsError } from "@kvs/env";
-import { type Executor, type GatewayUse, protocolError } from "@kvs/protocol";
+import {
+  type CancelSignal,
+  CancelSource,
+  type HttpBodyStream,
+  type HttpRequest,
+  type KvsError,
+  isKvsError,
+  sleep,
+} from "@kvs/env";
+import { type Executor, type GatewayUse, protocolError, retryAfterMsOf } from "@kvs/protocol";
 import type { Asked, Call } from "./call.ts";
-import { httpError } from "./errors.ts";
+import { httpError, statusOf } from "./errors.ts";
 import { type Reply, errorMembers, jsonOf } from "./reply.ts";
 
 /** Proxies close a connection that is silent for a minute, and a reader that has gone is noticed only by writing. */
 export const HEARTBEAT_MS = 5000;
 const OWN_STREAMS_MAX = 100;
 const STREAMS_MAX = 1000;
-/** `no` tells nginx not to collect the events. */
-const HEADERS = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
+/** Proxies would collect the events: nginx without `no`, and those that compress without `no-transform`. */
+const HEADERS = {
+  "content-type": "text/event-stream",
+  "cache-control": "no-store, no-transform",
+  "x-accel-buffering": "no",
+};
+/** How long a reader waits before it connects again. */
+const RETRY_MS = 1000;
+/** How long a stream waits for a leader, and the pause between its attempts. */
+const ELECTION_MS = 10_000;
+const ELECTION_PAUSE_MS = 200;
+/** Too many requests, unavailable, and timed out. */
+const PASSING_STATUSES: ReadonlySet<number> = new Set([429, 503, 504]);
 
 /** What a stream carries. Each method gives the text of whole events. */
 export interface Events {
@@ -57,6 +78,24 @@ export class EventStreams {
   }
 }
 
+/** Rule 4; `undefined` if the request does not ask for a stream as `EventSource` does, or if the refusal is final. */
+export function refusalAsStream(
+  { method, headers }: HttpRequest,
+  error: KvsError,
+): Reply | undefined {
+  const isEventSource = method === "GET" && headers.get("accept") === HEADERS["content-type"];
+  if (!isEventSource || !PASSING_STATUSES.has(statusOf(error))) return undefined;
+  const retryMs = Math.max(RETRY_MS, Math.ceil(retryAfterMsOf(error) ?? 0));
+  // By the standard, each stream begins without an id, and an event would make the reader forget its position.
+  const id = headers.get("last-event-id");
+  const parts = [encodeUtf8(`retry: ${retryMs}\n${id ? `id: ${id}\n` : ""}${failureEvent(error)}`)];
+  return { stream: { next: async () => parts.shift(), close: () => undefined }, headers: HEADERS };
+}
+
+function failureEvent(error: KvsError): string {
+  return `event: failure\ndata: ${jsonOf({ error: errorMembers(error) })}\n\n`;
+}
+
 class EventStream implements HttpBodyStream {
   readonly owner: string;
   readonly #asked: Asked;
@@ -65,6 +104,8 @@ class EventStream implements HttpBodyStream {
   readonly #closed: () => void;
   readonly #closing = new CancelSource();
   #first: string | undefined;
+  /** Since when each step has failed for lack of a leader. */
+  #leaderlessSinceMs: number | undefined;
 
   constructor(asked: Asked, use: GatewayUse, events: Events, closed: () => void) {
     this.owner = asked.caller.owner;
@@ -75,7 +116,7 @@ class EventStream implements HttpBodyStream {
   }
 
   async start(): Promise<void> {
-    this.#first = `retry: 1000\n\n${await this.#step("first")}${this.#events.heartbeat()}`;
+    this.#first = `retry: ${RETRY_MS}\n\n${await this.#step("first")}${this.#events.heartbeat()}`;
   }
 
   async next(): Promise<Uint8Array | undefined> {
@@ -88,7 +129,7 @@ class EventStream implements HttpBodyStream {
     try {
       while (!signal.aborted) {
         if (clock.monotonicMs() >= beatMs) return encodeUtf8(this.#events.heartbeat());
-        const events = await this.#step("next");
+        const events = await this.#stepThroughElection();
         if (events !== "") return encodeUtf8(events);
       }
       return undefined;
@@ -96,7 +137,7 @@ class EventStream implements HttpBodyStream {
       if (signal.aborted) return undefined;
       if (!isKvsError(error)) throw error;
       this.close();
-      return encodeUtf8(`event: failure\ndata: ${jsonOf({ error: errorMembers(error) })}\n\n`);
+      return encodeUtf8(failureEvent(error));
     }
   }
 
@@ -105,6 +146,22 @@ class EventStream implements HttpBodyStream {
     this.#closing.cancel(protocolError("SHUTTING_DOWN", "the stream was closed"));
     this.#use.release();
     this.#closed();
+  }
+
+  /** Rule 3. A step that fails leaves the position as it was. After one, the stream begins again as a new one would. */
+  async #stepThroughElection(): Promise<string> {
+    const { clock } = this.#asked.services.environment;
+    try {
+      const events = await this.#step(this.#leaderlessSinceMs === undefined ? "next" : "first");
+      this.#leaderlessSinceMs = undefined;
+      return events;
+    } catch (error) {
+      if (!isKvsError(error, "NOT_LEADER")) throw error;
+      const nowMs = clock.monotonicMs();
+      if (nowMs - (this.#leaderlessSinceMs ??= nowMs) >= ELECTION_MS) throw error;
+      await sleep(clock, ELECTION_PAUSE_MS);
+      return "";
+    }
   }
 
   async #step(which: "first" | "next"): Promise<string> {

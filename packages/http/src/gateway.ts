@@ -23,7 +23,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Asked, Call, type Services } from "./call.ts";
-import { EventStreams } from "./event-streams.ts";
+import { EventStreams, refusalAsStream } from "./event-streams.ts";
 import { Cursors, cursorGone } from "./cursors.ts";
 import { Condition, bareVersionOf, unmetCondition } from "./entity-tags.ts";
 import { badRequest, httpError } from "./errors.ts";
@@ -70,7 +70,7 @@ interface Routed {
 class Gateway implements HttpGateway {
   readonly #services: Services;
   readonly #router = new Router(ROUTES);
-  #document: HttpResponse | undefined;
+  #document: object | undefined;
 
   constructor(environment: Environment) {
     this.#services = {
@@ -86,7 +86,9 @@ class Gateway implements HttpGateway {
     const { request } = exchange;
     if (request.method === "OPTIONS") return responseOf(PREFLIGHT);
     if (request.path === "/v1/openapi.json" && methodOf(request) === "GET") {
-      return (this.#document ??= responseOf({ body: JSON.stringify(openApiDocument()) }));
+      const servers = [{ url: request.proxy?.prefix || "/" }];
+      const document = { ...(this.#document ??= openApiDocument()), servers };
+      return responseOf({ body: JSON.stringify(document) });
     }
     try {
       const routed = this.#route(request);
@@ -100,7 +102,7 @@ class Gateway implements HttpGateway {
   }
 
   refuse(request: HttpRequest, error: KvsError): HttpResponse {
-    const reply = failure(error);
+    const reply = refusalAsStream(request, error) ?? failure(error);
     if (reply.status !== 401) return exposed(request, responseOf(reply));
     // A browser would ask its user for a password, remember it, and send it on behalf of other pages.
     const basic = request.headers.has("accept-language")

@@ -31,6 +31,8 @@ interface Cluster {
   /** Waits for a leader. @returns It, and the other nodes that run. */
   roles(this: void): Promise<[leader: string, ...followers: string[]]>;
   crash(this: void, node: string): void;
+  /** Starts a node again that has crashed. */
+  restart(this: void, node: string): void;
   wait(this: void, ms: number): Promise<void>;
   readonly servers: Map<string, Server>;
 }
@@ -38,6 +40,8 @@ interface Cluster {
 interface ClusterOptions extends Partial<ServerOptions> {
   readonly seed?: number;
   readonly names?: readonly string[];
+  /** The host that asks. */
+  readonly client?: string;
   /** After it, a client gives a request up. */
   readonly timeoutMs?: number;
   /** Answers a forwarded request in place of the node, unless it gives `undefined`. */
@@ -45,7 +49,14 @@ interface ClusterOptions extends Partial<ServerOptions> {
 }
 
 async function withCluster(
-  { seed = 1, names = NAMES, timeoutMs = 120_000, ofForwarded, ...options }: ClusterOptions,
+  {
+    seed = 1,
+    names = NAMES,
+    client = "test",
+    timeoutMs = 120_000,
+    ofForwarded,
+    ...options
+  }: ClusterOptions,
   body: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
   const simulation = new Simulation({ seed });
@@ -97,6 +108,7 @@ async function withCluster(
       running.delete(name);
       hosts.get(name)!.crash();
     },
+    restart: (name) => hosts.get(name)!.restart(),
     async roles() {
       for (;;) {
         await sleep(clock, 500);
@@ -134,7 +146,7 @@ async function withCluster(
     },
   });
   let isDone = false;
-  simulation.addHost("test", {
+  simulation.addHost(client, {
     main: (environment) => body(clusterOf(environment)).then(() => void (isDone = true)),
   });
   await simulation.run({ until: () => isDone, untilMs: 3_600_000 });
@@ -371,6 +383,49 @@ test("a follower's stream turns the log on, beats while nothing changes, and end
       /"key":"k".*\n\n(?:: heartbeat\nid: \w+\n\n){5,}event: failure\ndata: .*UNAUTHENTICATED.*\n\n$/,
     );
   }));
+
+test("a stream waits out an election, and EventSource is told to come back while there is no leader", () =>
+  withCluster({}, async ({ ask, roles, wait, crash, restart }) => {
+    const [leader, follower, third] = (await roles()) as [string, string, string];
+    const { token } = (await ask(leader, `POST ${SHOP}/changes`)).body;
+    const stream = ask(follower, `GET ${SHOP}/changes`);
+    await wait(1000);
+
+    for (const node of [leader, third]) crash(node);
+    await wait(6000);
+    restart(third);
+    await ask((await roles())[0], `PUT ${SHOP}/keys/afterwards`, 1);
+    await wait(1000);
+    crash(third);
+
+    expect((await stream).text).toMatch(/"key":"afterwards".*event: failure\n.*NOT_LEADER/s);
+    const eventSource = { accept: "text/event-stream", "last-event-id": token };
+    for (const route of ["changes", "collections/c/live"]) {
+      const { status, text } = await ask(follower, `GET ${SHOP}/${route}`, undefined, eventSource);
+      expect(status).toBe(200);
+      expect(text).toMatch(new RegExp(`^retry: 1000\nid: ${token}\nevent: failure\n.*NOT_LEADER`));
+    }
+    expect(outcomeOf(await ask(follower, `GET ${SHOP}/changes`))).toBe("503 NOT_LEADER");
+    expect((await ask(follower, "GET /none", undefined, eventSource)).status).toBe(404);
+  }));
+
+test("the leader knows the client of a proxy whose write a follower forwards", () => {
+  const addresses: string[] = [];
+  const options: ClusterOptions = {
+    names: ["10.0.0.1", "10.0.0.2", "10.0.0.3"],
+    client: "10.9.9.9",
+    networks: { proxies: ["10.9.9.9"] },
+    authorize: ({ context }) => addresses.push(context.principal!.address) > 0,
+  };
+  return withCluster(options, async ({ ask, roles }) => {
+    const [, follower] = (await roles()) as [string, string];
+
+    const answer = await ask(follower, `PUT ${SHOP}/keys/a`, 1, { "x-forwarded-for": "192.0.2.1" });
+
+    expect(outcomeOf(answer)).toBe("200");
+    expect(addresses).toEqual(["192.0.2.1"]);
+  });
+});
 
 test("cursors, transactions and streams are bounded, and what is idle expires", () =>
   withCluster({ names: ["n1"] }, async ({ ask, roles, wait, servers }) => {

@@ -133,7 +133,8 @@ class NetworkWorker implements WorkerCalls {
         isRemote: true,
         admit,
         checksRequests,
-        refusalOf: (arrival, headers) => channel.ask("refusalOf", number, arrival, headers),
+        refusalOf: (arrival) => channel.ask("refusalOf", number, arrival),
+        handshake: (arrival, headers) => channel.ask("handshake", number, arrival, headers),
       },
     };
   }
@@ -143,7 +144,8 @@ class NetworkWorker implements WorkerCalls {
     const isStream = "write" in source;
     const path = isStream ? "" : source.path;
     const certificateProblem = isStream ? source.certificateProblem : undefined;
-    const peer = { remote, path, identity, isEncrypted, certificateProblem };
+    const isProxied = !isStream && source.isProxied === true;
+    const peer = { remote, path, identity, isEncrypted, isProxied, certificateProblem };
     this.#channel.tell("opened", number, id, peer);
     this.#relays.set(id, new Relay(this.#channel, source, this.#shared));
   }

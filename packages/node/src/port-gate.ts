@@ -1,4 +1,4 @@
-import { type Arrival, type ListenOptions } from "@kvs/env";
+import { type Arrival, type ListenOptions, type ProxiedClient } from "@kvs/env";
 
 /** What a port asks of its owner before it serves a peer. An owner in another thread answers with promises. */
 export interface PortGate {
@@ -8,8 +8,9 @@ export interface PortGate {
   readonly admit: ((host: string) => Answer<(() => void) | undefined>) | undefined;
   /** Whether `refusalOf` may refuse a plain request. If not, the question would only cost a trip to the other thread. */
   readonly checksRequests: boolean;
-  /** @param headers Of a request for a connection. */
-  readonly refusalOf: (arrival: Arrival, headers?: Headers) => Answer<Refusal | undefined>;
+  readonly refusalOf: (arrival: Arrival) => Answer<Refusal | undefined>;
+  /** Decides about a request for a connection. `undefined` accepts a peer that asks for itself. */
+  readonly handshake: (arrival: Arrival, headers: Headers) => Answer<Verdict>;
 }
 
 export interface Refusal {
@@ -17,28 +18,35 @@ export interface Refusal {
   readonly reason?: string;
 }
 
+export type Verdict = Refusal | ProxiedClient | undefined;
+
 export type Answer<T> = T | Promise<T>;
 
 type Headers = ReadonlyMap<string, string>;
 type GateOptions = Pick<
   ListenOptions,
-  "admitSocket" | "refusalOf" | "acceptsHeaders" | "acceptsPath"
+  "admitSocket" | "refusalOf" | "acceptsHeaders" | "acceptsPath" | "clientOf"
 >;
 
 /** The gate of an owner in this thread. */
 export function gateOf(options: GateOptions): PortGate {
+  const refusalOf = (arrival: Arrival): Refusal | undefined => {
+    const reason = options.refusalOf?.(arrival);
+    return reason === undefined ? undefined : { status: "403 Forbidden", reason };
+  };
   return {
     isRemote: false,
     admit: options.admitSocket,
     checksRequests: options.refusalOf !== undefined,
-    refusalOf: (arrival, headers) => {
-      const reason = options.refusalOf?.(arrival);
-      if (reason !== undefined) return { status: "403 Forbidden", reason };
-      if (headers === undefined) return undefined;
+    refusalOf,
+    handshake: (arrival, headers) => {
+      const refusal = refusalOf(arrival);
+      if (refusal !== undefined) return refusal;
       if (options.acceptsHeaders?.(headers, arrival.path) === false)
         return { status: "403 Forbidden" };
       if (options.acceptsPath?.(arrival.path) === false) return { status: "404 Not Found" };
-      return undefined;
+      const client = options.clientOf?.(arrival, headers);
+      return client === false ? { status: "403 Forbidden" } : client;
     },
   };
 }

@@ -34,6 +34,7 @@ export class RelayedConnection extends ManyFields implements Connection, ByteStr
   readonly path: string;
   readonly identity: Peer["identity"];
   readonly isEncrypted: boolean;
+  readonly isProxied: boolean;
   readonly certificateProblem: string | undefined;
   receivedBytes = 0;
   readonly #channel: ThreadChannel<MainCalls, WorkerCalls>;
@@ -67,6 +68,7 @@ export class RelayedConnection extends ManyFields implements Connection, ByteStr
     this.path = peer.path;
     this.identity = peer.identity;
     this.isEncrypted = peer.isEncrypted;
+    this.isProxied = peer.isProxied === true;
     this.certificateProblem = peer.certificateProblem;
   }
 

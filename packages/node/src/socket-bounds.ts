@@ -46,31 +46,63 @@ export function answerPings(webSocket: WebSocket): void {
 /** Stops the time of a socket's exchange while the server makes the next part of an answer, and starts it anew afterwards. */
 export type Untimed = <T>(socket: Socket, work: Promise<T>) => Promise<T>;
 
+/** The exchanges of one socket. */
+interface Exchanges {
+  /** Runs from the first of the unanswered requests, and anew after each answer. */
+  readonly timer: NodeJS.Timeout;
+  /** Takes over if that time ends while no request is under way. */
+  idleTimer: NodeJS.Timeout | undefined;
+  unansweredCount: number;
+  isUntimed: boolean;
+}
+
 /**
- * Closes a socket of plain HTTP that has not taken a whole answer for `timeoutMs`. Node.js has no time for a client that
- * does not read its answer, and none for one that sends an empty line now and then between two requests.
+ * Closes a socket of plain HTTP that has not taken a whole answer within `timeoutMs`, or has had no request for that time and
+ * `idleMs` more. Node.js has no time for a client that does not read its answer, and its own time for an idle socket starts anew
+ * with each empty line between two requests.
  */
-export function boundExchanges(server: HttpServer, timeoutMs: number): Untimed {
-  const timers = new WeakMap<object, NodeJS.Timeout>();
-  const untimed = new WeakSet<Socket>();
+export function boundExchanges(server: HttpServer, timeoutMs: number, idleMs = 0): Untimed {
+  const bySocket = new WeakMap<object, Exchanges>();
+  const forget = (socket: object): void => {
+    const exchanges = bySocket.get(socket);
+    clearTimeout(exchanges?.timer);
+    clearTimeout(exchanges?.idleTimer);
+    bySocket.delete(socket);
+  };
+  const watch = (socket: Socket): Exchanges => {
+    const expire = (): void => {
+      if (exchanges.isUntimed) return;
+      if (exchanges.unansweredCount > 0) socket.destroy();
+      else exchanges.idleTimer = setTimeout(() => socket.destroy(), idleMs).unref();
+    };
+    const timer = setTimeout(expire, timeoutMs).unref();
+    const exchanges: Exchanges = {
+      timer,
+      idleTimer: undefined,
+      unansweredCount: 0,
+      isUntimed: false,
+    };
+    bySocket.set(socket, exchanges);
+    socket.once("close", () => forget(socket));
+    return exchanges;
+  };
   server.on("request", ({ socket }: IncomingMessage, response: ServerResponse) => {
-    let timer = timers.get(socket);
-    if (timer === undefined) {
-      timer = setTimeout(() => untimed.has(socket) || socket.destroy(), timeoutMs).unref();
-      timers.set(socket, timer);
-      socket.once("close", () => clearTimeout(timer));
-    }
-    response.once("finish", () => timers.get(socket)?.refresh());
+    const exchanges = bySocket.get(socket) ?? watch(socket);
+    clearTimeout(exchanges.idleTimer);
+    if (exchanges.unansweredCount++ === 0) exchanges.timer.refresh();
+    response.once("finish", () => {
+      exchanges.unansweredCount--;
+      bySocket.get(socket)?.timer.refresh();
+    });
   });
-  server.on("upgrade", (_message, socket) => {
-    clearTimeout(timers.get(socket));
-    timers.delete(socket);
-  });
+  server.on("upgrade", (_message, socket) => forget(socket));
   return (socket, work) => {
-    untimed.add(socket);
+    const exchanges = bySocket.get(socket);
+    if (exchanges === undefined) return work;
+    exchanges.isUntimed = true;
     return work.finally(() => {
-      untimed.delete(socket);
-      timers.get(socket)?.refresh();
+      exchanges.isUntimed = false;
+      bySocket.get(socket)?.timer.refresh();
     });
   };
 }

@@ -11,7 +11,7 @@ import type {
   ServerTls,
   Trace,
 } from "@kvs/env";
-import type { Answer, Refusal } from "./port-gate.ts";
+import type { Answer, Refusal, Verdict } from "./port-gate.ts";
 import type { Progress } from "./thread-channel.ts";
 
 /** What the network thread does. `listener` and `id` are the numbers of a listener and of a connection. */
@@ -33,11 +33,12 @@ export interface MainCalls {
   trace: Trace["event"];
   admit(listener: number, socket: number, host: string): boolean;
   release(socket: number): void;
-  refusalOf(
+  refusalOf(listener: number, arrival: Arrival): Answer<Refusal | undefined>;
+  handshake(
     listener: number,
     arrival: Arrival,
-    headers: ReadonlyMap<string, string> | undefined,
-  ): Answer<Refusal | undefined>;
+    headers: ReadonlyMap<string, string>,
+  ): Answer<Verdict>;
   http(listener: number, request: HttpRequest): Promise<RelayedResponse>;
   /** As `HttpBodyStream.next`; `failed` if that has thrown. */
   nextPart(stream: number): Promise<Uint8Array | undefined | "failed">;
@@ -69,9 +70,10 @@ export const SETTING_NAMES = [
   "maxFirstFrameBytes",
   "connectionsMax",
   "handshakeTimeoutMs",
+  "idleTimeoutMs",
 ] as const;
 
-export type Peer = Pick<Connection, "remote" | "path" | "identity"> &
+export type Peer = Pick<Connection, "remote" | "path" | "identity" | "isProxied"> &
   Pick<ByteStream, "isEncrypted" | "certificateProblem">;
 
 /** A clone of a `KvsError` would lose all but its message. */

@@ -184,6 +184,10 @@ export class ThreadedNetwork extends WsNetwork {
         const port = this.#ports.get(number);
         return port ? gateOf(port.options).refusalOf(...asked) : { status: "404 Not Found" };
       },
+      handshake: (number, ...asked) => {
+        const port = this.#ports.get(number);
+        return port ? gateOf(port.options).handshake(...asked) : { status: "404 Not Found" };
+      },
       http: (number, request) => this.#answer(this.#ports.get(number), request),
       nextPart: (stream) => this.#nextPart(stream),
       closeStream: (stream) => {

@@ -25,6 +25,7 @@ import {
   LONG_FRAME_BYTES,
   ManyFields,
   type PeerIdentity,
+  type ProxiedClient,
   SEND_BUFFER_BYTES,
   SEND_BUFFER_MAX_BYTES,
   assert,
@@ -59,6 +60,8 @@ export interface WsConnectionDependencies {
   /** The socket below `webSocket`. */
   readonly socket: Socket;
   readonly path: string;
+  /** Present if the peer is a proxy. */
+  readonly client?: ProxiedClient | undefined;
   /** Whether this side opened it, and so masks what it sends. */
   readonly isClient?: boolean;
   /** Bytes that may come until the first frame is whole; `undefined`: no limit but that of frames. */
@@ -82,6 +85,7 @@ export class WsConnection extends ManyFields implements Connection {
   readonly path: string;
   readonly identity: PeerIdentity | undefined;
   readonly isEncrypted: boolean;
+  readonly isProxied: boolean;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #isClient: boolean;
@@ -117,7 +121,9 @@ export class WsConnection extends ManyFields implements Connection {
     const { webSocket, socket } = deps;
     this.id = deps.id;
     this.path = deps.path;
-    this.remote = { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
+    const host = deps.client?.host ?? socket.remoteAddress ?? "";
+    this.remote = { host, port: socket.remotePort ?? 0 };
+    this.isProxied = deps.client !== undefined;
     this.identity = identityOf(socket);
     this.isEncrypted = isTlsSocket(socket);
     this.#webSocket = webSocket;

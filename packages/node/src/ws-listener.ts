@@ -3,10 +3,17 @@
  *
  * What a hostile peer can hold: a socket until its request's headers are complete
  * (`HANDSHAKE_TIMEOUT_MS`), its request is answered (`exchangeTimeoutMs`) or it was idle between requests
- * (`IDLE_TIMEOUT_MS`); a socket in a TLS handshake (`HANDSHAKE_TIMEOUT_MS`, too); and of all these at most
+ * (`idleTimeoutMs`); a socket in a TLS handshake (`HANDSHAKE_TIMEOUT_MS`, too); and of all these at most
  * `PLAIN_SOCKETS_MAX`. A connection, once open, is in the hands of its protocol.
  */
-import { type ListenOptions, type Arrival, type Listener, type ServerTls, assert } from "@kvs/env";
+import {
+  type ListenOptions,
+  type Arrival,
+  type Listener,
+  type ProxiedClient,
+  type ServerTls,
+  assert,
+} from "@kvs/env";
 import type * as http from "node:http";
 import { type Socket } from "node:net";
 import { type Duplex } from "node:stream";
@@ -52,20 +59,38 @@ export async function listenOn(
 }
 
 function makeServer(options: ListenOptions): http.Server {
-  const { handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
+  const { handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS, idleTimeoutMs = IDLE_TIMEOUT_MS } = options;
   const bounds = {
     headersTimeout: handshakeTimeoutMs,
     requestTimeout: exchangeTimeoutMs(handshakeTimeoutMs),
-    keepAliveTimeout: IDLE_TIMEOUT_MS,
+    keepAliveTimeout: idleTimeoutMs,
     connectionsCheckingInterval: Math.min(OVERDUE_CHECK_MS, handshakeTimeoutMs),
     ...SOCKET_OPTIONS,
-    // A client that offers another protocol, as `Upgrade: h2c` does, takes HTTP/1.1 as well (RFC 9110, 7.8). Node.js
-    // before 24.9 does not ask, and such requests are refused there.
-    shouldUpgradeCallback: ({ headers }: http.IncomingMessage) =>
-      headers.upgrade?.toLowerCase() === "websocket",
+    IncomingMessage: upgradingOnlyToWebSocket(),
   };
   // A client may end its direction after its request, as `nc` does. Node.js would hang up before a later turn has answered.
   return Object.assign(nodeHttp.createServer(bounds), { httpAllowHalfOpen: true });
+}
+
+/**
+ * A client that offers another protocol, as Java's does with `Upgrade: h2c`, takes HTTP/1.1 as well (RFC 9110, 7.8). Node.js
+ * has `shouldUpgradeCallback` for that only from 24.9 on. All its versions decide by the request's member `upgrade`, which they
+ * set before the headers and read after them.
+ */
+function upgradingOnlyToWebSocket(): typeof http.IncomingMessage {
+  return class extends nodeHttp.IncomingMessage {
+    /** The constructor of the base class sets it, before a field of this class would exist. */
+    declare isUpgradeOffered: boolean | null;
+
+    get upgrade(): boolean {
+      if (this.isUpgradeOffered !== true) return false;
+      return this.method === "CONNECT" || this.headers.upgrade?.toLowerCase() === "websocket";
+    }
+
+    set upgrade(isOffered: boolean | null) {
+      this.isUpgradeOffered = isOffered;
+    }
+  };
 }
 
 class WsListener implements Listener {
@@ -93,6 +118,8 @@ class WsListener implements Listener {
       skipUTF8Validation: true, // a text message is refused whatever it holds
     });
     server.maxConnections = this.#connectionsMax + PLAIN_SOCKETS_MAX;
+    // Idle sockets may stay for minutes, and must not keep clients and other nodes out of a full port for that long.
+    server.on("drop", () => server.closeIdleConnections());
     server.on("connection", (socket: Socket) => {
       socket.on("error", (error) => {
         if ("code" in error && error.code === "ERR_HTTP_REQUEST_TIMEOUT") this.silentCount++;
@@ -108,7 +135,7 @@ class WsListener implements Listener {
         context.gate.checksRequests
           ? context.gate.refusalOf(arrivalOf("request", message))
           : undefined,
-      untimed: boundExchanges(server, exchangeTimeoutMs(handshakeTimeoutMs)),
+      untimed: boundExchanges(server, exchangeTimeoutMs(handshakeTimeoutMs), options.idleTimeoutMs),
     });
     server.on("request", (message, response) => void service.serve(message, response));
     server.on("upgrade", (message, socket, head) => this.#upgrade(message, socket, head));
@@ -149,25 +176,31 @@ class WsListener implements Listener {
 
   #upgrade(message: http.IncomingMessage, socket: Duplex, head: Buffer): void {
     const arrival = arrivalOf("connection", message);
-    whenAnswered(this.#context.gate.refusalOf(arrival, headerMap(message.headers)), (refusal) => {
-      if (refusal !== undefined) refuse(socket, statusOf(refusal));
+    whenAnswered(this.#context.gate.handshake(arrival, headerMap(message.headers)), (verdict) => {
+      if (verdict !== undefined && "status" in verdict) refuse(socket, statusOf(verdict));
       else if (this.#connections.size >= this.#connectionsMax || this.#closing !== undefined) {
         refuse(socket, "503 Service Unavailable");
       } else {
         this.#webSockets.handleUpgrade(message, socket, head, (webSocket) =>
-          this.#open(webSocket, socket as Socket, arrival.path),
+          this.#open(webSocket, socket as Socket, arrival.path, verdict),
         );
       }
     });
   }
 
-  #open(webSocket: WebSocket, socket: Socket, path: string): void {
+  #open(
+    webSocket: WebSocket,
+    socket: Socket,
+    path: string,
+    client: ProxiedClient | undefined,
+  ): void {
     const id = this.#context.nextId();
     const connection = new WsConnection({
       id,
       webSocket,
       socket,
       path,
+      client,
       maxFirstFrameBytes: this.#options.maxFirstFrameBytes,
     });
     answerPings(webSocket);

@@ -219,7 +219,7 @@ test("requests and connections share the port; who offers another protocol is an
     body: Buffer.from("ok"),
   });
   expect(text(response.body)).toBe("ok");
-  const upgrade = "Host: h\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n";
+  const upgrade = "Host: h\r\nConnection: Upgrade, close\r\nUpgrade: h2c\r\n";
   const { port } = server.listener;
   expect(await exchange(port, `GET / HTTP/1.1\r\n${upgrade}\r\n`)).toMatch(/^HTTP\/1\.1 200 /);
   const answer = await exchange(port, `PUT / HTTP/1.1\r\n${upgrade}Content-Length: 2\r\n\r\nhi`);

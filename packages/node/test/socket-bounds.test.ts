@@ -52,6 +52,25 @@ test("pings of a client that reads nothing do not fill the memory with answers",
   peer.terminate();
 });
 
+test("an idle socket outlasts the time of an exchange", async () => {
+  const { listener } = await loopback({
+    handshakeTimeoutMs: 300,
+    idleTimeoutMs: 600_000,
+    http: () => ({ status: 200 }),
+  });
+  const [idle, stalled] = [await socketTo(listener.port), await socketTo(listener.port)];
+  idle.write(GET);
+  await once(idle, "data");
+
+  // This socket is closed after the time of an exchange, which has begun later than that of the idle one.
+  stalled.write("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n");
+  await once(stalled.resume(), "close");
+  idle.write(GET);
+
+  const [answer] = await Promise.race([once(idle, "data"), once(idle, "close")]);
+  expect(String(answer)).toMatch(/^HTTP\/1\.1 200 .*timeout=600/s);
+});
+
 test.concurrent.for([
   { what: "sends its headers slowly", first: "GET / HTTP/1.1\r\n", drip: "a: b\r\n" },
   {

@@ -26,7 +26,7 @@ import {
 import { addBackupMetrics, reportBackup } from "./observe/backup-health.ts";
 import { addFollowerMetrics, reportFollower } from "./observe/follower-health.ts";
 import { type HealthReport, reportHealth } from "./observe/health.ts";
-import { answerHttp, refusePage } from "./observe/http-routes.ts";
+import { answerHttp, refuseAddress, refusePage } from "./observe/http-routes.ts";
 import { type MetricFamily, formatMetrics } from "./observe/metrics.ts";
 import { NodeMonitor } from "./observe/node-monitor.ts";
 import { addStandbyMetrics, reportStandby } from "./observe/standby-health.ts";
@@ -55,6 +55,7 @@ import { AnswerFlusher } from "./connection/outbox.ts";
 import { ClientConnection, type ConnectionHost } from "./connection/client-connection.ts";
 import { type GatewayDependencies, Gateways } from "./gateway/gateways.ts";
 import { HttpApi, isApiRequest } from "./gateway/http-api.ts";
+import { isForwarded } from "./gateway/http-forwarding.ts";
 import { drainClients } from "./replicas/drain.ts";
 import { amongNodes } from "./tls/node-network.ts";
 import { TlsListener } from "./tls/tls-listener.ts";
@@ -82,6 +83,11 @@ const REFUSED_PAGES_MAX = 100;
  * them, because cutting the connection would leave their outcome unknown.
  */
 const LATE_REQUESTS_MS = 100;
+/**
+ * An idle socket of HTTP stays this much longer than `idleTimeoutMs`. A load balancer with the same timeout then closes first,
+ * and never sends a request into a socket that is being closed.
+ */
+const BALANCER_MARGIN_MS = 15_000;
 
 /**
  * Serves the given databases to clients, and passes the connections of other nodes on to `peers`.
@@ -468,7 +474,13 @@ export class Server extends ManyFields implements AsyncDisposable {
       maxFirstFrameBytes: Math.min(FIRST_FRAME_BYTES_MAX, limits.frameBytesMax),
       connectionsMax: limits.connectionsMax,
       handshakeTimeoutMs: limits.handshakeTimeoutMs,
-      admitSocket: (from) => this.#gate.admit(from),
+      idleTimeoutMs: limits.idleTimeoutMs + BALANCER_MARGIN_MS,
+      admitSocket: (from) => this.#gate.admitToHttp(from),
+      clientOf: ({ remote, path }, headers) => {
+        const client = this.#gate.clientOf(remote.host, headers);
+        // Without TLS, the paths of nodes need no login. So a proxy's clients may not open them.
+        return client === undefined || path === WIRE_PATH ? client : false;
+      },
       acceptsHeaders: (headers, path) => this.#acceptsHandshake(headers, path),
       acceptsPath: (path) => {
         const isKnown = path === WIRE_PATH || this.#peers?.isPeerPath(path) === true;
@@ -484,10 +496,7 @@ export class Server extends ManyFields implements AsyncDisposable {
         this.#clients.set(client.connectionId, client);
         tls?.watch(client.connectionId, { connection, end: (error) => client.end(error) });
       },
-      http: (request) =>
-        this.#makeHttpApi && isApiRequest(request) && this.#origins.mayAsk(request)
-          ? (this.#httpApi ??= this.#makeHttpApi()).answer(request)
-          : this.#limiter.answerHttp(request, () => this.#answerHttp(request)),
+      http: (request) => this.#routeHttp(request),
     });
     tls?.open(this.#listener);
     this.#scheduleSweep();
@@ -506,6 +515,24 @@ export class Server extends ManyFields implements AsyncDisposable {
     return false;
   }
 
+  #routeHttp(arrived: HttpRequest): HttpResponse | Promise<HttpResponse> {
+    const request = this.#gate.requestOfClient(arrived, isForwarded(arrived));
+    if (request === undefined) return refuseAddress();
+    return this.#makeHttpApi && isApiRequest(request) && this.#origins.mayAsk(request)
+      ? (this.#httpApi ??= this.#makeHttpApi()).answer(request)
+      : this.#limiter.answerHttp(request, () => this.#answerHttp(request));
+  }
+
+  /** Answers what another node asks. Nodes do not come through a proxy, and its clients must not pass for them. */
+  #answerNode(request: HttpRequest): Promise<HttpResponse> | undefined {
+    if (request.proxy !== undefined) return undefined;
+    return (
+      this.#gateways.answerNode(request) ??
+      this.#tenants?.answerNode(request) ??
+      this.#host.cluster.site?.answerPeer(request)
+    );
+  }
+
   async #answerHttp(request: HttpRequest): Promise<HttpResponse> {
     const { headers } = request;
     if (this.#console && isConsoleRequest(request)) return this.#console.answer(request);
@@ -513,10 +540,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       this.#tellOfPage(headers);
       return refusePage();
     }
-    const toNode =
-      this.#gateways.answerNode(request) ??
-      this.#tenants?.answerNode(request) ??
-      this.#host.cluster.site?.answerPeer(request);
+    const toNode = this.#answerNode(request);
     if (toNode !== undefined) return toNode;
     const answer = await answerHttp(request, {
       refusalOf: (operation) => this.#httpLogin.refusalOf(request, operation),

@@ -26,7 +26,8 @@ export interface TelemetryHost {
   readonly clock: Clock;
   readonly trace: Trace;
   readonly version: string;
-  readonly nodeId: string;
+  /** Tells this server from the others that export to the same collector. */
+  readonly instanceId: string;
 }
 
 /** `undefined` unless the process's variables name a collector. The SDK is not loaded then. */
@@ -67,7 +68,7 @@ export class Telemetry {
     const own = {
       "service.name": "kvs",
       "service.version": host.version,
-      "service.instance.id": host.nodeId,
+      "service.instance.id": host.instanceId,
     };
     this.#resource = sdk
       .defaultResource()

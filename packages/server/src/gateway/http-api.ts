@@ -96,8 +96,12 @@ export class HttpApi {
         ? await (isPublic ? limiter.answerHttp(request, ask) : ask())
         : gateway.refuse(request, protocolError("FORBIDDEN", problem));
     const forPage = origins.headersFor(request.headers);
-    if (forPage.size === 0) return response;
-    return { ...response, headers: new Map([...(response.headers ?? []), ...forPage]) };
+    // The prefix is added here, since the answer may be the leader's, or the stored one of an idempotency key.
+    const location = request.proxy && response.headers?.get("location");
+    if (forPage.size === 0 && location === undefined) return response;
+    const headers = new Map([...(response.headers ?? []), ...forPage]);
+    if (location !== undefined) headers.set("location", request.proxy!.prefix + location);
+    return { ...response, headers };
   }
 
   get hasLongMessage(): boolean {

@@ -23,7 +23,7 @@ import { type GatewayMetrics } from "./gateway-metrics.ts";
 import { type GatewayDependencies } from "./gateways.ts";
 import { forwardedPrincipal } from "./http-forwarding.ts";
 
-/** As long as the network keeps an idle socket. */
+/** A client that asks more often than this keeps its caller, and gets only one record of its login. */
 const IDLE_MS = 5000;
 const CLIENT = "http";
 const DETAILS = { client: CLIENT };

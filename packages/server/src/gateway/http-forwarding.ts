@@ -5,7 +5,7 @@
  *
  * 1. The header `KVS-Forwarded` names the principal. It is believed only from the certificate of a member or read replica that holds data.
  * 2. Without TLS a member cannot prove who it is, so the caller's credentials go along and are checked again. Credentials that
- *    arrived encrypted are never sent on.
+ *    arrived encrypted are never sent on. With the credentials goes the caller's address, in `X-Forwarded-For`.
  * 3. A request is forwarded once, and only to an address in the lists of members and read replicas.
  */
 import { decodeBase64, decodeDocument, encodeBase64, encodeDocument } from "@kvs/codec";
@@ -17,6 +17,7 @@ import {
   isKvsError,
 } from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
+import { FORWARDED_FOR } from "../limits/trusted-proxies.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { nodesWithData } from "./forwarded-writes.ts";
 import type { GatewayDependencies } from "./gateways.ts";
@@ -92,6 +93,7 @@ function headersFor(
     const value = given.get(name);
     if (value !== undefined) headers.set(name, value);
   }
+  if (isEncrypted !== true) headers.set(FORWARDED_FOR, principal.address);
   return headers;
 }
 

@@ -1,10 +1,11 @@
-import { type Environment } from "@kvs/env";
+import { type Environment, type HttpRequest, type ProxiedClient } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { type AuditSink } from "../audit/audit-sink.ts";
 import { type ClusterControl } from "../cluster-control.ts";
 import { type Logins } from "../login/logins.ts";
 import { type Counter, type Metrics } from "../observe/metrics.ts";
 import { NetworkList, countedAddress, isAddress, plainAddress } from "./networks.ts";
+import { FORWARDED_FOR, TrustedProxies } from "./trusted-proxies.ts";
 
 /** Who may reach the port. The lists hold for clients, HTTP and other nodes alike. */
 export interface NetworkRules {
@@ -12,6 +13,11 @@ export interface NetworkRules {
   readonly allow?: readonly string[];
   /** Those that are refused, even if `allow` has them. */
   readonly deny?: readonly string[];
+  /**
+   * Reverse proxies whose `X-Forwarded-For` and `X-Forwarded-Prefix` are believed. The lists, the limits of an address, the
+   * throttle of logins and the audit log then go by the client's address. Default: none.
+   */
+  readonly proxies?: readonly string[];
   /** Finds the addresses of a node that is known by name. Without it, only nodes known by address are recognized. */
   readonly resolve?: (name: string) => Promise<readonly string[]>;
 }
@@ -49,13 +55,19 @@ type Reason = keyof typeof REASONS;
 interface NodeAddress {
   readonly name: string;
   readonly address: string;
+  /** A read replica is no member. It is known only as a sender of forwarded requests. */
+  readonly isReplica?: boolean;
 }
 
-/** Decides about each socket by its address, before anything is read from it. */
+/**
+ * Decides about each socket by its address, before anything is read from it. The sockets of a trusted proxy carry many
+ * clients, so there it decides about each request and each handshake.
+ */
 export class AddressGate {
   readonly #deps: AddressGateDependencies;
   readonly #allow: NetworkList;
   readonly #deny: NetworkList;
+  readonly #proxies: TrustedProxies;
   readonly #socketsMax: number;
   /** Open sockets by counted address. The listener bounds their sum. */
   readonly #sockets = new Map<string, number>();
@@ -63,6 +75,8 @@ export class AddressGate {
   readonly #told = new Set<string>();
   #periodEndsMs = 0;
   #nodes: readonly NodeAddress[] = [];
+  /** The addresses of members and read replicas. */
+  #forwarders: ReadonlySet<string> = new Set();
   #membersVersion: number | undefined;
   #isLooking = false;
 
@@ -72,6 +86,7 @@ export class AddressGate {
     this.#deps = deps;
     this.#allow = new NetworkList("networks.allow", rules.allow ?? []);
     this.#deny = new NetworkList("networks.deny", rules.deny ?? []);
+    this.#proxies = new TrustedProxies(rules.proxies ?? []);
     this.#socketsMax = connections === 0 ? Infinity : connections + SPARE_SOCKETS;
     const counter = (reason: Reason): Counter =>
       metrics.counter("kvs_sockets_refused_total", "Sockets that were closed unread.", { reason });
@@ -89,10 +104,46 @@ export class AddressGate {
     this.#requireNodes();
   }
 
-  /** Whether there is a list, a limit or a login. The last can come while the server runs. */
+  /** Whether there is a list, a limit, a proxy or a login. The last can come while the server runs. */
   get #isNeeded(): boolean {
     const hasRules = !this.#allow.isEmpty || !this.#deny.isEmpty || this.#socketsMax < Infinity;
-    return hasRules || this.#deps.logins?.isNeeded === true;
+    return hasRules || !this.#proxies.isEmpty || this.#deps.logins?.isNeeded === true;
+  }
+
+  /** As `admit`, for the port that speaks HTTP. There the sockets of a trusted proxy need only be absent from `deny`. */
+  admitToHttp(host: string): (() => void) | undefined {
+    return this.#proxies.has(host) && !this.#deny.has(host) ? uncounted : this.admit(host);
+  }
+
+  /** As `ListenOptions.clientOf`. */
+  clientOf(peer: string, headers: ReadonlyMap<string, string>): ProxiedClient | undefined | false {
+    if (!this.#proxies.has(peer)) return undefined;
+    const forwardedFor = headers.get(FORWARDED_FOR);
+    if (forwardedFor === undefined) return this.#isListed(peer) && undefined;
+    const host = this.#proxies.clientOf(peer, forwardedFor);
+    return this.#isListed(host) && { host };
+  }
+
+  /**
+   * The request as its client has made it; `undefined` if the lists refuse that client.
+   *
+   * Without TLS, only its address shows that a forwarded request comes from another node. A proxy on that node's machine has
+   * the same address, and may pass on forged headers. So the address is believed only where the proxies have been named.
+   */
+  requestOfClient(request: HttpRequest, isForwarded: boolean): HttpRequest | undefined {
+    if (this.#proxies.isEmpty) return request;
+    const { host } = request.remote;
+    const isOfNode = isForwarded && this.#forwarders.has(plainAddress(host));
+    if (!isOfNode && !this.#proxies.has(host)) return request;
+    const ofClient = this.#proxies.requestOfClient(request);
+    return this.#isListed(ofClient.remote.host) ? ofClient : undefined;
+  }
+
+  /** Whether the lists let a client in. A refusal is counted and logged. */
+  #isListed(host: string): boolean {
+    const reason = this.#listedAs(host);
+    if (reason !== undefined) this.#refuse(host, reason);
+    return reason === undefined;
   }
 
   /** As `ListenOptions.admitSocket`. The sockets of other nodes are not counted. */
@@ -158,10 +209,16 @@ export class AddressGate {
   #members(): NodeAddress[] {
     const { cluster, nodeId } = this.#deps;
     const others = cluster?.status().members.filter(({ name }) => name !== nodeId) ?? [];
-    return others.map(({ name, address }) => {
-      const host = address.replace(/:\d+$/u, "").replace(/^\[(.*)\]$/u, "$1");
-      return { name, address: plainAddress(host) };
-    });
+    return others.map(({ name, address }) => ({ name, address: hostOf(address) }));
+  }
+
+  #replicas(): NodeAddress[] {
+    const replicas = this.#proxies.isEmpty ? [] : (this.#deps.cluster?.status().replicas ?? []);
+    return replicas.map(({ name, address }) => ({
+      name,
+      address: hostOf(address),
+      isReplica: true,
+    }));
   }
 
   #requireNodes(): void {
@@ -185,7 +242,7 @@ export class AddressGate {
     const { environment, rules } = this.#deps;
     this.#isLooking = true;
     const nodes: NodeAddress[] = [];
-    for (const member of this.#members()) {
+    for (const member of [...this.#members(), ...this.#replicas()]) {
       const { name, address } = member;
       // A node that has just joined lacks the addresses of some members.
       if (address === "" || isAddress(address) || rules?.resolve === undefined) {
@@ -194,15 +251,20 @@ export class AddressGate {
       }
       const found = await rules.resolve(address).catch(() => undefined);
       if (found === undefined) nodes.push(...this.#nodes.filter((node) => node.name === name));
-      else nodes.push(...found.map((each) => ({ name, address: plainAddress(each) })));
+      else nodes.push(...found.map((each) => ({ ...member, address: plainAddress(each) })));
     }
-    this.#nodes = nodes;
+    this.#nodes = nodes.filter(({ isReplica }) => isReplica !== true);
+    this.#forwarders = new Set(nodes.map(({ address }) => address));
     this.#isLooking = false;
     for (const { name, address } of this.#cutOff()) {
       const message = `a node of this cluster cannot connect: ${REASONS[this.#listedAs(address)!]}`;
       environment.trace.event("error", "server.limits", message, { node: name, address });
     }
   }
+}
+
+function hostOf(address: string): string {
+  return plainAddress(address.replace(/:\d+$/u, "").replace(/^\[(.*)\]$/u, "$1"));
 }
 
 function uncounted(): void {}

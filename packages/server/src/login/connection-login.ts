@@ -49,7 +49,8 @@ export class ConnectionLogin {
 
   /** @param evict Ends the connection, to make room for a newer one that has not logged in either. */
   constructor(environment: Environment, logins: Logins, connection: Connection, evict: () => void) {
-    const { id, remote, identity } = connection;
+    const { id, remote } = connection;
+    const identity = connection.isProxied === true ? undefined : connection.identity;
     this.#environment = environment;
     this.#logins = logins;
     this.#connection = connection;
@@ -104,7 +105,7 @@ export class ConnectionLogin {
     if (credentials !== undefined) return this.#check(credentials);
     // Without TLS, nodes cannot prove who they are. The request to join has a token, and little else is allowed.
     const isJoining = client === JOINING_CLIENT && database === DEFAULT_DATABASE;
-    if (isJoining && this.#connection.isEncrypted !== true) {
+    if (isJoining && isPlainAndDirect(this.#connection)) {
       return this.#proven(principalOf(origin, { type: "node", name: "", method: "join" }));
     }
     return logins.withoutCredentials(origin).then((principal) => this.#proven(principal));
@@ -180,6 +181,11 @@ export class ConnectionLogin {
     const expiresInMs = type === "jwt" ? leftMs : undefined;
     return { type, name, method, roles: this.#logins.rolesOf(principal), expiresInMs, ...more };
   }
+}
+
+/** Nodes do not come through a proxy. */
+function isPlainAndDirect({ isEncrypted, isProxied }: Connection): boolean {
+  return isEncrypted !== true && isProxied !== true;
 }
 
 function outOfOrder(rule: string): Error {

@@ -43,7 +43,8 @@ export class HttpLogin {
     // A proxy in front of a server without accounts may pass on a header of its own.
     if (!logins.isNeeded && (header === undefined || !logins.hasAccounts)) return undefined;
     // Nodes find each other by this route, and without TLS they cannot prove who they are.
-    if (operation === "cluster" && request.isEncrypted !== true) return undefined;
+    const mayBeNode = request.isEncrypted !== true && request.proxy === undefined;
+    if (operation === "cluster" && mayBeNode) return undefined;
     // Probes of health come every few seconds, and are no failed logins.
     if (operation === "health" && header === undefined && identity === undefined) return PROBE;
     const address = plainAddress(remote.host);
@@ -79,10 +80,11 @@ export async function principalOfHeader(
   origin: Origin,
   header: string | undefined,
 ): Promise<Principal> {
-  if (header === undefined) return logins.withoutCredentials(origin);
-  const [, bearer] = /^bearer +(\S+)$/i.exec(header) ?? [];
+  if (header === undefined || mayBeOfProxy(logins, header))
+    return logins.withoutCredentials(origin);
+  const bearer = bearerOf(header);
   const isToken = bearer?.startsWith(HTTP_TOKEN_PREFIX) === true;
-  if (bearer?.startsWith("kvs_") === false && !isToken) return logins.withJwt(origin, bearer);
+  if (bearer !== undefined && !isOfKvs(bearer)) return logins.withJwt(origin, bearer);
   const refuse = (message: string): KvsError =>
     logins.log.refused(origin, NOBODY, protocolError("UNAUTHENTICATED", message));
   if (logins.isWitness) {
@@ -94,6 +96,22 @@ export async function principalOfHeader(
   if (basic === undefined)
     throw refuse("the header Authorization is neither Bearer nor Basic in UTF-8");
   return logins.withPassword(origin, basic.user, basic.password);
+}
+
+/** A proxy in front of a server without accounts may pass on a password or a token of its own. */
+function mayBeOfProxy(logins: Logins, header: string): boolean {
+  if (logins.isNeeded || logins.hasAccounts) return false;
+  const bearer = bearerOf(header);
+  return bearer === undefined || !(isOfKvs(bearer) || logins.acceptsJwts);
+}
+
+function bearerOf(header: string): string | undefined {
+  return /^bearer +(\S+)$/i.exec(header)?.[1];
+}
+
+/** Whether it has the form of an API key, or of a token from `/v1/login`. */
+function isOfKvs(bearer: string): boolean {
+  return bearer.startsWith("kvs_") || bearer.startsWith(HTTP_TOKEN_PREFIX);
 }
 
 /** What a header `Authorization` of the scheme Basic holds; `undefined` for any other. */

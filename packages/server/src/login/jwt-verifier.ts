@@ -11,6 +11,7 @@ import { badArgument, protocolError } from "@kvs/protocol";
 import {
   type JWTPayload,
   type JWTVerifyOptions,
+  decodeJwt,
   decodeProtectedHeader,
   errors,
   jwtVerify,
@@ -92,6 +93,15 @@ export class JwtVerifier {
       throw error instanceof AssertionFailure || isKvsError(error) ? error : refusalFor(error);
     } finally {
       this.#checkCount--;
+    }
+  }
+
+  /** The subject that a JWT names. Nothing is verified, so anybody may have written it. */
+  claimedSubject(jwt: string): string | undefined {
+    try {
+      return subjectOf(decodeJwt(jwt));
+    } catch {
+      return undefined;
     }
   }
 

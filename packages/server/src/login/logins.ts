@@ -138,6 +138,10 @@ export class Logins {
     return this.#deps.accounts?.hasAccounts === true;
   }
 
+  get acceptsJwts(): boolean {
+    return this.#deps.options.jwt !== undefined;
+  }
+
   /** Whether this node votes without data, and so without accounts. */
   get isWitness(): boolean {
     return this.#deps.status().role === "witness";
@@ -234,10 +238,20 @@ export class Logins {
     return { type: "key", name, method: "key", keyId, stamp, ...ending };
   }
 
-  /** @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, `OVERLOADED`. */
+  /**
+   * Many pages may share an address, and some of them keep sending JWTs that are no longer good. They must not lock the others
+   * out. An expired JWT is no guess, so it does not count as a failure. And while the address has to wait, a subject that has
+   * logged in from there is still checked, at the pace of a name whose password is guessed.
+   *
+   * @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`, `OVERLOADED`.
+   */
   async withJwt(origin: Origin, jwt: string): Promise<Principal> {
     const claim: Claim = { type: "jwt", name: "", method: "jwt" };
-    this.#checkThrottle(origin, claim);
+    const { address } = origin;
+    const claimed =
+      this.#throttle.waitMs(address) > 0 ? this.#jwts?.claimedSubject(jwt) : undefined;
+    const name = claimed === undefined ? undefined : throttledSubject(claimed);
+    this.#checkThrottle(origin, claim, name);
     try {
       if (this.#jwts === undefined) {
         throw unauthenticated(
@@ -246,10 +260,11 @@ export class Logins {
         );
       }
       const { subject, roles, expiresAtMs } = await this.#jwts.verify(jwt);
+      this.#throttle.succeeded(address, throttledSubject(subject));
       return principalOf(origin, { ...claim, name: subject, roles, expiresAtMs });
     } catch (error) {
       if (!isKvsError(error, "UNAUTHENTICATED")) throw error;
-      this.#throttle.failed(origin.address);
+      if (error.details["reason"] !== "expired") this.#throttle.failed(address, name);
       throw this.log.refused(origin, claim, error);
     }
   }
@@ -499,8 +514,8 @@ export class Logins {
   }
 
   /** @throws {KvsError} `RATE_LIMITED`. */
-  #checkThrottle(origin: Origin, claim: Claim): void {
-    const retryAfterMs = this.#throttle.waitMs(origin.address, guessedName(claim));
+  #checkThrottle(origin: Origin, claim: Claim, name = guessedName(claim)): void {
+    const retryAfterMs = this.#throttle.waitMs(origin.address, name);
     if (retryAfterMs === 0) return;
     const message = `too many logins from this address have failed; try again in ${Math.ceil(retryAfterMs / 1000)} s`;
     const error = protocolError("RATE_LIMITED", message, { details: { retryAfterMs } });
@@ -531,6 +546,11 @@ function userAs(origin: Origin, user: UserAccount, method: Principal["method"]):
 /** The name whose password the caller may be guessing. */
 function guessedName({ method, name }: Claim): string | undefined {
   return method === "password" ? name : undefined;
+}
+
+/** The name of a JWT's subject in the throttle, apart from the user of the same name. */
+function throttledSubject(subject: string): string {
+  return `\0${subject}`;
 }
 
 function unauthenticated(message: string, reason: string): KvsError {

@@ -72,6 +72,11 @@ function json(status: number, value: unknown): HttpResponse {
   return { status, headers, body: encodeUtf8(`${JSON.stringify(value)}\n`) };
 }
 
+/** Status 403, for a client behind a proxy. Any other client only sees its socket close. */
+export function refuseAddress(): HttpResponse {
+  return text(403, "the settings network.allow and network.deny refuse this address\n");
+}
+
 /** Status 403, for a web page that may not use the server. */
 export function refusePage(): HttpResponse {
   return text(
