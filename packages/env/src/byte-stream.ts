@@ -81,4 +81,9 @@ export interface LocalListener {
 export interface LocalListenOptions extends Pick<StreamListenOptions, "stream"> {
   /** The address of an earlier listener. If its process has died, what it has left behind is removed. */
   readonly replaces?: string | undefined;
+  /**
+   * A folder through which processes reach the listener if they cannot see its address. It must have only one listener at a
+   * time. Default: none.
+   */
+  readonly folder?: string | undefined;
 }

@@ -62,9 +62,10 @@ export interface Network {
   /**
    * Opens a stream to a local listener. The stream does not keep the process alive.
    *
+   * @param folder As the listener's option. The way through it opens a second or so after the first attempt has failed.
    * @throws {KvsError} `NET_REFUSED`, `NET_TIMEOUT` (retryable); `NET_DENIED` if the socket is another user's.
    */
-  connectLocal?(address: string): Promise<ByteStream>;
+  connectLocal?(address: string, folder?: string): Promise<ByteStream>;
 }
 
 export interface Listener {

@@ -75,8 +75,8 @@ export class WsNetwork implements Network {
     return listenLocal(options, () => this.nextId());
   }
 
-  connectLocal(address: string): Promise<ByteStream> {
-    return connectLocal(address, this.nextId());
+  connectLocal(address: string, folder?: string): Promise<ByteStream> {
+    return connectLocal(address, this.nextId(), folder);
   }
 
   protected nextId(): number {

@@ -1,7 +1,7 @@
 import { type ByteStream, type LocalListener } from "@kvs/env";
-import { chmod, mkdir, mkdtemp, rm, stat, symlink } from "node:fs/promises";
+import { chmod, mkdir, mkdtemp, readdir, rm, stat, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { createNodeEnvironment } from "../src/index.ts";
 
@@ -19,8 +19,8 @@ async function listen(replaces?: string): Promise<LocalListener> {
   return listener;
 }
 
-async function roundTrip(address: string): Promise<number[]> {
-  const stream = await network.connectLocal!(address);
+async function roundTrip(address: string, folder?: string): Promise<number[]> {
+  const stream = await network.connectLocal!(address, folder);
   const chunk = await new Promise<Uint8Array>((data) => {
     stream.start({ data, closed: () => undefined });
     stream.write(Uint8Array.of(7));
@@ -77,5 +77,39 @@ test.skipIf(process.platform === "win32")(
     expect(await roundTrip(address)).toEqual([7]);
     expect(address.length).toBeLessThan(104);
     await expect(stat(dead)).rejects.toMatchObject({ code: "ENOENT" });
+  },
+);
+
+test.skipIf(process.platform === "win32")(
+  "a socket that was cleaned away is made anew",
+  async () => {
+    const listener = await listen();
+
+    await rm(dirname(listener.address), { recursive: true });
+
+    await expect.poll(() => roundTrip(listener.address)).toEqual([7]);
+    await listener.close();
+    await expect(stat(dirname(listener.address))).rejects.toMatchObject({ code: "ENOENT" });
+  },
+);
+
+test.skipIf(process.platform !== "linux").concurrent.for([1, 150])(
+  "a process with other temporary files comes through the folder, whose name has %i characters",
+  async (length, context) => {
+    const top = await mkdtemp(join(tmpdir(), "kvs-local-"));
+    const folder = join(top, "f".repeat(length));
+    await mkdir(join(folder, "kvsdb-deadly"), { recursive: true });
+    const listener = await network.listenLocal!({ stream: echo, folder });
+    context.onTestFinished(() => listener.close().then(() => rm(top, { recursive: true })));
+    // What that process sees at the address: nothing.
+    const hidden = join(top, "private", basename(dirname(listener.address)), "socket");
+
+    await context
+      .expect(roundTrip(hidden, folder))
+      .rejects.toMatchObject({ code: "NET_REFUSED", retryable: true });
+
+    await context.expect.poll(() => roundTrip(hidden, folder)).toEqual([7]);
+    await listener.close();
+    context.expect(await readdir(folder)).toEqual([]);
   },
 );

@@ -18,7 +18,7 @@ import {
 } from "@kvs/query/engine";
 import { EmbeddedSessions, Server, type ServerLimits } from "@kvs/server";
 import { greetJoiner } from "./local-connection.ts";
-import { type OwnerNote, SECRET_CONTEXT, readNote, writeNote } from "./owner-note.ts";
+import { type OwnerNote, SECRET_CONTEXT, readNote, sharedPaths, writeNote } from "./owner-note.ts";
 import { answerAboutBackup } from "./remote-backup.ts";
 
 /** What the owner's server takes for its address. A local socket has no port, and nothing connects to this one. */
@@ -57,7 +57,11 @@ export class Owner {
     const { disk } = environment;
     const { path, encryption } = request.store;
     const sessions = new EmbeddedSessions(environment);
-    const socket = new OwnerSocket(environment, (await readNote(disk, path))?.address);
+    const socket = new OwnerSocket(
+      environment,
+      sharedPaths(path).directory,
+      (await readNote(disk, path))?.address,
+    );
     const onFailure = (error: unknown): void => {
       void socket.close(); // the others get no answer from a store that has failed, and ask the next owner
       request.store.onFailure?.(error);
@@ -131,7 +135,7 @@ class OwnerSocket {
   #listener: LocalListener | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(environment: Environment, replaces: string | undefined) {
+  constructor(environment: Environment, folder: string, replaces: string | undefined) {
     const { network, random } = environment;
     const secret = random.fill(new Uint8Array(KEY_BYTES));
     this.secret = secret;
@@ -147,6 +151,7 @@ class OwnerSocket {
         };
         this.#listener = await network.listenLocal!({
           replaces,
+          folder,
           stream: (stream) => void accept(stream),
         });
         return { port: SERVER_ADDRESS.port, close: () => this.close() };

@@ -251,7 +251,8 @@ export class SharedFolder implements FolderStore {
   }
 
   async #connect(note: OwnerNote, purpose?: Purpose): Promise<Connection> {
-    const stream = await this.#environment.network.connectLocal!(note.address);
+    const { directory } = sharedPaths(this.#request.store.path);
+    const stream = await this.#environment.network.connectLocal!(note.address, directory);
     return greetOwner(this.#environment, stream, () => this.#secretOf(note), purpose);
   }
 
@@ -299,7 +300,7 @@ export class SharedFolder implements FolderStore {
       return new KvsError(cause.code, withoutCode(cause), options);
     const message =
       `no process that has ${quote(path)} open has answered for ${PATIENCE_MS / 1000} s; its owner may be stopped, blocked, ` +
-      "in a debugger, or in a container with another directory for temporary files";
+      "in a debugger, or in a container that cannot share a socket with this process";
     return new KvsError("DISK_LOCKED", message, options);
   }
 }
