@@ -1,6 +1,6 @@
 import { dirname, resolve } from "node:path";
 import type { ReadNotes } from "@kvs/codec";
-import type { ClientOptions, ConnectedDatabase, CredentialOptions, TlsOptions } from "@kvs/client";
+import type { ClientOptions, ConnectedDatabase, CredentialOptions } from "@kvs/client";
 import { closestName, isKvsError } from "@kvs/env";
 import type { Consistency, Database } from "@kvs/protocol";
 import type { OfflineFlags } from "./commands/encryption.ts";
@@ -11,7 +11,7 @@ import { Output } from "./output.ts";
 export interface GlobalOptions {
   readonly url: string;
   /** The client's option `tls` for a URL. */
-  readonly tls?: (url: string) => TlsOptions | undefined;
+  readonly tls?: (url: string) => Promise<ClientOptions["tls"]>;
   /** Its credentials for a URL. A person may be asked for them. */
   readonly credentials?: (url: string) => Promise<CredentialOptions>;
   readonly json: boolean;
@@ -115,7 +115,7 @@ export async function connectTo(
     ...(await options.credentials?.(url)),
     timeoutMs: timeout,
     name: "kvsctl",
-    tls: options.tls?.(url),
+    tls: await options.tls?.(url),
     ...(consistency !== undefined && { consistency }),
     ...more,
   });

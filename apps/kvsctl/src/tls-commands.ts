@@ -1,7 +1,8 @@
 /** The command `certificates`, and the options with which other commands reach a server over TLS. */
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
-import type { TlsOptions } from "@kvs/client";
+import type { ClientOptions } from "@kvs/client";
+import type { ClientTlsFiles } from "@kvs/node";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { CertificateFlags } from "./commands/certificates.ts";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "./invocation.ts";
@@ -76,9 +77,10 @@ export function addTlsOptions(command: Command): void {
 
 /**
  * Gives the option `tls` for a URL, and reads the files only then. Variables are ignored for `kvs://`, since a shell
- * may serve several clusters; a flag there is a mistake.
+ * may serve several clusters; a flag there is a mistake. The shell and the commands that follow changes may outlast a
+ * certificate, so each new connection gets what the files hold then.
  */
-export function tlsOf(command: Command): (url: string) => TlsOptions | undefined {
+export function tlsOf(command: Command): (url: string) => Promise<ClientOptions["tls"]> {
   const flagOf = (name: string): string | undefined => {
     const key = `tls-${name}`.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
     for (let each: Command | null = command; each !== null; each = each.parent) {
@@ -89,10 +91,11 @@ export function tlsOf(command: Command): (url: string) => TlsOptions | undefined
   };
   const valueOf = (name: string): string | undefined =>
     flagOf(name) ?? (process.env[`KVS_TLS_${name.toUpperCase().replace("-", "_")}`] || undefined);
-  return (url) => {
+  let following: Promise<ClientTlsFiles> | undefined;
+  return async (url) => {
     if (url.startsWith("kvss://")) {
-      const files = Object.keys(FILES).map((name) => [name, readFile(valueOf(name))] as const);
-      return { ...Object.fromEntries(files), serverName: valueOf("server-name") };
+      const files = await (following ??= followFiles(valueOf));
+      return () => ({ ...files.texts, serverName: valueOf("server-name") });
     }
     const flag = [...Object.keys(FILES), "server-name"].find((name) => flagOf(name) !== undefined);
     if (flag === undefined) return undefined;
@@ -100,6 +103,15 @@ export function tlsOf(command: Command): (url: string) => TlsOptions | undefined
       `--tls-${flag} needs a URL that begins with kvss://; say --url, or KVS_URL`,
     );
   };
+}
+
+/** A change that is unusable is passed over. If the earlier files then fail, the connection's error says why. */
+async function followFiles(fileOf: (name: string) => string | undefined): Promise<ClientTlsFiles> {
+  const files = Object.keys(FILES).map((name) => [name, fileOf(name)] as const);
+  const texts = Object.fromEntries(files.map(([name, file]) => [name, readFile(file)]));
+  const paths = Object.fromEntries(files.map(([name, file]) => [name, file && callersPath(file)]));
+  const node = await import("@kvs/node");
+  return new node.ClientTlsFiles(paths, texts, () => undefined);
 }
 
 function readFile(file: string | undefined): string | undefined {

@@ -3,6 +3,7 @@ import { readKeyFile } from "@kvs/node";
 import { type AuditOptions, parseAuditKeys, parseAuditRules } from "@kvs/server";
 import * as z from "zod/mini";
 import { choice, duration, place, size } from "./setting-schemas.ts";
+import type { SettingFiles } from "./setting-files.ts";
 import type { Setting } from "./settings.ts";
 
 /** The settings of the audit log. Absent from a configuration that a program wrote before they existed. */
@@ -121,14 +122,15 @@ export function idleAuditSettings(config: AuditConfig): (keyof AuditConfig)[] {
 }
 
 /** @throws {KvsError} if the key file is missing, malformed or open to others. */
-export async function auditOptionsOf(config: AuditConfig): Promise<AuditOptions | undefined> {
+export async function auditOptionsOf(
+  config: AuditConfig,
+  files: SettingFiles,
+): Promise<AuditOptions | undefined> {
   const { auditDir: directory = "", auditKeyFile: keyFile = "" } = config;
   if (directory === "") return undefined;
-  const name = `the audit log's key file ${keyFile}`;
-  const keys = keyFile === "" ? [] : parseAuditKeys(await readKeyFile(keyFile, name), keyFile);
   return {
     directory,
-    key: keys.at(-1),
+    key: keyFile === "" ? undefined : await followKey(keyFile, files),
     rules: config.auditRules,
     data: config.auditData,
     sync: config.auditSync,
@@ -138,6 +140,21 @@ export async function auditOptionsOf(config: AuditConfig): Promise<AuditOptions 
     keepMs: config.auditKeepFor,
     keepBytes: config.auditKeepSize,
   };
+}
+
+/** Gives the last key of the file. */
+async function followKey(path: string, files: SettingFiles): Promise<() => Uint8Array> {
+  const name = `the audit log's key file ${path}`;
+  return files.follow("auditKeyFile", {
+    text: await readKeyFile(path, name),
+    parse: (text) => parseAuditKeys(text, path).at(-1)!,
+    async check(text) {
+      // Half a key would sign a file of the log that nobody can verify.
+      if (!text.endsWith("\n"))
+        throw new Error("its last line has no end, so the key may be incomplete");
+      await readKeyFile(path, name); // others must not be able to read it
+    },
+  });
 }
 
 /** A text with commas, or a list in the file. */

@@ -12,7 +12,7 @@ import {
 import { backupKeysOf } from "./load-backup.ts";
 import { type ServerConfig } from "./settings.ts";
 import { STANDBY_SETTINGS, isClusterUrl } from "./standby-settings.ts";
-import { mistake, readSetting } from "./setting-file.ts";
+import { type SettingFiles, mistake } from "./setting-files.ts";
 
 export const NO_PROXY = "nodes connect to each other directly, so the URL takes no prefix";
 
@@ -30,11 +30,12 @@ export async function loadOtherSite(
   environment: Environment,
   config: ServerConfig,
   tls: NetworkTls | undefined,
+  files: SettingFiles,
 ): Promise<LoadedSite | undefined> {
   const { standbyOf = "" } = config;
   if (standbyOf === "") return undefined;
   try {
-    if (isClusterUrl(standbyOf)) return await loadCluster(environment, config, tls);
+    if (isClusterUrl(standbyOf)) return await loadCluster(environment, config, tls, files);
     return await loadTarget(environment, config);
   } catch (error) {
     if (!isKvsError(error, "BAD_URL", "BAD_DATABASE_NAME", "TARGET_INVALID")) throw error;
@@ -58,6 +59,7 @@ async function loadCluster(
   environment: Environment,
   config: ServerConfig,
   own: NetworkTls | undefined,
+  files: SettingFiles,
 ): Promise<LoadedSite> {
   const { hosts, isEncrypted, user, password } = parseConnectionUrl(config.standbyOf!);
   if (hosts[0]!.prefix !== undefined) throw mistake("standbyOf", NO_PROXY);
@@ -66,8 +68,12 @@ async function loadCluster(
   if (shared !== undefined) {
     throw mistake("standbyOf", `${shared} belongs to this site; name the nodes of the other one`);
   }
-  const login = loginOf(user, password, await readSetting(config, "standbySecretFile"));
-  const tls = tlsToOtherCluster(own, await readSetting(config, "standbyAuthorityFile"));
+  const text = await files.read("standbySecretFile");
+  const parse = (secret: string | undefined): SourceLogin | undefined =>
+    loginOf(user, password, secret?.replace(/\r?\n$/, ""));
+  const login =
+    text === undefined ? parse(text) : files.follow("standbySecretFile", { text, parse });
+  const tls = tlsToOtherCluster(own, await files.followAuthority("standbyAuthorityFile"));
   const options = { ...(login && { login }), ...(isEncrypted && { tls }) };
   return {
     name: `${isEncrypted ? "kvss" : "kvs"}://${addresses.join()}`,
@@ -78,10 +84,10 @@ async function loadCluster(
 /** With one authority for both clusters, the node's certificate also serves where clients need one. */
 export function tlsToOtherCluster(
   own: NetworkTls | undefined,
-  authority: string | undefined,
+  authority: (() => string) | undefined,
 ): () => ClientTls {
   return () => {
-    if (authority !== undefined) return { authority };
+    if (authority !== undefined) return { authority: authority() };
     if (own?.credentials.authority === undefined) return {};
     const { certificate, key } = own.credentials;
     return { certificate, key, authority: own.credentials.authority };
@@ -109,5 +115,3 @@ function loginOf(
   const { path } = STANDBY_SETTINGS.standbySecretFile;
   throw mistake("standbyOf", `the user ${user} needs a password; put it into the file ${path}`);
 }
-
-/** The content of the file that a setting names, without the end of its last line. */

@@ -2,6 +2,7 @@ import { readFile } from "node:fs/promises";
 import { badArgument } from "@kvs/protocol";
 import { type JwtOptions, type LoginMode, type LoginOptions, isLoopback } from "@kvs/server";
 import { choice, duration, place, text } from "./setting-schemas.ts";
+import type { SettingFiles } from "./setting-files.ts";
 import type { ServerConfig, Setting, SettingName } from "./settings.ts";
 
 /** When login is needed, and what is accepted beside accounts. Texts are "" for none. */
@@ -139,11 +140,12 @@ export function checkLogin(
 export async function loginOptionsOf(
   config: ServerConfig,
   hasAccounts: boolean,
+  files: SettingFiles,
 ): Promise<LoginOptions> {
   const { login: mode, firstAdmin: name = "", firstAdminPasswordFile = "" } = config;
   const options = {
     mode,
-    jwt: jwtOptionsOf(config),
+    jwt: await jwtOptionsOf(config, files),
     adminCertificate: config.adminCertificate || undefined,
   };
   if (name === "" || hasAccounts) return options;
@@ -152,7 +154,10 @@ export async function loginOptionsOf(
   return { ...options, firstAdministrator: { name, password } };
 }
 
-function jwtOptionsOf(config: ServerConfig): JwtOptions | undefined {
+async function jwtOptionsOf(
+  config: ServerConfig,
+  files: SettingFiles,
+): Promise<JwtOptions | undefined> {
   const { jwtIssuer: issuer = "", jwtAudience: audience = "" } = config;
   const { jwtKeysFile = "", jwtKeysUrl = "" } = config;
   if (issuer === "") return undefined;
@@ -160,10 +165,20 @@ function jwtOptionsOf(config: ServerConfig): JwtOptions | undefined {
     issuer,
     audience,
     algorithms: config.jwtAlgorithms?.split(",").map((name) => name.trim()),
-    keys: jwtKeysFile === "" ? jwtKeysUrl : () => readText("jwtKeysFile", jwtKeysFile),
+    ...(jwtKeysFile === "" ? { keys: jwtKeysUrl } : await followJwtKeys(jwtKeysFile, files)),
     clockToleranceMs: config.jwtClockTolerance,
     rolesClaim: config.jwtRolesClaim,
   };
+}
+
+/** The server parses the text, and keeps its earlier keys if that fails. */
+async function followJwtKeys(
+  path: string,
+  files: SettingFiles,
+): Promise<Pick<JwtOptions, "keys" | "keysVersion">> {
+  const first = await readText("jwtKeysFile", path);
+  const current = files.follow("jwtKeysFile", { text: first, parse: (content) => content });
+  return { keys: async () => current(), keysVersion: current };
 }
 
 async function readText(name: keyof LoginConfig, path: string): Promise<string> {

@@ -40,6 +40,7 @@ import { startReadReplica } from "./read-replica.ts";
 import { splitMemory } from "./request-memory.ts";
 import { restoreAtStart } from "./restore-at-start.ts";
 import { compressionOf, nodeOptionsOf } from "./served-data.ts";
+import { SettingFiles } from "./setting-files.ts";
 import { type ServerConfig } from "./settings.ts";
 import { counter, readSystemMetrics } from "./system-metrics.ts";
 import { type ServedTls, followFiles, openTls } from "./tls-settings.ts";
@@ -62,7 +63,7 @@ export interface RunningServer {
   readonly port: number;
   /** Of the gateway for MongoDB's drivers, if it is on. */
   readonly mongodbPort?: number | undefined;
-  /** Reads the files of TLS now. They are also read when they change. */
+  /** Reads the files of TLS and those with secrets now. They are also read when they change. */
   reload?(): Promise<void>;
   /** All that `GET /metrics` answers, as plain data. The server's counters start anew when a standby changes its role. */
   collectMetrics(): Promise<MetricFamily[]>;
@@ -91,17 +92,19 @@ export async function runServer(
   const backup = await loadBackup(config);
   const secure = await openTls(environment, config);
   const slowQueryMs = config.slowQuery === 0 ? undefined : config.slowQuery;
+  const files = new SettingFiles(trace, config);
   let otherSite: LoadedSite | undefined;
   let acrossPeers: readonly NodeSource[] = [];
   const closeTargets = (): void => {
+    files.close();
     for (const peer of acrossPeers) void peer.close();
     backup?.close();
     otherSite?.close?.();
   };
   try {
     await restoreAtStart(environment, config);
-    otherSite = await loadOtherSite(environment, config, secure?.tls);
-    acrossPeers = await loadAcrossPeers(environment, config, secure?.tls);
+    otherSite = await loadOtherSite(environment, config, secure?.tls, files);
+    acrossPeers = await loadAcrossPeers(environment, files, secure?.tls);
     let served: ServedNode | undefined;
     const serve = async (node: RoleNode | ReadReplica): Promise<Server> => {
       beforeServing?.();
@@ -110,13 +113,22 @@ export async function runServer(
         port: served.server.port,
         mongodbPort: served.mongodbPort ?? ("off" as const),
       };
-      served = await serveNode(environment, { ...config, ...ports, version }, secure, node);
+      served = await serveNode(
+        environment,
+        { ...config, ...ports, version },
+        { secure, files },
+        node,
+      );
       if (backup === undefined && node instanceof ReplicatedNode)
         warnOfMissingTarget(environment, node);
       return served.server;
     };
     const ofData = { ...environment, slowQueryMs, onSlowQuery: () => void slowQueries.count++ };
-    const node = await nodeOptionsOf(environment, config, secure?.tls, backup?.start);
+    const node = await nodeOptionsOf(environment, config, {
+      files,
+      tls: secure?.tls,
+      backup: backup?.start,
+    });
     const site = await (config.readReplica === true
       ? startReadReplica(ofData, config, node, serve)
       : SiteNode.start(ofData, { node: { ...node, acrossPeers }, standbyOf: otherSite, serve }));
@@ -130,7 +142,7 @@ export async function runServer(
     return {
       port: server.port,
       mongodbPort,
-      reload: async () => secure?.files.reload(),
+      reload: async () => void (await Promise.all([secure?.files.reload(), files.reload()])),
       collectMetrics: () => served!.server.collectMetrics(),
       close: () =>
         (closing ??= site.close().finally(() => {
@@ -159,7 +171,7 @@ interface ServedNode {
 async function serveNode(
   environment: WatchedEnvironment,
   config: ServerConfig & { readonly version: string | undefined },
-  secure: ServedTls | undefined,
+  { secure, files }: { readonly secure: ServedTls | undefined; readonly files: SettingFiles },
   node: RoleNode | ReadReplica,
 ): Promise<ServedNode> {
   const startGateway = await loadGateway(environment, config);
@@ -172,13 +184,13 @@ async function serveNode(
     insecure: config.insecure,
     tls: secure?.tls,
     compression: compressionOf(config),
-    login: await loginOptionsOf(config, node.accounts.hasAccounts),
+    login: await loginOptionsOf(config, node.accounts.hasAccounts, files),
     allowedOrigins: listOf(config.allowedOrigins),
     httpGateway: httpGatewayOf(environment, config),
     consoleFiles: consoleFilesOf(config),
     nodeId: node.name,
     version: config.version,
-    audit: await auditOptionsOf(config),
+    audit: await auditOptionsOf(config, files),
     ...limitOptions(config),
     resourceUsage,
     systemMetrics: async () => [

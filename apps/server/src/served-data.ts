@@ -20,8 +20,9 @@ import {
   parseClusterNodes,
 } from "@kvs/server";
 import { findMembers } from "./find-members.ts";
-import { readSharedToken } from "./join-secret.ts";
+import { followSharedToken } from "./join-secret.ts";
 import { encryptionOf } from "./key-settings.ts";
+import { type SettingFiles } from "./setting-files.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
 
 /** Length of a tick of Raft: times of elections and heartbeats are rounded to it. */
@@ -34,18 +35,23 @@ const KEPT_SHARE = 0.1;
 const PATIENCE_MS = 60_000;
 const JOIN_PAUSE_MS = 1000;
 
+/** What the server has loaded from the files that its settings name. */
+interface Loaded {
+  readonly files: SettingFiles;
+  readonly tls?: NetworkTls | undefined;
+  readonly backup?: StartBackup | undefined;
+}
+
 /** How to open the data that a server serves: its part of a cluster's, which may be a cluster of one. */
 export async function nodeOptionsOf(
   environment: Environment,
   config: ServerConfig,
-  tls?: NetworkTls,
-  backup?: StartBackup,
+  { files, tls, backup }: Loaded,
 ): Promise<ReplicatedNodeOptions> {
-  const sharedToken = await readSharedToken(config);
-  const joinToken = config.joinToken || (sharedToken ?? "");
+  const sharedToken = await followSharedToken(config, files);
   return {
     cluster: clusterOf(config),
-    join: await joinOf(environment, { ...config, joinToken }, tls),
+    join: await joinOf(environment, config, tls, sharedToken),
     location: await locationOf(config),
     foundsWithNewestFormat: true,
     tls,
@@ -116,6 +122,7 @@ async function joinOf(
   environment: Environment,
   config: ServerConfig,
   tls: NetworkTls | undefined,
+  sharedToken: (() => string) | undefined,
 ): Promise<JoinOptions | undefined> {
   const { join } = config;
   if (join === "") return undefined;
@@ -132,7 +139,8 @@ async function joinOf(
       tls?.checkNode(config.nodeId); // before the token is used up
       const ask = async (): Promise<Invitation> => {
         const members = await findMembers(join);
-        return askToJoin(amongNodes(environment, tls), config, members, { attempt, newestFormat });
+        const asking = { ...config, joinToken: config.joinToken || (sharedToken?.() ?? "") };
+        return askToJoin(amongNodes(environment, tls), asking, members, { attempt, newestFormat });
       };
       return config.joinSecretFile ? patiently(environment, ask) : ask();
     },

@@ -1,9 +1,10 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Environment } from "@kvs/env";
+import { type Environment, noTrace } from "@kvs/env";
 import { expect, onTestFinished, test } from "vitest";
 import { loadAcrossPeers } from "../src/load-across-peers.ts";
+import { SettingFiles } from "../src/setting-files.ts";
 
 /** The names of the peers in a file. Nothing connects, so no environment is used. */
 async function peersIn(text: string | undefined): Promise<string[]> {
@@ -11,7 +12,9 @@ async function peersIn(text: string | undefined): Promise<string[]> {
   onTestFinished(() => rm(folder, { recursive: true }));
   const acrossPeersFile = join(folder, "peers");
   if (text !== undefined) await writeFile(acrossPeersFile, text);
-  const peers = await loadAcrossPeers({} as Environment, { acrossPeersFile }, undefined);
+  const files = new SettingFiles(noTrace, { acrossPeersFile });
+  onTestFinished(() => files.close());
+  const peers = await loadAcrossPeers({} as Environment, files, undefined);
   return peers.map(({ name }) => name);
 }
 

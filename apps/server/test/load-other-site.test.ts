@@ -1,10 +1,13 @@
+import { noTrace } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
 import { type ConfigSources, loadConfig } from "../src/load-config.ts";
 import { type LoadedSite, loadOtherSite } from "../src/load-other-site.ts";
+import { SettingFiles } from "../src/setting-files.ts";
 
 async function load(flags: ConfigSources["flags"]): Promise<LoadedSite | undefined> {
-  return loadOtherSite(createNodeEnvironment(), loadConfig({ variables: {}, flags }), undefined);
+  const [environment, config] = [createNodeEnvironment(), loadConfig({ variables: {}, flags })];
+  return loadOtherSite(environment, config, undefined, new SettingFiles(noTrace, config));
 }
 
 test("the other site has a source for each host, and a name without the password", async () => {
@@ -17,6 +20,7 @@ test("the other site has a source for each host, and a name without the password
 test.each([
   [{ standbyOf: "db1:5000" }, /standby\.of: .*kvs:\/\/db1:5000/],
   [{ standbyOf: "mongodb://db1" }, /standby\.of: .*begins with kvs:/],
+  [{ standbyOf: "kvs://db1?prefix=/kvs" }, /standby\.of: .*takes no prefix/],
   [{ standbyOf: "kvs://db1:port" }, /standby\.of: /],
   [{ standbyOf: "kvs://localhost:5000" }, /localhost:5000 belongs to this site/],
   [

@@ -5,6 +5,13 @@ export { createThreadedNetwork } from "./threaded-network.ts";
 export { fileKeyProvider, readKeyFile } from "./file-key-provider.ts";
 export { newMasterKeyLine } from "./master-key-provider.ts";
 export { type TlsFileHandlers, TlsFiles, type TlsPaths } from "./tls-files.ts";
+export { ClientTlsFiles, type ClientTlsTexts } from "./client-tls-files.ts";
+export {
+  type FileTexts,
+  FileWatch,
+  type FileWatchOptions,
+  type WatchedPaths,
+} from "./file-watch.ts";
 export { renameFile } from "./windows-files.ts";
 export { variableKeyProvider } from "./variable-key-provider.ts";
 export { type KeySource, keyProvider, parseKeySource } from "./key-source.ts";

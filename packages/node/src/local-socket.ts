@@ -176,7 +176,9 @@ export async function connectLocal(
   const socket = await openSocket(address).catch((error: unknown) => {
     const isHidden = isKvsError(error) && errnoOf(error.cause) === "ENOENT";
     if (!isHidden || folder === undefined || IS_WINDOWS) throw error;
-    return openInFolder(directoryIn(folder, address)).catch(() => Promise.reject(error));
+    return openInFolder(directoryIn(folder, address)).catch(() => {
+      throw error;
+    });
   });
   return new SocketStream(id, socket.unref());
 }

@@ -4,28 +4,19 @@
  * 1. The pair of certificate and key, the authorities and the revocations each keep their last good content. So a
  *    broken pair does not delay a revocation.
  * 2. A node does not take a change after which nodes with its authorities would refuse it, or that renames it.
- * 3. Files are compared by content, at intervals. Events of the file system miss a link that is swapped further up the
- *    path, as Kubernetes does, and files on other machines.
  */
 import { KvsError, type TlsCredentials } from "@kvs/env";
 import { type X509Certificate } from "node:crypto";
-import { readFile, stat } from "node:fs/promises";
-import { setTimeout as sleep } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
+import { type FileTexts, FileWatch, readTexts } from "./file-watch.ts";
 import { chainFrom, identityIn, keyOf } from "./peer-identity.ts";
 import { cleanPem, readCertificates, readPrivateKey, reading } from "./pem.ts";
 import { readRevoked } from "./revocation-list.ts";
 
-const LOOK_MS = 1000;
-/** Changed files are used once two readings this far apart agree: a certificate and its key are written one by one. */
-const SETTLE_MS = 100;
-/** A list of this length revokes 20,000 certificates. */
-const FILE_MAX_BYTES: number = 1 << 20;
 /** The extended key usages of servers and of clients (RFC 5280, 4.2.1.12). */
 const NODE_USAGES: readonly string[] = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"];
-const PARTS = ["certificate", "key", "authority", "revoked"] as const;
 
-type Part = (typeof PARTS)[number];
+type Part = keyof TlsPaths;
 
 /** Paths of PEM files. */
 export interface TlsPaths {
@@ -43,8 +34,7 @@ export interface TlsFileHandlers {
   readonly refused: (reason: string) => void;
 }
 
-/** The text of each file that there is, or why it cannot be read. */
-type Texts = ReadonlyMap<Part, string | Error>;
+type Texts = FileTexts<Part>;
 
 interface Pair {
   readonly certificate: string;
@@ -66,14 +56,13 @@ interface Contents {
 /** The TLS files of a server. */
 export class TlsFiles {
   readonly #paths: TlsPaths;
+  readonly #watch: FileWatch<Part>;
   #contents: Contents;
   #credentials: TlsCredentials;
   /** What was read last, and what was wrong with it. */
   #texts: Texts;
   #problems = "";
   #handlers: TlsFileHandlers | undefined;
-  #timer: NodeJS.Timeout | undefined;
-  #looking: Promise<void> = Promise.resolve();
 
   private constructor(paths: TlsPaths, texts: Texts) {
     this.#paths = paths;
@@ -81,6 +70,12 @@ export class TlsFiles {
     const [pair, authorities] = [this.#readPair(), this.#readAuthorities()];
     this.#contents = { pair, authorities, revoked: this.#readRevoked() };
     this.#credentials = credentialsOf(this.#contents);
+    this.#watch = new FileWatch({
+      paths,
+      texts,
+      take: (next, areNew) => this.#apply(next, areNew),
+      wantsAgain: () => this.#problems.includes("is not valid before"), // time mends that
+    });
   }
 
   /** Reads the files. @throws {KvsError} `NET_TLS`, naming the file and what is wrong with it. */
@@ -101,41 +96,22 @@ export class TlsFiles {
   /** Reloads whenever the files change, until `close`. It does not keep the process alive. */
   watch(handlers: TlsFileHandlers): void {
     this.#handlers = handlers;
-    this.#timer = setTimeout(() => {
-      void this.#enqueue(false).then(() => this.#handlers && this.watch(this.#handlers));
-    }, LOOK_MS).unref();
+    this.#watch.start();
   }
 
   /** Reloads now, and tells the handlers even if nothing has changed. */
   reload(): Promise<void> {
-    return this.#enqueue(true);
+    return this.#watch.reload();
   }
 
   close(): void {
     this.#handlers = undefined;
-    clearTimeout(this.#timer);
-  }
-
-  #enqueue(isAsked: boolean): Promise<void> {
-    this.#looking = this.#looking.then(() => this.#look(isAsked));
-    return this.#looking;
-  }
-
-  async #look(isAsked: boolean): Promise<void> {
-    const texts = await readTexts(this.#paths);
-    const isChanged = !areSame(texts, this.#texts);
-    if (isChanged && !isAsked) {
-      await sleep(SETTLE_MS);
-      if (!areSame(texts, await readTexts(this.#paths))) return;
-    }
-    const isEarly = this.#problems.includes("is not valid before"); // time mends that
-    if (!isChanged && !isAsked && !isEarly) return;
-    this.#texts = texts;
-    this.#apply(isAsked || isChanged);
+    this.#watch.close();
   }
 
   /** Takes the texts, and tells the handlers if the texts or the result are new. */
-  #apply(areNew: boolean): void {
+  #apply(texts: Texts, areNew: boolean): void {
+    this.#texts = texts;
     const before = this.#credentials;
     const problems = this.#take().join("; ");
     const isNews = areNew || problems !== this.#problems;
@@ -267,29 +243,4 @@ function checkDates(shown: readonly X509Certificate[]): readonly X509Certificate
   if (to.getTime() < Date.now()) throw new Error(`it has expired, at ${to.toISOString()}`);
   if (from.getTime() > Date.now()) throw new Error(`it is not valid before ${from.toISOString()}`);
   return shown;
-}
-
-async function readTexts(paths: TlsPaths): Promise<Texts> {
-  const texts = new Map<Part, string | Error>();
-  for (const part of PARTS) {
-    const path = paths[part];
-    if (path !== undefined) texts.set(part, await readText(path));
-  }
-  return texts;
-}
-
-async function readText(path: string): Promise<string | Error> {
-  try {
-    const found = await stat(path);
-    if (!found.isFile()) return new Error("it is no file"); // a pipe would never end
-    if (found.size > FILE_MAX_BYTES) return new Error("it is longer than 1 MiB");
-    const bytes = await readFile(path);
-    return bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf16le" : "utf8"); // as PowerShell writes
-  } catch (error) {
-    return new Error(`it cannot be read (${(error as NodeJS.ErrnoException).code})`);
-  }
-}
-
-function areSame(one: Texts, other: Texts): boolean {
-  return PARTS.every((part) => String(one.get(part)) === String(other.get(part)));
 }

@@ -26,6 +26,7 @@ import {
   serviceKeyProvider,
   strangeAnswer,
 } from "./key-service.ts";
+import { setTimeout } from "./real-timers.ts";
 
 /** A key of the transit engine of HashiCorp Vault. */
 export interface VaultKeySource {
@@ -51,6 +52,8 @@ export interface VaultKeySource {
 const ANSWER_BYTES_MAX: number = 64 << 10;
 /** All authorities of a system take a fifth of this. */
 const FILE_BYTES_MAX: number = 1 << 20;
+/** How long a file may be missing or empty while it is replaced. */
+const RENEWAL_MS = 250;
 /** With `vault:` and a version, it fits the 64 characters of a master key's name. */
 const KEY_PATTERN = /^\w[\w.-]{0,47}$/;
 const PATH_PATTERN = /^\w[\w.-]*(?:\/\w[\w.-]*)*\/?$/;
@@ -151,8 +154,16 @@ async function readToken(vault: Vault): Promise<string> {
   throw keyError("KEY_UNAVAILABLE", vault.name, `needs a token, and ${place} holds none`);
 }
 
+/** An agent that renews a file may remove or empty it first, so such a file is read once more. */
+async function readText(vault: Vault, path: string): Promise<string> {
+  const text = await readOnce(vault, path).catch(() => "");
+  if (text !== "") return text;
+  await new Promise((resolve) => void setTimeout(resolve, RENEWAL_MS));
+  return readOnce(vault, path);
+}
+
 /** Looks first, because reading a pipe or a device may never end. */
-async function readText({ name }: Vault, path: string): Promise<string> {
+async function readOnce({ name }: Vault, path: string): Promise<string> {
   let reason = "it is no short file";
   try {
     const found = await stat(path);

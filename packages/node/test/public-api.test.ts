@@ -4,6 +4,8 @@ import * as api from "../src/index.ts";
 test("the package exports these names", () => {
   expect(Object.keys(api).toSorted()).toMatchInlineSnapshot(`
     [
+      "ClientTlsFiles",
+      "FileWatch",
       "TlsFiles",
       "createNodeEnvironment",
       "createStderrTrace",

@@ -186,6 +186,20 @@ test("with keys, each file needs one of them", async () => {
   });
 });
 
+test("a key that changes while the log is open begins a new file", async () => {
+  const environment = { ...createNodeEnvironment(), disk: new MemoryDisk() };
+  let key = KEY;
+  const log = await openLog(environment, { key: () => key.slice() });
+
+  key = OTHER_KEY;
+  noteNumber(log, 1);
+  await log.close();
+
+  const verify = (keys: Uint8Array[]) => verifyAudit(environment, { directory: FOLDER, keys });
+  expect((await verify([KEY, OTHER_KEY])).problem).toBeUndefined();
+  await expect(verify([KEY])).rejects.toThrow(/AUDIT_BAD_KEY.*lacks it/);
+});
+
 test("a key file may come from Windows, and a short key is refused without being shown", () => {
   expect(parseAuditKeys(`\uFEFF# old\r\n${"k".repeat(32)}\r\n\r\n`, "f")).toEqual([KEY]);
   expect(() => parseAuditKeys("hunter2", "f")).toThrow(/^(?!.*hunter2).*32 or more/);

@@ -1,4 +1,5 @@
 /** What the server uses of OpenTelemetry's SDK. It is loaded only if a collector is named, and is a file of its own in `kvsdb`. */
+export { CollectorAgent } from "./collector-agent.ts";
 export { DiagLogLevel, ROOT_CONTEXT, ValueType, diag, trace } from "@opentelemetry/api";
 export { millisToHrTime, parseTraceParent, setGlobalErrorHandler } from "@opentelemetry/core";
 export { OTLPMetricExporter as JsonMetricExporter } from "@opentelemetry/exporter-metrics-otlp-http";

@@ -8,10 +8,12 @@
 import { type Clock, type Trace, type Tracer } from "@kvs/env";
 import { type MetricFamily } from "@kvs/server";
 import type { Resource } from "@opentelemetry/resources";
+import type { Agent } from "node:https";
 import { MetricPoints } from "./metric-points.ts";
 import { RequestSampler } from "./request-sampler.ts";
 import type * as Sdk from "./sdk.ts";
 import {
+  type Destination,
   type MetricSettings,
   type TelemetrySettings,
   type TraceSettings,
@@ -48,6 +50,7 @@ export class Telemetry {
   readonly #sdk: typeof Sdk;
   readonly #resource: Resource;
   readonly #providers: { shutdown(): Promise<void> }[] = [];
+  readonly #agents: Sdk.CollectorAgent[] = [];
   readonly #hasMetrics: boolean;
   readonly #flushMs: number;
   #collect: CollectMetrics = async () => [];
@@ -108,11 +111,22 @@ export class Telemetry {
     );
     await Promise.race([Promise.all(flushed), late.promise]);
     timer.cancel();
+    for (const agent of this.#agents) agent.close();
   }
 
-  #exportTraces({ url, isJson, sampling, batches }: TraceSettings): Tracer {
+  /** The options of an exporter. */
+  #connectionTo({ url, tlsFiles }: Destination): { url: string; httpAgentOptions?: () => Agent } {
+    if (tlsFiles === undefined || !url.startsWith("https:")) return { url };
+    const own = new this.#sdk.CollectorAgent(tlsFiles, (problem) => this.#report(problem));
+    this.#agents.push(own);
+    return { url, httpAgentOptions: () => own.agent };
+  }
+
+  #exportTraces({ sampling, batches, ...to }: TraceSettings): Tracer {
     const sdk = this.#sdk;
-    const exporter = new (isJson ? sdk.JsonTraceExporter : sdk.ProtobufTraceExporter)({ url });
+    const exporter = new (to.isJson ? sdk.JsonTraceExporter : sdk.ProtobufTraceExporter)(
+      this.#connectionTo(to),
+    );
     const provider = new sdk.TracerProvider({
       resource: this.#resource,
       sampler: new sdk.AlwaysOnSampler(), // `RequestSampler` has decided
@@ -123,9 +137,11 @@ export class Telemetry {
     return new RequestSampler(clock, sdk, provider.getTracer(SCOPE, version), sampling);
   }
 
-  #exportMetrics({ url, isJson, intervalMs, timeoutMs }: MetricSettings): void {
+  #exportMetrics({ intervalMs, timeoutMs, ...to }: MetricSettings): void {
     const [sdk, resource, { clock, version }] = [this.#sdk, this.#resource, this.#host];
-    const exporter = new (isJson ? sdk.JsonMetricExporter : sdk.ProtobufMetricExporter)({ url });
+    const exporter = new (to.isJson ? sdk.JsonMetricExporter : sdk.ProtobufMetricExporter)(
+      this.#connectionTo(to),
+    );
     const temporality = exporter.selectAggregationTemporality(sdk.InstrumentType.COUNTER);
     const points = new MetricPoints(sdk, temporality, Math.floor(performance.timeOrigin));
     const collect = async () => {

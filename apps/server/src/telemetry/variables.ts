@@ -1,6 +1,6 @@
 /**
  * The standard `OTEL_*` variables that the SDK's parts do not read themselves. Its exporters read those of headers,
- * timeouts, compression, certificates and temporality.
+ * timeouts, compression and temporality.
  *
  * 1. A signal without an endpoint is not exported. The SDK would send it to localhost.
  * 2. A wrong value is a warning, and never keeps the server from starting: platforms set these variables for all programs.
@@ -15,6 +15,8 @@ export interface TelemetrySettings {
 export interface Destination {
   readonly url: string;
   readonly isJson: boolean;
+  /** The paths of PEM files; absent if the variables name none. */
+  readonly tlsFiles?: Readonly<Record<"authority" | "certificate" | "key", string | undefined>>;
 }
 
 export interface TraceSettings extends Destination {
@@ -90,11 +92,20 @@ class Variables {
     const name = this.#nameOf(signal, "PROTOCOL");
     const protocol = this.word(name) ?? "http/protobuf";
     const isJson = protocol === "http/json";
-    if (isJson || protocol === "http/protobuf") return { url, isJson };
+    if (isJson || protocol === "http/protobuf") return { url, isJson, ...this.#tlsFiles(signal) };
     return this.#refuse(
       signal,
       `${name} must be http/protobuf or http/json; collectors take both on port 4318`,
     );
+  }
+
+  #tlsFiles(signal: Signal): Pick<Destination, "tlsFiles"> {
+    const [authority, certificate, key] = ["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"].map(
+      (name) => this.#text(this.#nameOf(signal, name)),
+    );
+    return (authority ?? certificate ?? key) === undefined
+      ? {}
+      : { tlsFiles: { authority, certificate, key } };
   }
 
   #isExported(signal: Signal): boolean {

@@ -48,6 +48,7 @@ export interface AcrossDependencies {
   /** Absent if the store cannot take part. */
   readonly timeline: StoreTimeline | undefined;
   /** The other stores that this one may ask. */
+  /** It is read for each round of questions, so its owner may change its content. */
   readonly peers: readonly AcrossParty[];
 }
 

@@ -41,8 +41,8 @@ import { TornEnd, readLines } from "./audit-lines.ts";
 export interface AuditFileOptions {
   /** Made if absent. It belongs to one node. */
   readonly directory: string;
-  /** Makes the hashes HMACs. Default: none. */
-  readonly key?: Uint8Array | undefined;
+  /** Makes the hashes HMACs. A function is asked before each write, and a new key begins a new file. Default: none. */
+  readonly key?: Uint8Array | (() => Uint8Array) | undefined;
   /** A file of this size is followed by a new one. Default: 64 MiB. */
   readonly fileBytes?: number | undefined;
   /** So is a file of this age that has records. Default: a day. */
@@ -210,7 +210,8 @@ export class AuditWriter {
   }
 
   #nextFile(): CurrentFile {
-    const { directory, key } = this.#options;
+    const { directory } = this.#options;
+    const key = this.#newestKey();
     const timeMs = this.#environment.clock.wallMs();
     const { name, firstSeq } = auditFile(this.#head.seq + 1, timeMs);
     const members =
@@ -218,12 +219,21 @@ export class AuditWriter {
       member("keyId", key && keyIdOf(this.#hashes, key)) +
       member("previous", this.#head.hash);
     const first = { timeMs, members };
-    return { path: `${directory}/${name}`, firstSeq, first, sizeBytes: 0, dueMs: Infinity };
+    return { path: `${directory}/${name}`, firstSeq, first, key, sizeBytes: 0, dueMs: Infinity };
   }
 
+  #newestKey(): Uint8Array | undefined {
+    const { key } = this.#options;
+    return typeof key === "function" ? key() : key;
+  }
+
+  /** Whether the next record belongs into a new file. A file has one key, which its first record names. */
   #isFull(): boolean {
     const current = this.#current;
-    if (current === undefined || this.#head.seq <= current.firstSeq) return false;
+    if (current === undefined) return false;
+    const key = this.#newestKey();
+    if (key !== current.key && !this.#hashes.areEqual(key!, current.key!)) return true;
+    if (this.#head.seq <= current.firstSeq) return false;
     const isLarge = current.sizeBytes >= (this.#options.fileBytes ?? DEFAULT_FILE_BYTES);
     return isLarge || this.#environment.clock.monotonicMs() >= current.dueMs;
   }
@@ -258,7 +268,7 @@ export class AuditWriter {
       const start = end;
       const covered = `{"seq":${++seq},"time":"${time}"${this.#node}${members}${batch}`;
       end += encodeUtf8Into(covered, bytes, start);
-      const hash = chainHash(this.#hashes, this.#options.key, digits, bytes.subarray(start, end));
+      const hash = chainHash(this.#hashes, current.key, digits, bytes.subarray(start, end));
       bytes.set(LINE_END, end);
       end += LINE_END.length;
       digits = bytes.subarray(end - 67, end - 3);
@@ -311,6 +321,7 @@ interface CurrentFile {
   readonly firstSeq: number;
   /** Its first record. */
   readonly first: Unchained;
+  readonly key: Uint8Array | undefined;
   /** What is durable. */
   sizeBytes: number;
   /** When it is too old, by the monotonic clock. */

@@ -61,8 +61,18 @@ export interface NodeSourceOptions {
   readonly address: string;
   /** Gives the settings of TLS for each connection. Default: those of the environment; see `amongNodes`. */
   readonly tls?: (() => ClientTls | undefined) | undefined;
-  /** Default: a certificate says who this is, or the source needs no login. */
-  readonly login?: SourceLogin | undefined;
+  /**
+   * A function is asked for each connection, and gives another object once the secret has changed. Default: a certificate says
+   * who this is, or the source needs no login.
+   */
+  readonly login?: SourceLogin | (() => SourceLogin | undefined) | undefined;
+}
+
+/** A login that the source has refused, and until when it is not shown again. */
+interface Refusal {
+  readonly login: SourceLogin | undefined;
+  readonly error: KvsError;
+  readonly untilMs: number;
 }
 
 /** One answer of a cursor. `cursor` is 0 after the last. */
@@ -87,8 +97,8 @@ export class NodeSource implements CommitSource {
   #opening: Promise<NodeLink> | undefined;
   /** Grows with each `close`, so that a connection that was on its way is dropped. */
   #closeCount = 0;
-  #refusal: { readonly error: KvsError; readonly untilMs: number } | undefined;
-  #salted: { readonly salting: string; readonly password: Promise<Uint8Array> } | undefined;
+  #refusal: Refusal | undefined;
+  #salted: { readonly input: string; readonly password: Promise<Uint8Array> } | undefined;
 
   constructor(environment: Environment, options: NodeSourceOptions) {
     this.name = options.address;
@@ -96,8 +106,13 @@ export class NodeSource implements CommitSource {
     this.#options = options;
   }
 
-  get #claim(): NodeClaim | undefined {
+  get #login(): SourceLogin | undefined {
     const { login } = this.#options;
+    return typeof login === "function" ? login() : login;
+  }
+
+  get #claim(): NodeClaim | undefined {
+    const login = this.#login;
     if (login === undefined || !("node" in login)) return undefined;
     const { node: name, secret } = login;
     return { name, secret: typeof secret === "string" ? secret : secret() };
@@ -190,26 +205,30 @@ export class NodeSource implements CommitSource {
   async #open(): Promise<NodeLink> {
     const { clock } = this.#environment;
     const closeCount = this.#closeCount;
-    const refusal = this.#refusal;
-    if (refusal !== undefined && clock.monotonicMs() < refusal.untilMs) throw refusal.error;
+    const [login, refusal] = [this.#login, this.#refusal];
+    const isRefused = refusal !== undefined && refusal.login === login;
+    if (isRefused && clock.monotonicMs() < refusal.untilMs) throw refusal.error;
     const tls = this.#options.tls?.();
     const link = await NodeLink.connect(this.#environment, this.name, tls);
     if (closeCount === this.#closeCount) this.#link = link;
     else link.close();
     try {
-      await this.#logIn(link, tls !== undefined);
+      await this.#logIn(link, login, tls !== undefined);
       return link;
     } catch (error) {
       link.close();
       if (isKvsError(error, "UNAUTHENTICATED") && !error.retryable) {
-        this.#refusal = { error, untilMs: clock.monotonicMs() + REFUSED_MS };
+        this.#refusal = { login, error, untilMs: clock.monotonicMs() + REFUSED_MS };
       }
       throw error;
     }
   }
 
-  async #logIn(link: NodeLink, isEncrypted: boolean): Promise<void> {
-    const { login } = this.#options;
+  async #logIn(
+    link: NodeLink,
+    login: SourceLogin | undefined,
+    isEncrypted: boolean,
+  ): Promise<void> {
     // Without TLS, only a client of the first name may log in as a node.
     const client = this.#claim === undefined ? "kvs-follower" : "kvs-server";
     if (login === undefined || "node" in login) return void (await link.hello(client, undefined));
@@ -235,10 +254,10 @@ export class NodeSource implements CommitSource {
 
   /** One slow hash serves all connections. */
   #salt(password: string, given: ScramSalting): Promise<Uint8Array> {
-    const salting = `${given.iterations} ${encodeBase64(given.salt)}`;
-    if (this.#salted?.salting !== salting) {
+    const input = `${given.iterations} ${encodeBase64(given.salt)} ${password}`;
+    if (this.#salted?.input !== input) {
       const hashes = hashesOf(this.#environment);
-      this.#salted = { salting, password: saltPassword(hashes, password, given) };
+      this.#salted = { input, password: saltPassword(hashes, password, given) };
     }
     return this.#salted.password;
   }

@@ -1,7 +1,7 @@
 /**
  * Checks JWTs against one issuer's keys. Only a server that is told of an issuer loads this file, and jose with it.
  *
- * 1. The keys are read every five minutes, and for a JWT that none of them has signed at most every ten seconds.
+ * 1. The keys are read every five minutes, when `keysVersion` changes, and for a JWT that none of them has signed at most every ten seconds.
  * 2. If they cannot be read, the earlier ones stay.
  * 3. The time is the environment's.
  */
@@ -42,6 +42,8 @@ export class JwtVerifier {
   #keys: JwtKeys | undefined;
   #reading: Promise<void> | undefined;
   #readMs = -Infinity;
+  /** What `keysVersion` gave before the last reading. */
+  #version: unknown;
   #checkCount = 0;
 
   private constructor(environment: Environment, options: JwtOptions) {
@@ -63,7 +65,8 @@ export class JwtVerifier {
 
   /** Reads the keys again when that is due, so that a withdrawn one ends. */
   sweep(): void {
-    void this.#readAfter(this.#keys === undefined ? READ_PAUSE_MS : READ_EVERY_MS);
+    const pauseMs = this.#keys === undefined ? READ_PAUSE_MS : READ_EVERY_MS;
+    void this.#readAfter(this.#options.keysVersion?.() === this.#version ? pauseMs : 0);
   }
 
   /**
@@ -142,6 +145,7 @@ export class JwtVerifier {
     const { clock, network } = this.#environment;
     const { keys } = this.#options;
     this.#readMs = clock.monotonicMs();
+    this.#version = this.#options.keysVersion?.();
     if (typeof keys === "function") {
       this.#keys = await parseJwtKeys(await keys(), false);
       return;

@@ -34,6 +34,8 @@ export interface JwtOptions {
    * PEM. Both are asked again now and then.
    */
   readonly keys: string | (() => Promise<string>);
+  /** Gives another value whenever `keys` would give other keys. They are then read within a second. Default: none. */
+  readonly keysVersion?: (() => unknown) | undefined;
   /** By how much the issuer's clock may differ. Default: 30,000. */
   readonly clockToleranceMs?: number | undefined;
   /** The claim with the names of roles; dots lead into objects. Default: `roles`. */
@@ -63,6 +65,7 @@ const JWT_OPTIONS: KnownOptions<JwtOptions> = new KnownOptions("jwt", {
   audience: true,
   algorithms: true,
   keys: true,
+  keysVersion: true,
   clockToleranceMs: true,
   rolesClaim: true,
 });

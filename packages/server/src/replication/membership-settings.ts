@@ -11,8 +11,11 @@ export interface MembershipSettings {
   readonly maxClusterSize: number;
   /** A node that has not answered for this long is removed; 0: never. Default: 0. */
   readonly removeAfterMs: number;
-  /** A join token, of 64 hexadecimal digits, that never expires and lets any number of nodes join. Default: none. */
-  readonly sharedToken?: string | undefined;
+  /**
+   * A join token, of 64 hexadecimal digits, that never expires and lets any number of nodes join. A function is asked for each
+   * attempt to join. Default: none.
+   */
+  readonly sharedToken?: string | (() => string) | undefined;
 }
 
 export const DEFAULT_MEMBERSHIP: MembershipSettings = {

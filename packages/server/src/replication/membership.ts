@@ -77,7 +77,11 @@ export class Membership {
   /** Whether this is the token that all nodes share. Digests are compared, so the time taken reveals nothing of it. */
   isSharedToken(token: string): boolean {
     const { environment, settings } = this.#deps;
-    const proof = proofOf(environment, settings.sharedToken ?? "");
+    const { sharedToken = "" } = settings;
+    const proof = proofOf(
+      environment,
+      typeof sharedToken === "string" ? sharedToken : sharedToken(),
+    );
     return proof !== undefined && proof === proofOf(environment, token);
   }
 
