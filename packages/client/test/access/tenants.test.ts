@@ -193,6 +193,14 @@ test("a later tenant of the same name gets nothing of a dropped one, not its cha
     expect(changes.filter(({ key, value }) => key ?? value).map(({ type }) => type)).toEqual([
       "insert",
     ]);
+    for (const [collection, type] of [
+      [undefined, "dropDatabase"],
+      ["c", "drop"],
+    ] as const) {
+      const request = { ...start, collection, withKeys: false, from: token };
+      const told = (await executorOf(second).execute(request, {})).changes;
+      expect(told.map((change) => change.type)).toEqual([type, "insert"]);
+    }
     expect(await codeOf(second.at(version + 1).kv.get("old"))).toBe("MOMENT_TOO_OLD");
   }));
 

@@ -32,7 +32,7 @@ export interface RequestContext {
   readonly consistency?: ReadConsistency | undefined;
   /** A read sees the commits up to this version, and no others. An executor that cannot do that must refuse the request. */
   readonly at?: number | undefined;
-  /** A watch skips the commits up to this version, before its pipeline sees them. It has no form on the wire. */
+  /** A watch skips the commits up to this version before its pipeline sees them, but for a drop of its database. It has no form on the wire. */
   readonly afterVersion?: number | undefined;
   /** The number of a write that may be retried, so that it is executed once. */
   readonly write?: NumberedWrite | undefined;

@@ -114,8 +114,17 @@ export class EventEncoder {
     return { ...from, phase: 0 };
   }
 
-  wants(change: LoggedChange, { version }: Place): boolean {
-    return version > this.afterVersion && this.#isInScope(change, version);
+  /**
+   * What the reader is to learn of a change. Of the commits up to `afterVersion`, that is only the end of an earlier tenant's
+   * database, without the names of its collections: a reader with a token of that tenant must not take its data to be still there.
+   */
+  wanted(change: LoggedChange, { version }: Place): LoggedChange | undefined {
+    const isHidden = version <= this.afterVersion;
+    if (isHidden && change.type !== "dropDatabase") return undefined;
+    const { collection } = this.scope;
+    const shown: LoggedChange =
+      isHidden && collection !== undefined ? { ...change, type: "drop", collection } : change;
+    return this.#isInScope(shown, version) ? shown : undefined;
   }
 
   #isInScope({ type, database, collection, to, onlyFor }: LoggedChange, version: number): boolean {

@@ -163,8 +163,9 @@ export class Watchers {
       for await (const [after, change] of changesAfter(view, start)) {
         const bytes = bytesOf(change);
         place = after;
-        if (change !== undefined && encoder.wants(change, after)) {
-          found.push([after, change]);
+        const wanted = change && encoder.wanted(change, after);
+        if (wanted !== undefined) {
+          found.push([after, wanted]);
           heldBytes += bytes;
         }
         passedBytes += bytes;
