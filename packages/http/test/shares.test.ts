@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { type Headers, ROOT, WITH_ROOT, type World, outcomeOf, startWorld } from "./world.ts";
 
 const SHOP = "/databases/shop";
-const LOUD = 'the API key "loud"';
+const LOUD = 'the unread answers of the API key "loud"';
 
 async function keyFor(world: World, name: string): Promise<Headers> {
   const { body } = await world.ask(`PUT /apiKeys/${name}`, { roles: ["write"] }, ROOT);
@@ -57,7 +57,7 @@ test("the requests of an account that wait take only its share of the places", a
   await until(() => memory.waitingCount === 384);
 
   const { body } = await world.ask(`GET ${SHOP}/keys/k`, undefined, loud);
-  expect(body.error.message).toContain(`${LOUD} has its share of 384 HTTP requests`);
+  expect(body.error.message).toContain('the API key "loud" has its share of 384 HTTP requests');
   expect(outcomeOf(await world.ask(`PUT ${SHOP}/keys/k`, 1, ROOT))).toBe("200");
   memory.give(9 << 20, LOUD);
   await vi.waitUntil(

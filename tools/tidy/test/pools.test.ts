@@ -118,8 +118,9 @@ const WITHOUT_SHARE: Readonly<Record<Place, string>> = {
     "only quotas and the limits of addresses bound one caller's sockets",
   "http/src/cursors.ts NODE_CURSORS_MAX":
     "what the pages of idle cursors hold is request memory without an owner",
-  "server/src/connection/cursor-table.ts CursorTable":
-    "what idle cursors hold is not counted, and unread steps are not refused",
+  "server/src/connection/cursor-table.ts CursorTable": "what idle cursors hold is not counted",
+  "mongodb/src/commands/cursor-limits.ts #chargedBytes":
+    "with its sorts, the idle cursors of one owner can overdraw the memory of requests",
   "txn/src/store-reads.ts ValueMemory":
     "reads of long values wait for memory in the order of arrival",
   "txn/src/transactions/rewrite-memory.ts MemoryBudget":

@@ -116,10 +116,12 @@ test("the answers that a tenant does not read hold only its share of the memory"
     }
     await world.sleep(1000);
 
-    expect(memory.heldBy('the tenant "loud"') >> 20).toBeGreaterThanOrEqual(9);
-    expect(memory.usedBytes >> 20).toBeLessThan(20);
+    expect(memory.heldBy('the unread answers of the tenant "loud"') >> 20).toBeGreaterThanOrEqual(
+      9,
+    );
+    expect(memory.usedBytes >> 20).toBeLessThan(16 + 2 * 3); // the share, and reads that began below it
     expect(await codeOf(quiet.kv.put("picture", "x".repeat(1 << 20)))).toBe("ok");
-    expect(memory.heldBy('the tenant "loud"')).toBeGreaterThan(0);
+    expect(memory.heldBy('the unread answers of the tenant "loud"')).toBeGreaterThan(0);
   }));
 
 function within(vertexCount: number): object {
@@ -141,6 +143,17 @@ test.each([
     (db: ConnectedDatabase) =>
       db.collection("places").aggregate([{ $set: { at: "$at" } }, { $match: within(500) }]),
   ],
+  [
+    "pipelines that have read their collection",
+    (db: ConnectedDatabase) =>
+      db
+        .collection("places")
+        .aggregate([
+          { $match: within(500) },
+          { $group: { _id: null, all: { $push: "$at" } } },
+          { $unwind: "$all" },
+        ]),
+  ],
 ])("the filters of a tenant's open %s hold only its share of their memory", (_, query) =>
   withTenants(4 << 20, async ({ loud, quiet, memory }) => {
     for (const db of [loud, quiet]) await db.collection("places").insertMany(PLACES);
@@ -155,6 +168,24 @@ test.each([
     expect(await query(quiet).toArray()).toHaveLength(PLACES.length);
   }),
 );
+
+test("a tenant's requests wait for its unread answers, in their order, and not for its long requests", () =>
+  withTenants(4 << 20, async ({ world, loud, memory }) => {
+    await loud.kv.put("k", TEXT + TEXT);
+    memory.charge(3 << 20, 'the tenant "loud"');
+    expect(await loud.kv.get("k")).toBe(TEXT + TEXT);
+    memory.give(3 << 20, 'the tenant "loud"');
+    memory.charge(3 << 20, 'the unread answers of the tenant "loud"');
+    const answers: unknown[] = [];
+
+    const both = [loud.kv.get("k").then((value) => answers.push(value)), loud.kv.put("k", "later")];
+    await world.sleep(1000);
+
+    expect(answers).toEqual([]);
+    memory.give(3 << 20, 'the unread answers of the tenant "loud"');
+    await Promise.all(both);
+    expect(answers).toEqual([TEXT + TEXT]);
+  }));
 
 test("a filter counts towards the quota of its tenant", () =>
   withTenants(32 << 20, async ({ world, loud }) => {

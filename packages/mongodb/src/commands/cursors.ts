@@ -368,7 +368,7 @@ class Cursor implements BoundedCursor {
     this.release = undefined;
     [this.#step, this.#used, this.aheadBytes] = [{ items: [], isEnd: false }, 0, 0];
     this.facts.limits.note(this);
-    await this.#batches.close();
+    await this.#batches.close().catch(() => undefined); // its next batch fails anyway
     release?.();
   }
 

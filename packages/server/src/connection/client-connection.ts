@@ -260,6 +260,15 @@ export class ClientConnection extends ManyFields {
       metrics.silentConnections++;
       this.#hangUp(tooSilent("no HELLO", limits.handshakeTimeoutMs));
     } else if (this.#state === "open") this.#sweepOpen(nowMs, silentMs);
+    this.#retryShare();
+  }
+
+  /** Goes on with what has waited for other connections of its owner to read their answers. */
+  #retryShare(): void {
+    if (!this.#outbox.wasBeyondShare || this.#state !== "open") return;
+    this.#outbox.wasBeyondShare = false;
+    this.#exchange!.catchUp();
+    this.#continue();
   }
 
   #sweepOpen(nowMs: number, silentMs: number): void {

@@ -8,7 +8,6 @@ import {
   type TestHooks,
   type TurnBudget,
   assert,
-  isKvsError,
 } from "@kvs/env";
 import {
   CURSOR_BATCH_BYTES,
@@ -285,7 +284,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   /** Whether another request may begin; if not, the connection waits for `settled` or for drainage. */
   get canBegin(): boolean {
     const { limits, outbox } = this.#deps;
-    if (this.#isHeld || outbox.isBlocked) return false;
+    if (this.#isHeld || outbox.isBlocked || outbox.isBeyondShare()) return false;
     if (this.#inFlight.size - this.#pollCount >= limits.connectionRequestsMax) return false;
     if (this.#isRepeating || this.#putOff.length > 0) return false;
     return this.#inFlightBytes < limits.connectionBytesMax;
@@ -419,7 +418,8 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   /** Repeats the next read that was put off, if the client has taken its earlier answers. */
   catchUp(): void {
-    if (this.#isRepeating || this.#deps.outbox.isBlocked) return;
+    const { outbox } = this.#deps;
+    if (this.#isRepeating || outbox.isBlocked || outbox.isBeyondShare()) return;
     const next = this.#putOff.shift();
     if (next === undefined) return;
     this.#isRepeating = true;
@@ -468,8 +468,6 @@ export class Exchange extends ManyFields implements HandledRequest {
     const frame = this.#deps.outbox.writer();
     frame.beginResponse(writer.fields, id);
     writer.write(frame, value);
-    const isLong = frame.sizeBytes - frame.messageFrom > LONG_FRAME_BYTES;
-    if (isLong && REFUSED_WHEN_LONG.has(kind.code)) this.#deps.outbox.requireShare();
     frame.end();
     const { compression } = this.#deps.outbox;
     compression?.noteAnswer(frame, writer.itemsOf?.(value) ?? writer, writer.messageOf?.(value));
@@ -610,7 +608,6 @@ export class Exchange extends ManyFields implements HandledRequest {
       } catch (error) {
         this.#deps.outbox.abort();
         if (error instanceof AssertionFailure) this.#deps.crash(error);
-        else if (isKvsError(error, "OVERLOADED")) this.#refuse(request.id, error);
         else this.#refuse(request.id, unwritable(request.kind, error));
       }
     }
@@ -688,13 +685,6 @@ const NEVER_LIMITED: ReadonlySet<RequestCode> = new Set([
   ...FREES_CAPACITY,
   RequestCode.PREPARE,
   RequestCode.ROLLBACK_TO,
-]);
-
-/** Reads of one value, which a client repeats if its owner has no memory for their answers. */
-const REFUSED_WHEN_LONG: ReadonlySet<RequestCode> = new Set([
-  RequestCode.GET,
-  RequestCode.FETCH,
-  RequestCode.FETCH_ENVELOPE,
 ]);
 
 /** Requests that end the transaction in their first field. */

@@ -1,5 +1,6 @@
 import { KvsError, type MemoryBudget } from "@kvs/env";
-import { type FrameReader, protocolError } from "@kvs/protocol";
+import { type FrameReader } from "@kvs/protocol";
+import { type Owner } from "../limits/owners.ts";
 
 /**
  * Request memory that a write needs at most, in multiples of its length: the frame, the rows, the batch, the command,
@@ -27,27 +28,17 @@ export function tooLong(requestBytes: number, memory: MemoryBudget): KvsError {
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
 }
 
-/** The part of the memory that an owner may hold before its reads are refused, however little the others leave. */
-const UNREFUSED_SHARE = 1 / 8;
+/** The part of the memory that an owner's unread answers may hold however little the others leave. */
+const ANSWERS_SHARE_MIN = 1 / 8;
 
 /**
- * Whether the long answers of an owner's reads are refused. Long values on their way from their pages have no owner, and can
- * leave little for some turns, so the share alone would refuse a client that reads its answers in time.
+ * Whether an owner's unread answers hold back its reads. Long values on their way from their pages have no owner, and can
+ * leave little for some turns, so the share alone would hold back a client that reads its answers in time.
  */
-export function isBeyondShare(memory: MemoryBudget, owner: string | undefined): owner is string {
-  if (owner === undefined) return false;
-  return (
-    memory.heldBy(owner) > Math.max(memory.shareOf(owner), memory.limitBytes * UNREFUSED_SHARE)
-  );
-}
-
-/** `OVERLOADED`: an owner's long requests and unread answers hold its share of the memory. */
-export function beyondShare(memory: MemoryBudget, owner: string): KvsError {
-  const [heldBytes, limitBytes] = [memory.heldBy(owner), memory.shareOf(owner)];
-  const message =
-    `the requests and unread answers of ${owner} hold ${heldBytes} bytes of memory, and its share is ${limitBytes}; ` +
-    "read the answers, and try again";
-  return protocolError("OVERLOADED", message, { details: { heldBytes, limitBytes } });
+export function isBeyondShare(memory: MemoryBudget, owner: Owner | undefined): boolean {
+  const leastBytes = memory.limitBytes * ANSWERS_SHARE_MIN;
+  const name = memory.usedBytes > leastBytes ? owner?.answersName : undefined;
+  return name !== undefined && memory.heldBy(name) > Math.max(memory.shareOf(name), leastBytes);
 }
 
 /** A frame that has not arrived within this time is slow: see `FrameReservation`. */

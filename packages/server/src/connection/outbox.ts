@@ -1,6 +1,7 @@
 import {
   type Clock,
   type Connection,
+  ManyFields,
   type MemoryBudget,
   SEND_BUFFER_BYTES,
   TurnBudget,
@@ -9,7 +10,7 @@ import { FRAME_MESSAGES_MAX, FrameWriter, NO_REQUEST } from "@kvs/protocol";
 import { type Owner } from "../limits/owners.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type AnswerCompression } from "./answer-compression.ts";
-import { beyondShare, isBeyondShare } from "./frame-reservation.ts";
+import { isBeyondShare } from "./frame-reservation.ts";
 
 /** Writers kept for the next turn: each may hold 1 MiB. */
 const SPARE_WRITERS_MAX = 32;
@@ -77,11 +78,13 @@ export interface NotedVersions {
  * 1. The outbox is blocked from the send that fills the socket's buffer until that drains, and the connection begins no
  *    request meanwhile. Answers to requests in flight queue here, because a connection breaks if it is given too much.
  * 2. Unread answers count against the memory budget, which holds back the long frames of other connections. Beyond
- *    their owner's share they hold back only those of that owner, whose long reads are refused.
+ *    their owner's share no connection of that owner begins a request, and long reads under way are put off.
  */
-export class Outbox {
+export class Outbox extends ManyFields {
   /** Set at the login. */
   owner: Owner | undefined = undefined;
+  /** Set when `isBeyondShare` has held something back. The next sweep of the connection clears it, and tries again. */
+  wasBeyondShare = false;
   readonly #deps: OutboxDependencies;
   #writer: FrameWriter | undefined;
   #isBlocked = false;
@@ -100,6 +103,7 @@ export class Outbox {
   #stalledBytes = 0;
 
   constructor(deps: OutboxDependencies) {
+    super();
     this.#deps = deps;
   }
 
@@ -113,14 +117,17 @@ export class Outbox {
 
   /** Whether the unread answers take so much of the memory budget that other clients could have to wait for them. */
   get isOverfull(): boolean {
+    if (this.isBeyondShare()) return true;
     const limitBytes = this.#deps.memory?.limitBytes ?? Infinity;
     return this.#isBlocked && this.#unsentBytes > limitBytes * UNREAD_SHARE;
   }
 
-  /** @throws {KvsError} `OVERLOADED` while the connection's owner holds more than its share of the memory. */
-  requireShare(): void {
-    const [{ memory }, owner] = [this.#deps, this.owner?.name];
-    if (memory !== undefined && isBeyondShare(memory, owner)) throw beyondShare(memory, owner);
+  /** Whether the unread answers of all connections of its owner exceed their share. Nothing tells when that ends. */
+  isBeyondShare(): boolean {
+    const { memory } = this.#deps;
+    if (memory === undefined || !isBeyondShare(memory, this.owner)) return false;
+    this.wasBeyondShare = true;
+    return true;
   }
 
   /** Tells the client with its answers how new the data and the list of members are, from now on. */
@@ -205,7 +212,7 @@ export class Outbox {
     if (memory === undefined) return;
     const bytes = this.#isClosed ? 0 : this.#unsentBytes;
     const more = bytes - this.#countedBytes;
-    if (this.#countedBytes === 0) this.#countedOwner = this.owner?.name;
+    if (this.#countedBytes === 0) this.#countedOwner = this.owner?.answersName;
     this.#countedBytes = bytes;
     if (more > 0) memory.charge(more, this.#countedOwner);
     else if (more < 0) memory.give(-more, this.#countedOwner);

@@ -33,7 +33,6 @@ import {
 import { type Admission } from "../connection/admission.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
 import {
-  beyondShare,
   isBeyondShare,
   longestRequest,
   reservedBytesFor,
@@ -281,7 +280,7 @@ class Exchange extends ManyFields implements HttpExchange, ShareOwned {
     if (memory === undefined) return undefined;
     if (length > longestRequest(memory)) throw tooLong(length, memory);
     const bytes = length > LONG_FRAME_BYTES ? reservedBytesFor(JSON_FACTOR * length, memory) : 0;
-    const owner = this.shareOwner;
+    const owner = bytes === 0 ? this.#caller!.throttle?.owner?.answersName : this.shareOwner;
     if (bytes === 0 && memory.fits(0, owner)) return undefined;
     return memory.take(bytes, this.signal, owner).then(
       () => void (this.#reservedBytes = bytes),
@@ -324,17 +323,12 @@ class Exchange extends ManyFields implements HttpExchange, ShareOwned {
     const { memory } = this.#host.environment;
     const { body, stream } = response;
     this.#bill(caller, body);
-    const owner = this.shareOwner;
+    const owner = caller.throttle?.owner?.answersName;
     if (stream !== undefined)
       return { ...response, stream: metered(stream, caller, memory, owner) };
     if (body === undefined) return response;
     const isLong = body.length > PART_BYTES && memory !== undefined;
-    if (
-      isLong &&
-      this.request.method === "GET" &&
-      (!memory.fits(0) || isBeyondShare(memory, owner))
-    )
-      throw noMemory(memory, owner);
+    if (isLong && this.request.method === "GET") requireRoom(memory, caller);
     if (caller.throttle?.isActive === true) caller.throttle.payBytes(body.length);
     if (!isLong) return response;
     const headers = new Map(response.headers).set("content-length", String(body.length));
@@ -413,7 +407,16 @@ function metered(
   };
 }
 
+/** @throws {KvsError} `OVERLOADED` while the budget, or the share of the caller's unread answers, is overdrawn. */
+function requireRoom(memory: MemoryBudget, { throttle }: SharedCaller): void {
+  const owner = throttle?.owner;
+  if (!memory.fits(0) || isBeyondShare(memory, owner)) throw noMemory(memory, owner?.answersName);
+}
+
 function noMemory(memory: MemoryBudget, owner: string | undefined): KvsError {
-  if (isBeyondShare(memory, owner)) return beyondShare(memory, owner);
+  if (owner !== undefined && memory.heldBy(owner) > memory.shareOf(owner)) {
+    const message = `the share of memory for ${owner}, ${memory.shareOf(owner)} bytes, is used up; try again`;
+    return protocolError("OVERLOADED", message);
+  }
   return protocolError("OVERLOADED", "the server has no memory for this request now; try again");
 }

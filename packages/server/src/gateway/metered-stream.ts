@@ -110,7 +110,7 @@ export class MeteredStream {
     const reservation = this.#reservation;
     if (memory === undefined) return undefined;
     if (reservation === undefined) {
-      const owner = this.owner?.name;
+      const owner = this.owner?.answersName;
       return memory.fits(0, owner) ? undefined : this.#takeMemory(0, owner);
     }
     reservation.requireWholeFit();
@@ -169,7 +169,7 @@ export class MeteredStream {
 
   async #sendLong(bytes: Uint8Array): Promise<void> {
     const { memory } = this.#environment;
-    const owner = this.owner?.name;
+    const owner = this.owner?.answersName;
     memory?.charge(bytes.length, owner);
     for (let at = 0; at < bytes.length && !this.signal.aborted; at += PIECE_BYTES) {
       if (!this.#stream.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#untilRoom();

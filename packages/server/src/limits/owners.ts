@@ -3,7 +3,7 @@
  *
  * 1. A server with one account or none has no shares. That can change while a connection is open, so whoever takes room
  *    reads `Owner.name` once, and gives the room back under that name.
- * 2. The subject of a JWT always has a share, because the server cannot know how many subjects there are.
+ * 2. A tenant and the subject of a JWT always have shares, because the server cannot know how many subjects there are.
  * 3. The pools count by name, so what outlasts an owner's last connection, such as a live query, still counts when it is back.
  */
 import { KvsError, MemoryBudget } from "@kvs/env";
@@ -89,14 +89,20 @@ export class Owners {
   #make(label: string, type: Principal["type"], tenant: string | undefined): Owner {
     const accounts = this.#accounts;
     const hasShares = (): boolean =>
-      type === "jwt" || (accounts !== undefined && accounts.users.size + accounts.keys.size > 1);
+      tenant !== undefined ||
+      type === "jwt" ||
+      (accounts !== undefined && accounts.users.size + accounts.keys.size > 1);
     const quotaBytes = (): number | undefined =>
       tenant === undefined ? undefined : accounts!.tenants.get(tenant)?.quotas.queryMemoryBytes;
     const share = tenant === undefined ? ADMITTED_SHARE.ofAccount : ADMITTED_SHARE.ofTenant;
+    const ofAnswers = `the unread answers of ${label}`;
     const name = (): string | undefined => (hasShares() ? label : undefined);
     return {
       get name() {
         return name();
+      },
+      get answersName() {
+        return hasShares() ? ofAnswers : undefined;
       },
       admission: this.#admission.part(share, name),
       quota: new QueryQuota(this.#queries, label, quotaBytes),
@@ -108,6 +114,11 @@ export class Owners {
 export interface Owner {
   /** As `MemoryBudget` takes it; `undefined` while the server has no shares. */
   readonly name: string | undefined;
+  /**
+   * The same for its unread answers, which have a share of their own. Short requests wait while that share is exceeded. They
+   * must not wait for the owner's long requests, which may wait for a lock that a short one would release.
+   */
+  readonly answersName: string | undefined;
   readonly admission: Admission;
   readonly quota: OwnedQuota;
   holders: number;

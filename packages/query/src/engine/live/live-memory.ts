@@ -13,8 +13,8 @@ const RESULT_BYTES_MAX: number = 16 << 20;
 
 /** What the live queries of one engine hold. It counts towards the memory for requests, if there is such a budget. */
 export class LiveMemory {
-  /** Has the queries give back what they can do without. */
-  readonly reclaim: () => void;
+  /** Has the queries of an owner, or without one all queries, give back what they can do without. */
+  readonly reclaim: (owner: string | undefined) => void;
   /** For one query, which holds its former result too while it runs again. */
   readonly resultBytesMax: number;
   readonly #budget: MemoryBudget | undefined;
@@ -22,7 +22,7 @@ export class LiveMemory {
   /** It has room for the growth beyond the limit. */
   readonly #held: MemoryBudget;
 
-  constructor(budget: MemoryBudget | undefined, reclaim: () => void) {
+  constructor(budget: MemoryBudget | undefined, reclaim: LiveMemory["reclaim"]) {
     this.#budget = budget;
     this.#limitBytes = budget === undefined ? LIMIT_BYTES : Math.floor(budget.limitBytes * SHARE);
     this.resultBytesMax = Math.min(RESULT_BYTES_MAX, Math.floor(this.#limitBytes / 3));

@@ -72,7 +72,9 @@ export class LiveQueries {
       rows,
       spaces,
       feed: new CommitFeed(rows, source),
-      memory: new LiveMemory(environment.memory, () => this.#forget(KEPT_SHORTLY_MS, Infinity)),
+      memory: new LiveMemory(environment.memory, (owner) =>
+        this.#forget(KEPT_SHORTLY_MS, Infinity, owner),
+      ),
       runs: new MemoryBudget(RUNS_AT_ONCE),
       onRerun: () => void this.#rerunCount++,
       onClosed: (query) => this.#remove(query),
@@ -203,9 +205,10 @@ export class LiveQueries {
   }
 
   /** Closes the queries that have had no poll for so long. The others forget their steps up to a version. */
-  #forget(idleMs: number, untilTs: Timestamp): void {
+  #forget(idleMs: number, untilTs: Timestamp, owner?: string): void {
     const nowMs = this.#deps.rows.clock.monotonicMs();
     for (const query of this.#queries.values()) {
+      if (owner !== undefined && query.owner !== owner) continue;
       if (query.waiting.size === 0 && nowMs - query.polledAtMs >= idleMs) query.close();
       else query.forgetSteps(untilTs);
     }

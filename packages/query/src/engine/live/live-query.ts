@@ -128,7 +128,7 @@ export class LiveQuery extends ManyFields {
     return this.#closing.signal;
   }
 
-  get #owner(): string | undefined {
+  get owner(): string | undefined {
     return this.#source.sortSpace.quota?.shareOwner;
   }
 
@@ -286,10 +286,10 @@ export class LiveQuery extends ManyFields {
     const { clock } = rows;
     const pauseMs = this.#nextRunMs - clock.monotonicMs();
     if (pauseMs > 0) await sleep(clock, pauseMs, this.closed);
-    await runs.take(1, this.closed, this.#owner);
+    await runs.take(1, this.closed, this.owner);
     const isFirst = this.#history === undefined;
     const startMs = clock.monotonicMs();
-    const result = await this.#read().finally(() => runs.give(1, this.#owner));
+    const result = await this.#read().finally(() => runs.give(1, this.owner));
     throwIfCanceled(this.closed);
     const endMs = clock.monotonicMs();
     // The first run is often followed at once by the creation of the collection.
@@ -401,18 +401,19 @@ export class LiveQuery extends ManyFields {
     const { quota } = this.#source.sortSpace;
     if (quota?.hasSpare(missing()) === false) this.forgetSteps(this.#version);
     const isNew = this.#history === undefined;
-    if (!memory.hasRoom(missing(), isNew, this.#owner)) memory.reclaim();
+    if (!memory.hasRoom(missing(), isNew, this.owner))
+      memory.reclaim(memory.hasRoom(missing(), isNew, undefined) ? this.owner : undefined);
     throwIfCanceled(this.closed);
     const bytes = missing();
     if (bytes <= 0) return this.#give(-bytes);
     quota?.require(bytes);
-    memory.take(bytes, isNew, this.#owner);
+    memory.take(bytes, isNew, this.owner);
     quota?.add(bytes);
     this.#chargedBytes += bytes;
   }
 
   #give(bytes: number): void {
-    this.#deps.memory.give(bytes, this.#owner);
+    this.#deps.memory.give(bytes, this.owner);
     this.#source.sortSpace.quota?.add(-bytes);
     this.#chargedBytes -= bytes;
   }

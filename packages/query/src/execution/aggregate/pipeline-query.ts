@@ -54,7 +54,10 @@ export function takeQuery(
       : { conditions: geoNearConditions(new StageCall(near, within)), sort: [] };
   const { skip, limit } = takeCut(stages, within);
   if (near !== undefined) stages.unshift(near);
-  const plan = { ...planWithin(within, { ...options, sort, skip }, conditions), limit };
+  const plan = within.run.holding({
+    ...planWithin(within, { ...options, sort, skip }, conditions),
+    limit,
+  });
   plan.indexSearch?.prepareMeta(readersOfMeta(stages, within));
   return new PipelineQuery(within, within.run.source(collection), plan, joinPath);
 }

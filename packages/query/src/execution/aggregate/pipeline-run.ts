@@ -70,6 +70,8 @@ export class PipelineRun extends ManyFields implements Turns {
   readonly #sorters = new Set<ExternalSorter>();
   /** Its first query, and the latest of a sub-pipeline. */
   readonly #queries: { readonly heldBytes: number }[] = [];
+  /** Each gives back the memory of a large filter. */
+  readonly #filterReleases: (() => void)[] = [];
   #view: RowView | undefined;
   #isClosed = false;
 
@@ -105,6 +107,20 @@ export class PipelineRun extends ManyFields implements Turns {
   /** Of the stored documents that its queries hold between two steps. */
   get heldBytes(): number {
     return this.#queries.reduce((bytes, { heldBytes }) => bytes + heldBytes, 0);
+  }
+
+  /**
+   * Counts the filter of a stage until the pipeline ends, since the stage keeps it before and after it reads.
+   *
+   * @returns The plan for the stage, whose executions count nothing more.
+   * @throws {KvsError} `MEMORY_LIMIT`, `CANCELED`.
+   */
+  holding<Plan extends { readonly sizeBytes: number }>(plan: Plan): Plan {
+    const { filters, quota } = this.#whileOpen(this.#space);
+    const release = filters?.hold(plan.sizeBytes, quota);
+    if (release === undefined) return plan;
+    this.#filterReleases.push(release);
+    return { ...plan, sizeBytes: 0 };
   }
 
   /** Has `heldBytes` count a query that begins. */
@@ -291,6 +307,7 @@ export class PipelineRun extends ManyFields implements Turns {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.memory.close();
+    for (const release of this.#filterReleases.splice(0)) release();
     this.#view?.close();
     this.#view = undefined;
     for (const sorter of this.#sorters) await this.endSort(sorter);

@@ -81,7 +81,7 @@ export function matching(call: StageCall, filter: AnyDocument): Stage {
 }
 
 export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPlan {
-  const plan = planWithin(call.within, { filter });
+  const plan = call.run.holding(planWithin(call.within, { filter }));
   refuseNear(plan.indexSearch, call.at);
   const operator = plan.indexSearch?.operator;
   if (operator !== undefined)
@@ -94,18 +94,11 @@ export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPla
 
 /** Keeps the documents that the filter of a plan matches. */
 export function filtering(run: PipelineRun, plan: QueryPlan): Stage {
-  const source = run.noSource;
-  const execution = new QueryExecution(plan, source, false);
-  const { filters, quota } = source.sortSpace;
+  const execution = new QueryExecution(plan, run.noSource, false);
   return async function* (input) {
-    const release = filters?.hold(plan.sizeBytes, quota);
-    try {
-      for await (const some of input) {
-        const found = await execution.matching(some);
-        if (found.length > 0) yield found;
-      }
-    } finally {
-      release?.();
+    for await (const some of input) {
+      const found = await execution.matching(some);
+      if (found.length > 0) yield found;
     }
   };
 }
