@@ -79,6 +79,7 @@ export class SettingFiles {
     const watch = new FileWatch<"file">({
       paths: { file: this.#paths[name] },
       texts: new Map([["file", text]]),
+      isUtf8: true, // as at the start, or the same bytes would stand for another secret
       take: (texts, isNew) => take(texts.get("file")!, isNew),
       wantsAgain: () => isRefused, // the mode of a file can be mended without a change of its content
     });

@@ -86,6 +86,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   jwtRolesClaim: ["groups", "groups", '""'],
   networkAllow: ["127.0.0.0/8", "127.0.0.0/8", "10.0.0.0/33"],
   networkDeny: ["10.0.0.0/8", "10.0.0.0/8", "the office"],
+  trustedProxies: ["10.0.0.0/8", "10.0.0.0/8", "the proxy"],
   limitUserRequests: ["100", 100, "-1"],
   limitUserBytes: ["1MB", 1 << 20, "much"],
   limitUserConnections: ["10", 10, "some"],

@@ -29,6 +29,8 @@ export interface FileWatchOptions<Name extends string> {
   readonly texts: FileTexts<Name>;
   /** Gets new texts, one call at a time. `isNew` is false if it gets them again only because of `wantsAgain`. It must not fail. */
   readonly take: (texts: FileTexts<Name>, isNew: boolean) => void | Promise<void>;
+  /** Whether every file is read as UTF-8. Default: one that begins with the mark of UTF-16 is decoded as that. */
+  readonly isUtf8?: boolean;
   /** Whether texts that were unusable may be good by now, although they have not changed. Default: no. */
   readonly wantsAgain?: () => boolean;
 }
@@ -72,12 +74,12 @@ export class FileWatch<Name extends string> {
   }
 
   async #look(isAsked: boolean): Promise<void> {
-    const { paths, take, wantsAgain } = this.#options;
-    const texts = await readTexts(paths);
+    const { paths, take, wantsAgain, isUtf8 } = this.#options;
+    const texts = await readTexts(paths, isUtf8);
     const isChanged = !areSame(texts, this.#texts);
     if (isChanged && !isAsked) {
       await sleep(SETTLE_MS, undefined, { ref: false });
-      if (!areSame(texts, await readTexts(paths))) return;
+      if (!areSame(texts, await readTexts(paths, isUtf8))) return;
     }
     const isNew = isChanged || isAsked;
     if (this.#isClosed || !(isNew || wantsAgain?.() === true)) return;
@@ -88,21 +90,23 @@ export class FileWatch<Name extends string> {
 
 export async function readTexts<Name extends string>(
   paths: WatchedPaths<Name>,
+  isUtf8 = false,
 ): Promise<FileTexts<Name>> {
   const texts = new Map<Name, string | Error>();
   for (const [name, path] of Object.entries(paths) as [Name, string | undefined][]) {
-    if (path !== undefined) texts.set(name, await readText(path));
+    if (path !== undefined) texts.set(name, await readText(path, isUtf8));
   }
   return texts;
 }
 
-async function readText(path: string): Promise<string | Error> {
+async function readText(path: string, isUtf8: boolean): Promise<string | Error> {
   try {
     const found = await stat(path);
     if (!found.isFile()) return new Error("it is no file"); // a pipe would never end
     if (found.size > FILE_MAX_BYTES) return new Error("it is longer than 1 MiB");
     const bytes = await readFile(path);
-    return bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf16le" : "utf8"); // as PowerShell writes
+    const isUtf16 = !isUtf8 && bytes[0] === 0xff && bytes[1] === 0xfe; // as PowerShell writes
+    return bytes.toString(isUtf16 ? "utf16le" : "utf8");
   } catch (error) {
     return new Error(`it cannot be read (${(error as NodeJS.ErrnoException).code})`);
   }

@@ -69,7 +69,11 @@ function makeServer(options: ListenOptions): http.Server {
     IncomingMessage: upgradingOnlyToWebSocket(),
   };
   // A client may end its direction after its request, as `nc` does. Node.js would hang up before a later turn has answered.
-  return Object.assign(nodeHttp.createServer(bounds), { httpAllowHalfOpen: true });
+  // It would also drop headers beyond a count, among them the one that a proxy appends. Their bytes stay bounded.
+  return Object.assign(nodeHttp.createServer(bounds), {
+    httpAllowHalfOpen: true,
+    maxHeadersCount: 0,
+  });
 }
 
 /**

@@ -47,8 +47,7 @@ export interface AcrossDependencies {
   readonly rows: RowStore;
   /** Absent if the store cannot take part. */
   readonly timeline: StoreTimeline | undefined;
-  /** The other stores that this one may ask. */
-  /** It is read for each round of questions, so its owner may change its content. */
+  /** The other stores that this one may ask. The list is read for each round of questions, so its owner may change it. */
   readonly peers: readonly AcrossParty[];
 }
 

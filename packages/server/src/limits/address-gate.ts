@@ -133,7 +133,9 @@ export class AddressGate {
   requestOfClient(request: HttpRequest, isForwarded: boolean): HttpRequest | undefined {
     if (this.#proxies.isEmpty) return request;
     const { host } = request.remote;
-    const isOfNode = isForwarded && this.#forwarders.has(plainAddress(host));
+    // With TLS, a node shows its certificate and names the caller itself.
+    const isOfNode =
+      isForwarded && request.isEncrypted !== true && this.#forwarders.has(plainAddress(host));
     if (!isOfNode && !this.#proxies.has(host)) return request;
     const ofClient = this.#proxies.requestOfClient(request);
     return this.#isListed(ofClient.remote.host) ? ofClient : undefined;

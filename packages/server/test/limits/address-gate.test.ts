@@ -1,4 +1,11 @@
-import { type Environment, type KvsError, type Trace, noTrace, sleep } from "@kvs/env";
+import {
+  type Environment,
+  type HttpRequest,
+  type KvsError,
+  type Trace,
+  noTrace,
+  sleep,
+} from "@kvs/env";
 import { type ClusterStatus } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
 import { type AuditEvent } from "../../src/audit/audit-sink.ts";
@@ -167,4 +174,21 @@ test("an address that goes on with wrong keys has its sockets closed unread, unt
     expect(world.metric('kvs_sockets_refused_total{reason="logins"}')).toBe(1);
     expect(await ask()).toBe(401);
   });
+});
+
+test("a node's address vouches for a forwarded client only where there is no TLS", async () => {
+  const { gate } = gateOf({ rules: { proxies: ["10.9.9.9"] } }, { n2: "192.0.2.2:5000" });
+  gate.sweep(0);
+  const clientOf = (host: string, isEncrypted: boolean): string | undefined => {
+    const headers = new Map([["x-forwarded-for", "198.51.100.7"]]);
+    const request = { headers, isEncrypted, remote: { host, port: 1 } } as unknown as HttpRequest;
+    return gate.requestOfClient(request, true)?.remote.host;
+  };
+
+  await expect.poll(() => clientOf("192.0.2.2", false)).toBe("198.51.100.7");
+
+  expect([clientOf("192.0.2.2", true), clientOf("192.0.2.3", false)]).toEqual([
+    "192.0.2.2",
+    "192.0.2.3",
+  ]);
 });
