@@ -35,7 +35,10 @@ import type { DocumentChange } from "../rows/write-parts.ts";
 /** What an insert evicts at most beyond its own documents and bytes. A cap that was lowered is reached in such steps. */
 const EVICTED_DOCUMENTS_MAX = 10_000;
 const EVICTED_BYTES_MAX: number = 4 << 20;
-/** Half of what an entry can hold, so that the counter has room behind any number that a caller gives. */
+/**
+ * Half of what an entry can hold, so that the counter has room behind any number that a caller gives. In place of a higher
+ * one the next is drawn: the original of a copy may have counted on from here, and gives those numbers in their order.
+ */
 const GIVEN_SEQUENCE_MAX: number = 2 ** 47;
 /** Documents between two looks at the clock. */
 const SLICE_DOCUMENTS = 64;
@@ -107,7 +110,12 @@ export class OrderedWrite {
   ): Promise<void> {
     for (const [at, change] of changes.entries()) {
       if (at % SLICE_DOCUMENTS === SLICE_DOCUMENTS - 1) await this.#rows.budget.wait();
-      this.#add(change, counter, sequences?.[at]);
+      const given = sequences?.[at];
+      this.#add(
+        change,
+        counter,
+        given === undefined || given > GIVEN_SEQUENCE_MAX ? undefined : given,
+      );
     }
   }
 
@@ -193,12 +201,11 @@ export class OrderedWrite {
   }
 }
 
-/** @throws {KvsError} `BAD_OPTION` unless each of so many documents has a number that an entry can hold. */
+/** @throws {KvsError} `BAD_OPTION` unless each of so many documents has a number. */
 export function checkSequences(sequences: readonly number[], count: number): void {
-  const isValid = (number: number): boolean =>
-    Number.isInteger(number) && number >= 1 && number <= GIVEN_SEQUENCE_MAX;
+  const isValid = (number: number): boolean => Number.isSafeInteger(number) && number >= 1;
   if (sequences.length === count && sequences.every(isValid)) return;
-  const message = `an insert with sequence numbers needs one from 1 to ${GIVEN_SEQUENCE_MAX} for each document`;
+  const message = "an insert with sequence numbers needs a positive integer for each document";
   throw protocolError("BAD_OPTION", message);
 }
 

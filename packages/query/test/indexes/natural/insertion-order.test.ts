@@ -1,4 +1,5 @@
 import { ByteWriter, ObjectId } from "@kvs/codec";
+import { type HostedDatabase, hostedExecutor } from "@kvs/protocol";
 import { encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { checkIndexes } from "../../../src/engine/check-indexes.ts";
@@ -35,6 +36,21 @@ test("queries without a sort give documents as they were inserted", () =>
     expect(await things.count({ n: { $gt: 3 } })).toBe(2);
     expect((await things.find().explain()).plan).toMatchObject({ type: "scan", reads: [] });
     expect(await things.indexes()).toMatchObject([{ name: "_id_", key: { _id: 1 } }]);
+  }));
+
+test("a copy takes its places from its original, also where that has counted beyond the highest", () =>
+  withThings(newStorage(), async ({ database, things }) => {
+    await database.createCollection("things", { insertionOrder: true });
+    const documents = [1, 0, 2, 3].map((n) => ({ _id: -n, n }));
+    const sequences = [2 ** 47, 5, 2 ** 47 + 1, 2 ** 47 + 9];
+
+    await hostedExecutor(database as HostedDatabase).execute(
+      { type: "insert", collection: "things", documents, sequences },
+      {},
+    );
+    await things.insert({ n: 4 });
+
+    expect(await orderOf(things)).toEqual([0, 1, 2, 3, 4]);
   }));
 
 test("updates and replacements keep their place, and a write of one document takes the oldest", () =>
