@@ -56,6 +56,9 @@ test("the commits of a killed, encrypted server are exported, and its files stay
   const { version: fork } = await db.kv.put("shared", 1);
   await db.collection("orders").insert({ _id: "A-2", total: 2n ** 60n, at: new Date(0) });
   await db.kv.delete("shared");
+  const transfer = await db.begin();
+  await transfer.put("credit", "Ada");
+  await transfer.prepare("transfer-17", { coordinator: "bank" });
   await db.close();
   const flags = ["--key-file", keyFile, "--after", fork];
   const running = await exportWith("lost.jsonl", ...flags);
@@ -71,13 +74,22 @@ test("the commits of a killed, encrypted server are exported, and its files stay
   expect(withoutKey.stderr).toContain("the data are encrypted");
   expect(withoutFork.stderr).toContain("has not noted a fork");
   expect(done.stdout).toMatch(
-    new RegExp(`^exported 3 changes after version ${fork} .* to lost.jsonl\n$`),
+    new RegExp(
+      `^exported 4 changes after version ${fork} .* to lost.jsonl\nWARNING: .* 1 prepared transaction with .*\n.*\n$`,
+    ),
   );
   expect(again.stderr).toContain("lost.jsonl exists");
   expect(linesOf(readFileSync(join(folder, "lost.jsonl"), "utf8"))).toMatchObject([
     { op: "create", database: "default", collection: "orders" },
     { op: "put", id: "A-2", document: { total: { $numberLong: "1152921504606846976" } } },
     { op: "delete", database: "default", key: "shared" },
+    {
+      op: "prepare",
+      globalId: "transfer-17",
+      coordinator: "bank",
+      outcome: "in-doubt",
+      writes: [{ op: "put", database: "default", key: "credit", value: "Ada" }],
+    },
   ]);
   expect(contentsOf(dataDir)).toEqual(before);
 });

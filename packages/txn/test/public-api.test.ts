@@ -28,6 +28,7 @@ test("exported names change only on purpose", () => {
       "commitLogOf",
       "copyBytes",
       "dataKeysOf",
+      "decodePreparedRow",
       "encodeBatch",
       "encodeDistinctInTurns",
       "encodePuts",

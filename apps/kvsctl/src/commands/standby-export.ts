@@ -30,6 +30,8 @@ interface Summary extends Partial<LogEnd> {
   readonly rowsUpTo: Timestamp | undefined;
   changes: number;
   unconfirmed: number;
+  /** Transactions that were prepared after the fork, and not decided. */
+  inDoubt: number;
 }
 
 /** Writes a line of Extended JSON for each change after the fork. The data directory stays as it is. */
@@ -48,7 +50,7 @@ export async function exportDiverged(
   try {
     const forkVersion = await forkVersionOf(invocation, stopped, flags);
     const { rowsUpTo, changes } = await stopped.after(forkVersion);
-    summary = { forkVersion, changes: 0, unconfirmed: 0, rowsUpTo, ...stopped.logEnd };
+    summary = { forkVersion, changes: 0, unconfirmed: 0, inDoubt: 0, rowsUpTo, ...stopped.logEnd };
     const fill = (stream: Writable): Promise<number> =>
       writeDocuments(linesOf(changes, summary), jsonLayout("jsonl", flags, losses), stream);
     summary.changes = await (file === "-" ? fill(process.stdout) : intoFile(file, fill));
@@ -109,6 +111,7 @@ async function* linesOf(
 ): AsyncGenerator<object, void, undefined> {
   for await (const { version, ...change } of changes) {
     if (change.unconfirmed === true) summary.unconfirmed++;
+    if (change.op === "prepare" && change.outcome === "in-doubt") summary.inDoubt++;
     const members = Object.entries(change).filter(([, value]) => value !== undefined);
     // As a number, a version would be written as a double.
     yield { version: BigInt(version), time: dateOf(version), ...Object.fromEntries(members) };
@@ -116,7 +119,7 @@ async function* linesOf(
 }
 
 function reportOf(summary: Summary, place: string): string[] {
-  const { changes, forkVersion, rowsUpTo, unconfirmed, voters = 1, isDamaged } = summary;
+  const { changes, forkVersion, rowsUpTo, unconfirmed, inDoubt, voters = 1, isDamaged } = summary;
   const lines = [
     `exported ${counted(changes, "change")} after version ${momentOf(forkVersion)} to ${place}`,
   ];
@@ -135,6 +138,12 @@ function reportOf(summary: Summary, place: string): string[] {
   if (unconfirmed > 0) {
     lines.push(
       `${unconfirmed} of them are marked "unconfirmed": this node does not know whether their clients got an answer.`,
+    );
+  }
+  if (inDoubt > 0) {
+    lines.push(
+      `WARNING: the new primary lacks ${counted(inDoubt, "prepared transaction")} with the outcome "in-doubt".`,
+      "  If the coordinator of one has committed it in other stores, repeat its writes.",
     );
   }
   if (voters > 1) {

@@ -159,6 +159,15 @@ export class ChangeDescriber {
     const structure = structureOf(batch);
     if (structure.isExpiry) return;
     yield* this.#describeStructure(structure);
+    yield* this.#describeRows(batch);
+  }
+
+  /** The keys and documents that the batch of a prepared transaction writes if it is committed. It changes no name. */
+  *describePrepared(batch: Uint8Array): Generator<DescribedChange, void, undefined> {
+    yield* this.#describeRows(batch);
+  }
+
+  *#describeRows(batch: Uint8Array): Generator<DescribedChange, void, undefined> {
     for (const mutation of mutationsAndMarks(batch)) {
       const place = this.#places.get(spaceOf(mutation) ?? -1);
       if (place === undefined) continue;

@@ -11,7 +11,12 @@
  */
 import { type DocumentValue } from "@kvs/codec";
 import { type Environment, TurnBudget } from "@kvs/env";
-import { ChangeDescriber, type DescribedChange, KeyFollower } from "@kvs/query/engine";
+import {
+  ChangeDescriber,
+  type DescribedChange,
+  KeyFollower,
+  engineDependenciesOf,
+} from "@kvs/query/engine";
 import { type LogIndex, countOf } from "@kvs/raft";
 import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import { type StampedBatch, Store, type StoreOptions, type Timestamp } from "@kvs/txn";
@@ -25,14 +30,15 @@ import { NodeFile } from "../replication/node-file.ts";
 import { serverError } from "../server-error.ts";
 import { FENCE_KEY, fenceIn } from "../standby/fence.ts";
 import { CopyOnWriteDisk } from "./copy-on-write-disk.ts";
+import { type PreparedStep, PreparedSteps } from "./prepared-steps.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
 const READ_BYTES: number = 1 << 20;
 
 export type StoppedCommitsOptions = Pick<StoreOptions, "path" | "encryption">;
 
-/** A change of data, or of an account. An account has its name and rights, and never its secrets. */
-export type DivergedChange = (DescribedChange | DivergedAccount) & {
+/** A change of data or of an account, or a step of a prepared transaction. An account has its name and rights, and never its secrets. */
+export type DivergedChange = (DescribedChange | DivergedAccount | PreparedStep) & {
   readonly version: Timestamp;
   /** Set if this node does not know whether a majority had the commit. */
   readonly unconfirmed?: true;
@@ -82,6 +88,7 @@ interface LoggedCommit extends StampedBatch {
 export class StoppedCommits implements AsyncDisposable {
   readonly #turns: TurnBudget;
   readonly #store: Store;
+  #preparedTree = 0;
   #log: WalLogStore | undefined;
   #groupLog: WalGroupLog | undefined;
   /** The text keys of the cluster's database, as of the end of the log. */
@@ -113,6 +120,7 @@ export class StoppedCommits implements AsyncDisposable {
     const stopped = new StoppedCommits(environment, store);
     try {
       if (file !== undefined) await stopped.#openLog(environment, file, options);
+      stopped.#preparedTree = (await engineDependenciesOf(environment, store, path)).preparedTree!;
       await stopped.#readRows();
       const historyNote = await readHistoryFile(environment, path);
       stopped.history = historyOf({ historyNote }, stopped.#rows);
@@ -137,10 +145,13 @@ export class StoppedCommits implements AsyncDisposable {
   async after(forkTs: Timestamp): Promise<DivergedChanges> {
     const { publishedTs } = this.#store;
     let describer = await ChangeDescriber.load(this.#store);
+    const prepared = new PreparedSteps(this.#store, this.#preparedTree);
+    await prepared.previewStore();
     let [firstTs, lastTs] = [Infinity, 0];
     for await (const { timestamp, batch } of this.#commits(forkTs)) {
       [firstTs, lastTs] = [Math.min(firstTs, timestamp), timestamp];
       describer.preview(batch);
+      if (timestamp > forkTs) prepared.preview(timestamp, batch);
     }
     // A snapshot may have brought commits that the log has yet to get. The store's names are then ahead of all that it has.
     const isLogUsable = lastTs >= publishedTs;
@@ -151,7 +162,7 @@ export class StoppedCommits implements AsyncDisposable {
       ? undefined
       : Math.min(publishedTs, isLogUsable ? firstTs - 1 : Infinity);
     const commits = isLogUsable ? this.#commits(forkTs) : [];
-    return { rowsUpTo, changes: this.#changes(describer, commits, forkTs, rowsUpTo) };
+    return { rowsUpTo, changes: this.#changes({ describer, prepared }, commits, forkTs, rowsUpTo) };
   }
 
   async close(): Promise<void> {
@@ -195,7 +206,7 @@ export class StoppedCommits implements AsyncDisposable {
   }
 
   async *#changes(
-    describer: ChangeDescriber,
+    { describer, prepared }: { describer: ChangeDescriber; prepared: PreparedSteps },
     commits: AsyncIterable<LoggedCommit> | readonly LoggedCommit[],
     forkTs: Timestamp,
     rowsUpTo: Timestamp | undefined,
@@ -205,13 +216,20 @@ export class StoppedCommits implements AsyncDisposable {
         const shown = withoutSecrets(change);
         if (shown !== undefined) yield { version, ...shown };
       }
+      for await (const [version, step] of prepared.rowsBetween(forkTs, rowsUpTo, describer))
+        yield { version, ...step };
     }
     for await (const { timestamp: version, batch, isConfirmed } of commits) {
-      if (version <= forkTs) describer.skip(batch);
-      for (const change of version <= forkTs ? [] : describer.describe(batch)) {
+      if (version <= forkTs) {
+        describer.skip(batch);
+        continue;
+      }
+      const mark = isConfirmed ? {} : ({ unconfirmed: true } as const);
+      for (const step of prepared.describe(version, batch, describer))
+        yield { version, ...step, ...mark };
+      for (const change of describer.describe(batch)) {
         const shown = withoutSecrets(change);
-        if (shown !== undefined)
-          yield { version, ...shown, ...(!isConfirmed && { unconfirmed: true }) };
+        if (shown !== undefined) yield { version, ...shown, ...mark };
       }
     }
   }

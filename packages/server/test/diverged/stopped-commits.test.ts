@@ -247,6 +247,89 @@ test("where the log does not reach back, the remaining rows come first, and the 
   expect(rowsUpTo).toBeLessThan(lateTs);
 });
 
+/** Prepares a transaction that puts a key of its id's name. */
+async function prepare(app: HostedDatabase, globalId: string, coordinator = ""): Promise<void> {
+  const transaction = await app.begin();
+  await transaction.put(globalId, 1);
+  await transaction.prepare(globalId, { coordinator });
+}
+
+test("prepared transactions are exported with their writes, and with what became of them", async () => {
+  const { changes } = await divergence(
+    async (app) => {
+      await app.collection("orders").insert({ _id: "old" });
+      for (const globalId of ["shared", "earlier"]) await prepare(app, globalId);
+    },
+    async (app) => {
+      const transaction = await app.begin();
+      await transaction.collection("orders").insert({ _id: "new" });
+      await transaction.collection("orders").delete("old");
+      await transaction.prepare("open");
+      for (const globalId of ["yes", "no"]) await prepare(app, globalId);
+      await app.commitPrepared("yes");
+      await app.rollbackPrepared("no");
+      await app.commitPrepared("earlier");
+    },
+  );
+
+  const put = (key: string): object => ({ op: "put", database: "app", key, value: 1 });
+  expect(changes).toEqual([
+    {
+      op: "prepare",
+      globalId: "open",
+      outcome: "in-doubt",
+      writes: [
+        { op: "put", ...ORDERS, id: "new", document: { _id: "new" } },
+        { op: "delete", ...ORDERS, id: "old" },
+      ],
+    },
+    { op: "prepare", globalId: "yes", outcome: "committed", writes: [put("yes")] },
+    { op: "prepare", globalId: "no", outcome: "rolled-back", writes: [put("no")] },
+    { op: "commitPrepared", globalId: "yes" },
+    put("yes"),
+    { op: "rollbackPrepared", globalId: "no" },
+    { op: "commitPrepared", globalId: "earlier" },
+    put("earlier"),
+  ]);
+});
+
+test("the coordinator of a transaction across stores is exported without its secret", async () => {
+  const [id, home, timeline, secret] = ["1", "2", "3", "4"].map((digit) => digit.repeat(32));
+  const coordinator = `home=${home} timeline=${timeline}`;
+
+  const { changes } = await divergence(
+    (app) => app.kv.put("shared", 1),
+    (app) => prepare(app, `across-${id}-0`, `${coordinator} secret=${secret}`),
+  );
+
+  expect(changes).toMatchObject([{ op: "prepare", globalId: `across-${id}-0`, coordinator }]);
+});
+
+test("where the log does not reach back, the store still has the prepared transactions and their decisions", async () => {
+  const { changes, rowsUpTo } = await divergence(
+    (app) => prepare(app, "shared"),
+    async (app, world) => {
+      for (const globalId of ["open", "late", "no"]) await prepare(app, globalId);
+      await app.rollbackPrepared("no");
+      await fill(world, 200);
+      await app.rollbackPrepared("late");
+    },
+    { isLogCut: true },
+  );
+
+  expect(rowsUpTo).toBeDefined();
+  expect(changes).toEqual([
+    { op: "rollbackPrepared", globalId: "no" },
+    {
+      op: "prepare",
+      globalId: "open",
+      outcome: "in-doubt",
+      writes: [{ op: "put", database: "app", key: "open", value: 1 }],
+    },
+    { op: "rollbackPrepared", globalId: "late" },
+  ]);
+});
+
 test("accounts are exported by name and rights, and nothing else of the cluster's own", async () => {
   const secret = new Uint8Array(32).fill(7);
   const verifier = {
