@@ -540,6 +540,7 @@ export {
 export { requestRanges } from "./wire/request-ranges.ts";
 export { type CompactionResult, compactStore } from "./requests/store-requests.ts";
 export {
+  type CatchUpProgress,
   type FenceRequest,
   type PromotionResult,
   type StandbyRequest,

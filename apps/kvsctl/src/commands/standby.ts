@@ -1,15 +1,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Cluster } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
-import type { StandbyStatus } from "@kvs/protocol";
+import type { PromotionResult, StandbyStatus } from "@kvs/protocol";
 import { CommandFailure, type Invocation, urlOfNode, withDatabase } from "../invocation.ts";
 import { momentOf, timeOf } from "../version-time.ts";
 
-/** A promotion bounds its own steps, which take up to a minute together. */
+/** A promotion bounds its own steps, which take up to a minute together. Only a catch-up of its nodes has no bound. */
 const PROMOTE_MS = 90_000;
 /** Time for one node to tell its status. */
 const NODE_MS = 2000;
 const POLL_MS = 100;
+/** Between two reports of a catch-up. */
+const PROGRESS_MS = 2000;
 
 export interface PromoteFlags {
   readonly force?: boolean;
@@ -59,7 +61,7 @@ export async function promote(invocation: Invocation, flags: PromoteFlags): Prom
   if (flags.primary !== undefined && before.role !== "primary") {
     await fencePrimary(patient, flags.primary, before);
   }
-  const result = await ask(patient, (cluster) => cluster.promote({ force: flags.force === true }));
+  const result = await promoteWithProgress(patient, flags.force === true);
   await until(
     invocation,
     "the promotion is decided, and its nodes have no leader yet",
@@ -103,6 +105,51 @@ export async function discard(
   await output.line(`WARNING: this drops ${what} on ${names}, FOR GOOD. The primary lacks them.`);
   await output.line("To keep them, see first: kvsctl standby export --help");
   return output.line("\nNothing was changed. To do it: the same command with --accept-loss");
+}
+
+/** Reports the nodes that catch up on standard error, and repeats a request whose time runs out meanwhile. */
+async function promoteWithProgress(
+  invocation: Invocation,
+  force: boolean,
+): Promise<PromotionResult> {
+  const reported = new Map<string, string>();
+  for (;;) {
+    const ended = new AbortController();
+    const watching = reportCatchUps(invocation, reported, ended.signal);
+    try {
+      return await ask(invocation, (cluster) => cluster.promote({ force }));
+    } catch (error) {
+      ended.abort();
+      if (!isKvsError(error, "DEADLINE_EXCEEDED") || !(await watching)) throw error;
+    } finally {
+      ended.abort();
+      await watching;
+    }
+  }
+}
+
+/**
+ * @param reported The last line of each node, which is not printed again.
+ * @returns Whether a node has been catching up before the signal.
+ */
+async function reportCatchUps(
+  invocation: Invocation,
+  reported: Map<string, string>,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const impatient = at(invocation, invocation.options.url, NODE_MS);
+  let hasSeen = false;
+  while (await sleep(PROGRESS_MS, true, { signal }).catch(() => false)) {
+    const { nodes = [] } = (await statusOfNodes(impatient).catch(unlessKvsError)) ?? {};
+    for (const { name, found } of nodes) {
+      if (found?.catchUp === undefined) continue;
+      hasSeen = true;
+      const line = `${name}: ${found.cause}\n`;
+      if (reported.get(name) !== line) process.stderr.write(line);
+      reported.set(name, line);
+    }
+  }
+  return hasSeen;
 }
 
 async function fencePrimary(

@@ -46,6 +46,18 @@ export interface StandbyStatus {
   readonly cause?: string | undefined;
   /** On a standby: the ids of its nodes' data directories, by which a fence names it. */
   readonly disks?: readonly string[] | undefined;
+  /** Present while a node that is `promoting` fetches the commits that it lacks. */
+  readonly catchUp?: CatchUpProgress | undefined;
+}
+
+/** How far a standby's node is on its way to the commit at which it is promoted. */
+export interface CatchUpProgress {
+  /** The commit that the node must reach. */
+  readonly version: number;
+  /** If the node needs a copy of all data: the bytes that it has received. */
+  readonly copiedBytes?: number | undefined;
+  /** About how long that copy is, if its source tells. */
+  readonly totalBytes?: number | undefined;
 }
 
 /** The result of a promotion. */
@@ -105,6 +117,13 @@ const STATUS = new MessageSchema<StandbyStatus>("the status of a site", LIMITS, 
   forkVersion: z.optional(countSchema),
   cause: z.optional(z.string()),
   disks: z.optional(DISKS),
+  catchUp: z.optional(
+    objectSchema<CatchUpProgress>({
+      version: countSchema,
+      copiedBytes: z.optional(countSchema),
+      totalBytes: z.optional(countSchema),
+    }),
+  ),
 });
 
 const RESULT = new MessageSchema<PromotionResult>("the result of a promotion", LIMITS, {

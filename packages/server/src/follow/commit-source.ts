@@ -77,6 +77,8 @@ export interface SourceCopy {
   readonly history: History;
   /** As `Store.hotCopy` gives them. */
   readonly chunks: AsyncIterable<Uint8Array>;
+  /** About how long the chunks are together, if the source tells. */
+  readonly totalBytes?: number | undefined;
 }
 
 /** The source's data have a format that this program does not know. */

@@ -33,6 +33,8 @@ export interface FeedHead extends SourceHead {
   readonly type: "commits" | "copy" | "gone" | "behind" | "diverged" | "head";
   /** The data format of the source's store. */
   readonly format: number;
+  /** Before a copy: as `SourceCopy.totalBytes`. */
+  readonly totalBytes?: number | undefined;
 }
 
 const count = z.int().check(z.nonnegative());
@@ -42,6 +44,7 @@ const HEAD = z.object({
   history: HISTORY,
   newestTs: count,
   format: count,
+  totalBytes: z.optional(count),
 });
 
 export function encodePosition(position: Position): Uint8Array {

@@ -210,7 +210,7 @@ export class Feed {
     const { dataBytes, wal } = store.stats();
     const { freeBytes } = await this.#environment.disk.space(path);
     const limitBytes = Math.min(Math.max(COPY_LOG_BYTES, dataBytes), freeBytes / 2);
-    yield { bytes: encodeHead(head) };
+    yield { bytes: encodeHead({ ...head, totalBytes: dataBytes }) };
     try {
       for await (const chunk of store.hotCopy()) {
         if (store.stats().wal.endLsn - wal.endLsn > limitBytes) throw tooSlow();

@@ -44,6 +44,20 @@ export function isAncestor(position: Position, history: History): boolean {
   return position.timestamp <= (forkOf(position.history, history) ?? 0);
 }
 
+/** Whether a store can become another one by applying commits. */
+export function leadsTo(position: Position, goal: Position): boolean {
+  return position.timestamp <= goal.timestamp && isAncestor(position, goal.history);
+}
+
+/** Whether an administrator's permission to drop diverged commits holds for a source with this history. */
+export function mayDiscardFor(
+  permission: { readonly mayDiscard: boolean; readonly discardsFor?: string | undefined },
+  history: History,
+): boolean {
+  const { mayDiscard, discardsFor } = permission;
+  return mayDiscard && (discardsFor === undefined || history.some(({ id }) => id === discardsFor));
+}
+
 /** Whether `history` begins with all timelines of `prefix`. */
 export function startsWith(history: History, prefix: History): boolean {
   return sharedCount(history, prefix) === prefix.length;
@@ -57,6 +71,15 @@ export function startsWith(history: History, prefix: History): boolean {
 export function beginTimeline({ history, timestamp }: Position, id: string): History {
   const reached = history.filter(({ forkTs }) => forkTs < timestamp);
   return [...reached, { id, forkTs: reached.length === 0 ? 0 : timestamp }];
+}
+
+/**
+ * As `beginTimeline`, for a cluster that takes the place of the one with this history. That cluster gives way only to a history
+ * that begins with all of its own. So the timelines of which the store has no commit stay in the list, as empty ones.
+ */
+export function supersede({ history, timestamp }: Position, id: string): History {
+  const ended = history.map((each) => ({ ...each, forkTs: Math.min(each.forkTs, timestamp) }));
+  return [...ended, { id, forkTs: ended.length === 0 ? 0 : timestamp }];
 }
 
 export function drawTimelineId(random: Random): string {

@@ -137,7 +137,7 @@ export class NodeSource implements CommitSource {
   async copy(signal: CancelSignal): Promise<SourceCopy> {
     const { head, messages } = await this.#follow(undefined, signal);
     if (head.format > newestFormat(this.#environment.hooks)) throw unknownFormat(head.format);
-    return { history: head.history, chunks: chunksOf(messages) };
+    return { history: head.history, chunks: chunksOf(messages), totalBytes: head.totalBytes };
   }
 
   /**

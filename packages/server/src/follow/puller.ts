@@ -6,6 +6,9 @@
  *   behind ───▶ try the others; wait for this one rather than copy from a later, more distant one
  *   diverged ─▶ try the others; keep the data, and report the fork
  *
+ * A round towards a given position differs, because some sources lag as well, and would wait for each other's commits. It uses only
+ * those that have the position, and copies from one that is exactly there.
+ *
  * 1. The store changes only if it is empty, or an ancestor of the source's data, or an administrator has discarded it.
  * 2. After a stream has failed, the next round begins with the next source. `SourceWatch` brings the follower back.
  * 3. A source whose files were replaced by older ones keeps its history. Only its log shows that it lacks the store's newest
@@ -22,15 +25,30 @@ import {
 } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
-import { type CommitPage, type CommitSource, type SourceHead } from "./commit-source.ts";
+import {
+  type CommitPage,
+  type CommitSource,
+  type SourceCopy,
+  type SourceHead,
+} from "./commit-source.ts";
 import { type FollowerStore } from "./follower-store.ts";
-import { type History, type Position, forkOf, isAncestor } from "./history.ts";
+import {
+  type History,
+  type Position,
+  forkOf,
+  isAncestor,
+  leadsTo,
+  mayDiscardFor,
+} from "./history.ts";
 import { ignoreFailure } from "./ignore.ts";
+import { within } from "./until-true.ts";
 
 /** The pause after a round without progress doubles between these. */
 const PAUSE_MS = { min: 50, max: 2000 } as const;
 /** A failed copy may have moved all data over the link, so its pause grows further. */
 const COPY_PAUSE_MS_MAX = 60_000;
+/** How long a round that could take a copy waits for a further source, which may have the commits and spare it the copy. */
+const HEAD_MS = 1000;
 
 /**
  * `connecting`: no source gives commits; `error` says why. `diverged`: the data are no ancestor of the source's. `outdated`:
@@ -54,6 +72,13 @@ export interface Progress {
   readonly forkTs?: Timestamp | undefined;
 }
 
+/** How much of a copy has arrived. */
+export interface CopyProgress {
+  readonly copiedBytes: number;
+  /** As `SourceCopy.totalBytes`. */
+  readonly totalBytes: number | undefined;
+}
+
 export interface PullerDependencies {
   readonly environment: Environment;
   readonly data: FollowerStore;
@@ -63,6 +88,8 @@ export interface PullerDependencies {
 
 export class Puller {
   progress: Progress = { state: "paused" };
+  /** Present while the state is `copying`. */
+  copyProgress: CopyProgress | undefined;
   /** The newest commit that a source has named. */
   sourceTs: Timestamp = 0;
   /** The newest timeline of the last source from which the data were found to have diverged. */
@@ -83,20 +110,28 @@ export class Puller {
     this.#deps = deps;
   }
 
-  /** Pulls until the store has reached `untilTs`, or the signal is canceled. It throws only bugs. */
+  /** Whether the store is at a goal of `run`. */
+  hasReached(goal: Timestamp | Position): boolean {
+    const { data } = this.#deps;
+    if (typeof goal === "number") return data.version >= goal;
+    return data.version === goal.timestamp && isAncestor(data.position, goal.history);
+  }
+
+  /** Pulls until the store has reached the goal, or the signal is canceled. It throws only bugs. */
   async run(
     sources: () => readonly CommitSource[],
-    untilTs: Timestamp,
+    goal: Timestamp | Position,
     signal: CancelSignal,
   ): Promise<void> {
     const { environment, data } = this.#deps;
     const stop = (): void => this.restart();
     signal.addEventListener("abort", stop);
     this.#report({ state: "connecting" });
-    while (!signal.aborted && data.version < untilTs && !data.state.store.isPoisoned) {
+    while (!signal.aborted && !this.hasReached(goal) && !data.state.store.isPoisoned) {
       const round = (this.#round = new CancelSource());
       const { version } = data;
-      await this.#runRound(sources(), untilTs, round.signal);
+      if (typeof goal === "number") await this.#runRound(sources(), goal, round.signal);
+      else await this.#runRoundTo(sources(), goal, round.signal);
       if (this.progress.state === "following" || this.progress.state === "copying")
         this.#report({ state: "connecting" });
       if (data.version !== version) this.#pauseMs = 0;
@@ -143,6 +178,36 @@ export class Puller {
     await this.#conclude(sources, outcomes, untilTs, signal);
   }
 
+  async #runRoundTo(
+    sources: readonly CommitSource[],
+    goal: Position,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const { environment, data } = this.#deps;
+    // All are asked at once, so that the sources which are down cost one timeout together.
+    const heads = sources.map((source) => attempt(signal, (own) => orCanceled(source.head(), own)));
+    let exact: CommitSource | undefined;
+    let failure: Progress | undefined;
+    for (const [at, source] of sources.entries()) {
+      const head = await (exact ? within(environment.clock, HEAD_MS, heads[at]!) : heads[at]);
+      if (signal.aborted) return;
+      if (head === undefined) continue;
+      if (isKvsError(head)) {
+        failure ??= failureOf(source, head);
+        continue;
+      }
+      if (!leadsTo(goal, { history: head.history, timestamp: head.newestTs })) continue;
+      const outcome = leadsTo(data.position, goal)
+        ? await attempt(signal, (own) => this.#ask(source, goal.timestamp, own))
+        : "gone";
+      if (signal.aborted || outcome === "ended") return;
+      if (typeof outcome === "object") failure = failureOf(source, outcome);
+      else if (head.newestTs === goal.timestamp) exact ??= source;
+    }
+    if (exact === undefined) return this.#report(failure ?? { state: "connecting" });
+    await this.#takeCopy(exact, goal.timestamp, signal);
+  }
+
   /** No source has given commits: copies from the first that can give its data, or reports why none can. */
   async #conclude(
     sources: readonly CommitSource[],
@@ -158,11 +223,22 @@ export class Puller {
     }
     if (outcomes.get(chosen) === "behind")
       return this.#report({ state: "connecting", source: chosen });
-    const failure = await attempt(signal, (own) => this.#copy(chosen, untilTs, own));
-    if (failure === undefined || signal.aborted) return;
-    this.#report(failureOf(chosen, failure));
+    if (await this.#takeCopy(chosen, untilTs, signal)) return;
+    if (!signal.aborted) this.#first = sources[sources.indexOf(chosen) + 1]?.name;
+  }
+
+  /** @returns Whether the copy has replaced the store. */
+  async #takeCopy(
+    source: CommitSource,
+    untilTs: Timestamp,
+    signal: CancelSignal,
+  ): Promise<boolean> {
+    const failure = await attempt(signal, (own) => this.#copy(source, untilTs, own));
+    this.copyProgress = undefined;
+    if (failure === undefined || signal.aborted) return failure === undefined;
+    this.#report(failureOf(source, failure));
     this.#pauseMs = Math.min(2 * Math.max(this.#pauseMs, PAUSE_MS.min), COPY_PAUSE_MS_MAX);
-    this.#first = sources[sources.indexOf(chosen) + 1]?.name;
+    return false;
   }
 
   async #ask(
@@ -178,7 +254,7 @@ export class Puller {
       await data.noteAheadOfSource();
     const isLacking = answer.type === "gone" ? data.isAheadOfSource : answer.type === "diverged";
     if (isLacking || !continues(position, answer.history)) {
-      if (this.#mayDiscardFor(answer)) return "gone";
+      if (mayDiscardFor(this, answer.history)) return "gone";
       throw this.#diverged(position, answer);
     }
     this.sourceTs = answer.newestTs;
@@ -213,13 +289,14 @@ export class Puller {
     const { data } = this.#deps;
     const { position } = data;
     const copy = await orCanceled(source.copy(signal), signal);
-    const mayDiscard = this.#mayDiscardFor(copy);
+    const mayDiscard = mayDiscardFor(this, copy.history);
     if (!mayDiscard && (data.isAheadOfSource || !continues(position, copy.history)))
       throw this.#diverged(position, copy);
+    this.copyProgress = { copiedBytes: 0, totalBytes: copy.totalBytes };
     this.#report({ state: "copying", source });
     const accepts = (timestamp: Timestamp): boolean =>
       timestamp <= untilTs && (mayDiscard || timestamp >= position.timestamp);
-    if (!(await data.install(copy, accepts))) {
+    if (!(await data.install({ ...copy, chunks: this.#counted(copy) }, accepts))) {
       const message =
         "the source's copy is older than this node's data, or newer than the wanted commit";
       throw serverError("SERVER_DIFFERS", message, { retryable: true });
@@ -229,11 +306,15 @@ export class Puller {
     return undefined;
   }
 
-  #mayDiscardFor({ history }: Pick<SourceHead, "history">): boolean {
-    const { mayDiscard, discardsFor } = this;
-    return (
-      mayDiscard && (discardsFor === undefined || history.some(({ id }) => id === discardsFor))
-    );
+  async *#counted({ chunks, totalBytes }: SourceCopy): AsyncIterable<Uint8Array> {
+    let copiedBytes = 0;
+    for await (const chunk of chunks) {
+      copiedBytes += chunk.length;
+      // A copy also holds a part of the log, so it may outgrow the estimate.
+      const estimate = totalBytes === undefined ? undefined : Math.max(totalBytes, copiedBytes);
+      this.copyProgress = { copiedBytes, totalBytes: estimate };
+      yield chunk;
+    }
   }
 
   #diverged(position: Position, source: Pick<SourceHead, "history">): KvsError {

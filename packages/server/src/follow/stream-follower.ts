@@ -17,7 +17,7 @@ import { type CommitSource } from "./commit-source.ts";
 import { type FeedOrigin } from "./feed.ts";
 import { FollowerStore } from "./follower-store.ts";
 import { type History, type Position } from "./history.ts";
-import { type FollowerState, Puller } from "./puller.ts";
+import { type CopyProgress, type FollowerState, Puller } from "./puller.ts";
 import { SourceWatch } from "./source-watch.ts";
 import { untilTrue } from "./until-true.ts";
 
@@ -156,6 +156,11 @@ export class StreamFollower {
     return this.#data.position;
   }
 
+  /** Present while the state is `copying`. */
+  get copyProgress(): CopyProgress | undefined {
+    return this.#puller.copyProgress;
+  }
+
   /** The last time of the wall clock at which the data are known to have been current. */
   get currentAtMs(): number {
     return Math.max(this.watch.confirmed?.wallMs ?? 0, timestampToMs(this.version));
@@ -240,10 +245,11 @@ export class StreamFollower {
    * Applies the commits up to exactly this one, from these sources, and pauses there durably. It tries until it is canceled,
    * or `pause` is called. The caller closes the sources.
    *
+   * @param goal A position is one that some source has already. The follower then ignores the sources that lack it.
    * @throws {KvsError} `CANCELED`, or the reason of the signal; errors of the disk.
    */
   reach(
-    timestamp: Timestamp,
+    goal: Timestamp | Position,
     sources: readonly CommitSource[],
     signal?: CancelSignal,
   ): Promise<Position> {
@@ -251,14 +257,14 @@ export class StreamFollower {
       await this.#stop();
       throwIfCanceled(signal);
       if (this.#closing !== undefined) throw closed();
-      const ended = this.#start(() => sources, timestamp);
+      const ended = this.#start(() => sources, goal);
       const { stop } = this.#run!;
       const cancel = (): void => stop.cancel(signal?.reason);
       signal?.addEventListener("abort", cancel);
       await ended;
       signal?.removeEventListener("abort", cancel);
       cancel();
-      if (this.version < timestamp) throw stop.signal.reason;
+      if (!this.#puller.hasReached(goal)) throw stop.signal.reason;
       await this.store.checkpoint();
       return this.position;
     });
@@ -337,10 +343,10 @@ export class StreamFollower {
     return this.#closing;
   }
 
-  #start(sources: () => readonly CommitSource[], untilTs: Timestamp): Promise<void> {
+  #start(sources: () => readonly CommitSource[], goal: Timestamp | Position): Promise<void> {
     assert(this.#run === undefined, "one loop applies commits");
     const stop = new CancelSource();
-    const ended = this.#puller.run(sources, untilTs, stop.signal).catch((error: unknown) => {
+    const ended = this.#puller.run(sources, goal, stop.signal).catch((error: unknown) => {
       if (this.#onFailure === undefined) throw error;
       this.#onFailure(error);
     });

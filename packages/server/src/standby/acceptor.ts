@@ -1,13 +1,15 @@
-import { CancelSource, type Environment } from "@kvs/env";
+import { type Environment } from "@kvs/env";
 import { type CommitSource } from "../follow/commit-source.ts";
-import { isAncestor } from "../follow/history.ts";
+import { type Position, leadsTo } from "../follow/history.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
+import { within } from "../follow/until-true.ts";
 import { type NodeFile } from "../replication/node-file.ts";
-import { refused } from "./promotion.ts";
+import { CatchUp } from "./catch-up.ts";
+import { canReach, forkIn } from "./promotion.ts";
 import { type PeerRequest } from "./site-peers.ts";
 import { type Promotion, type StandbyRecord } from "./site-record.ts";
 
-/** How long a node tries to reach a fork for one ballot. The next ballot continues from there. */
+/** How long a vote waits for its node to reach the fork. A longer catch-up goes on, and serves the next ballot. */
 const REACH_MS = 4000;
 
 export interface AcceptorDependencies {
@@ -26,6 +28,7 @@ export class Acceptor {
   readonly #deps: AcceptorDependencies;
   /** When a ballot last paused the follower; `undefined` while it runs. */
   #pausedMs: number | undefined;
+  #catchUp: CatchUp | undefined;
 
   constructor(deps: AcceptorDependencies) {
     this.#deps = deps;
@@ -36,13 +39,23 @@ export class Acceptor {
     return this.#deps.file.site!.standby!;
   }
 
+  /** The latest attempt to reach a fork, until the follower goes on. */
+  get catchUp(): CatchUp | undefined {
+    return this.#catchUp;
+  }
+
   /** How long the follower has waited for a ballot to go on; `undefined` if it does not wait. */
   get waitedMs(): number | undefined {
     if (this.#pausedMs === undefined) return undefined;
     return this.#deps.environment.clock.monotonicMs() - this.#pausedMs;
   }
 
-  /** @returns Whether the request is granted. @throws {KvsError} of the disk, or if the fork was not reached. */
+  /** Notes that the promotion goes on, although no ballot arrives. */
+  keepWaiting(): void {
+    if (this.#pausedMs !== undefined) this.#pausedMs = this.#deps.environment.clock.monotonicMs();
+  }
+
+  /** @returns Whether the request is granted. @throws {KvsError} of the disk. */
   async vote(request: Extract<PeerRequest, { ballot: number }>): Promise<boolean> {
     const { epoch, ballot } = request;
     const { promised, canceledTs } = this.record;
@@ -50,8 +63,9 @@ export class Acceptor {
     if (request.type === "accept") return this.#accept(ballot, request.promotion);
     if (request.type === "promise") {
       if (ballot === promised) return false;
-      await this.save({ promised: ballot });
+      // The pause makes the newest commits durable, which are the more valuable if the primary is gone.
       await this.#pause();
+      await this.save({ promised: ballot });
       return true;
     }
     const canceled = { canceledTs: Math.max(canceledTs, request.fenceTs), accepted: undefined };
@@ -64,6 +78,8 @@ export class Acceptor {
   async resume(): Promise<void> {
     if (this.#pausedMs === undefined || this.record.accepted !== undefined) return;
     this.#pausedMs = undefined;
+    await this.#catchUp?.stop();
+    this.#catchUp = undefined;
     await this.#deps.follower.resume();
   }
 
@@ -73,8 +89,7 @@ export class Acceptor {
   }
 
   async #accept(ballot: number, promotion: Promotion): Promise<boolean> {
-    const { environment, follower, sources } = this.#deps;
-    const { history, forkTs, isPlanned, clusterId } = promotion;
+    const { forkTs, isPlanned, clusterId } = promotion;
     const { accepted, canceledTs } = this.record;
     if (isPlanned && forkTs <= canceledTs) return false;
     // A later ballot with another promotion proves that the earlier one was not decided.
@@ -82,23 +97,27 @@ export class Acceptor {
       await this.save({ promised: ballot, accepted: undefined });
     }
     await this.#pause();
-    if (!isAncestor(follower.position, history)) return false;
-    const patience = new CancelSource();
-    const timer = environment.clock.schedule(REACH_MS, () =>
-      patience.cancel(refused("the fork was not reached in time")),
-    );
-    const opened = sources();
-    const reached = await follower.reach(forkTs, opened, patience.signal).finally(async () => {
-      timer.cancel();
-      await Promise.all(opened.map((source) => source.close()));
-    });
-    if (reached.timestamp !== forkTs || !isAncestor(reached, history)) return false;
+    if (!(await this.#reach(forkIn(promotion)))) return false;
     await this.save({ promised: ballot, accepted: { ballot, promotion } });
     return true;
   }
 
+  /** Whether the paused store is at the fork, or gets there durably within `REACH_MS`. */
+  async #reach(fork: Position): Promise<boolean> {
+    const { environment, follower, sources } = this.#deps;
+    const { position } = follower;
+    this.#catchUp = undefined;
+    if (position.timestamp === fork.timestamp && leadsTo(position, fork)) return true;
+    if (!canReach(position, this.record, fork)) return false;
+    if (!leadsTo(position, fork)) follower.discardDiverged(this.record.discardsFor);
+    const catchUp = new CatchUp(this.#deps, fork, sources());
+    this.#catchUp = catchUp;
+    return (await within(environment.clock, REACH_MS, catchUp.ended)) === true;
+  }
+
   async #pause(): Promise<void> {
     this.#pausedMs = this.#deps.environment.clock.monotonicMs();
+    await this.#catchUp?.stop();
     await this.#deps.follower.pause();
   }
 }

@@ -1,6 +1,7 @@
 import { type Environment, type KvsError, isKvsError, withoutCode } from "@kvs/env";
 import { type AnswerTo, type StandbyRequest, type StandbyStatus } from "@kvs/protocol";
 import { type CommitSource } from "../follow/commit-source.ts";
+import { within } from "../follow/until-true.ts";
 import { refused } from "./promotion.ts";
 
 /** A fence may wait for a new format, and a canceled promotion for its ballots. */
@@ -45,10 +46,7 @@ export class OtherSiteClient {
     const states: OtherState[] = [];
     const asked = this.sources.map(async (source) => void states.push(await stateOf(source)));
     await firstOf(asked);
-    const { promise: late, resolve } = Promise.withResolvers<void>();
-    const timer = clock.schedule(patienceMs, resolve);
-    await Promise.race([Promise.allSettled(asked), late]);
-    timer.cancel();
+    await within(clock, patienceMs, Promise.allSettled(asked));
     return states.toSorted(
       (a, b) => b.history.length - a.history.length || b.version - a.version,
     )[0]!;

@@ -12,7 +12,13 @@ import { type DatabaseEngine } from "@kvs/query/engine";
 import { type RaftNode } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { type NodeBackup } from "../backup/node-backup.ts";
-import { beginTimeline, drawTimelineId, forkOf, startsWith } from "../follow/history.ts";
+import {
+  type History,
+  beginTimeline,
+  drawTimelineId,
+  forkOf,
+  startsWith,
+} from "../follow/history.ts";
 import { HISTORY_KEY, type Timelines } from "../follow/timelines.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { type NodeFile } from "../replication/node-file.ts";
@@ -345,12 +351,14 @@ export class PrimarySite implements SiteRole {
     await this.#becomeStandby(
       { clusterId, members, site: { epoch: site.epoch + 1, departures } },
       departure,
+      this.#otherState!.history,
     );
   }
 
   async #becomeStandby(
     { clusterId, members, site }: Omit<NextRole, "nodeId">,
     departure: Departure,
+    primaryHistory: History | undefined,
   ): Promise<void> {
     const { environment, file, roster, timelines, reopen } = this.#deps;
     const nodeId = roster.self;
@@ -359,7 +367,8 @@ export class PrimarySite implements SiteRole {
     // A node that has not even applied the history cannot prove that it lacks nothing but commits.
     const mayDiscard = departure.mayDiscard || timelines.history.length === 0;
     const { discardsFor } = departure;
-    const record = asStandby(site, { mayDiscard, discardsFor, disks: file.founders ?? [] });
+    const disks = file.founders ?? [];
+    const record = asStandby(site, { mayDiscard, discardsFor, primaryHistory, disks });
     await file.setNextRole({ clusterId, nodeId, members, site: record });
     environment.trace.event("info", "server.standby", "this node becomes a standby");
     void this.#peers.ask({ type: "state" });
@@ -385,7 +394,7 @@ export class PrimarySite implements SiteRole {
     await this.#changing.run(async () => {
       // The cluster was promoted back by force while a deposed leader left it.
       if (timelines.history.slice(0, -1).some(({ id }) => id === departure.timeline)) return;
-      await this.#becomeStandby(role, departure);
+      await this.#becomeStandby(role, departure, role.site.standby?.primaryHistory);
     });
   }
 

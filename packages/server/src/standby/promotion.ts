@@ -13,8 +13,9 @@
  *   catch up with the primary
  *   fence ──▶ primary       commits the fence and answers with its timestamp (fence.ts)
  *   apply the fence
- *   promise ──▶ each node   saves the ballot, pauses, and reports its position
+ *   promise ──▶ each node   pauses, saves the ballot, and reports its position
  *   accept ──▶ each node    reaches the highest of those positions, makes it durable, and saves the promotion
+ *                           or, if that takes long, declines and goes on catching up (catch-up.ts) for the next ballot
  *   a majority has accepted: each node saves its next role, and reopens as a member of the new cluster
  *
  * 1. The fence is the last commit of its timeline, and names one standby. A planned promotion forks exactly there, so it
@@ -31,16 +32,27 @@
  *    every commit. The other nodes learn that from their peers.
  * 7. Commits that the other site lacks are dropped only on the administrator's word. The fence itself does not count.
  * 8. A new role is saved in `node.json` before anything closes, so a crash at any step is the same as the reopening.
+ * 9. A promise stops a node's catch-up, so that the node stays at the position that it reports. Therefore no node starts a
+ *    ballot for a promotion, or takes one for abandoned, while it waits for a catch-up (laggards.ts).
  *
  * A forced promotion skips the fence if the primary does not answer. That primary takes writes until it sees the fork.
  */
 import { type Environment, type KvsError } from "@kvs/env";
 import { type Founder, type PromotionResult } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
-import { type Position, beginTimeline, drawTimelineId } from "../follow/history.ts";
+import {
+  type History,
+  type Position,
+  drawTimelineId,
+  isAncestor,
+  leadsTo,
+  mayDiscardFor,
+  startsWith,
+  supersede,
+} from "../follow/history.ts";
 import { drawClusterId } from "../replication/identify.ts";
 import { serverError } from "../server-error.ts";
-import { type PeerAnswer, type PeerRequest } from "./site-peers.ts";
+import { type PeerAnswer, type PeerRequest, type PeerState } from "./site-peers.ts";
 import { type Promotion, type StandbyRecord } from "./site-record.ts";
 
 /** What a ballot is to decide, unless an earlier ballot may have decided a promotion. */
@@ -94,7 +106,7 @@ export async function runBallot(
     const grants = await granting({ type: "cancel", epoch, ballot, fenceTs: intent.fenceTs });
     return isMajority(grants.length, count) ? { type: "canceled" } : undecided(grants);
   }
-  const promotion = earlier ?? propose(environment, promises, intent as PromoteIntent);
+  const promotion = earlier ?? propose(environment, promises, count, intent as PromoteIntent);
   if (typeof promotion === "string") {
     await granting({ type: "cancel", epoch, ballot, fenceTs: 0 }); // the nodes have paused
     throw refused(promotion);
@@ -126,9 +138,36 @@ export function refused(message: string): KvsError {
   return serverError("PROMOTION_REFUSED", message);
 }
 
-export function unfinished(why: string): KvsError {
-  const message = `${why}. Repeat the command, or call the switch off with kvsctl standby promote on the fenced cluster`;
+/** @param isFenced Whether the command has fenced the primary, or may have. */
+export function unfinished(why: string, isFenced = true): KvsError {
+  const callOff = ", or call the switch off with kvsctl standby promote on the fenced cluster";
+  const message = `${why}. Repeat the command${isFenced ? callOff : ""}`;
   return serverError("PROMOTION_UNFINISHED", message, { outcome: "unknown" });
+}
+
+/** The position at which a promotion begins its timeline. */
+export function forkIn({ history, forkTs }: Promotion): Position {
+  return { history, timestamp: forkTs };
+}
+
+/** Whether a node can get to a fork: by commits, or by a copy that may replace its diverged ones. */
+export function canReach(position: Position, record: StandbyRecord, fork: Position): boolean {
+  return leadsTo(position, fork) || mayDiscardFor(record, fork.history);
+}
+
+/** The fork that a ballot among these nodes would try, if too few of them can reach it without discarding commits. */
+export function blockedFork(states: readonly PeerState[], count: number): Position | undefined {
+  // A node that has yet to reopen as a standby tells no position.
+  const up = states.filter(({ position }) => position !== undefined);
+  if (!isMajority(up.length, count)) return undefined;
+  const earlier = possiblyDecided(up, count);
+  const fork = earlier === undefined ? chooseFork(up, count, undefined) : forkIn(earlier);
+  return isReachable(fork, up, count) ? undefined : fork;
+}
+
+function isReachable(fork: Position, nodes: readonly PeerState[], count: number): boolean {
+  const able = nodes.filter(({ position, role }) => canReach(position!, role.site.standby!, fork));
+  return isMajority(able.length, count);
 }
 
 function undecided(answers: readonly PeerAnswer[]): BallotResult {
@@ -139,7 +178,10 @@ function undecided(answers: readonly PeerAnswer[]): BallotResult {
  * The accepted promotion with the highest ballot, among those that a majority may hold. Plain Paxos would adopt any accepted
  * one. But the nodes that did not accept it go on following, and could never return to its fork.
  */
-function possiblyDecided(promises: readonly PeerAnswer[], count: number): Promotion | undefined {
+export function possiblyDecided(
+  promises: readonly PeerState[],
+  count: number,
+): Promotion | undefined {
   const accepted = promises.flatMap(({ role }) => role.site.standby!.accepted ?? []);
   const silent = count - promises.length;
   const mayBeDecided = ({ promotion: { clusterId } }: (typeof accepted)[number]): boolean => {
@@ -153,9 +195,10 @@ function possiblyDecided(promises: readonly PeerAnswer[], count: number): Promot
 function propose(
   environment: Environment,
   promises: readonly PeerAnswer[],
+  count: number,
   { fenceTs, isForced }: PromoteIntent,
 ): Promotion | string {
-  const newest = promises.map(({ position }) => position!).toSorted(newestFirst)[0]!;
+  const newest = chooseFork(promises, count, fenceTs);
   if (newest.timestamp === 0) return "the standby has no data yet; wait for its first copy";
   const isCanceled = promises.some(({ role }) => role.site.standby!.canceledTs >= newest.timestamp);
   const isPlanned = newest.timestamp === fenceTs && !isCanceled;
@@ -164,12 +207,44 @@ function propose(
   }
   return {
     clusterId: drawClusterId(environment),
-    history: beginTimeline(newest, drawTimelineId(environment.random)),
+    history: supersede(
+      { ...newest, history: longestHistory(newest, promises) },
+      drawTimelineId(environment.random),
+    ),
     forkTs: newest.timestamp,
     isPlanned,
     members: promises[0]!.role.members,
     founders: foundersAmong(promises),
   };
+}
+
+/**
+ * The newest position that a majority can reach, or else the newest. They differ only if the nodes are on different timelines,
+ * as after a restore of the primary. If a node has the fence, only the positions from the fence on count.
+ */
+function chooseFork(
+  nodes: readonly PeerState[],
+  count: number,
+  fenceTs: Timestamp | undefined,
+): Position {
+  const positions = nodes.map(({ position }) => position!).toSorted(newestFirst);
+  const fence = positions.find(({ timestamp }) => timestamp === fenceTs);
+  const candidates = positions.filter((each) =>
+    fence === undefined ? each.timestamp > 0 : leadsTo(fence, each),
+  );
+  return (
+    candidates.find((each) => isReachable(each, nodes, count)) ?? candidates[0] ?? positions[0]!
+  );
+}
+
+/** The primary may have begun timelines of which only some nodes have heard, and of which the fork has no commit. */
+function longestHistory(fork: Position, nodes: readonly PeerState[]): History {
+  const known = nodes.flatMap(({ position, role }) => [
+    position!.history,
+    role.site.standby!.primaryHistory ?? [],
+  ]);
+  const later = known.filter((each) => startsWith(each, fork.history) && isAncestor(fork, each));
+  return [fork.history, ...later].toSorted((a, b) => b.length - a.length)[0]!;
 }
 
 /** A later timeline counts before a later commit, for an old primary's nodes replace their diverged stores one by one. */

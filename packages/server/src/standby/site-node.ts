@@ -4,6 +4,7 @@ import { removeStandaloneNote } from "@kvs/query/engine";
 import { makeDirectory, removeTree, storePaths } from "@kvs/txn";
 import { FollowerNode } from "../follow/follower-node.ts";
 import { writeHistoryFile } from "../follow/history-file.ts";
+import { within } from "../follow/until-true.ts";
 import { addressOf } from "../replication/cluster-options.ts";
 import { founder, knownNode } from "../replication/identify.ts";
 import { NodeFile } from "../replication/node-file.ts";
@@ -193,15 +194,12 @@ async function firstLook(
   otherSite: OtherSite,
 ): Promise<OtherState | undefined> {
   const other = new OtherSiteClient(otherSite);
-  const { promise: late, resolve } = Promise.withResolvers<undefined>();
-  const timer = environment.clock.schedule(FIRST_LOOK_MS, () => resolve(undefined));
   try {
-    return await Promise.race([other.state(environment), late]);
+    return await within(environment.clock, FIRST_LOOK_MS, other.state(environment));
   } catch (error) {
     if (!isKvsError(error)) throw error;
     return undefined;
   } finally {
-    timer.cancel();
     await other.close();
   }
 }

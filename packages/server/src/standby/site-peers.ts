@@ -19,7 +19,7 @@ import { type NextRole, type Promotion } from "./site-record.ts";
 import { COUNT, NEXT_ROLE, PROMOTION } from "./site-schemas.ts";
 
 const SITE_PATH = "/cluster/site";
-/** A healthy node tells its state well within the first time. The second includes reaching a fork. */
+/** A healthy node tells its state well within the first time. The second includes a short catch-up. */
 const TIMEOUT_MS = { state: 1000, other: 8000 } as const;
 
 export interface PeerState {
@@ -33,6 +33,10 @@ export interface PeerState {
   readonly position?: Position | undefined;
   /** Of a standby: whether it has the primary's commits for the others, or will have them after its copy. */
   readonly feed?: "ready" | "soon" | "none" | undefined;
+  /** Of a standby: the fork to which it is catching up. */
+  readonly catchUpTs?: Timestamp | undefined;
+  /** Of a standby: what keeps it from accepting a promotion. */
+  readonly obstacle?: string | undefined;
 }
 
 export type PeerRequest =
@@ -58,6 +62,8 @@ const STATE = {
   isActive: z.optional(z.boolean()),
   position: z.optional(z.object({ history: HISTORY, timestamp: COUNT })),
   feed: z.optional(z.enum(["ready", "soon", "none"])),
+  catchUpTs: z.optional(COUNT),
+  obstacle: z.optional(z.string()),
 };
 const BALLOT = { epoch: COUNT, ballot: COUNT };
 const ANSWER = z.object({ ...STATE, isGranted: z.boolean() });

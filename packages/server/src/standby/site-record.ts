@@ -42,6 +42,8 @@ export interface StandbyRecord {
   readonly mayDiscard: boolean;
   /** As `Departure.discardsFor`. */
   readonly discardsFor?: string | undefined;
+  /** The other site's history when this site became its standby. The store learns it only when it first follows. */
+  readonly primaryHistory?: History | undefined;
 }
 
 export interface SiteRecord {

@@ -27,6 +27,7 @@ export const SITE_RECORD: z.ZodMiniType<SiteRecord> = z.object({
       promised: COUNT,
       accepted: z.optional(z.object({ ballot: COUNT, promotion: PROMOTION })),
       canceledTs: COUNT,
+      primaryHistory: z.optional(HISTORY),
       ...DISCARD,
     }),
   ),

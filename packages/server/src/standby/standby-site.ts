@@ -3,6 +3,7 @@ import {
   CancelSource,
   type HttpRequest,
   type HttpResponse,
+  type KvsError,
   Mutex,
   sleep,
   withoutCode,
@@ -10,17 +11,21 @@ import {
 import { type NodeRecord, type PromotionResult, type StandbyStatus } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { type CommitSource } from "../follow/commit-source.ts";
-import { forkOf, isAncestor, startsWith } from "../follow/history.ts";
+import { type Position, forkOf, isAncestor, startsWith } from "../follow/history.ts";
 import { NodeSource } from "../follow/node-source.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { type NodeFile } from "../replication/node-file.ts";
 import { Acceptor } from "./acceptor.ts";
 import { fencePrimary } from "./fence-primary.ts";
+import { Laggards } from "./laggards.ts";
 import { OtherSiteClient, causeOf } from "./other-site.ts";
 import {
   type Intent,
+  blockedFork,
+  canReach,
   decidedAmong,
   isMajority,
+  possiblyDecided,
   refused,
   resultOf,
   runBallot,
@@ -33,7 +38,10 @@ import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-
 const LOOK_MS = 500;
 /** A promotion that has not gone on for so long has lost the node that drove it. */
 const ABANDONED_MS = 15_000;
-/** How long a node starts ballots, and its longest pause between two. The pause is random, so that rivals drift apart. */
+/**
+ * How long a node starts ballots, not counting its waits for a catch-up, and its longest pause between two. The pause is random,
+ * so that rivals drift apart.
+ */
 const BALLOTS = { totalMs: 20_000, pauseMs: 500 } as const;
 
 export interface StandbyParts {
@@ -52,16 +60,24 @@ export class StandbySite implements SiteRole {
   readonly #acting = new Mutex();
   /** Held while the node drives a promotion. */
   readonly #driving = new Mutex();
+  /** Held while the node calls a switch off, which must not wait for a promotion's catch-up. */
+  readonly #canceling = new Mutex();
+  readonly #laggards: Laggards;
   readonly #closing = new CancelSource();
   readonly #loop: Repeating;
   /** The names of the follower's sources. */
   #sourceNames: string | undefined;
   /** The role of a peer that was promoted without this node, and why this node has not joined. */
   #leftOut: { readonly role: NextRole; readonly isDiverged: boolean } | undefined;
+  /** The fork of a promotion that cannot succeed unless this node discards commits. */
+  #blocked: Position | undefined;
+  /** The latest command that has not ended. */
+  #command: { readonly isForced: boolean; readonly result: Promise<PromotionResult> } | undefined;
 
   constructor(deps: RoleDependencies & StandbyParts) {
     const { environment, tls, otherSite, file, follower } = deps;
     this.#deps = deps;
+    this.#laggards = new Laggards(environment.clock, deps.members.length);
     this.#other = otherSite && new OtherSiteClient(otherSite);
     this.#peers = new SitePeers({
       environment,
@@ -91,15 +107,30 @@ export class StandbySite implements SiteRole {
       disks: [
         ...new Set([file.diskId!, ...this.#acceptor.record.disks.map(({ diskId }) => diskId)]),
       ],
+      catchUp: this.#acceptor.catchUp?.progress,
       ...this.#condition(),
     };
   }
 
   promote({ isForced, isBack }: Parameters<SiteRole["promote"]>[0]): Promise<PromotionResult> {
+    if (isBack) {
+      const message = "this cluster has just become a standby; look at its status again";
+      return Promise.reject(refused(message));
+    }
+    // A caller whose time has run out repeats the command. During a long catch-up such commands would pile up.
+    if (this.#command?.isForced === isForced && this.#laggards.names.length > 0)
+      return this.#command.result;
+    const result = this.#promote(isForced).finally(() => {
+      if (this.#command?.result === result) this.#command = undefined;
+    });
+    this.#command = { isForced, result };
+    return result;
+  }
+
+  #promote(isForced: boolean): Promise<PromotionResult> {
     const { environment, follower } = this.#deps;
     return this.#driving.run(async () => {
-      if (isBack) throw refused("this cluster has just become a standby; look at its status again");
-      const up = await this.#survey();
+      const up = await this.#afterCatchUp(await this.#survey());
       const earlier = this.#promotion ?? (await this.#finishEarlier(up));
       if (earlier !== undefined) return resultOf(earlier);
       await this.#acting.run(() => this.#acceptor.resume());
@@ -112,7 +143,8 @@ export class StandbySite implements SiteRole {
         environment.trace.event("warn", "server.standby", "the promotion is forced", fields);
         return undefined;
       });
-      return resultOf((await this.#decide(up, { type: "promote", fenceTs, isForced }))!);
+      const intent = { type: "promote", fenceTs, isForced } as const;
+      return resultOf((await this.#decide(await this.#survey(), intent))!);
     });
   }
 
@@ -121,7 +153,7 @@ export class StandbySite implements SiteRole {
   }
 
   cancelPromotion(fenceTs: Timestamp, disks: readonly string[]): Promise<void> {
-    return this.#driving.run(async () => {
+    return this.#canceling.run(async () => {
       const up = await this.#survey();
       if (this.#promotion === undefined) {
         this.#requireMajority(up);
@@ -148,7 +180,7 @@ export class StandbySite implements SiteRole {
     const stopped = this.#loop.close();
     await this.#other?.close();
     await stopped;
-    await this.#acting.run(() => Promise.resolve());
+    await this.#acting.run(async () => this.#acceptor.catchUp?.stop());
   }
 
   get #name(): string {
@@ -177,7 +209,27 @@ export class StandbySite implements SiteRole {
         "as a new node with an empty directory, --join and a token of: kvsctl cluster add";
       return { state: "conflict", cause };
     }
-    if (state === "paused") return { state: "promoting" };
+    const { catchUp } = this.#acceptor;
+    if (catchUp?.progress !== undefined && state !== "diverged")
+      return { state: "promoting", cause: catchUp.describe() };
+    if (this.#blocked !== undefined && (state === "paused" || state === "connecting")) {
+      const cause =
+        "this node has commits beyond the fork of the promotion, which needs its vote; start the nodes that are down, " +
+        `or ${discard}`;
+      const forkVersion = Math.min(
+        forkOf(follower.history, this.#blocked.history) ?? 0,
+        this.#blocked.timestamp,
+      );
+      return { state: "diverged", cause, forkVersion };
+    }
+    if (state === "paused") {
+      const { names } = this.#laggards;
+      const waits = `the promotion waits for ${names.join(", ")} to catch up`;
+      return {
+        state: "promoting",
+        cause: catchUp?.describe() ?? (names.length > 0 ? waits : undefined),
+      };
+    }
     if (state === "diverged") {
       const cause = `this node has commits that the primary lacks; check --standby-of, or ${discard}`;
       return { state, cause, forkVersion: forkTs };
@@ -194,13 +246,17 @@ export class StandbySite implements SiteRole {
     const { file, follower, members } = this.#deps;
     const { state, error } = follower.status();
     const isStarting = error === undefined && (state === "connecting" || state === "copying");
-    const isReady = state === "following" && !this.#acceptor.record.mayDiscard;
+    const { catchUp, record } = this.#acceptor;
+    const isReady = state === "following" && !record.mayDiscard;
+    const condition = this.#condition();
     return {
       name: this.#name,
       diskId: file.diskId,
       role: file.nextRole ?? { ...roleIn(file), members },
       position: follower.position,
       feed: isReady ? "ready" : isStarting || state === "following" ? "soon" : "none",
+      catchUpTs: catchUp?.progress?.version,
+      obstacle: condition.state === "diverged" ? condition.cause : catchUp?.describe(),
     };
   }
 
@@ -260,8 +316,29 @@ export class StandbySite implements SiteRole {
       const records = up.flatMap(({ role }) => role.site.standby ?? []);
       const decided = decidedAmong(records, this.#deps.members.length);
       if (decided !== undefined) await this.#joinDecided(decided);
+      this.#noteProgress(this.#promotion === undefined && !this.#isOver ? up : undefined);
       return up;
     });
+  }
+
+  /** @param up `undefined` once this node has no more ballots to take part in. */
+  #noteProgress(up: readonly PeerState[] | undefined): void {
+    const { follower, members } = this.#deps;
+    const fork = up && blockedFork(up, members.length);
+    const isAble = fork === undefined || canReach(follower.position, this.#acceptor.record, fork);
+    this.#blocked = isAble ? undefined : fork;
+    this.#laggards.note(up ?? []);
+    if (this.#laggards.names.length > 0) this.#acceptor.keepWaiting();
+  }
+
+  /** Rule 9. @param up The latest survey. @returns The first one in which the promotion waits for no node. */
+  async #afterCatchUp(up: readonly PeerState[]): Promise<readonly PeerState[]> {
+    let latest = up;
+    while (this.#promotion === undefined && this.#laggards.names.length > 0) {
+      await this.#sleep(LOOK_MS);
+      latest = await this.#survey();
+    }
+    return latest;
   }
 
   #isFellow({ role: { clusterId, site } }: PeerState): boolean {
@@ -292,8 +369,19 @@ export class StandbySite implements SiteRole {
   async #decide(first: readonly PeerState[], intent: Intent): Promise<Promotion | undefined> {
     const { environment, file, members } = this.#deps;
     const { clock, random } = environment;
-    const endMs = clock.monotonicMs() + BALLOTS.totalMs;
+    let endMs = clock.monotonicMs() + BALLOTS.totalMs;
+    let granted: readonly string[] = [];
+    let lateCount = 0;
     for (let up = first; this.#promotion === undefined; up = await this.#survey()) {
+      // A ballot that will cancel has no use for a catch-up.
+      if (intent.type === "promote" || this.#mayBeDecided(up)) {
+        const startMs = clock.monotonicMs();
+        up = await this.#afterCatchUp(up);
+        endMs += clock.monotonicMs() - startMs;
+        if (this.#promotion !== undefined) break;
+      }
+      // The first ballot that ends late may have begun a catch-up that succeeds, so one more follows it.
+      if (lateCount > 1) throw this.#disagreement(up, granted, intent);
       const promised = up.map(({ role }) => role.site.standby?.promised ?? 0);
       const peers = this.#recordsOf(up);
       const electorate = {
@@ -308,13 +396,34 @@ export class StandbySite implements SiteRole {
         await this.#acting.run(() => this.#joinDecided(result.promotion));
         return result.promotion;
       }
-      if (clock.monotonicMs() > endMs) {
-        const names = result.granted.join(", ") || "no node";
-        throw unfinished(`only ${names} of the standby agreed; see the status of the other nodes`);
-      }
-      await sleep(clock, random.below(BALLOTS.pauseMs), this.#closing.signal);
+      ({ granted } = result);
+      if (clock.monotonicMs() > endMs) lateCount++;
+      await this.#sleep(random.below(BALLOTS.pauseMs));
     }
     return this.#promotion;
+  }
+
+  /** The node also closes when it is promoted by another node's ballot, which is no failure of the command. */
+  async #sleep(ms: number): Promise<void> {
+    await sleep(this.#deps.environment.clock, ms, this.#closing.signal).catch((error: unknown) => {
+      if (this.#promotion === undefined) throw error;
+    });
+  }
+
+  #mayBeDecided(up: readonly PeerState[]): boolean {
+    return !this.#isOver && possiblyDecided(up, this.#deps.members.length) !== undefined;
+  }
+
+  /** Says for each node that has not granted the last ballot why that is so. */
+  #disagreement(up: readonly PeerState[], granted: readonly string[], intent: Intent): KvsError {
+    const others = this.#deps.members.filter(({ name }) => !granted.includes(name));
+    const causes = others.map(({ name }) => {
+      const state = up.find((each) => each.name === name);
+      if (state === undefined) return `${name} does not answer`;
+      return `${name}: ${state.obstacle ?? "another command has overtaken this one, or see the node's log"}`;
+    });
+    const why = `only ${granted.join(", ") || "no node"} of the standby agreed; ${causes.join("; ")}`;
+    return unfinished(why, intent.type === "promote" && intent.fenceTs !== undefined);
   }
 
   async #askAll(request: PeerRequest, peers: readonly NodeRecord[]): Promise<PeerAnswer[]> {
@@ -351,7 +460,13 @@ export class StandbySite implements SiteRole {
   async #discard(): Promise<boolean> {
     const { environment, follower } = this.#deps;
     if (this.#condition().state !== "diverged") return false;
-    const discardsFor = this.#promotion?.history.at(-1)!.id ?? follower.divergedTimeline;
+    const blocked = this.#blocked;
+    const discardsFor =
+      this.#promotion?.history.at(-1)!.id ??
+      (follower.status().state === "diverged"
+        ? follower.divergedTimeline
+        : blocked?.history.findLast(({ forkTs }) => forkTs < blocked.timestamp)?.id);
+    this.#blocked = undefined;
     await this.#acceptor.save({ mayDiscard: true, discardsFor });
     const fields = { version: follower.position.timestamp };
     environment.trace.event("warn", "server.standby", "diverged commits are discarded", fields);
@@ -375,7 +490,8 @@ export class StandbySite implements SiteRole {
     } else if (role.site.epoch > epoch) {
       // The site has been a primary since this node last looked, or since it lost its disk.
       const nodeId = role.members.find(({ name }) => name === this.#name)?.id;
-      const site = asStandby(role.site, { mayDiscard, discardsFor });
+      const { primaryHistory } = role.site.standby;
+      const site = asStandby(role.site, { mayDiscard, discardsFor, primaryHistory });
       if (nodeId !== undefined) await this.#become({ ...role, nodeId, site });
     } else if (diskId !== undefined && disks.every((each) => each.diskId !== diskId)) {
       const others = disks.filter(({ id }) => id !== role.nodeId);
@@ -399,6 +515,7 @@ export class StandbySite implements SiteRole {
       this.#leftOut = { role, isDiverged: false };
       return;
     }
+    await this.#acceptor.catchUp?.stop();
     const position = await follower.pause();
     const belongs = isAncestor(position, history) || startsWith(position.history, history);
     if (!belongs && !this.#acceptor.record.mayDiscard) {

@@ -231,8 +231,6 @@ test.each(BALLOT)(
       let timelines = sites.status("a1")!.history.length;
 
       for (const victims of subsetsInTurn(STANDBY, BALLOT, moment, repeats)) {
-        // A standby syncs a moment later. One that loses every commit since the last switch ends in a conflict with its primary.
-        await sites.sleep(1000);
         sites.kill("a1");
         await crashAt(sites, { to: "b", isForced: true }, moment, victims);
         // A majority finishes the promotion, and takes a write, without the node that is down.
@@ -265,13 +263,10 @@ test.for(
       sites.crash("a1");
       for (const host of sites.hosts("b")) await sites.restart(host);
 
-      const isPromoted = await promotes(sites, "b", true);
+      expect(await promotes(sites, "b", true)).toBe(true);
 
-      // Two nodes that lag may wait for each other until the command gives up. No node may lead then.
-      expect(isPromoted || lagging.length === 2).toBe(true);
-      if (isPromoted) await sites.untilPrimary("b");
-      else expect(sites.hosts("b").filter((host) => sites.node(host)?.isLeading)).toEqual([]);
-      for (const host of isPromoted ? sites.hosts("b") : ahead)
+      await sites.untilPrimary("b");
+      for (const host of sites.hosts("b"))
         expect(await sites.keys(host), host).toEqual(sites.written);
     }),
 );

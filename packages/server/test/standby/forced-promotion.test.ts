@@ -71,6 +71,40 @@ describe.each([
   });
 });
 
+test.each([
+  { a: 1, hasFollowed: true },
+  { a: 3, hasFollowed: true },
+  { a: 1, hasFollowed: false },
+  { a: 3, hasFollowed: false },
+])(
+  "a primary fences itself for a forced standby that has no commit since the last switch ($a nodes, followed: $hasFollowed)",
+  ({ a, hasFollowed }) =>
+    withSites({ a, b: 1 }, async (sites) => {
+      const { forkVersion } = await sites.promote("b1");
+      await sites.until(() =>
+        hasFollowed
+          ? sites.hosts("a").every((host) => sites.status(host)?.history.length === 2)
+          : sites.hosts("a").some((host) => sites.status(host)?.role === "standby"),
+      );
+      const link = sites.cut();
+      if (hasFollowed) for (const host of sites.hosts("a")) sites.crash(host);
+      if (hasFollowed) for (const host of sites.hosts("a")) await sites.restart(host);
+      await sites.until(() =>
+        sites.hosts("a").every((host) => sites.status(host)?.role === "standby"),
+      );
+      await sites.write("b");
+      sites.written.pop();
+
+      expect(await sites.promote("a1", true)).toMatchObject({ forkVersion, isPlanned: false });
+      link.heal();
+
+      await sites.until(() => sites.status("b1")!.state !== "active");
+      expect(sites.status("b1")).toMatchObject({ role: "fenced", state: "diverged", forkVersion });
+      await sites.site("b1").discardDiverged();
+      await sites.expectPrimary("a", "b");
+    }),
+);
+
 test("--force fences a primary that answers", async () => {
   await withSites({ a: 1, b: 1 }, async (sites) => {
     expect(await sites.promote("b1", true)).toMatchObject({ isPlanned: true });

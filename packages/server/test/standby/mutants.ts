@@ -51,6 +51,16 @@ export const mutants = [
     tests: { "packages/server/test/standby/promotion.test.ts": "three nodes decide a switch once" },
   },
   {
+    id: "server.standby-waits-for-laggard",
+    breaks: "two nodes that lag wait for each other's commits",
+    file: "packages/server/src/follow/puller.ts",
+    find: "if (!leadsTo(goal, { history: head.history, timestamp: head.newestTs })) continue;",
+    replace: "",
+    tests: {
+      "packages/server/test/standby/crashes.test.ts": "a forced promotion after a power cut",
+    },
+  },
+  {
     id: "server.standby-deaf-to-promotion",
     breaks: "a node that was down during a promotion never joins the new cluster",
     file: "packages/server/src/standby/standby-site.ts",

@@ -2,13 +2,16 @@ import { type Environment, createRandom, hashesOf, isKvsError, sleep } from "@kv
 import { type HostedDatabase, type StandbyStatus, scramVerifier } from "@kvs/protocol";
 import {
   type DiskCall,
+  type DiskVerdict,
   SimStorage,
   Simulation,
   simulatedCertificate,
   simulatedCredentials,
 } from "@kvs/sim";
 import { expect } from "vitest";
+import { FollowerNode } from "../../src/follow/follower-node.ts";
 import { NodeSource } from "../../src/follow/node-source.ts";
+import { type StreamFollower } from "../../src/follow/stream-follower.ts";
 import {
   ReplicatedNode,
   type ReplicatedNodeOptions,
@@ -69,7 +72,7 @@ export function tlsOf(environment: Environment, name: string): NetworkTls {
 export class Sites {
   readonly simulation: Simulation;
   /** Called before each call of a node's disk. */
-  onDiskCall: ((host: string, call: DiskCall) => undefined) | undefined;
+  onDiskCall: ((host: string, call: DiskCall) => DiskVerdict | undefined) | undefined;
   readonly #options: SitesOptions;
   readonly #running = new Map<string, SiteNode>();
   readonly #servers = new Map<string, Server>();
@@ -132,6 +135,12 @@ export class Sites {
   /** `undefined` while the host is down, or between two roles. */
   node(host: string): RoleNode | undefined {
     return this.#running.get(host)?.node;
+  }
+
+  /** `undefined` unless the host is open as a standby. */
+  follower(host: string): StreamFollower | undefined {
+    const node = this.node(host);
+    return node instanceof FollowerNode ? node.follower : undefined;
   }
 
   site(host: string): SiteControl {

@@ -1,0 +1,41 @@
+import { type Clock } from "@kvs/env";
+import { type Timestamp } from "@kvs/txn";
+import { isMajority } from "./promotion.ts";
+import { type PeerState } from "./site-peers.ts";
+
+/** A copy may fill a node's link, so that the node misses some questions. It counts as catching up for so long. */
+const SILENT_MS = 10_000;
+
+/** The nodes of a standby for whose catch-up a promotion waits, as one node has last heard of them. */
+export class Laggards {
+  readonly #clock: Clock;
+  readonly #count: number;
+  readonly #byName = new Map<string, { readonly forkTs: Timestamp; readonly seenMs: number }>();
+
+  /** @param count All nodes of the standby, also those that are down. */
+  constructor(clock: Clock, count: number) {
+    this.#clock = clock;
+    this.#count = count;
+  }
+
+  /** None if a majority has reached the fork, because the others can get a snapshot from the new cluster. */
+  get names(): string[] {
+    return [...this.#byName.keys()].toSorted();
+  }
+
+  /** @param up The nodes that have just told their state. */
+  note(up: readonly PeerState[]): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const { name, catchUpTs } of up) {
+      if (catchUpTs === undefined) this.#byName.delete(name);
+      else this.#byName.set(name, { forkTs: catchUpTs, seenMs: nowMs });
+    }
+    for (const [name, { forkTs, seenMs }] of this.#byName) {
+      const arrived = up.filter(
+        ({ position, catchUpTs }) => position?.timestamp === forkTs && catchUpTs === undefined,
+      );
+      if (nowMs - seenMs > SILENT_MS || isMajority(arrived.length, this.#count))
+        this.#byName.delete(name);
+    }
+  }
+}

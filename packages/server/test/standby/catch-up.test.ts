@@ -1,0 +1,202 @@
+import { expect, test } from "vitest";
+import { type Sites, withSites } from "./sites-world.ts";
+
+const STANDBY = ["b1", "b2", "b3"];
+/** Longer than each time limit of a promotion. */
+const SLOW_MS = 30_000;
+
+/** Stops the standby's nodes in this order, each with one commit more, ends the primary, and starts the nodes of `up`. */
+async function staggerAndRestart(
+  sites: Sites,
+  order: readonly string[],
+  up: readonly string[] = order,
+): Promise<void> {
+  for (const host of order) {
+    await sites.write("a");
+    await sites.untilFollowing("b", "a");
+    await sites.stop(host);
+  }
+  sites.crash("a1");
+  for (const host of up) await sites.restart(host);
+}
+
+/** Gives each copy that one of these hosts takes a fate, at its first write. @returns The hosts of the copies so far. */
+function onCopies(
+  sites: Sites,
+  hosts: readonly string[],
+  fate: "slow" | "full disk",
+): readonly string[] {
+  const copies: string[] = [];
+  const beginning = new Set<string>();
+  sites.onDiskCall = (host, { operation, path }) => {
+    const isCopying = hosts.includes(host) && sites.follower(host)?.status().state === "copying";
+    if (isCopying && operation === "makeDirectory" && /state-\d+$/.test(path)) beginning.add(host);
+    if (operation !== "writeAt" || !path.includes("pages") || !beginning.delete(host)) return;
+    copies.push(host);
+    return fate === "slow"
+      ? { type: "delay", micros: SLOW_MS * 1000 }
+      : { type: "error", code: "DISK_FULL" };
+  };
+  return copies;
+}
+
+async function expectAllWrites(sites: Sites, hosts: readonly string[] = STANDBY): Promise<void> {
+  await sites.write("b");
+  await sites.untilPrimary("b");
+  for (const host of hosts) expect(await sites.keys(host), host).toEqual(sites.written);
+}
+
+test.each([
+  { order: ["b1", "b2", "b3"], up: STANDBY },
+  { order: ["b3", "b1", "b2"], up: STANDBY },
+  { order: ["b1", "b2", "b3"], up: ["b2", "b3"] },
+])(
+  "one command promotes $up, which lag in the order $order and need long copies",
+  ({ order, up }) =>
+    withSites({ a: 1, b: 3 }, async (sites) => {
+      await staggerAndRestart(sites, order, up);
+      const copies = onCopies(sites, up, "slow");
+
+      await sites.promote("b2", true);
+
+      expect(copies.toSorted()).toEqual(up.filter((host) => host !== order.at(-1)));
+      await expectAllWrites(sites, up);
+    }),
+);
+
+test("while nodes catch up, the status has their progress, and further commands do not disturb them", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY);
+    const { version } = sites.status("b3")!;
+    const copies = onCopies(sites, STANDBY, "slow");
+
+    const first = sites.promote("b1", true);
+    await sites.sleep(SLOW_MS - 5000);
+
+    const { state, cause, catchUp } = sites.status("b1")!;
+    expect({ state, version: catchUp?.version }).toEqual({ state: "promoting", version });
+    expect(catchUp!.copiedBytes).toBeGreaterThan(0);
+    expect(catchUp!.totalBytes).toBeGreaterThan(0);
+    expect(cause).toMatch(/copies the data of b3:5000: [\d.]+ of about [\d.]+ MB/);
+    expect(sites.status("b3")!.cause).toBe("the promotion waits for b1, b2 to catch up");
+    const results = await Promise.all([first, ...STANDBY.map((host) => sites.promote(host, true))]);
+    expect(new Set(results.map(({ timeline }) => timeline)).size).toBe(1);
+    expect(copies.toSorted()).toEqual(["b1", "b2"]);
+  }));
+
+test("a copy outlasts the node that got the command, and a silence of its own node", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY);
+    const copies = onCopies(sites, STANDBY, "slow");
+    void sites.promote("b1", true);
+    await sites.sleep(5000);
+    sites.crash("b1");
+    await sites.sleep(17_000);
+
+    const promoting = sites.promote("b3", true);
+    await sites.sleep(1000);
+    sites.simulation.host("b2").pause(3000);
+    await promoting;
+
+    expect(copies.filter((host) => host === "b2")).toHaveLength(1);
+    await expectAllWrites(sites, ["b2", "b3"]);
+  }));
+
+test("if the newest node is lost during the copies, the others are promoted with what they have", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY);
+    const { version } = sites.status("b2")!;
+    sites.onDiskCall = (_host, { path }) => {
+      if (path.includes("state-2") && sites.node("b3") !== undefined)
+        void sites.sleep(0).then(() => sites.crash("b3"));
+    };
+    for (const host of ["b1", "b2"])
+      sites.simulation.network.override("b3", host, { bandwidthBytesPerSecond: 20_000 });
+
+    expect(await sites.promote("b1", true)).toMatchObject({ forkVersion: version });
+
+    sites.written.pop();
+    await expectAllWrites(sites, ["b1", "b2"]);
+  }));
+
+test("a promotion whose copies fail ends with their cause, and succeeds once that is removed", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY, ["b2", "b3"]);
+    onCopies(sites, STANDBY, "full disk");
+
+    const failure = await sites.promote("b3", true).then(String, String);
+
+    expect(failure).toMatch(/b1 does not answer; b2: this node did not catch up: .*full/i);
+    expect(failure).not.toMatch(/fenced/);
+    sites.onDiskCall = undefined;
+    await sites.promote("b3", true);
+    await expectAllWrites(sites, ["b2", "b3"]);
+  }));
+
+test("a switch can be called off while nodes catch up", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    for (const host of ["b2", "b3"]) await sites.stop(host);
+    await sites.write("a");
+    const { history, disks } = sites.status("b1")!;
+    const fenceTs = await sites.site("a1").fence({ timeline: history.at(-1)!.id, disks: disks! });
+    await sites.until(() => sites.status("b1")!.version === fenceTs);
+    await sites.stop("b1");
+    sites.cut();
+    for (const host of STANDBY) await sites.restart(host);
+    onCopies(sites, STANDBY, "slow");
+    const promoting = sites.promote("b1").then(String, String);
+    await sites.until(() => sites.status("b2")!.catchUp !== undefined);
+
+    await sites.site("b1").cancelPromotion(fenceTs, disks!);
+
+    expect(await promoting).toMatch(/called this switch off/);
+  }));
+
+test("nodes that may discard their diverged commits catch up with the one that has done so", () =>
+  withSites({ a: 3, b: 1 }, async (sites) => {
+    const link = sites.cut();
+    await sites.write("a", 2);
+    sites.written.splice(-2);
+    await sites.promote("b1", true);
+    await sites.write("b");
+    link.heal();
+    const leader = await sites.raftLeader("a");
+    await sites.until(() => sites.status(leader)!.state === "diverged");
+    await sites.sleep(3000);
+    sites.onDiskCall = (host, { operation, path }) =>
+      host !== "a1" && operation === "writeAt" && path.includes("state-")
+        ? { type: "error", code: "DISK_FULL" }
+        : undefined;
+    await sites.site(leader).discardDiverged();
+    await sites.until(() => sites.status("a1")?.version === sites.status("b1")!.version);
+    sites.crash("b1");
+    for (const host of sites.hosts("a")) await sites.stop(host);
+    sites.onDiskCall = undefined;
+    for (const host of sites.hosts("a")) await sites.restart(host);
+
+    await sites.promote("a3", true);
+
+    await sites.untilPrimary("a");
+    for (const host of sites.hosts("a")) expect(await sites.keys(host)).toEqual(sites.written);
+  }));
+
+test("a node beyond a fork that a lost node may have accepted keeps its commits until they are discarded", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY, ["b1", "b2"]);
+    const { version } = sites.status("b2")!;
+    onCopies(sites, STANDBY, "slow");
+    void sites.promote("b1", true);
+    await sites.sleep(2000);
+    sites.crash("b1");
+    sites.onDiskCall = undefined;
+    await sites.restart("b3");
+
+    await expect(sites.promote("b2", true)).rejects.toThrow(/b3: .*standby export.*discard/);
+
+    expect(sites.status("b3")).toMatchObject({ state: "diverged", forkVersion: version });
+    expect(await sites.keys("b3")).toEqual(sites.written);
+    expect(await sites.site("b2").discardDiverged()).toBe(true);
+    expect(await sites.promote("b2", true)).toMatchObject({ forkVersion: version });
+    sites.written.pop();
+    await expectAllWrites(sites, ["b2", "b3"]);
+  }));
