@@ -52,6 +52,21 @@ test("a forced promotion accounts for every write", TIMEOUT, async () => {
   expect([...probes.keys()]).toEqual(expect.arrayContaining(reached));
 });
 
+test(
+  "after a blackout, a standby whose copies take long is promoted without the primary",
+  TIMEOUT,
+  async () => {
+    const switches = [{ ...FORCED, blackout: { copyMs: 25_000, losesMinority: false } }];
+    const knobs = { ...CALM, sizes: { a: 1, b: 3 }, switches, blowProbability: 0 };
+
+    const { violations, probes, faults } = await new StandbyRun(1, {}, knobs).run();
+
+    expect(violations).toEqual([]);
+    expect(probes.get("standby.promoted-after-blackout")).toBe(1);
+    expect(faults.get("site.slow-copy")).toBeGreaterThan(0);
+  },
+);
+
 test("a standby that follows a backup target takes over without a loss", TIMEOUT, async () => {
   const target = { delayMs: 30, spells: ["lossy"], blowProbability: 0 } as const;
   const knobs = { ...CALM, sizes: { a: 1, b: 1 }, switches: [PLANNED], target };

@@ -10,7 +10,7 @@ import {
   SiteNode,
 } from "@kvs/server";
 import { archiveSource, clusterBackup } from "@kvs/server/backup";
-import { type DiskCall } from "@kvs/sim";
+import { type DiskCall, type DiskVerdict } from "@kvs/sim";
 import { type FaultyTarget } from "../backup/faulty-target.ts";
 import { type ClusterFleet } from "../cluster/cluster-fleet.ts";
 import { TRANSACTION_TIMEOUT_MS } from "../cluster/node-process.ts";
@@ -19,7 +19,13 @@ import { toyKeyProvider } from "../storage/toy-key-provider.ts";
 import { otherThan, type Site, SITES, type StandbyKnobs } from "./standby-knobs.ts";
 
 const BLOWS = ["kill", "crash", "stop"] as const;
-export const SITE_FAULTS: readonly string[] = BLOWS.map((blow) => `site.${blow}-at-step`);
+export const BLACKOUT_FAULT = "site.blackout";
+const SLOW_COPY_FAULT = "site.slow-copy";
+export const SITE_FAULTS: readonly string[] = [
+  ...BLOWS.map((blow) => `site.${blow}-at-step`),
+  BLACKOUT_FAULT,
+  SLOW_COPY_FAULT,
+];
 
 /** The files in which a node saves its role, its votes and its history. */
 const ROLE_FILES = /node\.json|history/;
@@ -47,6 +53,8 @@ export class Sites {
   isFounded = false;
   /** How many more processes may die at a step of a change of role. */
   blows = 0;
+  /** How much longer a copy of a store takes. */
+  copyMs = 0;
   /** Hosts that have no power, whoever tries to start them. */
   readonly dark: Set<string> = new Set();
   readonly #deps: SitesDependencies;
@@ -61,7 +69,10 @@ export class Sites {
       for (const name of this.hosts(site)) {
         simulation.addHost(name, {
           main: (environment) => this.#run(name, environment),
-          onDiskCall: (call) => this.#mayStrike(name, call),
+          onDiskCall: (call) => {
+            this.#mayStrike(name, call);
+            return this.#delayOf(call);
+          },
         });
       }
     }
@@ -191,7 +202,14 @@ export class Sites {
     });
   }
 
-  #mayStrike(name: string, { path }: DiskCall): undefined {
+  /** Each copy opens its page file once. */
+  #delayOf({ operation, path }: DiskCall): DiskVerdict | undefined {
+    if (this.copyMs === 0 || operation !== "open" || !path.endsWith(".restoring")) return undefined;
+    this.#deps.fleet.deps.simulation.countFault(SLOW_COPY_FAULT);
+    return { type: "delay", micros: this.copyMs * 1000 };
+  }
+
+  #mayStrike(name: string, { path }: DiskCall): void {
     const { knobs, random, fleet } = this.#deps;
     const { simulation } = fleet.deps;
     if (this.blows === 0) return;

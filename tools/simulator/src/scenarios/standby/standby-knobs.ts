@@ -17,10 +17,23 @@ export interface Switch {
   readonly kind: "planned" | "contested" | "forced";
   /** What happens to the primary shortly before the command. With `split`, a minority of the standby stays on its side. */
   readonly disaster: "none" | "cut" | "split" | "power";
+  /** If given, it takes the place of `disaster`. */
+  readonly blackout?: Blackout | undefined;
   readonly operators: number;
   /** When the command is given, and how long the faults go on after that. */
   readonly afterMs: number;
   readonly faultsMs: number;
+}
+
+/**
+ * The standby's nodes lose power one after the other, and then the primary does, which stays down until the promotion has ended.
+ * The standby's nodes restart at different positions, and without the commits that they could have given each other.
+ */
+export interface Blackout {
+  /** How much longer each copy takes. */
+  readonly copyMs: number;
+  /** Whether a minority of the standby stays down, too. */
+  readonly losesMinority: boolean;
 }
 
 /** What one seed decides about the sites. */
@@ -44,9 +57,12 @@ export function drawStandbyKnobs(random: Random): StandbyKnobs {
   return {
     sizes: { a: pick(random, [1, 3]), b: pick(random, [1, 3, 3]) },
     target,
-    switches: Array.from({ length: count }, (_, at) =>
-      drawSwitch(random, forces && (at === 0 || random.chance(0.6))),
-    ),
+    switches: Array.from({ length: count }, (_, at) => {
+      const drawn = drawSwitch(random, forces && (at === 0 || random.chance(0.6)));
+      return drawn.disaster === "power" || (drawn.kind === "forced" && drawn.disaster === "none")
+        ? { ...drawn, blackout: drawBlackout(random.split(`blackout ${at}`)) }
+        : drawn;
+    }),
     blowProbability: pick(random, [0, 0.05, 0.2]),
     cutsLinks: random.chance(0.3),
     isEncrypted: random.chance(0.2),
@@ -67,6 +83,11 @@ function drawSwitch(random: Random, isForced: boolean): Switch {
     afterMs: random.below(4000),
     faultsMs: pick(random, [1000, 4000, 12_000]),
   };
+}
+
+function drawBlackout(random: Random): Blackout | undefined {
+  if (random.chance(0.3)) return undefined;
+  return { copyMs: pick(random, [0, 6000, 25_000]), losesMinority: random.chance(0.3) };
 }
 
 export function otherThan(site: Site): Site {

@@ -9,6 +9,8 @@
  * 2. With one, every acknowledged write is in the new primary or in the export, and no write is in both.
  * 3. Every read, on whichever node, sees a prefix of a primary's history.
  * 4. A backup target that both sites name ends with the new primary's data.
+ * 5. After a blackout, a majority of the standby is promoted without the primary, whatever its positions and however long its
+ *    copies take.
  */
 import { connectWith } from "@kvs/client";
 import { createRandom, type Environment, pick, type Random, shuffle, sleep } from "@kvs/env";
@@ -35,8 +37,9 @@ import { createWorkloads } from "../cluster/workloads/workloads.ts";
 import { RaftJudge } from "../raft/raft-judge.ts";
 import { startRegionCuts } from "../regions/region-cuts.ts";
 import { Operator } from "./operator.ts";
-import { hostsOf, Sites } from "./sites.ts";
+import { BLACKOUT_FAULT, hostsOf, Sites } from "./sites.ts";
 import {
+  type Blackout,
   drawStandbyKnobs,
   otherThan,
   type Site,
@@ -161,7 +164,8 @@ export class StandbyRun {
       });
     }
     this.#simulation.addHost("reader", { main: (environment) => this.#keepReading(environment) });
-    if (this.#random.chance(0.8))
+    const needsData = this.#knobs.switches[0]?.blackout !== undefined;
+    if (this.#random.chance(0.8) || needsData)
       await this.#waitFor("the standby follows", () => this.#follows("b"));
   }
 
@@ -204,17 +208,66 @@ export class StandbyRun {
     this.#fleet.isBusy = true;
     this.#sites.blows = BLOWS_PER_SWITCH;
     await this.#driver.forMs(order.afterMs);
-    await this.#strikePrimary(order);
+    await (order.blackout ? this.#blackOut(order.blackout) : this.#strikePrimary(order));
     this.#giveCommands(order);
     await this.#driver.forMs(order.faultsMs);
     for (const trouble of troubles) trouble.stop();
     simulation.network.configure(QUIET_LINK);
+    if (order.blackout !== undefined) await this.#promoteInTheDark(order.blackout);
     const dark = [...this.#sites.dark];
     this.#sites.dark.clear();
     simulation.heal();
     for (const name of dark) this.#sites.restart(name);
     await this.#waitFor("a promotion can be finished", () => this.#commands === 0);
     await this.#driver.forMs(this.#random.below(2000));
+  }
+
+  async #blackOut({ copyMs, losesMinority }: Blackout): Promise<void> {
+    const sites = this.#sites;
+    const standby = sites.hosts(otherThan(this.#primary));
+    this.#simulation.countFault(BLACKOUT_FAULT);
+    for (const name of shuffle(this.#random, standby)) {
+      this.#cutPower(name);
+      await this.#driver.forMs(this.#random.below(DISASTER_MS_MAX));
+    }
+    for (const name of sites.hosts(this.#primary)) this.#cutPower(name);
+    sites.copyMs = copyMs;
+    const lost = losesMinority ? Math.floor((standby.length - 1) / 2) : 0;
+    for (const name of shuffle(this.#random, standby).slice(lost)) {
+      sites.dark.delete(name);
+      sites.restart(name);
+    }
+  }
+
+  /** Rule 5. Each process that dies at a step may cost one copy more. */
+  async #promoteInTheDark({ copyMs }: Blackout): Promise<void> {
+    const sites = this.#sites;
+    const standby = sites.hosts(otherThan(this.#primary));
+    let isDiscarding = false;
+    this.#simulation.heal();
+    await this.#waitFor(
+      "a majority of the standby can be promoted",
+      () => {
+        // A node may have followed a backup target beyond a fork that the lost node may have accepted.
+        const name = standby.find((each) => sites.status(each)?.state === "diverged");
+        if (name !== undefined && this.#target !== undefined && !isDiscarding) {
+          isDiscarding = true;
+          this.#command(async (operator) => {
+            await operator.discard(name);
+            isDiscarding = false;
+          });
+        }
+        return this.#commands === 0;
+      },
+      STEP_MS + (BLOWS_PER_SWITCH + 1) * copyMs,
+    );
+    sites.copyMs = 0;
+    if (!this.#driver.isBroken) this.#probe("promoted-after-blackout");
+  }
+
+  #cutPower(name: string): void {
+    this.#sites.dark.add(name);
+    this.#fleet.host(name).crash();
   }
 
   async #strikePrimary({ disaster }: Switch): Promise<void> {
@@ -225,10 +278,8 @@ export class StandbyRun {
       network.partition([[...this.#sites.hosts(this.#primary), ahead!], others]);
     else network.cutRegion(this.#primary);
     await this.#driver.forMs(this.#random.below(DISASTER_MS_MAX));
-    for (const name of disaster === "power" ? this.#sites.hosts(this.#primary) : []) {
-      this.#sites.dark.add(name);
-      this.#fleet.host(name).crash();
-    }
+    if (disaster === "power")
+      for (const name of this.#sites.hosts(this.#primary)) this.#cutPower(name);
   }
 
   #giveCommands({ kind, operators }: Switch): void {
@@ -428,8 +479,8 @@ export class StandbyRun {
     await this.#waitFor("a restore ends", () => restorer.isIdle);
   }
 
-  async #waitFor(promise: string, isReached: () => boolean): Promise<void> {
-    if (!(await this.#driver.poll(isReached, STEP_MS)))
+  async #waitFor(promise: string, isReached: () => boolean, withinMs = STEP_MS): Promise<void> {
+    if (!(await this.#driver.poll(isReached, withinMs)))
       this.#notes.broke(promise, this.#describe());
   }
 
