@@ -183,29 +183,36 @@ export class Puller {
     goal: Position,
     signal: CancelSignal,
   ): Promise<void> {
-    const { environment, data } = this.#deps;
+    const { environment } = this.#deps;
     // All are asked at once, so that the sources which are down cost one timeout together.
     const heads = sources.map((source) => attempt(signal, (own) => orCanceled(source.head(), own)));
     let exact: CommitSource | undefined;
-    let failure: Progress | undefined;
+    let failure: Progress = { state: "connecting" };
     for (const [at, source] of sources.entries()) {
       const head = await (exact ? within(environment.clock, HEAD_MS, heads[at]!) : heads[at]);
-      if (signal.aborted) return;
-      if (head === undefined) continue;
-      if (isKvsError(head)) {
-        failure ??= failureOf(source, head);
-        continue;
-      }
-      if (!leadsTo(goal, { history: head.history, timestamp: head.newestTs })) continue;
-      const outcome = leadsTo(data.position, goal)
-        ? await attempt(signal, (own) => this.#ask(source, goal.timestamp, own))
-        : "gone";
+      const outcome = signal.aborted ? "ended" : await this.#askFor(goal, source, head, signal);
       if (signal.aborted || outcome === "ended") return;
-      if (typeof outcome === "object") failure = failureOf(source, outcome);
-      else if (head.newestTs === goal.timestamp) exact ??= source;
+      if (outcome === "exact") exact ??= source;
+      else if (outcome !== "useless" && !failure.error) failure = failureOf(source, outcome);
     }
-    if (exact === undefined) return this.#report(failure ?? { state: "connecting" });
+    if (exact === undefined) return this.#report(failure);
     await this.#takeCopy(exact, goal.timestamp, signal);
+  }
+
+  /** Applies a source's commits up to the goal. @returns `exact` if it cannot give them, but its copy would be at the goal. */
+  async #askFor(
+    goal: Position,
+    source: CommitSource,
+    head: SourceHead | KvsError | undefined,
+    signal: CancelSignal,
+  ): Promise<"ended" | "exact" | "useless" | KvsError> {
+    if (head === undefined || isKvsError(head)) return head ?? "useless";
+    if (!leadsTo(goal, { history: head.history, timestamp: head.newestTs })) return "useless";
+    if (leadsTo(this.#deps.data.position, goal)) {
+      const outcome = await attempt(signal, (own) => this.#ask(source, goal.timestamp, own));
+      if (outcome !== "gone" && outcome !== "behind") return outcome;
+    }
+    return head.newestTs === goal.timestamp ? "exact" : "useless";
   }
 
   /** No source has given commits: copies from the first that can give its data, or reports why none can. */

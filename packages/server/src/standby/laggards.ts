@@ -18,9 +18,15 @@ export class Laggards {
     this.#count = count;
   }
 
-  /** None if a majority has reached the fork, because the others can get a snapshot from the new cluster. */
-  get names(): string[] {
-    return [...this.#byName.keys()].toSorted();
+  /** False once a majority has reached the fork, because the others can get a snapshot from the new cluster. */
+  get areAwaited(): boolean {
+    return this.#byName.size > 0;
+  }
+
+  /** For a node's status; `undefined` if the promotion waits for none. */
+  describe(): string | undefined {
+    const names = [...this.#byName.keys()].toSorted().join(", ");
+    return this.areAwaited ? `the promotion waits for ${names} to catch up` : undefined;
   }
 
   /** @param up The nodes that have just told their state. */

@@ -44,6 +44,10 @@ const ABANDONED_MS = 15_000;
  */
 const BALLOTS = { totalMs: 20_000, pauseMs: 500 } as const;
 
+const DISCARD_ADVICE = "save them with kvsctl standby export, then run kvsctl standby discard";
+
+type Condition = Pick<StandbyStatus, "state" | "cause" | "forkVersion">;
+
 export interface StandbyParts {
   readonly file: NodeFile;
   readonly follower: StreamFollower;
@@ -118,7 +122,7 @@ export class StandbySite implements SiteRole {
       return Promise.reject(refused(message));
     }
     // A caller whose time has run out repeats the command. During a long catch-up such commands would pile up.
-    if (this.#command?.isForced === isForced && this.#laggards.names.length > 0)
+    if (this.#command?.isForced === isForced && this.#laggards.areAwaited)
       return this.#command.result;
     const result = this.#promote(isForced).finally(() => {
       if (this.#command?.result === result) this.#command = undefined;
@@ -138,6 +142,7 @@ export class StandbySite implements SiteRole {
       const { signal } = this.#closing;
       const order = { environment, follower, other: this.#other, disks, isForced, signal };
       const fenceTs = await fencePrimary(order).catch((error: unknown) => {
+        if (this.#promotion !== undefined) return undefined; // another command has succeeded meanwhile
         if (!isForced || signal.aborted) throw error;
         const fields = { error: causeOf(error) };
         environment.trace.event("warn", "server.standby", "the promotion is forced", fields);
@@ -193,13 +198,12 @@ export class StandbySite implements SiteRole {
     return (this.#deps.file.nextRole ?? this.#leftOut?.role)?.site.promotion;
   }
 
-  #condition(): Pick<StandbyStatus, "state" | "cause" | "forkVersion"> {
+  #condition(): Condition {
     const { follower, file } = this.#deps;
     const { state, forkTs, error } = follower.status();
-    const discard = "save them with kvsctl standby export, then run kvsctl standby discard";
     if (file.nextRole !== undefined) return { state: "promoting" };
     if (this.#leftOut?.isDiverged === true) {
-      const cause = `the other nodes were promoted without this node's newest commits; ${discard}`;
+      const cause = `the other nodes were promoted without this node's newest commits; ${DISCARD_ADVICE}`;
       const forkVersion = forkOf(follower.position.history, this.#promotion!.history);
       return { state: "diverged", cause, forkVersion };
     }
@@ -209,29 +213,11 @@ export class StandbySite implements SiteRole {
         "as a new node with an empty directory, --join and a token of: kvsctl cluster add";
       return { state: "conflict", cause };
     }
-    const { catchUp } = this.#acceptor;
-    if (catchUp?.progress !== undefined && state !== "diverged")
-      return { state: "promoting", cause: catchUp.describe() };
-    if (this.#blocked !== undefined && (state === "paused" || state === "connecting")) {
-      const cause =
-        "this node has commits beyond the fork of the promotion, which needs its vote; start the nodes that are down, " +
-        `or ${discard}`;
-      const forkVersion = Math.min(
-        forkOf(follower.history, this.#blocked.history) ?? 0,
-        this.#blocked.timestamp,
-      );
-      return { state: "diverged", cause, forkVersion };
-    }
-    if (state === "paused") {
-      const { names } = this.#laggards;
-      const waits = `the promotion waits for ${names.join(", ")} to catch up`;
-      return {
-        state: "promoting",
-        cause: catchUp?.describe() ?? (names.length > 0 ? waits : undefined),
-      };
-    }
+    const inBallot = this.#ballotCondition();
+    if (inBallot !== undefined) return inBallot;
+    if (state === "paused") return { state: "promoting", cause: this.#waitsFor() };
     if (state === "diverged") {
-      const cause = `this node has commits that the primary lacks; check --standby-of, or ${discard}`;
+      const cause = `this node has commits that the primary lacks; check --standby-of, or ${DISCARD_ADVICE}`;
       return { state, cause, forkVersion: forkTs };
     }
     if (this.#other === undefined && state !== "following") {
@@ -240,6 +226,23 @@ export class StandbySite implements SiteRole {
       return { state, cause };
     }
     return { state, cause: error && withoutCode(error) };
+  }
+
+  /** `undefined` unless the node catches up with a promotion, or keeps one from succeeding. */
+  #ballotCondition(): Condition | undefined {
+    const { follower } = this.#deps;
+    const { state } = follower.status();
+    const { catchUp } = this.#acceptor;
+    if (catchUp?.progress !== undefined)
+      return state === "diverged" ? undefined : { state: "promoting", cause: this.#waitsFor() };
+    if (this.#blocked !== undefined && ["paused", "connecting"].includes(state))
+      return beyondFork(follower.position, this.#blocked);
+    return undefined;
+  }
+
+  /** Why the promotion has not ended, as far as this node knows. */
+  #waitsFor(): string | undefined {
+    return this.#acceptor.catchUp?.describe() ?? this.#laggards.describe();
   }
 
   #state(): PeerState {
@@ -328,13 +331,13 @@ export class StandbySite implements SiteRole {
     const isAble = fork === undefined || canReach(follower.position, this.#acceptor.record, fork);
     this.#blocked = isAble ? undefined : fork;
     this.#laggards.note(up ?? []);
-    if (this.#laggards.names.length > 0) this.#acceptor.keepWaiting();
+    if (this.#laggards.areAwaited) this.#acceptor.keepWaiting();
   }
 
   /** Rule 9. @param up The latest survey. @returns The first one in which the promotion waits for no node. */
   async #afterCatchUp(up: readonly PeerState[]): Promise<readonly PeerState[]> {
     let latest = up;
-    while (this.#promotion === undefined && this.#laggards.names.length > 0) {
+    while (this.#promotion === undefined && this.#laggards.areAwaited) {
       await this.#sleep(LOOK_MS);
       latest = await this.#survey();
     }
@@ -535,6 +538,14 @@ export class StandbySite implements SiteRole {
     void this.#peers.ask({ type: "state" });
     reopen();
   }
+}
+
+function beyondFork({ history }: Position, fork: Position): Condition {
+  const cause =
+    "this node has commits beyond the fork of the promotion, which needs its vote; start the nodes that are down, " +
+    `or ${DISCARD_ADVICE}`;
+  const forkVersion = Math.min(forkOf(history, fork.history) ?? 0, fork.timestamp);
+  return { state: "diverged", cause, forkVersion };
 }
 
 /** What a peer shows to follow this node without TLS: a random number of the data directory that no status reports. */

@@ -318,7 +318,14 @@ test("where the log does not reach back, the store still has the prepared transa
   );
 
   expect(rowsUpTo).toBeDefined();
+  // The last decision is only in the log, so the store still has the writes of its transaction.
   expect(changes).toEqual([
+    {
+      op: "prepare",
+      globalId: "late",
+      outcome: "rolled-back",
+      writes: [{ op: "put", database: "app", key: "late", value: 1 }],
+    },
     { op: "rollbackPrepared", globalId: "no" },
     {
       op: "prepare",

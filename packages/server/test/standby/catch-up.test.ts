@@ -20,18 +20,14 @@ async function staggerAndRestart(
   for (const host of up) await sites.restart(host);
 }
 
-/** Gives each copy that one of these hosts takes a fate, at its first write. @returns The hosts of the copies so far. */
-function onCopies(
-  sites: Sites,
-  hosts: readonly string[],
-  fate: "slow" | "full disk",
-): readonly string[] {
+/** Gives each copy that a node of the standby takes a fate, at its first write. @returns The hosts of the copies so far. */
+function onCopies(sites: Sites, fate: "slow" | "full disk"): readonly string[] {
   const copies: string[] = [];
   const beginning = new Set<string>();
   sites.onDiskCall = (host, { operation, path }) => {
-    const isCopying = hosts.includes(host) && sites.follower(host)?.status().state === "copying";
-    if (isCopying && operation === "makeDirectory" && /state-\d+$/.test(path)) beginning.add(host);
-    if (operation !== "writeAt" || !path.includes("pages") || !beginning.delete(host)) return;
+    if (!path.endsWith(".restoring") || sites.status(host)?.role !== "standby") return undefined;
+    if (operation === "open") beginning.add(host);
+    if (operation !== "writeAt" || !beginning.delete(host)) return undefined;
     copies.push(host);
     return fate === "slow"
       ? { type: "delay", micros: SLOW_MS * 1000 }
@@ -55,7 +51,7 @@ test.each([
   ({ order, up }) =>
     withSites({ a: 1, b: 3 }, async (sites) => {
       await staggerAndRestart(sites, order, up);
-      const copies = onCopies(sites, up, "slow");
+      const copies = onCopies(sites, "slow");
 
       await sites.promote("b2", true);
 
@@ -68,7 +64,7 @@ test("while nodes catch up, the status has their progress, and further commands 
   withSites({ a: 1, b: 3 }, async (sites) => {
     await staggerAndRestart(sites, STANDBY);
     const { version } = sites.status("b3")!;
-    const copies = onCopies(sites, STANDBY, "slow");
+    const copies = onCopies(sites, "slow");
 
     const first = sites.promote("b1", true);
     await sites.sleep(SLOW_MS - 5000);
@@ -87,9 +83,9 @@ test("while nodes catch up, the status has their progress, and further commands 
 test("a copy outlasts the node that got the command, and a silence of its own node", () =>
   withSites({ a: 1, b: 3 }, async (sites) => {
     await staggerAndRestart(sites, STANDBY);
-    const copies = onCopies(sites, STANDBY, "slow");
+    const copies = onCopies(sites, "slow");
     void sites.promote("b1", true);
-    await sites.sleep(5000);
+    await sites.until(() => copies.length === 2);
     sites.crash("b1");
     await sites.sleep(17_000);
 
@@ -122,11 +118,13 @@ test("if the newest node is lost during the copies, the others are promoted with
 test("a promotion whose copies fail ends with their cause, and succeeds once that is removed", () =>
   withSites({ a: 1, b: 3 }, async (sites) => {
     await staggerAndRestart(sites, STANDBY, ["b2", "b3"]);
-    onCopies(sites, STANDBY, "full disk");
+    onCopies(sites, "full disk");
 
     const failure = await sites.promote("b3", true).then(String, String);
 
-    expect(failure).toMatch(/b1 does not answer; b2: this node did not catch up: .*full/i);
+    expect(failure).toMatch(
+      /b1 does not answer; b2: this node did not catch up: .*no space is left/,
+    );
     expect(failure).not.toMatch(/fenced/);
     sites.onDiskCall = undefined;
     await sites.promote("b3", true);
@@ -143,7 +141,7 @@ test("a switch can be called off while nodes catch up", () =>
     await sites.stop("b1");
     sites.cut();
     for (const host of STANDBY) await sites.restart(host);
-    onCopies(sites, STANDBY, "slow");
+    onCopies(sites, "slow");
     const promoting = sites.promote("b1").then(String, String);
     await sites.until(() => sites.status("b2")!.catchUp !== undefined);
 
@@ -184,9 +182,9 @@ test("a node beyond a fork that a lost node may have accepted keeps its commits 
   withSites({ a: 1, b: 3 }, async (sites) => {
     await staggerAndRestart(sites, STANDBY, ["b1", "b2"]);
     const { version } = sites.status("b2")!;
-    onCopies(sites, STANDBY, "slow");
+    const copies = onCopies(sites, "slow");
     void sites.promote("b1", true);
-    await sites.sleep(2000);
+    await sites.until(() => copies.length > 0);
     sites.crash("b1");
     sites.onDiskCall = undefined;
     await sites.restart("b3");

@@ -54,7 +54,7 @@ export const mutants = [
     id: "server.standby-waits-for-laggard",
     breaks: "two nodes that lag wait for each other's commits",
     file: "packages/server/src/follow/puller.ts",
-    find: "if (!leadsTo(goal, { history: head.history, timestamp: head.newestTs })) continue;",
+    find: 'if (!leadsTo(goal, { history: head.history, timestamp: head.newestTs })) return "useless";',
     replace: "",
     tests: {
       "packages/server/test/standby/crashes.test.ts": "a forced promotion after a power cut",

@@ -9,9 +9,7 @@ import {
   simulatedCredentials,
 } from "@kvs/sim";
 import { expect } from "vitest";
-import { FollowerNode } from "../../src/follow/follower-node.ts";
 import { NodeSource } from "../../src/follow/node-source.ts";
-import { type StreamFollower } from "../../src/follow/stream-follower.ts";
 import {
   ReplicatedNode,
   type ReplicatedNodeOptions,
@@ -135,12 +133,6 @@ export class Sites {
   /** `undefined` while the host is down, or between two roles. */
   node(host: string): RoleNode | undefined {
     return this.#running.get(host)?.node;
-  }
-
-  /** `undefined` unless the host is open as a standby. */
-  follower(host: string): StreamFollower | undefined {
-    const node = this.node(host);
-    return node instanceof FollowerNode ? node.follower : undefined;
   }
 
   site(host: string): SiteControl {
