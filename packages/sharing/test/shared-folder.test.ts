@@ -198,6 +198,20 @@ test("calls fail while the owner is stopped, and work when it continues", async 
   await machine.until(joined.kv.put("key", 1));
 });
 
+test("a write that is under way when the owner is stopped has an unknown outcome, and a later one has none", async () => {
+  const machine = new Machine();
+  await machine.open(machine.a);
+  const joined = await machine.open(machine.b);
+  await machine.until(joined.kv.put("key", 1));
+
+  machine.a.pause(500_000);
+
+  const lost = { code: "CONNECTION_LOST", outcome: "unknown" };
+  await expect(machine.until(joined.kv.put("key", 2))).rejects.toMatchObject(lost);
+  const locked = { code: "DISK_LOCKED", outcome: "none" };
+  await expect(machine.until(joined.kv.put("key", 3))).rejects.toMatchObject(locked);
+});
+
 test("an owner whose disk fails leaves the folder to another process", async () => {
   const machine = new Machine();
   const failures: unknown[] = [];
