@@ -5,8 +5,10 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  *
  * - `ARCHIVE_TARGET_IN_USE`: the target holds the backups of another database, or of this one's original; choose another
  *   target, or take over the timeline that the message names.
- * - `ARCHIVE_GAP`: commits were dropped before they reached the target, so the time until the next full backup cannot be
- *   restored; keep the target reachable, or raise the limit of the log that is kept for it.
+ * - `ARCHIVE_GAP`: commits did not reach the target, or were removed from it, so the time until the next full backup cannot be
+ *   restored; that backup is taken at once, and the message names the cause.
+ * - `ARCHIVE_INCOMPLETE`: the database has closed before its newest commits could be restored from the target; keep its folder,
+ *   remove the cause that the message names, and open it again with the same target.
  * - `ARCHIVE_TOO_SLOW` (retryable): the target takes a full backup or the last commits too slowly; use a faster one.
  * - `ARCHIVE_DAMAGED`: an object in the target is missing or damaged; restore a moment of the window that the message names.
  * - `ARCHIVE_OUTSIDE_WINDOW`: the backups do not cover this moment; choose one of the window that the message names.
@@ -19,6 +21,7 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
 export type ArchiveErrorCode =
   | "ARCHIVE_TARGET_IN_USE"
   | "ARCHIVE_GAP"
+  | "ARCHIVE_INCOMPLETE"
   | "ARCHIVE_TOO_SLOW"
   | "ARCHIVE_DAMAGED"
   | "ARCHIVE_OUTSIDE_WINDOW"

@@ -2,17 +2,19 @@ import {
   type CancelSignal,
   type Environment,
   type KvsError,
+  ManyFields,
   isKvsError,
   throwIfCanceled,
 } from "@kvs/env";
-import { type Timestamp } from "@kvs/txn";
 import { archiveError } from "./archive-error.ts";
 import type { BackupWriterOptions, ScheduledVerification } from "./backup-writer.ts";
 import { type FullBackupDependencies, recordHash, uploadFullBackup } from "./full-backup.ts";
-import { type Manifest, backupIdOf, nameOf, numberOf } from "./layout.ts";
+import { type NamedManifest, type TimelineFindings, inspectTimeline } from "./inspect-timeline.ts";
+import { backupIdOf, numberOf } from "./layout.ts";
 import { type LogHead, type LogShipper } from "./log-shipper.ts";
 import { applyRetention } from "./retention.ts";
-import { TargetClient } from "./target-client.ts";
+import { type FullBackup } from "./survey.ts";
+import { TargetClient, lastOf } from "./target-client.ts";
 import { verifyBackup } from "./verify.ts";
 
 /**
@@ -21,8 +23,20 @@ import { verifyBackup } from "./verify.ts";
  */
 export type Schedule = number | ((lastMs: number) => number);
 
-/** Retention or a verification that has failed is tried again after this time, unless its schedule comes first. */
-const RETRY_MS = 600_000;
+/**
+ * The pauses after failures of retention, and of a verification whose target has failed, double from the first to the longest.
+ * Any other verification that has failed waits for the longest, unless its schedule comes first.
+ */
+const RETRY_MS = { retention: 1000, verification: 10_000, max: 600_000 } as const;
+/** The target is checked this often after an upload, and this often while the database is idle. */
+const CHECK_MS = { busy: 600_000, idle: 3_600_000 } as const;
+/**
+ * Checks may list one page of the log in each `pageMs`, and save up for `savedMs`. So a program that flushes now and then gets
+ * a check each time, and one that flushes after every write, or has a day's log to list, pays little for them.
+ */
+const ALLOWANCE = { pageMs: 30_000, savedMs: 600_000 } as const;
+/** The pause before a timeline is inspected again whose end the shipper has had to search. */
+const MOVED_MS = 1000;
 /** The clocks of two leaders may differ by this much. */
 const CLOCK_SKEW_MS_MAX = 3_600_000;
 
@@ -38,29 +52,42 @@ export interface BackupJobsDependencies extends Pick<
   readonly shipper: LogShipper;
   readonly renewLogKey: () => void;
   readonly report: (error: unknown, before: KvsError | undefined) => KvsError;
+  /** Told that the newest commit cannot be restored until the full backup that follows. */
+  readonly onDamage: (damage: KvsError) => void;
 }
 
 /** What the newest timeline has. It is read from the target, so that schedules outlive restarts and changes of leader. */
 interface TimelineState {
   readonly timelineId: string;
-  full: Pick<Manifest, "version" | "completedMs"> | undefined;
+  /** The full backup from which the newest commit can be restored. */
+  full: NamedManifest | undefined;
   /** Whether a hash was recorded at or after that full backup. */
   hasHash: boolean;
   /** Whether that is true of any full backup. */
   isComplete: boolean;
 }
 
-/** The scheduled work of a `BackupWriter`, one step at a time: a full backup, retention, a hash, a verification. */
-export class BackupJobs {
+interface Retry {
+  readonly dueMs: number;
+  /** The last failure, and the pause that followed it. */
+  readonly error?: KvsError | undefined;
+  readonly pauseMs?: number;
+}
+
+/** The scheduled work of a `BackupWriter`, one step at a time: a full backup, retention, a hash, a verification, a check. */
+export class BackupJobs extends ManyFields {
   readonly #deps: BackupJobsDependencies;
   readonly #target: TargetClient;
   readonly #uploading: FullBackupDependencies;
   #timeline: TimelineState | undefined;
   #startedMs = 0;
-  #retention: { readonly dueMs: number; readonly error?: KvsError | undefined } = {
-    dueMs: Infinity,
-  };
-  #verification: { readonly dueMs: number; readonly error: KvsError } | undefined;
+  #retention: Retry = { dueMs: Infinity };
+  #verification: Retry | undefined;
+  /** On the monotonic clock: the last check with the log's newest segment then, and how far the allowance is spent. */
+  #checked = { atMs: 0, segment: -1, spentUntilMs: -Infinity };
+  #checking: Promise<boolean> | undefined;
+  /** Full backups are numbered as they begin: the last one, the last that was uploaded, and the first that callers accept. */
+  readonly #fulls = { begun: 0, uploaded: 0, wanted: 0 };
   /** Set when a verification has found the newest backup unusable. */
   #needsFull = false;
   /** Set after a full backup has failed, whose parts may be what fills the target. */
@@ -70,6 +97,7 @@ export class BackupJobs {
   lastProofMs: number | undefined;
 
   constructor(deps: BackupJobsDependencies) {
+    super();
     const { environment, options, signal, partBytes, untilArchived, shipper } = deps;
     const target = new TargetClient(environment, { ...options, signal });
     const head = (): LogHead | undefined => shipper.head;
@@ -98,7 +126,31 @@ export class BackupJobs {
 
   /** Whether this timeline can be restored and verified. */
   isComplete(head: LogHead): boolean {
-    return this.#timeline?.timelineId === head.timelineId && this.#timeline.isComplete;
+    const state = this.#timeline;
+    return state?.timelineId === head.timelineId && state.isComplete && !this.#needsFull;
+  }
+
+  /** Asks for a full backup that begins after this call. The result gives that backup once it can be verified. */
+  wantFull(): (head: LogHead) => FullBackup | undefined {
+    const wanted = (this.#fulls.wanted = this.#fulls.begun + 1);
+    return ({ timeline, timelineId }) => {
+      const state = this.#timeline;
+      const isDone = state?.timelineId === timelineId && state.hasHash;
+      if (!isDone || state.full === undefined || this.#fulls.uploaded < wanted) return undefined;
+      const { version, completedMs, bytes, storedBytes } = state.full;
+      return { timeline, version, completedMs, bytes, storedBytes };
+    };
+  }
+
+  /**
+   * Checks that the target still has all that a restore of the newest commit needs, unless the allowance is spent. It does not
+   * wait for other work.
+   *
+   * @returns False if the log or a full backup has to mend something first.
+   */
+  check(): Promise<boolean> {
+    if (this.#checking === undefined && this.#untilAllowedMs > 0) return Promise.resolve(true);
+    return this.#joinCheck();
   }
 
   /**
@@ -110,22 +162,34 @@ export class BackupJobs {
     const { environment, options, fullSchedule } = this.#deps;
     const nowMs = environment.clock.wallMs();
     const state = this.#timeline;
-    if (state?.timelineId !== head.timelineId) return this.#readState(head).then(() => 0);
-    const fullMs =
-      state.full === undefined || this.#needsFull
-        ? 0
-        : dueMs(fullSchedule, state.full.completedMs, nowMs);
-    const verifyMs = this.#verifyMs(nowMs);
-    if (state.full !== undefined && !state.hasHash) {
-      await recordHash(this.#uploading, head);
-      [state.hasHash, state.isComplete] = [true, true];
-      this.#retention = { ...this.#retention, dueMs: 0 };
-    } else if (this.#retention.dueMs <= nowMs) await this.#applyRetention();
-    else if (verifyMs <= nowMs && state.full !== undefined && !this.#needsFull)
-      await this.#verify(options.verify!);
+    if (state?.timelineId !== head.timelineId) return this.#readState(head);
+    const isUrgent = this.#isFullUrgent(state);
+    const fullMs = isUrgent ? 0 : dueMs(fullSchedule, state.full!.completedMs, nowMs);
+    const verifyMs = isUrgent ? Infinity : this.#verifyMs(nowMs);
+    const checkMs = nowMs + this.#untilCheckMs(head);
+    if (state.full !== undefined && !state.hasHash) await this.#recordHash(state, head);
+    else if (this.#retention.dueMs <= nowMs) await this.#applyRetention();
+    else if (verifyMs <= nowMs) await this.#verify(options.verify!);
     else if (fullMs <= nowMs) await this.#takeFull(state);
-    else return Math.min(fullMs, verifyMs, this.#retention.dueMs) - nowMs;
+    else if (checkMs <= nowMs) await this.#checkOnSchedule();
+    else return Math.min(fullMs, verifyMs, checkMs, this.#retention.dueMs) - nowMs;
     return 0;
+  }
+
+  #isFullUrgent({ full }: TimelineState): boolean {
+    return full === undefined || this.#needsFull || this.#fulls.uploaded < this.#fulls.wanted;
+  }
+
+  async #recordHash(state: TimelineState, head: LogHead): Promise<void> {
+    const { full } = state;
+    await recordHash(this.#uploading, head);
+    // A check may have found that backup damaged meanwhile.
+    if (state.full === full) [state.hasHash, state.isComplete] = [true, true];
+    this.#retention = { ...this.#retention, dueMs: 0 };
+  }
+
+  async #checkOnSchedule(): Promise<void> {
+    if (!(await this.#joinCheck())) await this.#confirmOwnership();
   }
 
   #verifyMs(nowMs: number): number {
@@ -135,33 +199,66 @@ export class BackupJobs {
     return this.lastProofMs === undefined ? 0 : dueMs(verify.schedule, this.lastProofMs, nowMs);
   }
 
-  async #readState({ timeline, timelineId }: LogHead): Promise<void> {
-    const target = this.#target;
-    const manifest = await lastOf(target.list(nameOf("manifests", timeline, "")));
-    const hash = await lastOf(target.list(nameOf("hashes", timeline, "")));
-    const proof = await lastOf(target.list("proofs/"));
-    const full = manifest === undefined ? undefined : await this.#readUsable(timeline, manifest);
-    const hashedTs: Timestamp = hash === undefined ? -1 : numberOf(hash);
-    const hasHash = full !== undefined && hashedTs >= full.version;
+  get #untilAllowedMs(): number {
+    const nowMs = this.#deps.environment.clock.monotonicMs();
+    return this.#checked.spentUntilMs - ALLOWANCE.savedMs - nowMs;
+  }
+
+  #untilCheckMs({ segment }: LogHead): number {
+    const checked = this.#checked;
+    const intervalMs = segment === checked.segment ? CHECK_MS.idle : CHECK_MS.busy;
+    const nowMs = this.#deps.environment.clock.monotonicMs();
+    return Math.max(checked.atMs + intervalMs - nowMs, this.#untilAllowedMs);
+  }
+
+  /** @returns As `runNext`. */
+  async #readState({ timelineId }: LogHead): Promise<number> {
+    const findings = await this.#inspect(undefined);
+    if (findings.type === "moved") return this.#confirmOwnership().then(() => MOVED_MS);
+    const proof = await lastOf(this.#target.list("proofs/"));
+    const { full, hashedTs, damage } = findings;
     this.#timeline = {
       timelineId,
       full,
-      hasHash,
-      isComplete: full !== undefined && hash !== undefined,
+      hasHash: full !== undefined && hashedTs >= full.version,
+      isComplete: full !== undefined && hashedTs >= 0,
     };
     if (proof !== undefined) this.lastProofMs = numberOf(proof);
+    if (damage !== undefined) this.#deps.onDamage(damage);
+    return 0;
   }
 
-  /** A manifest that cannot be read, or lacks parts, counts as none, so that a new full backup is taken at once. */
-  async #readUsable(timeline: number, name: string): Promise<Manifest | undefined> {
-    try {
-      const manifest = await this.#target.readRecord<Manifest>(name);
-      const present = await this.#target.countParts(timeline, name.split("/")[2]!);
-      return manifest !== undefined && present >= manifest.parts ? manifest : undefined;
-    } catch (error) {
-      if (!isKvsError(error, "ARCHIVE_DAMAGED", "KEY_UNKNOWN_MASTER")) throw error;
-      return undefined;
-    }
+  #joinCheck(): Promise<boolean> {
+    return (this.#checking ??= this.#check().finally(() => (this.#checking = undefined)));
+  }
+
+  async #check(): Promise<boolean> {
+    const state = this.#timeline;
+    const full = state?.full;
+    if (full === undefined || state!.timelineId !== this.#deps.shipper.head!.timelineId)
+      return false;
+    const findings = await this.#inspect(full.name);
+    if (findings.type === "moved") return false;
+    if (findings.full !== undefined) return true;
+    if (state!.full !== full) return true; // a newer full backup has been uploaded meanwhile
+    [state!.full, state!.isComplete] = [undefined, false];
+    if (findings.damage !== undefined) this.#deps.onDamage(findings.damage);
+    return false;
+  }
+
+  async #inspect(manifestName: string | undefined): Promise<TimelineFindings> {
+    const { environment, shipper } = this.#deps;
+    const { segment } = shipper.head!;
+    const findings = await inspectTimeline(this.#target, () => shipper.head!, manifestName);
+    if (findings.type === "moved") shipper.reconnect(true);
+    const atMs = environment.clock.monotonicMs();
+    const costMs = ALLOWANCE.pageMs * (findings.type === "found" ? findings.pages : 1);
+    this.#checked = {
+      atMs,
+      segment,
+      spentUntilMs: Math.max(this.#checked.spentUntilMs, atMs) + costMs,
+    };
+    return findings;
   }
 
   async #takeFull(state: TimelineState): Promise<void> {
@@ -173,12 +270,16 @@ export class BackupJobs {
     renewLogKey();
     this.#startedMs = Math.max(this.#startedMs + 1, environment.clock.wallMs());
     this.#hasLeftovers = true;
+    const number = ++this.#fulls.begun;
+    const wasIntact = state.full !== undefined;
     const full = await uploadFullBackup(
       this.#uploading,
       start,
       backupIdOf(this.#startedMs, shipper.writerId),
     );
-    if (full === undefined) return;
+    // A check may have found a hole meanwhile, which this backup would not bridge.
+    if (full === undefined || (wasIntact && state.full === undefined)) return;
+    this.#fulls.uploaded = number;
     [state.full, state.hasHash, this.#needsFull, this.#hasLeftovers] = [full, false, false, false];
     const fields = { timeline: start.timeline, bytes: full.bytes, storedBytes: full.storedBytes };
     environment.trace.event("info", "archive", "a full backup is complete", fields);
@@ -205,7 +306,8 @@ export class BackupJobs {
     } catch (cause) {
       throwIfCanceled(signal);
       const error = report(cause, this.#retention.error);
-      this.#retention = { dueMs: environment.clock.wallMs() + RETRY_MS, error };
+      const pauseMs = nextPauseMs(this.#retention, RETRY_MS.retention);
+      this.#retention = { dueMs: environment.clock.wallMs() + pauseMs, error, pauseMs };
     }
   }
 
@@ -238,9 +340,13 @@ export class BackupJobs {
       const nowMs = environment.clock.wallMs();
       const isRepeated = before?.code === error.code && !error.retryable;
       const scheduledMs = dueMs(verify.schedule, nowMs, nowMs);
+      const pauseMs = error.code.startsWith("TARGET_")
+        ? nextPauseMs(this.#verification, RETRY_MS.verification)
+        : RETRY_MS.max;
       this.#verification = {
         error,
-        dueMs: isRepeated ? scheduledMs : Math.min(scheduledMs, nowMs + RETRY_MS),
+        pauseMs,
+        dueMs: isRepeated ? scheduledMs : Math.min(scheduledMs, nowMs + pauseMs),
       };
       this.#needsFull = isKvsError(
         error,
@@ -258,8 +364,6 @@ function dueMs(schedule: Schedule, lastMs: number, nowMs: number): number {
   return typeof schedule === "number" ? lastMs + schedule : schedule(lastMs);
 }
 
-async function lastOf(names: AsyncIterable<string>): Promise<string | undefined> {
-  let last: string | undefined;
-  for await (const name of names) last = name;
-  return last;
+function nextPauseMs(last: Retry | undefined, firstMs: number): number {
+  return last?.pauseMs === undefined ? firstMs : Math.min(2 * last.pauseMs, RETRY_MS.max);
 }

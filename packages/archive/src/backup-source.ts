@@ -50,7 +50,7 @@ export interface BackupSource extends SourceContents {
   readState(): Promise<string | undefined>;
   /**
    * Replaces the writers' state, a text of less than 1 KB, atomically and durably. It proves that the target belongs to this
-   * database. A writer calls this once before its first upload.
+   * database. A writer calls this before its first upload, and once more after it has begun the database's first timeline.
    */
   updateState(change: (state: string | undefined) => string): Promise<void>;
   /** Says, as JSON, from which other databases this one descends. Each full backup records it for followers of the target. */
@@ -59,6 +59,8 @@ export interface BackupSource extends SourceContents {
   isSuccessorOf?(owner: Pick<TimelineRecord, "history" | "lineageId">): boolean;
   /** Names the drops and deletions in a batch, for `listDeletions`. It is called for every batch, so be quick. */
   describe?(batch: Uint8Array): Promise<readonly DeletionNote[]> | undefined;
+  /** A timeline begins, so `describe` will not get the commits so far. Read anew whatever it would have learned from them. */
+  skipToNewest?(): Promise<void>;
 }
 
 export type CommitsAfter =
@@ -81,6 +83,8 @@ export interface SourceContents {
   /** The data format that the commits so far may need. */
   format(): number;
   isEncrypted(): boolean;
+  /** A count that grows with the log. A writer with a long interval between uploads uses it to notice a burst of writes. */
+  loggedBytes?(): number;
   /** Calls `listener` whenever `lastTs` grows, until the returned function is called. */
   onCommit(listener: () => void): () => void;
   /** A hot copy with at least the commits up to `lastTs` before it, and at most those up to `lastTs` after it. */
@@ -119,6 +123,7 @@ export function storeContents(
     lastTs: () => current().publishedTs,
     format: () => current().format,
     isEncrypted: () => current().keys().length > 0,
+    loggedBytes: () => current().stats().wal.endLsn,
     onCommit: (listener) => current().onPublished(listener),
     copy: () => boundedCopy(environment, current(), options),
     hash: (signal) => hashContents(environment, current(), signal),

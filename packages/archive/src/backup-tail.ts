@@ -5,10 +5,20 @@
  * 2. It only reads, and never lists the log, which may have a million names. It finds a segment by a search over their numbers.
  * 3. An absent segment is the end of the log, unless a later segment or a manifest shows that it has existed. Then retention has
  *    removed it, or it is lost. Either way only a full backup that begins behind it helps.
- * 4. An idle reader asks for the next segment every few seconds, and checks rules 1 and 3 twice a minute.
+ * 4. An idle reader asks for the next segment every few seconds, and checks rules 1 and 3 twice a minute. A `PollPause`
+ *    makes both rarer.
  * 5. Timestamps of different databases may be equal. The caller must check `history` or `lineageId` before it uses commits.
  */
-import { type CancelSignal, type Environment, type KvsError, isKvsError, sleep } from "@kvs/env";
+import {
+  type CancelSignal,
+  CancelSource,
+  type Clock,
+  type Environment,
+  type KvsError,
+  isKvsError,
+  sleep,
+  throwIfCanceled,
+} from "@kvs/env";
 import { type StampedBatch, type Timestamp } from "@kvs/txn";
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { type LogSegment, type Manifest, lastTsOf, nameOf, timelineOf } from "./layout.ts";
@@ -16,15 +26,50 @@ import { type StoredObject } from "./object-format.ts";
 import { PARTS_AHEAD, SEGMENTS_AHEAD, readAhead } from "./replay.ts";
 import { type ReadOptions } from "./restore.ts";
 import { type FoundBackup } from "./survey.ts";
-import { TargetClient } from "./target-client.ts";
+import { TargetClient, belongsTo } from "./target-client.ts";
 
 /** The pause between two requests for the next segment is this share of the time without news, within these bounds. */
 const POLL = { share: 1 / 10, msMin: 200, msMax: 3000 } as const;
-const CHECK_MS = 30_000;
+/** Rules 1 and 3 are checked after this time, or after this many pauses of a `PollPause` if they take longer. */
+const CHECK = { ms: 30_000, pauses: 10 } as const;
 /** Where a segment is absent, the reader looks this far behind it for a later one. A longer loss shows in the next manifest. */
 const PROBE_DISTANCES = [1, 2, 16] as const;
 /** The follower tries again by itself, and must report an unreachable target soon. */
 const TRIES = 3;
+
+export interface TailOptions extends Omit<ReadOptions, "signal"> {
+  /** Default: the pause grows from 0.2 to 3 seconds while nothing new comes. */
+  readonly pause?: PollPause | undefined;
+}
+
+/**
+ * A long pause between two requests for the next segment, which saves requests. A look by any tail that shares it ends it, so that
+ * a promotion does not wait for commits that it has seen in the target.
+ */
+export class PollPause {
+  readonly intervalMs: number;
+  readonly #waits = new Set<CancelSource>();
+
+  constructor(intervalMs: number) {
+    this.intervalMs = intervalMs;
+  }
+
+  async wait(clock: Clock, signal: CancelSignal | undefined): Promise<void> {
+    const waiting = new CancelSource();
+    const end = (): void => waiting.cancel();
+    throwIfCanceled(signal);
+    signal?.addEventListener("abort", end);
+    this.#waits.add(waiting);
+    await sleep(clock, this.intervalMs, waiting.signal).catch(() => undefined); // it was ended
+    this.#waits.delete(waiting);
+    signal?.removeEventListener("abort", end);
+    throwIfCanceled(signal);
+  }
+
+  end(): void {
+    for (const waiting of this.#waits) waiting.cancel();
+  }
+}
 
 /** A target as it was at one look. Its calls end when the signal of that look is canceled. */
 export interface TailView {
@@ -74,10 +119,10 @@ export interface TailPage {
  */
 export class BackupTail {
   readonly #environment: Environment;
-  readonly #options: Omit<ReadOptions, "signal">;
+  readonly #options: TailOptions;
   readonly #notes: Notes = { end: undefined, copied: undefined, damagedParts: new Map() };
 
-  constructor(environment: Environment, options: Omit<ReadOptions, "signal">) {
+  constructor(environment: Environment, options: TailOptions) {
     this.#environment = environment;
     this.#options = options;
   }
@@ -89,10 +134,12 @@ export class BackupTail {
   async look(signal?: CancelSignal): Promise<TailView> {
     const environment = this.#environment;
     const target = new TargetClient(environment, { ...this.#options, signal, tries: TRIES });
+    const { pause } = this.#options;
     const manifests = await listManifests(target);
     for await (const newest of readBackups(target, manifests, true)) {
-      const view = new View({ environment, target, notes: this.#notes, manifests, newest });
+      const view = new View({ environment, target, notes: this.#notes, manifests, newest, pause });
       await view.findEnd();
+      pause?.end();
       return view;
     }
     const message = `the backup target ${this.#options.target.url} has no full backup; check the URL, or wait for the first backup`;
@@ -124,6 +171,7 @@ interface ViewDependencies {
   /** The names of all manifests, and the newest one that could be read. */
   readonly manifests: readonly string[];
   readonly newest: FoundBackup;
+  readonly pause: PollPause | undefined;
 }
 
 /** A reader's place: the next commit follows `afterTs`, and is in `segment` or a later one. */
@@ -292,8 +340,9 @@ class View implements TailView {
   }
 
   async *#pages(cursor: Cursor, first?: LogSegment): AsyncGenerator<TailPage, void, undefined> {
-    const { environment, target, manifests } = this.#deps;
+    const { environment, target, manifests, pause } = this.#deps;
     const { clock } = environment;
+    const checkMs = Math.max(CHECK.ms, CHECK.pauses * (pause?.intervalMs ?? 0));
     let format = first?.format ?? 0;
     let [newsMs, checkedMs] = [clock.monotonicMs(), clock.monotonicMs()];
     if (first !== undefined) yield this.#advance(cursor, first);
@@ -304,7 +353,7 @@ class View implements TailView {
         [format, newsMs] = [segment.format, clock.monotonicMs()];
         yield this.#advance(cursor, segment);
       }
-      if (clock.monotonicMs() - checkedMs >= CHECK_MS) {
+      if (clock.monotonicMs() - checkedMs >= checkMs) {
         if ((await listManifests(target)).at(-1) !== manifests.at(-1)) return;
         await this.#probe(cursor.segment + 1);
         checkedMs = clock.monotonicMs();
@@ -312,9 +361,15 @@ class View implements TailView {
       // The next look tells whether the segment is lost, or has come in the meantime.
       if (this.newestTs > cursor.afterTs) return;
       yield { afterTs: cursor.afterTs, commits: [], format, newestTs: this.newestTs };
-      const pauseMs = (clock.monotonicMs() - newsMs) * POLL.share;
-      await sleep(clock, Math.min(Math.max(pauseMs, POLL.msMin), POLL.msMax), target.signal);
+      await this.#pause(clock.monotonicMs() - newsMs);
     }
+  }
+
+  #pause(quietMs: number): Promise<void> {
+    const { environment, target, pause } = this.#deps;
+    if (pause !== undefined) return pause.wait(environment.clock, target.signal);
+    const pauseMs = Math.min(Math.max(quietMs * POLL.share, POLL.msMin), POLL.msMax);
+    return sleep(environment.clock, pauseMs, target.signal);
   }
 
   /** The segments that are there. A reader that keeps up finds one at most, so it downloads ahead only after the second. */
@@ -342,7 +397,7 @@ class View implements TailView {
   async #fetch(segment: number): Promise<StoredObject | undefined> {
     const { target, newest } = this.#deps;
     const object = await target.fetchObject(this.#nameOf(segment));
-    if (object === undefined || object.timelineId === newest.timelineId) return object;
+    if (object === undefined || belongsTo(object, newest.timelineId)) return object;
     throw damagedObject(object.name, "belongs to another database");
   }
 

@@ -11,19 +11,25 @@ import {
   assert,
   isKvsError,
   scheduleUpkeep,
+  sleep,
+  unreachable,
+  withoutCode,
 } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
-import { archiveError } from "./archive-error.ts";
+import { type ArchiveErrorCode, archiveError } from "./archive-error.ts";
 import { BackupJobs, type Schedule } from "./backup-jobs.ts";
-import { type BackupSource } from "./backup-source.ts";
-import { type LogHead, LogShipper, type Shipment } from "./log-shipper.ts";
+import { type BackupSource, HOLD_BYTES_DEFAULT } from "./backup-source.ts";
+import { type GapCause, type LogHead, LogShipper, type Shipment } from "./log-shipper.ts";
 import { type ObjectStore } from "./object-store.ts";
 import { type RestoredStoreOptions } from "./replay.ts";
+import { type FullBackup } from "./survey.ts";
 import { TargetClient } from "./target-client.ts";
 
 const DAY_MS = 86_400_000;
 /** Uploads of the log begin at most this often, which leaves a quarter of a second for the upload within a lag of one. */
 const SHIP_INTERVAL_MS = 750;
+/** A longer interval ends early when the waiting commits have taken this share of what the source keeps for the target. */
+const HELD_SHARE = 1 / 4;
 const SEGMENT_BYTES_DEFAULT: number = 8 << 20;
 /**
  * Under heavy writes the pause is shorter, so that it gathers only this share of a segment. The source then still has the
@@ -37,6 +43,8 @@ const RETRY_MS = { first: 250, logMax: 5000, jobMax: 300_000 } as const;
 const SLEEP_MS_MAX = 600_000;
 /** `close` gives scheduled work this long. A program that runs for a moment would otherwise never finish a later full backup. */
 const CLOSING_JOBS_MS = 2000;
+/** Within its time limit, `close` tries again after each failure, with this pause. */
+const CLOSING_RETRY_MS = 400;
 
 export interface BackupWriterOptions {
   readonly source: BackupSource;
@@ -44,6 +52,10 @@ export interface BackupWriterOptions {
   readonly target: ObjectStore;
   /** Encrypts all data in the target. It is required if the source is encrypted. */
   readonly keyProvider?: KeyProvider | undefined;
+  /** The log is uploaded at most this often, unless somebody flushes or much is written. Default and minimum: 750. */
+  readonly uploadIntervalMs?: number | undefined;
+  /** The most log that the source keeps for a target that is behind. Default: 1 GiB. */
+  readonly holdBytes?: number | undefined;
   /** When full backups are taken. Default: a day after the last. */
   readonly fullSchedule?: Schedule | undefined;
   /** Every moment of this time before now stays restorable. Default: seven days. */
@@ -71,7 +83,7 @@ export interface ScheduledVerification {
 
 /** What a writer knows without asking the target. Times are milliseconds since 1970. */
 export interface BackupStatus {
-  /** `starting`: the timeline has no full backup yet, so the newest commits cannot be restored. `failing`: see `error`. */
+  /** `starting`: the newest commits cannot be restored until a full backup is complete, which is under way. `failing`: see `error`. */
   readonly state: "starting" | "ok" | "failing" | "stopped";
   readonly timeline: number | undefined;
   /** The newest commit in the target. */
@@ -95,9 +107,17 @@ interface Waiter {
   readonly isPatient: boolean;
 }
 
+/** A caller that waits for scheduled work. */
+interface JobWaiter {
+  /** Resolves the caller's promise if its work is done. @returns Whether it has. */
+  readonly resolveIfDone: (head: LogHead) => boolean;
+  readonly reject: (error: unknown) => void;
+}
+
 /**
- * Backs a database up continuously. One loop uploads the log; another takes full backups, applies retention and verifies.
- * Neither makes a write wait. Failures are reported and tried again. An idle database causes no requests beyond its schedules.
+ * Backs a database up continuously. One loop uploads the log; another takes full backups, applies retention, verifies,
+ * and checks that the target has lost nothing. Neither makes a write wait. Failures are reported and tried again. Beyond its
+ * schedules, an idle database causes one check an hour.
  *
  * @example
  * ```ts
@@ -119,8 +139,7 @@ export class BackupWriter extends ManyFields {
   readonly #jobsRest: Alarm;
   readonly #loops: Promise<unknown>;
   #waiters: Waiter[] = [];
-  /** Callers of `flush` that wait for the timeline's first full backup. */
-  #flushers: Pick<Waiter, "resolve" | "reject">[] = [];
+  #jobWaiters: JobWaiter[] = [];
   /** On the monotonic clock: the first commit since the stream was last read, and the oldest that was read and not uploaded. */
   #unreadSinceMs: number | undefined;
   #unshippedSinceMs: number | undefined;
@@ -129,7 +148,9 @@ export class BackupWriter extends ManyFields {
   #announcedTimelineId: string | undefined;
   #logError: KvsError | undefined;
   #jobError: KvsError | undefined;
-  #lastGap: { readonly atMs: number; readonly lastTs: Timestamp } | undefined;
+  #lastGapMs: number | undefined;
+  /** The gap that the shipper has reported last. It reports a gap again until it has begun the next timeline. */
+  #reportedGap: string | undefined;
 
   private constructor(environment: Environment, options: BackupWriterOptions) {
     super();
@@ -142,7 +163,7 @@ export class BackupWriter extends ManyFields {
     this.#jobsRest = new Alarm(environment.clock);
     // The log's requests are not repeated by the client, so that the status shows a failure at once.
     const target = new TargetClient(environment, { ...options, signal, tries: 1, isFast: true });
-    const onGap = (lastTs: Timestamp, isEmptied = false): void => this.#noteGap(lastTs, isEmptied);
+    const onGap = (lastTs: Timestamp, cause: GapCause): void => this.#noteGap(lastTs, cause);
     this.#shipper = new LogShipper({ environment, source, target, segmentBytes, takeOver, onGap });
     this.#jobs = new BackupJobs({
       environment,
@@ -155,6 +176,7 @@ export class BackupWriter extends ManyFields {
       renewLogKey: () => target.renewKey(),
       untilArchived: (timestamp) => this.#untilArchived(timestamp, true),
       report: (error, before) => this.#report(error, before),
+      onDamage: (damage) => this.#noteDamage(damage),
     });
     this.#unreadSinceMs = environment.clock.monotonicMs();
     this.#loops = Promise.all([this.#shipLog(), this.#runJobs()]);
@@ -181,52 +203,96 @@ export class BackupWriter extends ManyFields {
       lagMs: sinceMs === undefined ? 0 : this.#environment.clock.monotonicMs() - sinceMs,
       lastFullBackupMs,
       lastProofMs: this.#jobs.lastProofMs,
-      lastGapMs: this.#lastGap?.atMs,
+      lastGapMs: this.#lastGapMs,
       error,
     };
   }
 
   /**
-   * Waits until every commit so far can be restored from the target. In a new timeline that includes its first full backup.
+   * Waits until every commit so far can be restored from the target. In a new timeline that includes its first full backup, and
+   * so it does if a check shows that the target has lost an object. Frequent calls share their checks.
    *
    * @throws {KvsError} The first failure that it meets; the writer goes on trying. `ARCHIVE_STOPPED`.
    */
   async flush(): Promise<void> {
-    const head = await this.#untilArchived(this.#options.source.lastTs(), false);
-    if (this.#jobs.isComplete(head)) return;
-    await new Promise((resolve, reject) => {
-      if (this.#isStopped) throw this.#stopping.signal.reason;
-      this.#flushers.push({ resolve, reject });
-      this.#jobAlarm.ring();
-    });
+    await this.#untilRestorable();
+    if (!(await this.#jobs.check())) await this.#untilRestorable();
   }
 
   /**
-   * Flushes for at most `timeoutMs`, and stops. It does not throw: what could not be uploaded is reported to `onError`, and
-   * the next writer continues with it.
+   * Takes a full backup that begins after this call, and waits until it can be verified.
+   *
+   * @throws {KvsError} as `flush`.
+   */
+  takeFullBackup(): Promise<FullBackup> {
+    return this.#untilJobs(this.#jobs.wantFull());
+  }
+
+  /**
+   * As `flush` without its check, but it tries again after failures that may end, for at most `timeoutMs`.
+   *
+   * @returns `undefined` if every commit can be restored, and otherwise the reason. It does not throw.
+   */
+  async catchUp(timeoutMs: number): Promise<KvsError | undefined> {
+    const { clock } = this.#environment;
+    const endMs = clock.monotonicMs() + timeoutMs;
+    for (let failure: KvsError | undefined; ;) {
+      const leftMs = endMs - clock.monotonicMs();
+      try {
+        const isDone = await within(
+          clock,
+          leftMs,
+          this.#untilRestorable().then(() => true),
+        );
+        return isDone ? undefined : (failure ?? tooSlow(timeoutMs));
+      } catch (error) {
+        if (!isKvsError(error)) throw error;
+        if (!error.retryable || endMs - clock.monotonicMs() <= CLOSING_RETRY_MS) return error;
+        failure = error;
+      }
+      await sleep(clock, CLOSING_RETRY_MS);
+    }
+  }
+
+  /**
+   * Uploads what is left for at most `timeoutMs`, and stops. The next writer continues with what could not be uploaded.
+   *
+   * @throws {KvsError} `ARCHIVE_INCOMPLETE`, whose `cause` is the last failure, unless every commit can be restored.
+   */
+  async finish(timeoutMs: number = 10_000): Promise<void> {
+    const { clock } = this.#environment;
+    const endMs = clock.monotonicMs() + timeoutMs;
+    let cause = await this.catchUp(timeoutMs);
+    const jobsEndMs = Math.min(endMs, clock.monotonicMs() + CLOSING_JOBS_MS);
+    if (cause === undefined) {
+      // Every commit has been uploaded, so a target that does not answer the check leaves nothing behind.
+      const checking = this.#jobs.check().catch(unlessBug);
+      const isIntact = await within(clock, jobsEndMs - clock.monotonicMs(), checking);
+      if (isIntact === false) cause = await this.catchUp(endMs - clock.monotonicMs());
+    }
+    if (cause === undefined) await this.#jobsRest.wait(jobsEndMs - clock.monotonicMs(), true);
+    else if (cause.code === "ARCHIVE_TOO_SLOW") this.#report(cause, this.#jobError);
+    await this.stop();
+    if (cause === undefined) return;
+    const message =
+      `the newest commits are safe in the database's folder, but may be missing from its backup: ${withoutCode(cause)}; ` +
+      "keep the folder, and the backup continues at the next start";
+    throw archiveError("ARCHIVE_INCOMPLETE", message, { cause, details: { cause: cause.code } });
+  }
+
+  /**
+   * As `finish`, but it does not throw. `onError` has received the failure.
    *
    * @returns Whether every commit can be restored.
    */
-  async close(timeoutMs: number = 10_000): Promise<boolean> {
-    const message = `the backup was not up to date after ${timeoutMs} ms; it continues at the next start`;
-    const timer = this.#environment.clock.schedule(timeoutMs, () => {
-      this.#report(archiveError("ARCHIVE_TOO_SLOW", message, { retryable: true }), undefined);
-      void this.stop();
-    });
-    const isFlushed = await this.flush().then(
-      () => true,
-      () => false,
-    );
-    timer.cancel();
-    if (isFlushed) await this.#jobsRest.wait(Math.min(timeoutMs, CLOSING_JOBS_MS), true);
-    await this.stop();
-    return isFlushed;
+  async close(timeoutMs?: number): Promise<boolean> {
+    return (await this.finish(timeoutMs).then(() => true, unlessBug)) ?? false;
   }
 
   /** Cancels what is under way. When it resolves, the writer no longer uses the source or the target. */
   async stop(): Promise<void> {
     this.#stopping.cancel(archiveError("ARCHIVE_STOPPED", "the backup was stopped"));
-    for (const { reject } of [...this.#waiters.splice(0), ...this.#flushers.splice(0)]) {
+    for (const { reject } of [...this.#waiters.splice(0), ...this.#jobWaiters.splice(0)]) {
       reject(this.#stopping.signal.reason);
     }
     this.#logAlarm.ring();
@@ -237,6 +303,26 @@ export class BackupWriter extends ManyFields {
 
   get #isStopped(): boolean {
     return this.#stopping.signal.aborted;
+  }
+
+  async #untilRestorable(): Promise<void> {
+    const head = await this.#untilArchived(this.#options.source.lastTs(), false);
+    if (this.#jobs.isComplete(head)) return;
+    await this.#untilJobs((newest) => this.#jobs.isComplete(newest) || undefined);
+  }
+
+  /** @param resultOf Asked after each step of the scheduled work, until it has a result. */
+  #untilJobs<T>(resultOf: (head: LogHead) => T | undefined): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#isStopped) throw this.#stopping.signal.reason;
+      const resolveIfDone = (head: LogHead): boolean => {
+        const result = resultOf(head);
+        if (result !== undefined) resolve(result);
+        return result !== undefined;
+      };
+      this.#jobWaiters.push({ resolveIfDone, reject });
+      this.#jobAlarm.ring();
+    });
   }
 
   #untilArchived(timestamp: Timestamp, isPatient: boolean): Promise<LogHead> {
@@ -258,6 +344,7 @@ export class BackupWriter extends ManyFields {
     for (let retryMs: number = RETRY_MS.first; !this.#isStopped;) {
       const previousMs = startMs;
       startMs = clock.monotonicMs();
+      const startBytes = this.#options.source.loggedBytes?.() ?? 0;
       this.#logAlarm.reset();
       try {
         const { outcome, bytes } = await this.#shipOnce(startMs);
@@ -276,8 +363,23 @@ export class BackupWriter extends ManyFields {
       this.#isLogIdle = (this.#unreadSinceMs ?? this.#unshippedSinceMs) === undefined;
       if (this.#isLogIdle) await this.#logAlarm.wait(Infinity, false);
       this.#isLogIdle = false;
+      if (intervalMs === SHIP_INTERVAL_MS) await this.#gather(startMs, startBytes);
     }
     unsubscribe();
+  }
+
+  /** Waits for the rest of a longer interval between uploads, unless somebody needs the log or a burst of writes has come. */
+  async #gather(startMs: number, startBytes: number): Promise<void> {
+    const { clock } = this.#environment;
+    const { source, uploadIntervalMs = 0, holdBytes = HOLD_BYTES_DEFAULT } = this.#options;
+    const { segmentBytes = SEGMENT_BYTES_DEFAULT } = this.#options;
+    const endBytes = startBytes + Math.min(segmentBytes, HELD_SHARE * holdBytes);
+    while (!this.#isStopped && this.#waiters.length === 0) {
+      const leftMs = startMs + uploadIntervalMs - clock.monotonicMs();
+      if (leftMs < 1 || (source.loggedBytes?.() ?? 0) >= endBytes) return;
+      this.#logAlarm.reset();
+      await this.#logAlarm.wait(Math.min(leftMs, SHIP_INTERVAL_MS), true);
+    }
   }
 
   async #shipOnce(startMs: number): Promise<Shipment> {
@@ -311,7 +413,7 @@ export class BackupWriter extends ManyFields {
     this.#logError = error;
     const failed = [
       ...this.#waiters.filter((each) => !each.isPatient),
-      ...this.#flushers.splice(0),
+      ...this.#jobWaiters.splice(0),
     ];
     this.#waiters = this.#waiters.filter((each) => each.isPatient);
     for (const { reject } of failed) reject(error);
@@ -330,28 +432,39 @@ export class BackupWriter extends ManyFields {
       } catch (cause) {
         if (this.#isStopped) return;
         this.#jobError = this.#report(cause, this.#jobError);
-        for (const { reject } of this.#flushers.splice(0)) reject(this.#jobError);
+        for (const { reject } of this.#jobWaiters.splice(0)) reject(this.#jobError);
         pauseMs = retryMs;
         retryMs = Math.min(2 * retryMs, RETRY_MS.jobMax);
       }
       const newest = this.#shipper.head;
-      if (newest !== undefined && this.#jobs.isComplete(newest)) {
-        for (const { resolve } of this.#flushers.splice(0)) resolve(newest);
-      }
+      if (newest !== undefined)
+        this.#jobWaiters = this.#jobWaiters.filter((each) => !each.resolveIfDone(newest));
       if (pauseMs <= 0) continue;
       this.#jobsRest.ring();
       await this.#jobAlarm.wait(Math.min(pauseMs, SLEEP_MS_MAX), false);
     }
   }
 
-  #noteGap(lastTs: Timestamp, isEmptied: boolean): void {
-    if (this.#lastGap?.lastTs === lastTs) return;
-    this.#lastGap = { atMs: this.#environment.clock.wallMs(), lastTs };
-    const cause = isEmptied
-      ? "the backup has lost all earlier moments, because its target was emptied"
-      : `the backup has a gap after ${isoOf(timestampToMs(lastTs))}, because the commits since then are not all kept`;
-    const message = `${cause}; it takes a new full backup, and later moments can be restored again`;
-    this.#report(archiveError("ARCHIVE_GAP", message, { details: { version: lastTs } }), undefined);
+  #noteGap(lastTs: Timestamp, cause: GapCause): void {
+    const gap = `${this.#shipper.head?.timelineId} ${lastTs}`;
+    if (this.#reportedGap === gap) return;
+    this.#reportedGap = gap;
+    this.#noteLoss("ARCHIVE_GAP", describeGap(lastTs, cause), { version: lastTs });
+  }
+
+  /** The loss of a part or a manifest need not leave a gap, since an older full backup may reach the same moments. */
+  #noteDamage(damage: KvsError): void {
+    const { details } = damage;
+    const isOfLog = String(details["object"]).startsWith("log/");
+    const what = `the backup ${isOfLog ? "has a gap" : "is damaged"}: ${withoutCode(damage)}`;
+    this.#noteLoss(isOfLog ? "ARCHIVE_GAP" : "ARCHIVE_DAMAGED", what, details);
+    this.#jobAlarm.ring();
+  }
+
+  #noteLoss(code: ArchiveErrorCode, what: string, details: KvsError["details"]): void {
+    this.#lastGapMs = this.#environment.clock.wallMs();
+    const message = `${what}; it takes a new full backup, and later moments can be restored again`;
+    this.#report(archiveError(code, message, { details }), undefined);
   }
 
   /** Logs a failure and tells the owner, unless it only repeats the one before. A bug is thrown on. */
@@ -363,7 +476,11 @@ export class BackupWriter extends ManyFields {
           retryable: true,
           cause,
         });
-    if (error.code === before?.code) return error;
+    // The log and the scheduled work meet the same failure of the target.
+    const ongoing = error.code.startsWith("TARGET_")
+      ? [this.#logError, this.#jobError, this.#jobs.error]
+      : [];
+    if ([before, ...ongoing].some((each) => each?.code === error.code)) return error;
     this.#trace("error", "the backup has failed", error);
     this.#options.onError?.(error);
     return error;
@@ -372,6 +489,47 @@ export class BackupWriter extends ManyFields {
   #trace(level: "info" | "error", message: string, error?: KvsError): void {
     const fields = { target: this.#options.target.url, code: error?.code, error: error?.message };
     this.#environment.trace.event(level, "archive", message, fields);
+  }
+}
+
+function describeGap(lastTs: Timestamp, cause: GapCause): string {
+  const gap = `the backup has a gap after ${isoOf(timestampToMs(lastTs))}, because`;
+  switch (cause.type) {
+    case "dropped":
+      return `${gap} the commits since then are not all kept`;
+    case "promoted":
+      return `${gap} this cluster was promoted and begins a timeline of its own`;
+    case "lost":
+      return `${gap} the object ${cause.object} is missing or unreadable (no lifecycle rule may expire or archive objects of the target)`;
+    case "emptied":
+      return "the backup has lost all earlier moments, because its target was emptied, is not mounted, or is a new one";
+    default:
+      return unreachable(cause);
+  }
+}
+
+function tooSlow(timeoutMs: number): KvsError {
+  const message = `the backup was not up to date after ${Math.round(timeoutMs)} ms`;
+  return archiveError("ARCHIVE_TOO_SLOW", message, { retryable: true });
+}
+
+/** For `catch`. */
+function unlessBug(error: unknown): undefined {
+  if (error instanceof AssertionFailure) throw error;
+}
+
+/** The result of `work`, or `undefined` if it takes longer. The work goes on, and the process stays for the wait. */
+async function within<T>(
+  clock: Clock,
+  timeoutMs: number,
+  work: Promise<T>,
+): Promise<T | undefined> {
+  const late = Promise.withResolvers<undefined>();
+  const timer = clock.schedule(Math.max(0, timeoutMs), () => late.resolve(undefined));
+  try {
+    return await Promise.race([work, late.promise]);
+  } finally {
+    timer.cancel();
   }
 }
 

@@ -4,6 +4,9 @@
  * Drops, replacements and large deletions are listed as they come. Small deletions are everyday work, and are listed only as a
  * series: many from one collection, without a pause. A series is listed again whenever its count has doubled, because each
  * list costs an upload, and a program may delete a few documents in every second for years.
+ *
+ * An accident of several commits may begin with small ones, as the drop of a database begins with its few keys. So a series that
+ * runs into a listed commit is listed too, however short it is. It keeps an entry of its own, since it may be unrelated.
  */
 import { type Clock, TurnBudget } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
@@ -44,6 +47,23 @@ export async function findDeletions(
     if (isListed) found.set(key, deletion);
     series.set(note.name, { deletion, listedCount: isListed ? deletion.count : listedCount });
   };
+  const listBeginning = (name: string, version: Timestamp): void => {
+    const { deletion, listedCount } = series.get(name) ?? {};
+    if (deletion === undefined || listedCount !== 0 || deletion.version === version) return;
+    if (!isOpenAt(deletion, version)) return;
+    found.set(`series ${deletion.version} ${name}`, deletion);
+    series.set(name, { deletion, listedCount: deletion.count });
+  };
+  /** The key in `found` of the latest large deletion of each name. */
+  const latest = new Map<string, string>();
+  const add = (note: DeletionNote, version: Timestamp, versionBefore: Timestamp): void => {
+    listBeginning(note.beginsIn ?? note.name, version);
+    const last = note.kind === "delete" ? found.get(latest.get(note.name) ?? "") : undefined;
+    const open = last !== undefined && isOpenAt(last, version) ? last : undefined;
+    const key = `${note.kind} ${open?.version ?? version} ${note.name}`;
+    if (note.kind === "delete") latest.set(note.name, key);
+    found.set(key, extended(open, note, version, versionBefore));
+  };
   for (let at = 0; at < commits.length && source.describe !== undefined; at++) {
     if (at % 1024 === 1023) await turns.begin();
     const { batch, timestamp: version } = commits[at]!;
@@ -51,9 +71,8 @@ export async function findDeletions(
     if (describing === undefined) continue;
     const versionBefore = commits[at - 1]?.timestamp ?? previousTs;
     for (const note of await describing) {
-      const key = `${note.kind} ${note.kind === "delete" ? "" : version} ${note.name}`;
       if (note.kind === "series") addToSeries(note, version, versionBefore);
-      else found.set(key, extended(found.get(key), note, version, versionBefore));
+      else add(note, version, versionBefore);
     }
   }
   const open = [...series].filter(([, { deletion }]) => isOpenAt(deletion, lastTsOf(segment)));
@@ -68,10 +87,10 @@ export function isOpenAt({ lastVersion }: Deletion, version: Timestamp): boolean
 
 function extended(
   earlier: Deletion | undefined,
-  note: DeletionNote,
+  { kind, name, count }: DeletionNote,
   version: Timestamp,
   versionBefore: Timestamp,
 ): Deletion {
-  const first = earlier ?? { ...note, count: 0, version, versionBefore };
-  return { ...first, count: first.count + note.count, lastVersion: version };
+  const first = earlier ?? { kind, name, count: 0, version, versionBefore };
+  return { ...first, count: first.count + count, lastVersion: version };
 }

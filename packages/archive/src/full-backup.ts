@@ -2,6 +2,7 @@ import { type Environment, throwIfCanceled } from "@kvs/env";
 import { type Timestamp } from "@kvs/txn";
 import { damagedObject } from "./archive-error.ts";
 import { type BackupSource } from "./backup-source.ts";
+import { type NamedManifest } from "./inspect-timeline.ts";
 import { type HashRecord, type Manifest, nameOf } from "./layout.ts";
 import { type LogHead } from "./log-shipper.ts";
 import { type TargetClient } from "./target-client.ts";
@@ -30,7 +31,7 @@ export async function uploadFullBackup(
   deps: FullBackupDependencies,
   start: LogHead,
   id: string,
-): Promise<Manifest | undefined> {
+): Promise<NamedManifest | undefined> {
   const { environment, source, target, untilArchived } = deps;
   const { timeline, timelineId, notBeforeTs, lineageId } = start;
   let [parts, bytes, storedBytes] = [0, 0, 0];
@@ -71,8 +72,9 @@ export async function uploadFullBackup(
     storedBytes,
     completedMs: environment.clock.wallMs(),
   };
-  await target.createRecord(nameOf("manifests", timeline, id), start, manifest);
-  return manifest;
+  const name = nameOf("manifests", timeline, id);
+  await target.createRecord(name, start, manifest);
+  return { ...manifest, name };
 }
 
 /** Records a hash of the source's contents, once the log has reached its version. `verifyBackup` compares with it. */

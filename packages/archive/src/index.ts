@@ -19,7 +19,14 @@ export {
   hashContents,
   storeContents,
 } from "./backup-source.ts";
-export { BackupTail, type TailAnswer, type TailPage, type TailView } from "./backup-tail.ts";
+export {
+  BackupTail,
+  PollPause,
+  type TailAnswer,
+  type TailOptions,
+  type TailPage,
+  type TailView,
+} from "./backup-tail.ts";
 export {
   type BackupStatus,
   BackupWriter,

@@ -140,10 +140,12 @@ export interface DeletionNote {
   readonly name: string;
   /** How many documents or keys were deleted; 0 if a drop or a replacement does not say. */
   readonly count: number;
+  /** The name of small deletions that may be this accident's first commits. Default: `name`. */
+  readonly beginsIn?: string;
 }
 
 /** A drop, a replacement, or deletions that follow each other. A `series` may have gone on to twice its count. */
-export interface Deletion extends DeletionNote {
+export interface Deletion extends Omit<DeletionNote, "beginsIn"> {
   /** Its first and its last commit. */
   readonly version: Timestamp;
   readonly lastVersion: Timestamp;

@@ -14,6 +14,8 @@
  *    timeline's record again now and then, and segments with another timeline's id prove no ownership.
  * 7. Segments are uploaded one at a time, because a second one that won its name beside a lost first one would break another
  *    writer's chain. While the log is behind, the next segment is read and compressed during the upload.
+ * 8. The number of a segment is used once. If the target has lost its last segments, a full backup may begin behind them, and
+ *    would miss commits that were uploaded under their numbers. So the timeline ends.
  */
 import { type Environment, type KvsError, isKvsError } from "@kvs/env";
 import { type Timestamp, timestampFromMs } from "@kvs/txn";
@@ -23,8 +25,10 @@ import { type OpenSeries, findDeletions } from "./deletions.ts";
 import {
   type Deletion,
   type LogSegment,
+  type Manifest,
   type TimelineReason,
   type TimelineRecord,
+  decodeRecord,
   drawId,
   encodeSegment,
   lastTsOf,
@@ -32,7 +36,7 @@ import {
   timelineOf,
 } from "./layout.ts";
 import { type ObjectOrigin } from "./object-format.ts";
-import { type TargetClient } from "./target-client.ts";
+import { type TargetClient, belongsTo, lastOf, unlessLost } from "./target-client.ts";
 
 /** Ids of earlier writers that the source keeps. The id in the newest segment is kept in any case. */
 const WRITERS_MAX = 32;
@@ -58,8 +62,14 @@ export interface LogShipperDependencies {
   readonly segmentBytes: number;
   readonly takeOver: number | undefined;
   /** Told that the commits after this one, up to the next full backup, cannot be restored; in an emptied target, no earlier ones. */
-  readonly onGap: (lastTs: Timestamp, isEmptied?: boolean) => void;
+  readonly onGap: (lastTs: Timestamp, cause: GapCause) => void;
 }
+
+export type GapCause =
+  /** The source no longer has the commits; the target is empty; this database has replaced the target's owner. */
+  | { readonly type: "dropped" | "emptied" | "promoted" }
+  /** The target has lost an object, or cannot deliver it. */
+  | { readonly type: "lost"; readonly object: string };
 
 /** What one call of `ship` has done. */
 export interface Shipment {
@@ -84,6 +94,8 @@ interface FoundLog {
   readonly head: LogHead;
   /** Why it cannot be continued, if so. */
   readonly ending: TimelineReason | undefined;
+  /** The object whose loss ends it. */
+  readonly lostObject: string | undefined;
   readonly hasEndMarker: boolean;
   /** Whether this database has replaced the one that began it. */
   readonly isPredecessors: boolean;
@@ -94,24 +106,33 @@ interface FoundLog {
 interface LogTail {
   /** The writer of the newest object with a right checksum, and the newest segment that could be read. */
   writerId?: string;
+  timelineId?: string;
+  /** The last object that is missing or unreadable. */
+  lostObject?: string;
   content?: LogSegment | undefined;
   /** Whether the log can go on behind its last object. */
   isIntact: boolean;
   hasEndMarker: boolean;
 }
 
-/** Stands in for the record of a timeline that is missing or damaged. */
-const LOST_TIMELINE = {
-  timelineId: "",
-  writerId: "",
-  notBeforeTs: 0,
-  startTs: 0,
-  isEncrypted: false,
-};
+/** Shows how far the log has been. */
+type Witness = Omit<LogHead, "timeline" | "notBeforeTs">;
+
+/** What a timeline's last manifest says. Without its key, only the members of its envelope are known. */
+type ManifestFacts = Witness & Pick<TimelineRecord, "isEncrypted" | "history">;
+
+/** The witness counts only if the timeline has lost an object. */
+interface TimelineFacts {
+  readonly record: (TimelineRecord & ObjectOrigin) | undefined;
+  readonly tail: LogTail;
+  readonly witness: Witness | undefined;
+}
 
 interface SavedState {
   readonly identity: string;
   readonly writers: readonly string[];
+  /** True while none of these writers is known to have begun a timeline. An empty target has then lost nothing. */
+  readonly isUnused?: true | undefined;
 }
 
 export class LogShipper {
@@ -121,6 +142,8 @@ export class LogShipper {
   earlierWriters: readonly string[] = [];
   #head: LogHead | undefined;
   #isConnected = false;
+  /** Whether the next connection lists the log, although its end seems to be where it was left. */
+  #searchesLog = false;
   #checkedMs = 0;
   #series: OpenSeries = new Map();
   /** The segment that follows the head, if it was packed during the last upload. */
@@ -148,7 +171,7 @@ export class LogShipper {
     this.#next = undefined;
     try {
       if (!this.#isConnected) {
-        [packed, this.#series] = [undefined, new Map()];
+        packed = undefined;
         // It is set first, so that a `reconnect` during any of the waits below holds for the next call.
         this.#isConnected = true;
         await this.#connect();
@@ -169,9 +192,14 @@ export class LogShipper {
     }
   }
 
-  /** Makes the next `ship` read the end of the log again. */
-  reconnect(): void {
+  /**
+   * Makes the next `ship` read the end of the log again.
+   *
+   * @param searchesLog Also looks for segments far behind that end.
+   */
+  reconnect(searchesLog = false): void {
     this.#isConnected = false;
+    this.#searchesLog ||= searchesLog;
   }
 
   /** Reads and packs the segment that follows `head`. */
@@ -233,7 +261,7 @@ export class LogShipper {
   async #isInTarget({ timeline, timelineId, segment }: LogHead): Promise<boolean> {
     const { target } = this.#deps;
     const [record, hasSegment] = await Promise.all([
-      target.readTimeline(timeline).catch(unlessDamaged),
+      target.readTimeline(timeline).catch(unlessLost),
       segment < 0 || target.has(nameOf("log", timeline, segment)),
     ]);
     return hasSegment && record?.timelineId === timelineId;
@@ -253,20 +281,27 @@ export class LogShipper {
 
   async #connect(): Promise<void> {
     const { takeOver, onGap } = this.#deps;
-    const timeline = await this.#newestTimeline();
+    const { timeline, manifest } = await this.#newestTimeline();
     if (timeline === undefined) return this.#beginInEmptyTarget();
-    const found = await this.#findLog(timeline);
+    const found = await this.#findLog(timeline, manifest);
     const { head } = found;
     const stream = await this.#streamAfter(head);
     if (takeOver !== timeline) this.#checkWritable(found, stream === "foreign");
-    if (stream === "foreign") return this.#replaceTimeline(found, "takeover");
+    if (stream === "foreign") {
+      if (takeOver !== timeline) onGap(head.lastTs, { type: "promoted" });
+      return this.#replaceTimeline(found, "takeover");
+    }
     if (found.ending === undefined) await this.#listDeletions(head, found.deletions);
     const ending = found.ending ?? (stream === "gone" ? "gap" : undefined);
-    if (ending !== undefined) {
-      if (ending === "gap") onGap(head.lastTs);
-      return this.#replaceTimeline(found, ending);
-    }
+    if (ending === "gap") onGap(head.lastTs, causeOf(found));
+    if (ending !== undefined) return this.#replaceTimeline(found, ending);
     await this.#register(head.writerId);
+    this.#resume(head);
+  }
+
+  /** The series of deletions go on, unless segments were added that this writer has not counted. */
+  #resume(head: LogHead): void {
+    if (head.lastTs !== this.#head?.lastTs) this.#series = new Map();
     this.#advance(head);
   }
 
@@ -277,10 +312,17 @@ export class LogShipper {
   }
 
   async #beginInEmptyTarget(): Promise<void> {
+    const { target, onGap } = this.#deps;
     const lost = this.#head;
-    if (lost !== undefined) this.#deps.onGap(lost.lastTs, true);
+    const { writers, isUnused } = await this.#savedState();
+    const isEmptied = lost !== undefined || (writers.length > 0 && isUnused !== true);
+    if (isEmptied) onGap(lost?.lastTs ?? 0, { type: "emptied" });
+    await this.#register(undefined, !isEmptied);
+    // Rule 6: segments that arrived after the target was emptied keep the number of their timeline.
+    let last = lost?.timeline ?? 0;
+    for await (const name of target.list("log/")) last = Math.max(last, timelineOf(name));
+    await this.#beginTimeline(last + 1, lost, isEmptied ? "gap" : "first");
     await this.#register(undefined);
-    await this.#beginTimeline(lost, lost === undefined ? "first" : "gap");
   }
 
   /** Whether the log is this database's own, and if so whether the source still has the commits behind it. */
@@ -295,51 +337,89 @@ export class LogShipper {
     return "foreign";
   }
 
-  async #newestTimeline(): Promise<number | undefined> {
-    let newest: number | undefined;
-    // The manifests count too, so that a timeline whose record is missing is not begun a second time.
-    for (const prefix of ["timelines/", "manifests/"]) {
-      for await (const name of this.#deps.target.list(prefix)) {
-        newest = Math.max(newest ?? 0, timelineOf(name));
-      }
-    }
-    return newest;
-  }
-
-  /** Reads the end of a timeline. Without any intact object its writer is unknown, and only a takeover helps. */
-  async #findLog(timeline: number): Promise<FoundLog> {
+  /** The newest timeline, and the name of its last manifest. */
+  async #newestTimeline(): Promise<{ timeline?: number; manifest?: string }> {
     const { target } = this.#deps;
-    const first = await target.readTimeline(timeline).catch(unlessDamaged);
-    const { timelineId, writerId, notBeforeTs, startTs, isEncrypted } = first ?? LOST_TIMELINE;
-    const segment = await target.lastSegment(timeline, this.#knownSegment(timelineId));
-    const tail = await this.#readTail(timeline, segment, first?.timelineId);
-    const lastTs = tail.content === undefined ? startTs : lastTsOf(tail.content);
-    const head = {
-      timeline,
-      timelineId,
-      notBeforeTs,
-      lineageId: first?.lineageId,
-      segment,
-      lastTs,
-      writerId: tail.writerId ?? writerId,
-    };
-    const found = {
-      head,
+    const record = await lastOf(target.list("timelines/"));
+    // The manifests count too, so that a timeline whose record is missing is not begun a second time.
+    const manifest = await lastOf(target.list("manifests/"));
+    if (manifest !== undefined && timelineOf(manifest) >= timelineOf(record ?? manifest))
+      return { timeline: timelineOf(manifest), manifest };
+    return record === undefined ? {} : { timeline: timelineOf(record) };
+  }
+
+  /**
+   * Reads the end of a timeline. What this writer has seen, or else the last manifest, stands in for a record or a log that a
+   * lifecycle rule has removed. Without any intact object the writer is unknown, and only a takeover helps.
+   */
+  async #findLog(timeline: number, manifestName: string | undefined): Promise<FoundLog> {
+    const { target } = this.#deps;
+    const record = await target.readTimeline(timeline).catch(unlessLost);
+    const manifest = this.#headIn(record)
+      ? undefined
+      : await this.#readManifest(manifestName, record);
+    const origin = record ?? manifest;
+    const known = this.#headIn(origin);
+    const witness = known ?? manifest;
+    const found = await this.#lastSegment(timeline, known);
+    const tail = await this.#readTail(timeline, found, origin?.timelineId);
+    const segment = Math.max(found, witness?.segment ?? -1); // rule 8
+    if (segment > found) tail.lostObject = nameOf("log", timeline, segment);
+    const lostObject = record === undefined ? nameOf("timelines", timeline) : tail.lostObject;
+    const facts = { record, tail, witness: lostObject === undefined ? undefined : witness };
+    return {
+      head: { ...originOf(facts), ...endOf(facts), timeline, segment },
+      ending: this.#endingOf(origin, tail, lostObject),
+      lostObject,
       hasEndMarker: tail.hasEndMarker,
-      isPredecessors: this.#succeeds(first),
-      deletions: tail.content?.deletions ?? [],
+      isPredecessors: this.#succeeds(origin),
+      deletions: deletionsOf(tail),
     };
-    if (first === undefined) return { ...found, ending: "gap" };
-    if (isEncrypted !== target.isEncrypting) return { ...found, ending: "encryption" };
-    return { ...found, ending: tail.isIntact ? undefined : "gap" };
   }
 
-  #succeeds(owner: TimelineRecord | undefined): boolean {
+  async #lastSegment(timeline: number, known: LogHead | undefined): Promise<number> {
+    const searchesLog = this.#searchesLog;
+    const last = await this.#deps.target.lastSegment(timeline, searchesLog ? -1 : known?.segment);
+    if (searchesLog) this.#searchesLog = false;
+    return last;
+  }
+
+  /** The end of the log as this writer has seen it, if that was in the same timeline. */
+  #headIn(origin: ObjectOrigin | undefined): LogHead | undefined {
+    return this.#head?.timelineId === origin?.timelineId ? this.#head : undefined;
+  }
+
+  #endingOf(
+    origin: Pick<TimelineRecord, "isEncrypted"> | undefined,
+    tail: LogTail,
+    lostObject: string | undefined,
+  ): TimelineReason | undefined {
+    if (origin !== undefined && origin.isEncrypted !== this.#deps.target.isEncrypting)
+      return "encryption";
+    return tail.isIntact && lostObject === undefined ? undefined : "gap";
+  }
+
+  async #readManifest(
+    name: string | undefined,
+    record: ObjectOrigin | undefined,
+  ): Promise<ManifestFacts | undefined> {
+    if (name === undefined) return undefined;
+    const { target } = this.#deps;
+    const object = await target.fetchObject(name).catch(unlessLost);
+    if (object === undefined || object.timelineId !== (record ?? object).timelineId)
+      return undefined;
+    const content = await target.open(object).catch((error: unknown) => {
+      if (!isKvsError(error, "KEY_REFUSED")) unlessUnreadable(error);
+    });
+    const manifest = (content ? decodeRecord(name, content) : {}) as Partial<Manifest>;
+    const { lastSegment: segment = -1, version: lastTs = 0, lineageId, history } = manifest;
+    const { timelineId, writerId, wrappedKey } = object;
+    const isEncrypted = wrappedKey !== undefined;
+    return { timelineId, writerId, isEncrypted, segment, lastTs, lineageId, history };
+  }
+
+  #succeeds(owner: Pick<TimelineRecord, "history" | "lineageId"> | undefined): boolean {
     return owner !== undefined && this.#deps.source.isSuccessorOf?.(owner) === true;
-  }
-
-  #knownSegment(timelineId: string): number {
-    return this.#head?.timelineId === timelineId ? this.#head.segment : -1;
   }
 
   /** Goes back from the last segment, past an end marker, damaged segments and those of another timeline. */
@@ -351,12 +431,15 @@ export class LogShipper {
     const { target, takeOver } = this.#deps;
     const tail: LogTail = { isIntact: true, hasEndMarker: false };
     for (let at = last; at >= Math.max(0, last - DAMAGED_SEGMENTS_MAX); at--) {
-      const object = await target.fetchObject(nameOf("log", timeline, at)).catch(unlessDamaged);
-      if (object === undefined || object.timelineId !== (timelineId ?? object.timelineId)) {
+      const name = nameOf("log", timeline, at);
+      const object = await target.fetchObject(name).catch(unlessLost);
+      if (object === undefined || !belongsTo(object, timelineId ?? object.timelineId)) {
         tail.isIntact = false;
+        tail.lostObject ??= name;
         continue;
       }
       tail.writerId ??= object.writerId;
+      tail.timelineId ??= object.timelineId;
       // Without the key only the writer can be checked, and the timeline ends anyway.
       const content = await target.openSegment(object).catch(async (error: unknown) => {
         // Two databases may well give their keys the same name. For its own log, a wrong key is a mistake to report.
@@ -380,12 +463,15 @@ export class LogShipper {
     if (!hasEndMarker && !(await this.#deps.target.createEndMarker(name, origin))) {
       throw overtaken();
     }
-    await this.#beginTimeline(head, reason);
+    await this.#beginTimeline(head.timeline + 1, head, reason);
   }
 
-  async #beginTimeline(before: LogHead | undefined, reason: TimelineReason): Promise<void> {
+  async #beginTimeline(
+    timeline: number,
+    before: LogHead | undefined,
+    reason: TimelineReason,
+  ): Promise<void> {
     const { environment, source, target, takeOver } = this.#deps;
-    const timeline = (before?.timeline ?? 0) + 1;
     const history = source.history && (await source.history());
     const startTs = source.lastTs();
     // After a crash behind its end marker, a takeover looks like a gap. So each new timeline leaves the past to the old ones.
@@ -403,28 +489,31 @@ export class LogShipper {
       history,
     };
     source.release(startTs);
+    if (source.skipToNewest !== undefined) await source.skipToNewest();
     if (!(await target.createTimeline(timeline, origin, record))) throw overtaken();
     environment.trace.event("info", "archive", "a timeline begins", { timeline, reason });
+    this.#series = new Map();
     this.#advance({ ...origin, timeline, notBeforeTs, lineageId, segment: -1, lastTs: startTs });
   }
 
-  /** Saves this writer's id in the source, unless it is there. */
-  async #register(lastWriterId: string | undefined): Promise<void> {
-    const known = await this.#knownWriters();
-    if (known.includes(this.writerId)) return;
-    this.earlierWriters = known;
-    await this.#saveWriters((writers) => [
-      ...writers.filter((id, at) => id === lastWriterId || at >= writers.length - WRITERS_MAX),
-      this.writerId,
-    ]);
+  /** Saves this writer's id in the source, unless it is there. @param isUnused As in `SavedState`. */
+  async #register(lastWriterId: string | undefined, isUnused = false): Promise<void> {
+    const saved = await this.#savedState();
+    const isKnown = saved.writers.includes(this.writerId);
+    if (isKnown && (saved.isUnused ?? false) === isUnused) return;
+    if (!isKnown) this.earlierWriters = saved.writers;
+    const isKept = (id: string, at: number, writers: readonly string[]): boolean =>
+      id !== this.writerId && (id === lastWriterId || at >= writers.length - WRITERS_MAX);
+    await this.#saveWriters((writers) => [...writers.filter(isKept), this.writerId], isUnused);
   }
 
-  #saveWriters(change: (writers: readonly string[]) => string[]): Promise<void> {
+  #saveWriters(change: (writers: readonly string[]) => string[], isUnused = false): Promise<void> {
     const { source, target } = this.#deps;
     const saving = source.updateState((text) => {
       const state: SavedState = {
         identity: source.identity,
-        writers: change(this.#writersIn(text)),
+        writers: change(this.#stateIn(text).writers),
+        isUnused: isUnused || undefined,
       };
       return JSON.stringify(state);
     });
@@ -432,26 +521,60 @@ export class LogShipper {
   }
 
   async #knownWriters(): Promise<readonly string[]> {
-    const { source, target } = this.#deps;
-    return this.#writersIn(await target.unlessCanceled(source.readState()));
+    return (await this.#savedState()).writers;
   }
 
-  #writersIn(text: string | undefined): readonly string[] {
+  async #savedState(): Promise<SavedState> {
+    const { source, target } = this.#deps;
+    return this.#stateIn(await target.unlessCanceled(source.readState()));
+  }
+
+  #stateIn(text: string | undefined): SavedState {
+    const { identity } = this.#deps.source;
     try {
       const state = JSON.parse(text ?? "null") as SavedState | null;
-      return state?.identity === this.#deps.source.identity ? state.writers : [];
+      if (state?.identity === identity) return state;
     } catch {
-      return []; // a damaged state proves nothing
+      // A damaged state proves nothing.
     }
+    return { identity, writers: [] };
   }
 }
 
-function unlessDamaged(error: unknown): undefined {
-  if (!isKvsError(error, "ARCHIVE_DAMAGED")) throw error;
+function deletionsOf({ content }: LogTail): readonly Deletion[] {
+  return content?.deletions ?? [];
+}
+
+function causeOf({ lostObject: object }: FoundLog): GapCause {
+  return object === undefined ? { type: "dropped" } : { type: "lost", object };
+}
+
+function originOf({
+  record,
+  tail,
+  witness,
+}: TimelineFacts): Pick<LogHead, "timelineId" | "lineageId" | "notBeforeTs"> {
+  const { timelineId = "" } = record ?? witness ?? tail;
+  return {
+    timelineId,
+    lineageId: (record ?? witness)?.lineageId,
+    notBeforeTs: record?.notBeforeTs ?? 0,
+  };
+}
+
+function endOf({ record, tail, witness }: TimelineFacts): Pick<LogHead, "writerId" | "lastTs"> {
+  const { writerId, lastTs } = witness ?? {
+    writerId: record?.writerId ?? "",
+    lastTs: record?.startTs ?? 0,
+  };
+  return {
+    writerId: tail.writerId ?? writerId,
+    lastTs: tail.content ? lastTsOf(tail.content) : lastTs,
+  };
 }
 
 function unlessUnreadable(error: unknown): undefined {
-  if (!isKvsError(error, "ARCHIVE_KEY_MISMATCH", "KEY_UNKNOWN_MASTER")) unlessDamaged(error);
+  if (!isKvsError(error, "ARCHIVE_KEY_MISMATCH", "KEY_UNKNOWN_MASTER")) unlessLost(error);
 }
 
 function targetInUse(timeline: number): KvsError {

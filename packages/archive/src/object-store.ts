@@ -1,4 +1,4 @@
-import { type CancelSignal, KvsError, type Outcome, assert } from "@kvs/env";
+import { type CancelSignal, KvsError, type Outcome, assert, isKvsError } from "@kvs/env";
 
 /**
  * The storage of a backup target: a folder, a prefix in a bucket of S3, or one in a container of Azure.
@@ -108,6 +108,37 @@ export function objectMissing(url: string, name: string): KvsError<TargetErrorCo
 
 export function objectExists(url: string, name: string): KvsError<TargetErrorCode> {
   return targetError("TARGET_OBJECT_EXISTS", url, `already has an object ${name}`, "none");
+}
+
+/**
+ * The refusal to read an object that a lifecycle rule has moved to an archive tier. A writer does without such an object.
+ *
+ * @param reason The service's code.
+ */
+export function archivedObject(url: string, name: string, reason: string): KvsError {
+  const what =
+    `has moved the object ${name} to an archive tier (${reason}); ` +
+    "exclude the target from that lifecycle rule, and bring the objects back if you need their moments";
+  return objectRefusal(url, what, { object: name, isArchived: true });
+}
+
+/** The refusal to delete an object of an immutable container. Retention leaves such an object to a later run. */
+export function lockedObject(url: string, name: string, reason: string): KvsError {
+  const what = `keeps the object ${name} immutable (${reason}); delete it when that protection has ended`;
+  return objectRefusal(url, what, { object: name, isLocked: true });
+}
+
+export function isArchived(error: unknown): boolean {
+  return isKvsError(error, "TARGET_DENIED") && error.details["isArchived"] === true;
+}
+
+export function isLocked(error: unknown): boolean {
+  return isKvsError(error, "TARGET_DENIED") && error.details["isLocked"] === true;
+}
+
+function objectRefusal(url: string, what: string, facts: KvsError["details"]): KvsError {
+  const options = { outcome: "none", retryable: true, details: { target: url, ...facts } } as const;
+  return new KvsError("TARGET_DENIED", `the backup target ${url} ${what}`, options);
 }
 
 export function isObjectName(name: string): boolean {

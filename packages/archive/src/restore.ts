@@ -138,7 +138,7 @@ export interface ListedDeletion extends Deletion {
 /**
  * The drops, replacements and large deletions in the log, oldest first.
  *
- * Cost: reads one object for each log segment that has any, and keeps the result in memory.
+ * Cost: reads the manifests, and one object for each log segment that has any, and keeps the result in memory.
  *
  * @throws {KvsError} `ARCHIVE_DAMAGED`, `ARCHIVE_KEY_MISMATCH`; errors of the target and the keys.
  *
@@ -157,9 +157,12 @@ export async function* listDeletions(
   const all: ListedDeletion[] = [];
   /** Where the latest entry of each kind and name is. */
   const latest = new Map<string, number>();
+  const survey = await Survey.ofManifests(target);
   for await (const name of target.list("deletions/")) {
     const timeline = timelineOf(name);
-    const record = await target.readRecord<{ readonly deletions: Deletion[] }>(name);
+    const record = await survey
+      .readerOf(timeline)
+      ?.readRecord<{ readonly deletions: Deletion[] }>(name);
     for (const deletion of record?.deletions ?? []) {
       const key = `${timeline} ${deletion.kind} ${deletion.name}`;
       const at = latest.get(key) ?? all.length;

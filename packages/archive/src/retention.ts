@@ -1,5 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type Folder, numberOf, timelineOf } from "./layout.ts";
+import { isLocked } from "./object-store.ts";
 import { type FoundBackup, Survey } from "./survey.ts";
 import { type TargetClient } from "./target-client.ts";
 
@@ -26,6 +27,8 @@ export interface RetentionRule {
  * 2. Manifests go first. After a crash, what they named is garbage, and the next run removes it.
  * 3. Segments go in ascending order, and the one before the oldest needed segment stays. A writer therefore always finds the
  *    end of the log, and a stale writer finds its own newest segment gone before the next name is free.
+ * 4. An immutable container keeps objects for a time of its own. A full backup whose manifest it keeps stays whole, with the log
+ *    behind it. That is no failure, and a later run removes them.
  */
 export async function applyRetention(
   environment: Environment,
@@ -36,27 +39,34 @@ export async function applyRetention(
   const cutMs = environment.clock.wallMs() - retainMs;
   const usable = await survey.usable();
   const oldest = usable.findLast(({ completedMs }) => completedMs <= cutMs);
-  const kept = oldest === undefined ? survey.backups : backupsFrom(survey.backups, oldest);
+  const retained = oldest === undefined ? survey.backups : backupsFrom(survey.backups, oldest);
   const manifests = new Set<string>();
-  await remove(target, "manifests", (name) => {
+  const locked = await remove(target, "manifests", (name) => {
     const id = name.split("/")[2]!;
     if (abandoned.has(id) && usable.every((backup) => backup.id !== id)) return true;
     const isReadable = survey.backups.some((backup) => backup.id === id);
-    const isOld = isReadable ? !kept.some((backup) => backup.id === id) : isBefore(name, oldest);
+    const isOld = isReadable
+      ? !retained.some((backup) => backup.id === id)
+      : isBefore(name, oldest);
     if (!isOld) manifests.add(id);
     return isOld;
   });
+  for (const name of locked) manifests.add(name.split("/")[2]!);
+  // It is `oldest`, unless the container keeps an earlier one.
+  const first = oldest && survey.backups.find(({ id }) => manifests.has(id));
   await remove(target, "parts", (name) => {
     const id = name.split("/")[2]!;
     if (manifests.has(id)) return false;
-    if (isBefore(name, oldest)) return true;
+    if (isBefore(name, first)) return true;
     const isAbandoned = idleWriters.some((writerId) => id.endsWith(writerId));
     if (isAbandoned) abandoned.add(id);
     return isAbandoned;
   });
-  if (oldest === undefined) return;
-  const { timeline, version } = oldest;
-  const inTimeline = kept.filter((backup) => backup.timeline === timeline);
+  if (first === undefined) return;
+  const { timeline, version } = first;
+  const inTimeline = backupsFrom(survey.backups, first).filter(
+    (backup) => backup.timeline === timeline,
+  );
   const firstSegment = Math.min(...inTimeline.map((backup) => backup.firstSegment));
   const below = (limit: number) => (name: string) =>
     timelineOf(name) < timeline || (timelineOf(name) === timeline && numberOf(name) < limit);
@@ -82,18 +92,24 @@ function isBefore(name: string, backup: FoundBackup | undefined): boolean {
   return name.split("/")[2]! < backup.id;
 }
 
+/** @returns The names that the target keeps locked. Later names are younger, so only manifests are tried beyond those. */
 async function remove(
   target: TargetClient,
   folder: Folder,
   isGarbage: (name: string) => boolean,
-): Promise<void> {
-  let names: string[] = [];
-  const removeNames = async (): Promise<void> => {
-    await Promise.all(names.map((name) => target.delete(name)));
-    names = [];
-  };
+): Promise<string[]> {
+  const locked: string[] = [];
+  const names: string[] = [];
+  const removeOne = (name: string): Promise<void> =>
+    target.delete(name).catch((error: unknown) => {
+      if (!isLocked(error)) throw error;
+      locked.push(name);
+    });
   for await (const name of target.list(`${folder}/`)) {
-    if (isGarbage(name) && names.push(name) >= DELETES_MAX) await removeNames();
+    if (isGarbage(name) && names.push(name) >= DELETES_MAX)
+      await Promise.all(names.splice(0).map(removeOne));
+    if (locked.length > 0 && folder !== "manifests") return locked;
   }
-  await removeNames();
+  await Promise.all(names.map(removeOne));
+  return locked;
 }

@@ -4,7 +4,10 @@ import { type Store, replaceFile } from "@kvs/txn";
 import { type BackupSource, storeContents } from "./backup-source.ts";
 import { readFile } from "./replay.ts";
 
-export interface StoreSourceOptions extends Pick<BackupSource, "identity" | "describe"> {
+export interface StoreSourceOptions extends Pick<
+  BackupSource,
+  "identity" | "describe" | "skipToNewest"
+> {
   /** The store's directory. The writers' state is its file `backup`, which no copy or restore of the store contains. */
   readonly path: string;
 }

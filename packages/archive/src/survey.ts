@@ -3,6 +3,7 @@ import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { type Manifest, lastTsOf, nameOf, numberOf, timelineOf } from "./layout.ts";
+import { isArchived } from "./object-store.ts";
 import { type TargetClient } from "./target-client.ts";
 
 /** What can be restored from a target. Times are milliseconds since 1970. */
@@ -14,6 +15,8 @@ export interface RestoreWindow {
   readonly fullBackups: readonly FullBackup[];
   /** Objects that are missing or unreadable. A listing finds missing ones; `verifyBackup` finds all damaged ones. */
   readonly problems: readonly BackupProblem[];
+  /** Sentences about older timelines that are read with another setting of the key. Absent if there are none. */
+  readonly notes?: readonly string[];
   /** When a restore last matched the source's hash. */
   readonly lastProofMs: number | undefined;
 }
@@ -26,6 +29,8 @@ export interface RestoreRange {
   readonly toMs: number;
   /** True if the range ends with the newest commit that the target has received. */
   readonly isNewest: boolean;
+  /** Present if the range is from before encryption was turned on. Its moments are restored without the key. */
+  readonly isPlain?: true;
 }
 
 export interface RestoreGap {
@@ -91,6 +96,11 @@ export class Survey {
   readonly #segmentEnds = new Map<string, Timestamp>();
   /** The ids of full backups with a missing or damaged part. */
   readonly #broken = new Set<string>();
+  /** The older timelines from before encryption was turned on or off. That is no damage. */
+  readonly #otherKeyTimelines = new Set<number>();
+  /** With a key: their full backups. The key cannot vouch for those, so they are shown and never restored. */
+  readonly #plainBackups: FoundBackup[] = [];
+  readonly #plainTarget: TargetClient;
   readonly backups: FoundBackup[] = [];
   /** The names of the hashes, oldest first. */
   readonly hashes: string[] = [];
@@ -99,23 +109,34 @@ export class Survey {
 
   private constructor(target: TargetClient) {
     this.#target = target;
+    this.#plainTarget = target.withoutKey();
   }
 
   /** Objects are listed before those that they depend on, so that a writer at work makes nothing look missing. */
   static async of(target: TargetClient): Promise<Survey> {
     const survey = new Survey(target);
     for await (const name of target.list("hashes/")) survey.hashes.push(name);
-    for await (const name of target.list("manifests/")) await survey.#readManifest(name);
-    survey.backups.sort(
-      (one, other) => one.timeline - other.timeline || one.version - other.version,
-    );
-    for (const backup of survey.backups) await survey.#countParts(backup);
+    await survey.#readManifests();
+    for (const backup of survey.#allBackups) await survey.#countParts(backup);
     await survey.#listLog();
     for await (const name of target.list("timelines/")) survey.#logOf(timelineOf(name));
     for await (const name of target.list("proofs/")) {
       survey.lastProofMs = Math.max(survey.lastProofMs ?? 0, numberOf(name));
     }
     return survey;
+  }
+
+  /** Reads only the manifests, for `readerOf`. */
+  static async ofManifests(target: TargetClient): Promise<Pick<Survey, "readerOf">> {
+    const survey = new Survey(target);
+    await survey.#readManifests();
+    return survey;
+  }
+
+  /** The client that opens a timeline's objects; `undefined` for an older, encrypted timeline if there is no key. */
+  readerOf(timeline: number): TargetClient | undefined {
+    if (!this.#otherKeyTimelines.has(timeline)) return this.#target;
+    return this.#target.isEncrypting ? this.#plainTarget : undefined;
   }
 
   /**
@@ -125,7 +146,7 @@ export class Survey {
    */
   noteProblem(error: unknown, name?: string): void {
     const codes = ["ARCHIVE_DAMAGED", "ARCHIVE_KEY_MISMATCH", "KEY_UNKNOWN_MASTER", "KEY_REFUSED"];
-    if (!isKvsError(error, ...codes)) throw error;
+    if (!isKvsError(error) || !(codes.includes(error.code) || isArchived(error))) throw error;
     const object = name ?? error.details["object"];
     if (typeof object !== "string") throw error;
     if (this.#errors.size < PROBLEMS_MAX) this.#errors.set(object, error);
@@ -136,18 +157,15 @@ export class Survey {
   }
 
   /** The full backups from which a restore can begin, oldest first. */
-  async usable(): Promise<UsableBackup[]> {
-    const usable: UsableBackup[] = [];
-    for (const backup of this.backups) {
-      const reach = this.#broken.has(backup.id) ? undefined : await this.#reachOf(backup);
-      if (reach !== undefined) usable.push({ ...backup, ...reach });
-    }
-    return usable;
+  usable(): Promise<UsableBackup[]> {
+    return this.#usableOf(this.backups);
   }
 
   async window(): Promise<RestoreWindow> {
-    const usable = await this.usable();
-    const ranges = rangesOf(usable);
+    const usable = await this.#usableOf(this.#allBackups);
+    const ranges = rangesOf(usable).map((range) =>
+      this.#otherKeyTimelines.has(range.timeline) ? { ...range, isPlain: true as const } : range,
+    );
     const gaps = ranges.flatMap(({ toMs, isNewest }, at) => {
       const next = ranges[at + 1];
       const isClosed = isNewest || (next !== undefined && next.fromMs <= toMs);
@@ -159,7 +177,13 @@ export class Survey {
     const problems = [...this.#errors].map(([object, error]) => {
       return { object, code: error.code, message: withoutCode(error) };
     });
-    return { ranges, gaps, fullBackups, problems, lastProofMs: this.lastProofMs };
+    const notes = [...this.#otherKeyTimelines].map((timeline) =>
+      this.#target.isEncrypting
+        ? `timeline ${timeline} is not encrypted; restore its moments without the key`
+        : `timeline ${timeline} is encrypted; its moments are shown and restored with its key`,
+    );
+    const window = { ranges, gaps, fullBackups, problems, lastProofMs: this.lastProofMs };
+    return notes.length === 0 ? window : { ...window, notes };
   }
 
   /** @throws {KvsError} of the key, if it opens no manifest at all: that is a wrong key and not a damaged target. */
@@ -171,7 +195,7 @@ export class Survey {
 
   /** The error for a moment that cannot be restored. Its message names the cause and the window that remains. */
   async refusal(what: string): Promise<KvsError> {
-    const { ranges, problems } = await this.window();
+    const { ranges, problems, notes = [] } = await this.window();
     const remaining = ranges.map(
       ({ fromMs, toMs, fromVersion, toVersion, timeline }) =>
         `${isoOf(fromMs)} to ${isoOf(toMs)} (versions ${fromVersion} to ${toVersion}, timeline ${timeline})`,
@@ -187,20 +211,54 @@ export class Survey {
     };
     const code = problem === undefined ? "ARCHIVE_OUTSIDE_WINDOW" : "ARCHIVE_DAMAGED";
     const cause = problem === undefined ? "" : `${problem.message}; `;
-    return archiveError(code, `${what} cannot be restored: ${cause}${advice}`, { details });
+    const message = [`${what} cannot be restored: ${cause}${advice}`, ...notes].join("; ");
+    return archiveError(code, message, { details });
   }
 
-  async #readManifest(name: string): Promise<void> {
+  get #allBackups(): FoundBackup[] {
+    return [...this.#plainBackups, ...this.backups].toSorted(inOrder);
+  }
+
+  async #usableOf(backups: readonly FoundBackup[]): Promise<UsableBackup[]> {
+    const usable: UsableBackup[] = [];
+    for (const backup of backups) {
+      const reach = this.#broken.has(backup.id) ? undefined : await this.#reachOf(backup);
+      if (reach !== undefined) usable.push({ ...backup, ...reach });
+    }
+    return usable;
+  }
+
+  /** A manifest that does not fit the key is a problem, unless its whole timeline is older than one that fits. */
+  async #readManifests(): Promise<void> {
+    const unfit = new Map<string, KvsError>();
+    for await (const name of this.#target.list("manifests/")) {
+      await this.#readManifest(this.#target, name, this.backups).catch((error: unknown) => {
+        if (isKvsError(error, "ARCHIVE_KEY_MISMATCH")) unfit.set(name, error);
+        else this.noteProblem(error, name);
+      });
+    }
+    this.backups.sort(inOrder);
+    const fitting = this.backups.map(({ timeline }) => timeline);
+    for (const [name, mismatch] of unfit) {
+      const timeline = timelineOf(name);
+      if (fitting.includes(timeline) || timeline > (fitting.at(-1) ?? 0)) {
+        this.noteProblem(mismatch, name);
+        continue;
+      }
+      this.#otherKeyTimelines.add(timeline);
+      if (!this.#target.isEncrypting) continue;
+      await this.#readManifest(this.#plainTarget, name, this.#plainBackups).catch(
+        (error: unknown) => this.noteProblem(error, name),
+      );
+    }
+  }
+
+  async #readManifest(target: TargetClient, name: string, into: FoundBackup[]): Promise<void> {
     const timeline = timelineOf(name);
     this.#logOf(timeline);
-    try {
-      const found = await this.#target.readRecord<Manifest>(name);
-      // Retention may have removed it since it was listed.
-      if (found !== undefined)
-        this.backups.push({ ...found, name, timeline, id: name.split("/")[2]! });
-    } catch (error) {
-      this.noteProblem(error, name);
-    }
+    const found = await target.readRecord<Manifest>(name);
+    // Retention may have removed it since it was listed.
+    if (found !== undefined) into.push({ ...found, name, timeline, id: name.split("/")[2]! });
   }
 
   async #countParts({ timeline, id, parts }: FoundBackup): Promise<void> {
@@ -214,14 +272,15 @@ export class Survey {
       this.#noteMissing(timelineOf(name), numberOf(name) - 1);
       this.#logOf(timelineOf(name)).lastSegment = numberOf(name);
     }
-    for (const { timeline, lastSegment } of this.backups) this.#noteMissing(timeline, lastSegment);
+    for (const { timeline, lastSegment } of this.#allBackups)
+      this.#noteMissing(timeline, lastSegment);
   }
 
   /** The segments behind the last known one, up to `to`, are missing. Those before the oldest full backup are not needed. */
   #noteMissing(timeline: number, to: number): void {
     const log = this.#logOf(timeline);
     if (to <= log.lastSegment) return;
-    const firsts = this.backups.filter((each) => each.timeline === timeline);
+    const firsts = this.#allBackups.filter((each) => each.timeline === timeline);
     const neededFrom = Math.min(...firsts.map(({ firstSegment }) => firstSegment));
     const from = Math.max(log.lastSegment + 1, neededFrom);
     log.lastSegment = to;
@@ -263,7 +322,7 @@ export class Survey {
     if (this.#segmentEnds.has(name)) return this.#segmentEnds.get(name);
     try {
       const object = await this.#target.requireObject(name, backup.timelineId);
-      const content = await this.#target.openSegment(object);
+      const content = await this.readerOf(backup.timeline)!.openSegment(object);
       if (content !== "end") this.#segmentEnds.set(name, lastTsOf(content));
       else if (segment < log.lastSegment) throw damagedObject(name, "ends a timeline that goes on");
       else Object.assign(log, { lastSegment: segment - 1, isEnded: true });
@@ -279,6 +338,10 @@ export class Survey {
     this.#logs.set(timeline, log);
     return log;
   }
+}
+
+function inOrder(one: FoundBackup, other: FoundBackup): number {
+  return one.timeline - other.timeline || one.version - other.version;
 }
 
 /** The newest ranges that an error's message names. */

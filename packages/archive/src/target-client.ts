@@ -26,7 +26,7 @@ import {
   type StoredObject,
   parseObject,
 } from "./object-format.ts";
-import { type ObjectStore } from "./object-store.ts";
+import { type ObjectStore, isArchived } from "./object-store.ts";
 
 /** A request is made this often while the target does not answer. The pauses double, and add up to six seconds. */
 const TRIES_DEFAULT = 6;
@@ -66,6 +66,12 @@ export class TargetClient {
 
   get isEncrypting(): boolean {
     return this.#packer.isEncrypting;
+  }
+
+  /** A client of the same target that reads the objects which are not encrypted. */
+  withoutKey(): TargetClient {
+    const options = { target: this.#store, signal: this.signal, tries: this.#tries };
+    return new TargetClient(this.#environment, options);
   }
 
   renewKey(): void {
@@ -113,8 +119,14 @@ export class TargetClient {
     return this.#repeat(() => this.#store.delete(name, { signal: this.signal }));
   }
 
+  /** An object in an archive tier counts. */
   async has(name: string): Promise<boolean> {
-    return (await this.#repeat(() => this.#download(name))) !== undefined;
+    try {
+      return (await this.#repeat(() => this.#download(name))) !== undefined;
+    } catch (error) {
+      if (isArchived(error)) return true;
+      throw error;
+    }
   }
 
   /** @returns `undefined` if there is no such object. @throws {KvsError} as `parseObject`. */
@@ -133,7 +145,7 @@ export class TargetClient {
   async requireObject(name: string, timelineId: string): Promise<StoredObject> {
     const object = await this.fetchObject(name);
     if (object === undefined) throw damagedObject(name, "is missing");
-    if (object.timelineId !== timelineId) throw damagedObject(name, "belongs to another database");
+    if (!belongsTo(object, timelineId)) throw damagedObject(name, "belongs to another database");
     return object;
   }
 
@@ -153,7 +165,7 @@ export class TargetClient {
   }
 
   async openSegment(object: StoredObject): Promise<LogSegment | "end"> {
-    if (object.wrappedKey === undefined && object.contentBytes === END_MARKER.length) {
+    if (mayBeEndMarker(object)) {
       if (compareBytes(await this.#plainPacker.unpack(object), END_MARKER) === 0) return "end";
     }
     return decodeSegment(object.name, await this.open(object));
@@ -263,6 +275,30 @@ export class TargetClient {
     if (tries >= this.#tries || !isKvsError(error, "TARGET_UNREACHABLE")) throw error;
     await sleep(this.#environment.clock, FIRST_PAUSE_MS * 2 ** (tries - 1), this.signal);
   }
+}
+
+/** The last name of a listing, or `preferred` if the listing has it. */
+export async function lastOf(
+  names: AsyncIterable<string>,
+  preferred?: string,
+): Promise<string | undefined> {
+  let last: string | undefined;
+  for await (last of names) if (last === preferred) break;
+  return last;
+}
+
+/** Older programs leave the id of an end marker empty if the timeline's record is lost. */
+export function belongsTo(object: StoredObject, timelineId: string): boolean {
+  return object.timelineId === timelineId || (object.timelineId === "" && mayBeEndMarker(object));
+}
+
+function mayBeEndMarker({ wrappedKey, contentBytes }: StoredObject): boolean {
+  return wrappedKey === undefined && contentBytes === END_MARKER.length;
+}
+
+/** For `catch`: throws the error again, unless it says that one object is damaged or lies in an archive tier. */
+export function unlessLost(error: unknown): undefined {
+  if (!isKvsError(error, "ARCHIVE_DAMAGED") && !isArchived(error)) throw error;
 }
 
 /** A segment that exists, at or after `from`. Unless segments are missing, fewer than `SEARCH_NAMES` follow it. */

@@ -3,6 +3,7 @@ import { type Store, type Timestamp, makeDirectory, removeTree, timestampToMs } 
 import { archiveError, damagedObject } from "./archive-error.ts";
 import { hashContents } from "./backup-source.ts";
 import { type HashRecord, drawId, nameOf, numberOf, timelineOf } from "./layout.ts";
+import { isArchived } from "./object-store.ts";
 import { Replay } from "./replay.ts";
 import { type ReadOptions, type RestoreOptions, replayOptionsOf, surveyOf } from "./restore.ts";
 import { type RestoreWindow, type Survey, type UsableBackup } from "./survey.ts";
@@ -150,12 +151,14 @@ async function requireSpace({ disk }: Environment, path: string, bytes: number):
 async function checkAll(target: TargetClient, survey: Survey): Promise<void> {
   const checks: Promise<void>[] = [];
   const check = async (name: string): Promise<void> => {
-    if (name.startsWith("timelines/")) return void (await target.readTimeline(timelineOf(name)));
+    if (name.startsWith("timelines/")) return checkRecord(target, name);
     const object = await target.fetchObject(name);
-    if (object === undefined) return; // retention has removed it
+    const reader = survey.readerOf(timelineOf(name));
+    // Retention has removed the object, or only its checksum can be checked.
+    if (object === undefined || reader === undefined) return;
     const backup = survey.backups.find(({ timeline }) => timeline === timelineOf(name));
-    const isEnd = name.startsWith("log/") && (await target.openSegment(object)) === "end";
-    if (!name.startsWith("log/")) await target.open(object);
+    const isEnd = name.startsWith("log/") && (await reader.openSegment(object)) === "end";
+    if (!name.startsWith("log/")) await reader.open(object);
     if (isEnd || backup === undefined || backup.timelineId === object.timelineId) return;
     throw damagedObject(name, "belongs to another database");
   };
@@ -167,6 +170,13 @@ async function checkAll(target: TargetClient, survey: Survey): Promise<void> {
     }
   }
   await Promise.all(checks);
+}
+
+/** No restore needs the record of a timeline, so it may lie in an archive tier. */
+async function checkRecord(target: TargetClient, name: string): Promise<void> {
+  await target.readTimeline(timelineOf(name)).catch((error: unknown) => {
+    if (!isArchived(error)) throw error;
+  });
 }
 
 /** Objects that are checked at a time. */

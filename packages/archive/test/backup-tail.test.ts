@@ -2,7 +2,7 @@ import { decodeUtf8 } from "@kvs/codec";
 import { CancelSource, type KeyProvider, type KvsError, isKvsError } from "@kvs/env";
 import { Store, restoreCopy } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { BackupTail, type ObjectStore } from "../src/index.ts";
+import { BackupTail, type ObjectStore, PollPause } from "../src/index.ts";
 import { MemoryObjectStore } from "../src/testing/index.ts";
 import {
   type Content,
@@ -33,9 +33,9 @@ class Reader {
   }
 
   /** As after a restart, the tail knows nothing. */
-  start(): this {
+  start(pause?: PollPause): this {
     const cancel = new CancelSource();
-    const options = { target: this.target, keyProvider: this.#keyProvider };
+    const options = { target: this.target, keyProvider: this.#keyProvider, pause };
     const tail = new BackupTail(this.#scene.environment, options);
     this.#running = { cancel, done: this.#run(tail, cancel) };
     return this;
@@ -347,3 +347,25 @@ test("an empty target, a missing key and a wrong key are named", () =>
     },
     { keyProvider: testProvider() },
   ));
+
+test("a long pause between polls saves requests, and a look of another tail ends it", () =>
+  withScene(async (scene) => {
+    const writer = scene.start();
+    await scene.work(3);
+    await writer.flush();
+    const pause = new PollPause(50_000);
+    const reader = new Reader(scene).start(pause);
+    await scene.pause(5000);
+    const before = reader.target.requests.read;
+
+    await scene.pause(410_000);
+    const reads = reader.target.requests.read - before;
+    const version = await scene.database.commit({ fence: "yes" });
+    await writer.flush();
+    await new BackupTail(scene.environment, { ...scene.reading, pause }).look();
+    await scene.pause(100);
+
+    expect(reads).toBe(8);
+    expect(reader.store!.publishedTs).toBe(version);
+    await reader.stop();
+  }));

@@ -52,18 +52,18 @@ describe("the log", () => {
       }
     }));
 
-  test("an idle database makes no requests, although it commits the archived position", () =>
+  test("an idle database uploads nothing, although it commits the archived position", () =>
     withScene(async (scene) => {
       const writer = scene.start();
       await scene.work(5);
       await writer.flush();
       await scene.pause(5000);
-      const before = { ...scene.target.requests };
+      const { create } = scene.target.requests;
 
       await scene.database.commit({ position: "1" }, true);
       await scene.pause(23 * HOUR_MS);
 
-      expect(scene.target.requests).toEqual(before);
+      expect(scene.target.requests).toMatchObject({ create, delete: 0 });
       expect(writer.status().lagMs).toBe(0);
       await scene.pause(2 * HOUR_MS);
       expect(scene.names("manifests/")).toHaveLength(2);
@@ -558,6 +558,48 @@ describe("encryption", () => {
       expect(await scene.restore({ keyProvider })).toEqual(scene.database.contentAt());
       expect(scene.errors).toEqual([]);
       await expect(scene.start().flush()).rejects.toEqual(codeIs("ARCHIVE_KEY_MISMATCH"));
+    }));
+
+  test("the timeline from before a key was added is shown and checked, but not restored with the key", () =>
+    withScene(async (scene) => {
+      const options = { ...scene.reading, keyProvider: testProvider() };
+      const verify = () =>
+        verifyBackup(scene.environment, { ...options, scratchPath: "scratch", store: SMALL });
+      const first = scene.start();
+      await first.flush();
+      const version = await scene.database.commit({ a: undefined, b: undefined, c: undefined });
+      await first.close();
+      await scene.work(3);
+      await scene.start({ keyProvider: options.keyProvider }).close();
+
+      const { window } = await verify();
+
+      expect(window).toMatchObject({
+        problems: [],
+        notes: [expect.stringContaining("timeline 1 is not encrypted")],
+        ranges: [{ timeline: 1, isPlain: true, toVersion: version }, { timeline: 2 }],
+      });
+      const listed = await listDeletions(scene.environment, options).next();
+      expect(listed.value).toMatchObject({ version });
+      await expect(scene.restore({ ...options, at: { version } })).rejects.toThrow(
+        /without the key/,
+      );
+      scene.target.damage(scene.names("parts/000001")[0]!);
+      expect((await verify()).window.problems).toEqual([codeIs("ARCHIVE_DAMAGED")]);
+    }));
+
+  test("the encrypted timeline of a database that was taken over without a key is no damage", () =>
+    withScene(async (scene) => {
+      await scene.work(3);
+      await scene.start({ keyProvider: testProvider() }).close();
+      await scene.start({ takeOver: 1 }).close();
+
+      const options = { ...scene.reading, scratchPath: "scratch", store: SMALL };
+
+      expect((await verifyBackup(scene.environment, options)).window).toMatchObject({
+        problems: [],
+        notes: [expect.stringContaining("timeline 1 is encrypted")],
+      });
     }));
 
   test("a key provider that throws is reported, and ends nothing", () =>

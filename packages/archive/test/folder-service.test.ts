@@ -94,6 +94,18 @@ test("an unmounted folder is reported until it is back, and is not made anew", a
   expect(await namesIn(store, "")).toEqual(["log/1", "log/2"]);
 });
 
+test("a folder that was emptied down to its hidden files is used again", async () => {
+  const folder = await tempFolder();
+  const store = openTarget(folder);
+  await store.create("log/1", BYTES);
+
+  for (const name of await fs.readdir(folder)) await fs.rm(join(folder, name), { recursive: true });
+
+  expect(await namesIn(store, "")).toEqual([]);
+  await store.create("log/2", BYTES);
+  expect(await namesIn(store, "")).toEqual(["log/2"]);
+});
+
 test("a file in place of the folder is named as the cause", async () => {
   const file = join(await tempFolder(), "monday.copy");
   await fs.writeFile(file, "x");

@@ -3,6 +3,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { beforeEach, expect, test, vi } from "vitest";
+import { isArchived, isLocked, readObject } from "../src/object-store.ts";
 import { openTarget } from "../wiring/index.ts";
 import { isolateCredentials } from "../../../rigs.services.ts";
 import { tempFolder } from "./temp-folder.ts";
@@ -13,16 +14,25 @@ const STAND_INS = {
   "@azure/storage-blob": `
     exports.StorageSharedKeyCredential = function (account) { return { kind: "key of " + account }; };
     exports.BlobServiceClient = function (url, credential) {
-      return { url, getContainerClient() { exports.used = [url, credential?.kind]; } };
+      const refuse = (code) => () => Promise.reject(Object.assign(new Error(), { statusCode: 409, code }));
+      const immutable = refuse("BlobImmutableDueToPolicy");
+      const blob = { download: refuse("BlobArchived"), upload: immutable, delete: immutable };
+      const container = { getBlockBlobClient: () => blob };
+      return { url, getContainerClient() { exports.used = [url, credential?.kind]; return container; } };
     };
     exports.BlobServiceClient.fromConnectionString = (accountName) =>
       ({ accountName, ...new exports.BlobServiceClient("https://" + accountName + "/", { kind: "string" }) });`,
   "@aws-sdk/client-s3": `
     exports.PutObjectCommand = function () { return { middlewareStack: { add() {} } }; };
-    exports.S3Client = function () {
+    exports.S3Client = function (config) {
       const error = Object.assign(new Error("token HIDDEN"), { name: "CredentialsProviderError" });
-      return { send: () => Promise.reject(error) };
-    };`,
+      // As in the SDK, a client keeps its keys, and the process keeps the file unless it is told not to.
+      const { keys } = config.ignoreCache ? exports.file : exports.cachedFile;
+      const exists = Object.assign(new Error("taken"), { $metadata: { httpStatusCode: 412 } });
+      return { config, send: () => Promise.reject(keys === undefined ? error : exists) };
+    };
+    exports.cachedFile = {};
+    exports.file = {};`,
 };
 
 async function installed(...names: (keyof typeof STAND_INS)[]): Promise<string> {
@@ -58,6 +68,28 @@ test("missing credentials of AWS are named as the cause, without the SDK's words
 
   expect(error).toMatchObject({ code: "TARGET_DENIED", outcome: "none" });
   expect(String(error)).toMatch(/^(?!.*HIDDEN).*the SDK finds none/);
+});
+
+test("credentials of AWS that are renewed in their file are used after a refusal", async () => {
+  const folder = await installed("@aws-sdk/client-s3");
+  const store = openTarget(`s3://shop?sdk_dir=${folder}`);
+  await expect(store.create("a", Uint8Array.of(1))).rejects.toThrow("TARGET_DENIED");
+
+  const sdk = createRequire(join(folder, "package.json"))("@aws-sdk/client-s3") as { file: object };
+  sdk.file = { keys: "renewed" };
+
+  await expect(store.create("a", Uint8Array.of(1))).rejects.toThrow("TARGET_OBJECT_EXISTS");
+});
+
+test("Azure's archived and immutable blobs are named as such, and not as a busy service", async () => {
+  vi.stubEnv("AZURE_STORAGE_KEY", "k");
+  const store = openTarget(
+    `azblob://shop?account=one&sdk_dir=${await installed("@azure/storage-blob")}`,
+  );
+
+  await expect(readObject(store, "a")).rejects.toSatisfy(isArchived);
+  await expect(store.delete("a")).rejects.toSatisfy(isLocked);
+  await expect(store.create("a", Uint8Array.of(1))).rejects.toThrow("TARGET_OBJECT_EXISTS");
 });
 
 const ONE = "https://one.blob.core.windows.net";

@@ -3,6 +3,7 @@ import { type Readable } from "node:stream";
 import { type ListedObject, targetError } from "../src/object-store.ts";
 import {
   type Failure,
+  type ObjectFailure,
   type Service,
   chunksOf,
   digestOf,
@@ -125,12 +126,11 @@ export class AzureService implements Service {
 
   explain(
     error: Error & { statusCode?: number; code?: string; details?: { errorCode?: string } },
-  ): Failure {
+  ): Failure | ObjectFailure {
     const reason = wordOf(error.details?.errorCode ?? error.code ?? error.name);
     const status = error.statusCode;
-    if (reason === "BlobNotFound") return refusal("TARGET_OBJECT_MISSING");
-    if (reason === "BlobAlreadyExists" || reason === "ConditionNotMet")
-      return refusal("TARGET_OBJECT_EXISTS");
+    const ofBlob = blobFailure(reason);
+    if (ofBlob !== undefined) return ofBlob;
     if (reason === "ContainerNotFound") {
       return refusal(
         "TARGET_NOT_FOUND",
@@ -146,7 +146,8 @@ export class AzureService implements Service {
     }
     if (status === 401 || status === 403) {
       const advice =
-        "check them and this machine's clock; an identity needs the role Storage Blob Data Contributor";
+        "check them and this machine's clock, and restart the process after changing a variable; " +
+        "an identity needs the role Storage Blob Data Contributor";
       return refusal("TARGET_DENIED", `refuses the credentials (${reason}); ${advice}`);
     }
     return status === undefined ? networkFailure(error) : statusFailure(status, reason);
@@ -154,6 +155,16 @@ export class AzureService implements Service {
 
   /** The SDK has nothing to close, and its idle connections do not keep a process alive. */
   close(): void {}
+}
+
+/** What a code says about one blob, if it is about one. */
+function blobFailure(reason: string): Failure | ObjectFailure | undefined {
+  if (reason === "BlobNotFound") return refusal("TARGET_OBJECT_MISSING");
+  if (reason === "BlobAlreadyExists" || reason === "ConditionNotMet")
+    return refusal("TARGET_OBJECT_EXISTS");
+  if (reason === "BlobArchived" || reason === "BlobBeingRehydrated")
+    return { state: "archived", reason };
+  return reason.startsWith("BlobImmutableDueTo") ? { state: "locked", reason } : undefined;
 }
 
 /** Looks for credentials in the order of Azure's command line: connection string, key, SAS token, and then an identity. */

@@ -7,7 +7,7 @@
  *    the winner's object, and the winner may have died before its own sync. Only a folder in which this store has just
  *    published needs no sync above it: each call costs a turn of the event loop, which a busy database makes long.
  * 3. Once this store has written, the folder is never made again. If its volume is unmounted, requests fail, and do not
- *    continue the backup on the disk below the mount point.
+ *    continue the backup on the disk below the mount point. The very same folder may have been emptied, and is then used again.
  * 4. At most two calls of the file system are under way. Each call on a hung mount blocks one of Node's four threads for
  *    files, and the database needs the others for its own writes.
  */
@@ -47,7 +47,8 @@ export class FolderService implements Service {
   /** Long writes have a queue of their own, so that log segments do not wait behind the parts of a full backup. */
   readonly #longWrites = new CallQueue();
   readonly #calls = new CallQueue();
-  #isPrepared = false;
+  /** The device and the inode of the folder, once it is ready for uploads. */
+  #identity: string | undefined;
   /** The folders of the latest uploads. Their names are durable, and they stay while those objects do. */
   #durableFolders: string[] = [];
 
@@ -57,7 +58,7 @@ export class FolderService implements Service {
   }
 
   async put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
-    if (!this.#isPrepared) await this.#calls.run(() => this.#prepare(), signal);
+    if (this.#identity === undefined) await this.#calls.run(() => this.#prepare(), signal);
     const upload = join(this.#uploads, randomUUID());
     await (bytes.length > CHUNK_BYTES ? this.#longWrites : this.#calls).run(async () => {
       try {
@@ -145,7 +146,7 @@ export class FolderService implements Service {
   close(): void {}
 
   async #prepare(): Promise<void> {
-    if (this.#isPrepared) return;
+    if (this.#identity !== undefined) return;
     await makeFolders(this.#uploads);
     for (const name of await fs.readdir(this.#uploads)) {
       const upload = join(this.#uploads, name);
@@ -153,7 +154,7 @@ export class FolderService implements Service {
       if (stats === undefined || Date.now() - stats.mtimeMs < ABANDONED_MS) continue;
       await this.#unlessAbsent(fs.unlink(upload));
     }
-    this.#isPrepared = true;
+    this.#identity = await identityOf(this.#root);
   }
 
   async #publish(upload: string, name: string): Promise<void> {
@@ -251,13 +252,16 @@ export class FolderService implements Service {
   }
 
   async #checkPresent(): Promise<void> {
-    if (!this.#isPrepared) return;
+    if (this.#identity === undefined) return;
     try {
       await fs.access(this.#uploads);
     } catch (error) {
       if (codeOf(error) !== "ENOENT") throw error;
+      this.#durableFolders = [];
+      if ((await identityOf(this.#root).catch(() => undefined)) === this.#identity)
+        return makeFolder(this.#uploads);
       const what =
-        "has disappeared; mount it again, or restart the database to begin new backups there";
+        "has disappeared; the backup goes on when it is mounted again; if it is gone for good, restart the database to begin new backups there";
       throw new FolderFailure({ code: "TARGET_NOT_FOUND", what, outcome: "unknown" });
     }
   }
@@ -352,6 +356,11 @@ async function makeFolders(path: string): Promise<void> {
     await makeFolder(path);
   }
   await syncFolder(parent);
+}
+
+async function identityOf(path: string): Promise<string> {
+  const { dev, ino } = await fs.stat(path, { bigint: true });
+  return `${dev} ${ino}`;
 }
 
 async function makeFolder(path: string): Promise<void> {

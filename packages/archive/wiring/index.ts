@@ -19,7 +19,14 @@ export {
   hashContents,
   storeContents,
 } from "../src/backup-source.ts";
-export { BackupTail, type TailAnswer, type TailPage, type TailView } from "../src/backup-tail.ts";
+export {
+  BackupTail,
+  PollPause,
+  type TailAnswer,
+  type TailOptions,
+  type TailPage,
+  type TailView,
+} from "../src/backup-tail.ts";
 export {
   type BackupStatus,
   BackupWriter,

@@ -4,6 +4,7 @@ import { type Readable } from "node:stream";
 import { type ListedObject } from "../src/object-store.ts";
 import {
   type Failure,
+  type ObjectFailure,
   type Service,
   chunksOf,
   digestOf,
@@ -28,7 +29,7 @@ type Sdk = Readonly<Record<CommandName, new (input: object) => Command>> & {
 };
 
 interface Client {
-  readonly config: { region(): Promise<string> };
+  readonly config: { region(): Promise<string>; readonly requestHandler: unknown };
   send(command: Command, options: { abortSignal: AbortSignal }): Promise<Answer>;
   destroy(): void;
 }
@@ -49,11 +50,17 @@ interface Answer {
   readonly NextContinuationToken?: string;
 }
 
+/** After a refusal, the credentials are looked for again at most this often, since that may run a program or ask a service. */
+const RENEW_MS = 2000;
+
 export class S3Service implements Service {
   readonly mayOverwrite: boolean = true;
   readonly #target: CloudTarget;
   readonly #sdk: Sdk;
-  readonly #client: Client;
+  #client: Client;
+  /** Whether the client has been refused, and when its successor may be made. */
+  #isRefused = false;
+  #renewableAtMs = 0;
 
   constructor(target: CloudTarget) {
     this.#target = target;
@@ -69,12 +76,12 @@ export class S3Service implements Service {
     const command = new this.#sdk.PutObjectCommand(input);
     command.middlewareStack.add(withPayloadHash(sha256), { step: "build" });
     command.middlewareStack.add(closingAfterRefusal, { step: "deserialize", priority: "low" });
-    await this.#client.send(command, { abortSignal });
+    await this.#currentClient().send(command, { abortSignal });
   }
 
   async *get(name: string, abortSignal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
     const command = new this.#sdk.GetObjectCommand(this.#placeOf(name));
-    const { Body } = await this.#client.send(command, { abortSignal });
+    const { Body } = await this.#currentClient().send(command, { abortSignal });
     yield* chunksOf(Body, abortSignal);
   }
 
@@ -98,7 +105,7 @@ export class S3Service implements Service {
         Contents = [],
         IsTruncated,
         NextContinuationToken,
-      } = await this.#client.send(command, { abortSignal });
+      } = await this.#currentClient().send(command, { abortSignal });
       // The SDK reads the page of any web server as an empty listing.
       if (IsTruncated === undefined || (IsTruncated && NextContinuationToken === undefined)) {
         throw Object.assign(new Error("no listing"), {
@@ -114,14 +121,40 @@ export class S3Service implements Service {
   }
 
   async remove(name: string, abortSignal: AbortSignal): Promise<void> {
-    await this.#client.send(new this.#sdk.DeleteObjectCommand(this.#placeOf(name)), {
+    await this.#currentClient().send(new this.#sdk.DeleteObjectCommand(this.#placeOf(name)), {
       abortSignal,
     });
   }
 
-  explain(error: Error & { $metadata?: { httpStatusCode?: number } }): Failure {
+  explain(error: Error & { $metadata?: { httpStatusCode?: number } }): Failure | ObjectFailure {
     const reason = wordOf(error.name);
-    const status = error.$metadata?.httpStatusCode;
+    if (reason === "InvalidObjectState") return { state: "archived", reason };
+    const failure = this.#failureOf(error, reason, error.$metadata?.httpStatusCode);
+    this.#isRefused ||= failure.code === "TARGET_DENIED";
+    return failure;
+  }
+
+  close(): void {
+    this.#client.destroy();
+  }
+
+  /**
+   * A client keeps the keys of a credentials file for good, so only a new one uses renewed keys. It takes over the connections,
+   * on which requests may be under way.
+   */
+  #currentClient(): Client {
+    if (this.#isRefused && performance.now() >= this.#renewableAtMs) {
+      const { requestHandler } = this.#client.config;
+      this.#client = new this.#sdk.S3Client({
+        ...configOf(this.#sdk, this.#target),
+        requestHandler,
+      });
+      [this.#isRefused, this.#renewableAtMs] = [false, performance.now() + RENEW_MS];
+    }
+    return this.#client;
+  }
+
+  #failureOf(error: Error, reason: string, status: number | undefined): Failure {
     if (reason === "NoSuchKey") return refusal("TARGET_OBJECT_MISSING");
     if (status === 412) return refusal("TARGET_OBJECT_EXISTS");
     const known = REFUSALS.find(([pattern]) => pattern.test(reason));
@@ -131,10 +164,6 @@ export class S3Service implements Service {
       return refusal("TARGET_DENIED", `denies access (${reason}); ${advice}`);
     }
     return status === undefined ? networkFailure(error) : statusFailure(status, reason);
-  }
-
-  close(): void {
-    this.#client.destroy();
   }
 
   #placeOf(name: string): { Bucket: string; Key: string } {
@@ -177,7 +206,7 @@ const REFUSALS: readonly (readonly [
     /^(?:InvalidAccessKeyId|SignatureDoesNotMatch)$|^(?:Expired|Invalid\w*)Token/,
     "TARGET_DENIED",
     "refuses the credentials",
-    "correct or renew them",
+    "correct or renew them; a credentials file is read again, and a changed variable needs a restart",
   ],
   [
     /^RequestTimeTooSkewed$/,
@@ -190,12 +219,6 @@ const REFUSALS: readonly (readonly [
     "TARGET_DENIED",
     "is in another region",
     "add ?region=NAME to the URL",
-  ],
-  [
-    /^InvalidObjectState$/,
-    "TARGET_DENIED",
-    "has moved an object to an archive class",
-    "restore the objects in S3 first",
   ],
 ];
 
@@ -218,6 +241,8 @@ function configOf(sdk: Sdk, { parameters }: CloudTarget): object {
       variable("AWS_DEFAULT_REGION") ??
       findRegion,
     followRegionRedirects: true,
+    // The SDK otherwise reads a credentials file once in the life of the process, for all its clients.
+    ignoreCache: true,
     // Services outside AWS seldom have a host name for each bucket.
     forcePathStyle: pathStyle === undefined ? ownEndpoint !== undefined : pathStyle === "true",
     // A repeated upload would hide that the first attempt may have succeeded.

@@ -10,13 +10,15 @@ import {
   type ListedObject,
   type ObjectStore,
   type TargetCallOptions,
+  archivedObject,
   assertObjectName,
   isObjectName,
+  lockedObject,
   objectExists,
   objectMissing,
   targetError,
 } from "../src/object-store.ts";
-import { type Failure, type Service } from "./service.ts";
+import { type Failure, NEEDS_CONDITIONS, type ObjectFailure, type Service } from "./service.ts";
 import { type Target } from "./target-url.ts";
 
 /** An upload gets more time for its length, as if the link carried 100 kB a second. */
@@ -29,6 +31,7 @@ interface Call {
   /** The object, or the prefix of a listing. */
   readonly name: string;
   readonly isChange: boolean;
+  readonly isDelete?: true;
   /** For each step: an answer, a chunk or a page. The time that the caller takes between two steps does not count. */
   readonly timeoutMs: number;
   readonly signal: CancelSignal | undefined;
@@ -99,7 +102,7 @@ export class ServiceStore implements ObjectStore {
 
   async delete(name: string, { signal }: TargetCallOptions = {}): Promise<void> {
     assertObjectName(name);
-    const call = { ...this.#callOf(name, signal), isChange: true };
+    const call = { ...this.#callOf(name, signal), isChange: true, isDelete: true } as const;
     try {
       await this.#step(call, () => this.#service.remove(name, call.request.signal));
     } catch (error) {
@@ -130,7 +133,7 @@ export class ServiceStore implements ObjectStore {
     }
     const what =
       "overwrites objects although it is told not to (If-None-Match), so two writers could damage the backups; " +
-      "upgrade the service, or use another";
+      NEEDS_CONDITIONS;
     throw targetError("TARGET_UNSUPPORTED", this.url, what, "none");
   }
 
@@ -177,7 +180,14 @@ export class ServiceStore implements ObjectStore {
     }
   }
 
-  #errorOf({ name, isChange }: Call, { code, what, outcome }: Failure): KvsError {
+  #errorOf({ name, isChange, isDelete }: Call, failure: Failure | ObjectFailure): KvsError {
+    if ("state" in failure) {
+      if (isDelete) return lockedObject(this.url, name, failure.reason);
+      // An upload is refused as immutable only if its name is taken.
+      if (failure.state === "locked") return objectExists(this.url, name);
+      return archivedObject(this.url, name, failure.reason);
+    }
+    const { code, what, outcome } = failure;
     if (code === "TARGET_OBJECT_EXISTS") return objectExists(this.url, name);
     if (code === "TARGET_OBJECT_MISSING") return objectMissing(this.url, name);
     return targetError(code, this.url, what, isChange ? outcome : "none");

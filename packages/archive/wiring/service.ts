@@ -26,7 +26,7 @@ export interface Service {
     signal: AbortSignal,
   ): AsyncGenerator<readonly ListedObject[], void, undefined>;
   remove(name: string, signal: AbortSignal): Promise<void>;
-  explain(error: Error): Failure;
+  explain(error: Error): Failure | ObjectFailure;
   close(): void;
 }
 
@@ -38,6 +38,18 @@ export interface Failure {
   /** Of a request that would have changed something. */
   readonly outcome: Outcome;
 }
+
+/** The service refuses one object, because it lies in an archive tier or is immutable. */
+export interface ObjectFailure {
+  readonly state: "archived" | "locked";
+  /** The service's code. */
+  readonly reason: string;
+}
+
+/** For a service that cannot make an upload depend on its name being free. */
+export const NEEDS_CONDITIONS: string =
+  "use a service with conditional uploads, such as AWS S3, Azure, R2, MinIO or SeaweedFS in a recent version; " +
+  "Google Cloud Storage and Backblaze B2 cannot be targets";
 
 /** The service has answered, and has not done what was asked. */
 export function refusal(code: TargetErrorCode, what = ""): Failure {
@@ -51,7 +63,7 @@ export function statusFailure(status: number, reason: string): Failure {
   if (status === 501) {
     return refusal(
       "TARGET_UNSUPPORTED",
-      `lacks a request that backups need (${answer}); upgrade the service, or use another`,
+      `lacks a request that backups need (${answer}); ${NEEDS_CONDITIONS}`,
     );
   }
   const isBusy = status >= 500 || [408, 409, 429].includes(status);
