@@ -47,6 +47,12 @@ export function addBackupCommands(program: Command, shared: Shared): void {
     .action(async (flags: VerifyFlags, command: Command) =>
       (await import("./commands/backups.ts")).verify(invocationOf(command), flags),
     );
+  backups
+    .command("take")
+    .description("have the server at --url take a full backup now, and wait for it")
+    .action(async (_flags, command: Command) =>
+      (await import("./commands/backups.ts")).take(invocationOf(command)),
+    );
   addRestoreCommand(program, shared);
 }
 

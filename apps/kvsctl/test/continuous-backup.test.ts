@@ -268,9 +268,9 @@ test("a damaged object fails every command with its name, and a restore resumes 
   expect(await failure("backups", "list", "--from", "damaged")).toContain(`${part} is missing`);
 
   writeFileSync(file, readFileSync(join(folder, "part")).fill(7, 100, 110));
-  expect(await failure("backups", "verify", "--from", "damaged", "--scratch-dir", ".")).toContain(
-    part,
-  );
+  const refusal = await failure("backups", "verify", "--from", "damaged", "--scratch-dir", ".");
+  expect(refusal).toContain(part);
+  expect(refusal).toContain("kvsctl backups take");
   expect(await failure(...restore)).toContain(part);
   renameSync(join(folder, "part"), file);
 

@@ -204,6 +204,7 @@ export {
   type ApiKeyDescription,
   type CallerLimits,
   type CompactionResult,
+  type TakenBackup,
   type CollectionUsage,
   type ConnectionDescription,
   type Grant,

@@ -19,6 +19,7 @@ export { type KvsErrorCode } from "./error-code.ts";
 export { isKvsError } from "./is-kvs-error.ts";
 export type {
   CompactionResult,
+  TakenBackup,
   BulkOperation,
   BulkOptions,
   BulkResult,

@@ -171,6 +171,7 @@ test("a joined process flushes the continuous backup, and continues it as the ne
   const first = await joined.kv.put("key", 1);
   await backup.flush();
   const { archivedVersion, timeline } = backup.status();
+  expect(await backup.take()).toMatchObject({ timeline, version: archivedVersion });
   await owner.close();
   const second = await joined.kv.put("key", 2);
   await backup.flush();

@@ -6,6 +6,8 @@ import type { Setting } from "./settings.ts";
 export interface BackupConfig {
   /** The target's URL; "" for no backup. */
   readonly backupTo?: string;
+  /** In milliseconds. */
+  readonly backupUploadInterval?: number;
   /** An interval or a cron expression. */
   readonly backupSchedule?: string;
   /** In milliseconds. */
@@ -37,6 +39,14 @@ export const BACKUP_SETTINGS: BackupSettings = {
       "back up continuously to a folder, s3://bucket/prefix or azblob://container/prefix",
     schema: text(0, 4096),
     fallback: "",
+  },
+  backupUploadInterval: {
+    path: "backup.upload_interval",
+    variable: "KVS_BACKUP_UPLOAD_INTERVAL",
+    flag: "--backup-upload-interval <time>",
+    description: "upload the log this often; a longer time makes fewer requests, and a longer lag",
+    schema: duration(750, 3_600_000),
+    fallback: 750,
   },
   backupSchedule: {
     path: "backup.schedule",

@@ -1,5 +1,11 @@
 import type { Schedule } from "@kvs/archive";
-import { type Environment, type KeyProvider, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type Environment,
+  type KeyProvider,
+  type KvsError,
+  isKvsError,
+  withoutCode,
+} from "@kvs/env";
 import { keyProvider, parseKeySource } from "@kvs/node";
 import { type ReplicatedNode, type StartBackup } from "@kvs/server";
 import type { ClusterBackupOptions } from "@kvs/server/backup";
@@ -10,6 +16,8 @@ import { type ServerConfig } from "./settings.ts";
 
 export interface LoadedBackup {
   readonly start: StartBackup;
+  /** Runs the server's last stop. @throws {KvsError} `ARCHIVE_INCOMPLETE` if its node has left commits out of the backup. */
+  watchStop(stop: () => Promise<void>): Promise<void>;
   /** Closes the connections to the target. Call it after the node has closed. */
   close(): void;
 }
@@ -28,15 +36,23 @@ export async function loadBackup(config: ServerConfig): Promise<LoadedBackup | u
   try {
     const schedules = schedulesOf(config, parseSchedule);
     const target = openTarget(backupTo);
+    const stopping: { failure?: KvsError | undefined } = {};
+    const watchStop = async (stop: () => Promise<void>): Promise<void> => {
+      delete stopping.failure; // a node also closes when it changes its role
+      await stop();
+      if (stopping.failure !== undefined) throw stopping.failure;
+    };
     const start = clusterBackup({
       target,
       ...schedules,
       keyProvider: backupKeysOf(config),
+      onIncomplete: (error) => void (stopping.failure = error),
+      uploadIntervalMs: config.backupUploadInterval,
       retainMs: config.backupKeepFor,
       holdBytes: config.backupHoldSize,
       takeOver: config.backupTakeOver || undefined,
     });
-    return { start, close: () => target.close() };
+    return { start, watchStop, close: () => target.close() };
   } catch (error) {
     if (!isKvsError(error, "BAD_OPTION", "TARGET_INVALID")) throw error;
     const setting = error.code === "BAD_OPTION" ? "" : `${BACKUP_SETTINGS.backupTo.path}: `;

@@ -44,13 +44,14 @@ export async function loadOtherSite(
 }
 
 async function loadTarget(environment: Environment, config: ServerConfig): Promise<LoadedSite> {
-  const { openTarget } = await import("@kvs/archive");
+  const { PollPause, openTarget } = await import("@kvs/archive");
   const { archiveSource } = await import("@kvs/server/backup");
   const target = openTarget(config.standbyOf!);
   const keyProvider = backupKeysOf(config);
+  const pause = config.standbyPollInterval ? new PollPause(config.standbyPollInterval) : undefined;
   return {
     name: target.url,
-    sources: () => [archiveSource(environment, { target, keyProvider })],
+    sources: () => [archiveSource(environment, { target, keyProvider, pause })],
     close: () => target.close(),
   };
 }

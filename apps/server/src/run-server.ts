@@ -67,7 +67,11 @@ export interface RunningServer {
   reload?(): Promise<void>;
   /** All that `GET /metrics` answers, as plain data. The server's counters start anew when a standby changes its role. */
   collectMetrics(): Promise<MetricFamily[]>;
-  /** Finishes what is under way, makes a checkpoint, closes files. A second call waits for the first. */
+  /**
+   * Finishes what is under way, makes a checkpoint, closes files. A second call waits for the first.
+   *
+   * @throws {KvsError} `ARCHIVE_INCOMPLETE`, after all is closed, if the continuous backup lacks commits.
+   */
   close(): Promise<void>;
 }
 
@@ -145,7 +149,7 @@ export async function runServer(
       reload: async () => void (await Promise.all([secure?.files.reload(), files.reload()])),
       collectMetrics: () => served!.server.collectMetrics(),
       close: () =>
-        (closing ??= site.close().finally(() => {
+        (closing ??= (backup?.watchStop(() => site.close()) ?? site.close()).finally(() => {
           secure?.files.close();
           closeTargets();
         })),

@@ -1,4 +1,4 @@
-import { place, text } from "./setting-schemas.ts";
+import { duration, place, text } from "./setting-schemas.ts";
 import type { ServerConfig, Setting, SettingName } from "./settings.ts";
 
 /** How the other site is reached. Texts are "" for none. Absent from a configuration that a program wrote before they existed. */
@@ -6,10 +6,12 @@ export interface StandbyConfig {
   readonly standbyOf?: string;
   readonly standbySecretFile?: string;
   readonly standbyAuthorityFile?: string;
+  /** In milliseconds; 0: as often as the commits come. */
+  readonly standbyPollInterval?: number;
 }
 
 export const STANDBY_SETTINGS: {
-  readonly [Name in keyof StandbyConfig]-?: Setting<string>;
+  readonly [Name in keyof StandbyConfig]-?: Setting<Exclude<StandbyConfig[Name], undefined>>;
 } = {
   standbyOf: {
     path: "standby.of",
@@ -36,6 +38,14 @@ export const STANDBY_SETTINGS: {
     schema: place(0),
     fallback: "",
   },
+  standbyPollInterval: {
+    path: "standby.poll_interval",
+    variable: "KVS_STANDBY_POLL_INTERVAL",
+    flag: "--standby-poll-interval <time>",
+    description: "look into a backup target only this often, to save requests; 0: as commits come",
+    schema: duration(0, 3_600_000),
+    fallback: 0,
+  },
 };
 
 /** Whether a URL is meant to name a cluster, as opposed to a backup target. */
@@ -43,9 +53,13 @@ export function isClusterUrl(url: string): boolean {
   return /^kvss?:/.test(url);
 }
 
+function isTargetUrl(url: string): boolean {
+  return url !== "" && !isClusterUrl(url);
+}
+
 /** Refuses settings of a standby that would have no effect. */
 export function checkStandby(
-  { standbyOf = "", standbySecretFile, standbyAuthorityFile }: ServerConfig,
+  { standbyOf = "", standbySecretFile, standbyAuthorityFile, standbyPollInterval }: ServerConfig,
   refuse: (names: readonly SettingName[], why: string) => void,
 ): void {
   const { path } = STANDBY_SETTINGS.standbyOf;
@@ -54,6 +68,9 @@ export function checkStandby(
   }
   if (standbyAuthorityFile && !standbyOf.startsWith("kvss:")) {
     refuse(["standbyAuthorityFile"], `it is for a ${path} that begins with kvss://`);
+  }
+  if (standbyPollInterval && !isTargetUrl(standbyOf)) {
+    refuse(["standbyPollInterval"], `it is for a ${path} that names a backup target`);
   }
   // All of these would be taken for the name of a folder, which the log and the status show.
   if (!/^(?:kvss?|s3|azblob|file):/.test(standbyOf) && /:[^/]*@/.test(standbyOf)) {

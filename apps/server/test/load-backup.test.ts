@@ -68,6 +68,11 @@ test("a killed server continues its encrypted backup without a gap, and a restor
     });
   const metrics = await (await ask(first, "/metrics")).text();
 
+  const taken = await fetch(`http://127.0.0.1:${first.port}/v1/cluster/takeBackup`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+  });
+  expect(await taken.json()).toMatchObject({ timeline: 1, bytes: expect.any(Number) as number });
   await put(first, "a", "b", "c");
   await first.stop("SIGKILL");
   const second = await start("data", ...flags);
@@ -135,4 +140,15 @@ test.each([
     code: "CONFIG_INVALID",
     message: expect.stringMatching(message) as string,
   });
+});
+
+test("a server that stops without its last commits in the backup ends with exit code 1", async () => {
+  await writeFile(join(folder, "file"), "in the place of the target's folder");
+  const server = await start("data", "--backup-to", join(folder, "file", "target"));
+  await put(server, "a");
+
+  const { exitCode, stdout } = await server.stop();
+
+  expect(exitCode).toBe(1);
+  expect(stdout).toMatch(/ARCHIVE_INCOMPLETE: .*is not a folder/);
 });

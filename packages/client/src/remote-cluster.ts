@@ -11,9 +11,11 @@ import {
   type PromotionResult,
   REQUEST_FORMATS,
   type StandbyStatus,
+  type TakenBackup,
   badArgument,
   checkInteger,
   checkNodeName,
+  takeFullBackup,
 } from "@kvs/protocol";
 import { type Dispatcher } from "./dispatcher.ts";
 import { ask } from "./request.ts";
@@ -81,6 +83,13 @@ export interface Cluster {
    * @throws {KvsError} `NODE_NEEDED`, `CLUSTER_CHANGING` (retryable), `BAD_OPTION`.
    */
   leaveCluster(name: string): Promise<void>;
+  /**
+   * Has the leader take a full backup into the target of its continuous backup, and waits until it is complete.
+   *
+   * @throws {KvsError} `BAD_OPTION` if the leader has no target; errors of the target, after which the leader goes on trying;
+   *   `NOT_LEADER` or `CONNECTION_LOST` if the leader changes meanwhile; `PROTOCOL_UNKNOWN_CODE` from an older server.
+   */
+  takeBackup(): Promise<TakenBackup>;
   /** Whether the connected node belongs to a primary or a standby, and how far it is. */
   standbyStatus(): Promise<StandbyStatus>;
   /**
@@ -160,6 +169,10 @@ export class RemoteCluster implements Cluster {
   async leaveCluster(name: string): Promise<void> {
     checkNodeName(name);
     await this.#calls.execute({ type: "leaveCluster", name }, {});
+  }
+
+  takeBackup(): Promise<TakenBackup> {
+    return takeFullBackup(this.#calls, {});
   }
 
   async standbyStatus(): Promise<StandbyStatus> {

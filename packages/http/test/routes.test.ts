@@ -608,6 +608,9 @@ test("a node describes its health, its history and its lack of a backup", async 
   expect((await ask("GET /health")).body).toMatchObject({ status: "healthy", node_id: "n1" });
   expect((await ask("GET /history?after=nonsense")).body).toMatchObject({ intervalMs: 5000 });
   expect((await ask("GET /backups")).body).toEqual({ node: "n1", state: "off" });
+  expect(JSON.stringify((await ask("POST /cluster/takeBackup")).body)).toContain(
+    "has no continuous backup",
+  );
 });
 
 test("the tests above have used every route that needs no accounts and no other node", () => {

@@ -538,6 +538,7 @@ export {
   unknownTenant,
 } from "./api/tenants.ts";
 export { requestRanges } from "./wire/request-ranges.ts";
+export { type TakenBackup, takeFullBackup } from "./requests/cluster-requests.ts";
 export { type CompactionResult, compactStore } from "./requests/store-requests.ts";
 export {
   type CatchUpProgress,

@@ -194,6 +194,7 @@ test("the package exports these names", () => {
       "splitHeldRole",
       "stalenessOf",
       "survivalText",
+      "takeFullBackup",
       "toKvsError",
       "transactionAcross",
       "transactionOptionsDocument",

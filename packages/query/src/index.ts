@@ -8,7 +8,7 @@ export {
   valuesAt,
 } from "./language/document-path.ts";
 export { ChangeDescriber, type DescribedChange } from "./engine/change-describer.ts";
-export { DeletionNames, type NamedDeletion } from "./engine/deletion-names.ts";
+export { DeletionNames, type NamedDeletion, type WatchedKeys } from "./engine/deletion-names.ts";
 export { compileFilter } from "./language/filter/compile-filter.ts";
 export {
   type ComparisonOperator,
@@ -73,3 +73,4 @@ export { noteStandalone, removeStandaloneNote, takeProgramFork } from "./engine/
 export { versionOfToken } from "./rows/change-log-rows.ts";
 export { type ContinuousBackup } from "./engine/backup-options.ts";
 export { type FolderOpener, type FolderRequest, type FolderStore } from "./engine/folder-store.ts";
+export { LongWorkSteps } from "./engine/long-work-steps.ts";

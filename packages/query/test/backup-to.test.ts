@@ -16,6 +16,8 @@ import { createNodeEnvironment } from "@kvs/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type OpenOptions, fileKeyProvider, open } from "../wiring/index.ts";
 
+const REFUSED = /^ARCHIVE_INCOMPLETE: .*the backups of another database/;
+
 const environment = createNodeEnvironment();
 let folder: string;
 let errors: KvsError[];
@@ -68,6 +70,25 @@ test("a deleted collection comes back from the version that the list of deletion
   expect(errors).toEqual([]);
 });
 
+test("the first deletion that is listed for a dropped database lies before its few keys went", async () => {
+  const backup = { ...backedUp.backup, uploadInterval: "1h" };
+  await using db = await open(at("data"), { ...backedUp, backup });
+  await db.kv.put("key", 1);
+  await db.collection("orders").insertOne({});
+  const { version } = await db.continuousBackup!.take();
+
+  await db.dropDatabase();
+  await db.continuousBackup!.flush();
+
+  const listed: unknown[] = [];
+  for await (const each of listDeletions(environment, { target: openTarget(at("target")) }))
+    listed.push(each);
+  expect(listed).toMatchObject([
+    { kind: "series", name: "default (keys)", count: 1, versionBefore: version },
+    { kind: "drop", name: "default.orders" },
+  ]);
+});
+
 test("close uploads what is left, and only writes without backupTo are a gap", async () => {
   await put("data", "first", backedUp);
   await (await open(at("data"))).close();
@@ -90,15 +111,15 @@ test("a copied folder and a restored one are refused, unless they take the targe
   await cp(at("data"), at("copy"), { recursive: true });
   await restore("restored");
 
-  await put("copy", "of the copy", backedUp);
-  await put("restored", "refused", backedUp);
+  await expect(put("copy", "of the copy", backedUp)).rejects.toThrow(REFUSED);
+  await expect(put("restored", "refused", backedUp)).rejects.toThrow(REFUSED);
   await put("data", "second", backedUp);
   expect(errors).toMatchObject([
     { code: "ARCHIVE_TARGET_IN_USE" },
     { code: "ARCHIVE_TARGET_IN_USE" },
   ]);
   await put("restored", "accepted", { ...backedUp, backup: { ...backedUp.backup, takeOver: 1 } });
-  await put("data", "too late", backedUp);
+  await expect(put("data", "too late", backedUp)).rejects.toThrow(REFUSED);
 
   expect(errors).toHaveLength(3);
   await restore("newest");
@@ -109,11 +130,13 @@ test("a copied folder and a restored one are refused, unless they take the targe
   ]);
 });
 
-test("a target that fails stops no write and gives a warning, and a later open catches up", async () => {
+test("a target that fails stops no write, gives a warning and fails the close, and a later open catches up", async () => {
   await writeFile(at("target"), "a file in the place of the folder");
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
 
-  await put("data", "first", { backupTo: at("target/below") });
+  await expect(put("data", "first", { backupTo: at("target/below") })).rejects.toThrow(
+    /^ARCHIVE_INCOMPLETE: .*is not a folder/,
+  );
 
   expect(warn.mock.calls).toEqual([
     [expect.stringMatching(/^TARGET_/), { type: "KvsBackupWarning" }],
@@ -158,6 +181,7 @@ test("wrong settings are refused before a folder is made, and opens of one folde
     [{ backupTo: "" }, "backupTo is a text"],
     [{ backupTo: "ftp://backups/shop" }, "TARGET_INVALID"],
     [{ ...backedUp, backup: { schedule: "often" } }, "schedule is an interval"],
+    [{ ...backedUp, backup: { uploadInterval: "2h" } }, "uploadInterval is a time from"],
     [{ ...backedUp, backup: { keepFor: 30 } }, "keepFor is a text"],
     [{ ...backedUp, backup: { keepfor: "1d" } }, "keepFor"],
   ] as const) {

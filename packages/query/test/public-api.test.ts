@@ -38,6 +38,7 @@ test("its engine exports these names", () => {
       "KeyFollower",
       "KeyValueView",
       "LocalDatabase",
+      "LongWorkSteps",
       "PATH_MAX_CHARACTERS",
       "PATH_NAMES_MAX",
       "PROJECTION_FIELDS_MAX",

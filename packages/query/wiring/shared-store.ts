@@ -144,7 +144,7 @@ class SharedStore implements JoinableStore {
     }
     this.#lockFile = this.#identifyLockFile();
     return this.#handle(this.#options).catch(async (error: unknown) => {
-      await this.#opened!.close();
+      await this.#opened!.close().catch(() => undefined); // why it cannot be opened says more
       throw error;
     });
   }
@@ -223,7 +223,11 @@ class SharedStore implements JoinableStore {
     const { backup } = this.#opened!;
     const handle = openHandle(this.#environment, database, executor, close);
     if (backup === undefined) return handle;
-    const continuousBackup = { status: () => backup.status(), flush: () => backup.flush() };
+    const continuousBackup = {
+      status: () => backup.status(),
+      flush: () => backup.flush(),
+      take: () => backup.take(),
+    };
     return Object.assign(handle, { continuousBackup });
   }
 

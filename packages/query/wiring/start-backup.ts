@@ -9,7 +9,7 @@ import {
 } from "@kvs/archive";
 import { type Environment, type KvsError } from "@kvs/env";
 import { type Store } from "@kvs/txn";
-import { type RunningBackup } from "../src/engine/backup-options.ts";
+import { type RunningBackup, uploadIntervalMsOf } from "../src/engine/backup-options.ts";
 import { DeletionNames } from "../src/engine/deletion-names.ts";
 import { type BackupPlan, type OpenOptions } from "../src/engine/open-database.ts";
 
@@ -37,6 +37,8 @@ export function planBackup(
     keyProvider,
     takeOver,
     onError,
+    holdBytes,
+    uploadIntervalMs: uploadIntervalMsOf(backup),
     fullSchedule: schedule === undefined ? undefined : parseSchedule("schedule", schedule),
     retainMs: keepFor === undefined ? undefined : parseDuration("keepFor", keepFor),
     verify:
@@ -52,12 +54,14 @@ export function planBackup(
       path,
       identity: path,
       describe: (batch) => names.describe(batch),
+      skipToNewest: () => names.reload(),
     });
     const writer = BackupWriter.start(environment, { ...settings, source, target });
     return {
       status: () => writer.status(),
       flush: () => writer.flush(),
-      close: () => writer.close().then(() => target.close()),
+      take: () => writer.takeFullBackup(),
+      close: () => writer.finish().finally(() => target.close()),
     };
   };
   return { holdBytes, start };

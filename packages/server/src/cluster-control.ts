@@ -1,5 +1,6 @@
 import {
   type BackupOverview,
+  type Batches,
   type ClusterStatus,
   type DataRequest,
   type DatabaseExecutor,
@@ -7,6 +8,7 @@ import {
   type Invitation,
   type JoinRequest,
   type JoinToken,
+  type TakenBackup,
   protocolError,
 } from "@kvs/protocol";
 import type { NodeBackupStatus } from "./backup/node-backup.ts";
@@ -59,6 +61,8 @@ export interface ClusterControl {
   backupStatus?(): NodeBackupStatus | undefined;
   /** For the request `backups`; absent or `undefined` without a continuous backup. */
   backupOverview?(): Promise<Omit<BackupOverview, "node">> | undefined;
+  /** For the request `takeBackup`. Absent or `undefined` on a leader without a continuous backup. @throws {KvsError} `NOT_LEADER`. */
+  takeBackup?(): Batches<TakenBackup> | Promise<never> | undefined;
   /** For metrics; absent if the node has no store. */
   storageFigures?(): StorageFigures;
   /** For metrics; absent unless the node runs Raft. */
@@ -108,6 +112,7 @@ export function withCluster(database: DatabaseExecutor, cluster: ClusterControl)
     if (type === "addNode") return cluster.addNode({ name: request.name, ttlMs: request.ttlMs });
     if (type === "joinCluster") return cluster.joinCluster(request.node);
     if (type === "leaveCluster") return cluster.leaveCluster(request.name);
+    if (type === "takeBackup") return cluster.takeBackup?.() ?? Promise.reject(noBackup());
     if (!isStandbyRequest(request)) return database.execute(request, context);
     return answerStandby(cluster.site, request);
   };
@@ -174,6 +179,11 @@ export class SoleNode implements ClusterControl {
   leaveCluster(): Promise<void> {
     return Promise.reject(noCluster());
   }
+}
+
+function noBackup(): Error {
+  const message = "the server has no continuous backup; start every node with --backup-to";
+  return protocolError("BAD_OPTION", message);
 }
 
 function noCluster(): Error {

@@ -185,6 +185,7 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   health: { "": [{}] },
   history: { "": [{ after: undefined }] },
   backups: { "": [{}] },
+  takeBackup: { "": [{}] },
   auditRecords: {
     "": [
       {

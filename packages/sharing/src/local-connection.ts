@@ -35,7 +35,7 @@ const OWNER: Uint8Array = Uint8Array.of(2);
 const PROOF_TIMEOUT_MS = 5000;
 
 /** By their numbers in the nonce. */
-const PURPOSES = ["wire", "status", "flush"] as const;
+const PURPOSES = ["wire", "status", "flush", "take"] as const;
 export type Purpose = (typeof PURPOSES)[number];
 
 /**

@@ -12,6 +12,7 @@ import {
   scheduleUpkeep,
   withoutCode,
 } from "@kvs/env";
+import { type TakenBackup } from "@kvs/protocol";
 import { type ContinuousBackup } from "@kvs/query/engine";
 
 /** `status` cannot wait, so it gives what the owner has said at most this long ago. */
@@ -20,12 +21,14 @@ const POLL_MS = 1000;
 type BackupStatus = ReturnType<ContinuousBackup["status"]>;
 type PlainError = Pick<KvsError, "code" | "message" | "outcome" | "retryable" | "details">;
 
-export type BackupQuestion = "status" | "flush";
+export type BackupQuestion = "status" | "flush" | "take";
 
 export interface BackupAnswer {
   readonly status: Omit<BackupStatus, "error">;
   readonly statusError: PlainError | undefined;
+  /** Why a `flush` or a `take` has failed. */
   readonly flushError: PlainError | undefined;
+  readonly taken?: TakenBackup | undefined;
 }
 
 export interface RemoteBackupDependencies {
@@ -35,7 +38,7 @@ export interface RemoteBackupDependencies {
   /** Asks the current owner, until one answers. @throws {KvsError} */
   readonly ask: (question: BackupQuestion) => Promise<BackupAnswer>;
   /** Keeps the process alive meanwhile. */
-  readonly hold: (work: Promise<void>) => Promise<void>;
+  readonly hold: <T>(work: Promise<T>) => Promise<T>;
 }
 
 export class RemoteBackup implements ContinuousBackup {
@@ -68,8 +71,12 @@ export class RemoteBackup implements ContinuousBackup {
     return this.#deps.own()?.status() ?? this.#status!;
   }
 
-  flush(): Promise<void> {
-    return this.#deps.hold(this.#deps.own()?.flush() ?? this.#ask("flush"));
+  async flush(): Promise<void> {
+    await this.#deps.hold<unknown>(this.#deps.own()?.flush() ?? this.#ask("flush"));
+  }
+
+  async take(): Promise<TakenBackup> {
+    return (await this.#deps.hold(this.#deps.own()?.take() ?? this.#ask("take")))!;
   }
 
   #poll(): void {
@@ -79,10 +86,11 @@ export class RemoteBackup implements ContinuousBackup {
     });
   }
 
-  async #ask(question: BackupQuestion): Promise<void> {
-    const { status, statusError, flushError } = await this.#deps.ask(question);
+  async #ask(question: BackupQuestion): Promise<TakenBackup | undefined> {
+    const { status, statusError, flushError, taken } = await this.#deps.ask(question);
     this.#status = { ...status, error: statusError && errorOf(statusError) };
     if (flushError !== undefined) throw errorOf(flushError);
+    return taken;
   }
 }
 
@@ -94,15 +102,22 @@ export async function answerAboutBackup(
 ): Promise<void> {
   connection.start({ frame: () => undefined, closed: () => undefined });
   let flushError: PlainError | undefined;
+  let taken: TakenBackup | undefined;
   try {
     if (question === "flush") await backup?.flush();
+    if (question === "take") taken = await backup?.take();
   } catch (error) {
     if (!isKvsError(error)) throw error;
     flushError = plainOf(error);
   }
   if (backup !== undefined) {
     const { error, ...status } = backup.status();
-    const answer: BackupAnswer = { status, statusError: error && plainOf(error), flushError };
+    const answer: BackupAnswer = {
+      status,
+      statusError: error && plainOf(error),
+      flushError,
+      taken,
+    };
     connection.send(encodeUtf8(JSON.stringify(answer)));
   }
   connection.close();

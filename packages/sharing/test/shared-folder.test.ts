@@ -135,6 +135,7 @@ const IDLE_BACKUP: ReturnType<NonNullable<FolderRequest["backup"]>["plan"]> = {
   start: async () => ({
     status: () => ({ state: "ok" }) as never,
     flush: () => Promise.resolve(),
+    take: () => expect.unreachable(),
     close: () => Promise.resolve(),
   }),
 };

@@ -2,7 +2,6 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
-  type BackupProblem,
   type ObjectStore,
   type ReadOptions,
   type RestoreProgress,
@@ -15,7 +14,7 @@ import {
 import { isoOf } from "@kvs/codec";
 import { isKvsError, withoutCode } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { CommandFailure, type Invocation, callersPath } from "../invocation.ts";
+import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
 import type { Output } from "../output.ts";
 import { sizeOf } from "./copy.ts";
 import { KEY_FLAGS, type OfflineFlags, providerOf } from "./encryption.ts";
@@ -28,12 +27,28 @@ export interface VerifyFlags extends TargetFlags {
   readonly scratchDir?: string;
 }
 
+const TAKE_ADVICE =
+  "kvsctl backups take, or continuousBackup.take() in a program, makes a full backup from which later moments can be restored";
+
+/** Has the server take a full backup. */
+export function take(invocation: Invocation): Promise<void> {
+  const { output } = invocation;
+  return withDatabase(invocation, async (database) => {
+    const backup = await database.cluster().takeBackup();
+    if (output.isJson) return output.value(backup);
+    const { version, timeline, bytes, storedBytes } = backup;
+    await output.line(
+      `a full backup up to version ${version} is complete: ${sizeOf(bytes)}, stored in ${sizeOf(storedBytes)} (timeline ${timeline})`,
+    );
+  });
+}
+
 /** Prints what can be restored. */
 export function list({ output }: Invocation, flags: TargetFlags): Promise<void> {
   return withTarget(output, flags, async (source) => {
     const window = await readRestoreWindow(createNodeEnvironment(), source);
     await (output.isJson ? output.value(withoutAbsent(window)) : printWindow(output, window));
-    failOnProblems(window.problems);
+    failOnProblems(window);
     if (window.ranges.length > 0) return;
     throw new CommandFailure("nothing can be restored yet: the first full backup is not complete");
   });
@@ -48,7 +63,7 @@ export function log({ output }: Invocation, flags: TargetFlags): Promise<void> {
       const { kind, name, count, timeMs, versionBefore } = deletion;
       const what = {
         drop: `dropped ${name}`,
-        replace: `replaced ${name} by a rename or $out`,
+        replace: `replaced ${name} by ${name.startsWith("tenant ") ? "a restore" : "a rename or $out"}`,
         delete: `deleted ${count} from ${name}`,
         series: `deleted ${count} or more from ${name}, a few at a time`,
       }[kind];
@@ -89,9 +104,13 @@ export function verify({ output }: Invocation, flags: VerifyFlags): Promise<void
         `the restored data equal the source's at ${isoOf(proof.timeMs)} (version ${proof.version})`,
       );
       await output.say(`the log was replayed up to version ${proof.replayedToVersion}`);
-      if (proof.window.problems.length > 0 && !output.isJson)
-        await printWindow(output, proof.window);
-      failOnProblems(proof.window.problems);
+      if (proof.window.problems.length === 0) await printNotes(output, proof.window);
+      else if (!output.isJson) await printWindow(output, proof.window);
+      failOnProblems(proof.window);
+    } catch (error) {
+      if (!isKvsError(error, "ARCHIVE_DAMAGED", "ARCHIVE_PROOF_FAILED")) throw error;
+      const message = `${withoutCode(error)} (${error.code})\n  ${TAKE_ADVICE}`;
+      throw new CommandFailure(message, { cause: error });
     } finally {
       process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
       await rm(scratchPath, { recursive: true, force: true, maxRetries: 5 });
@@ -132,8 +151,8 @@ async function hasAny(target: ObjectStore, prefix: string): Promise<boolean> {
 
 async function printWindow(output: Output, window: RestoreWindow): Promise<void> {
   const spans = [
-    ...window.ranges.map(({ fromMs, toMs, timeline, isNewest }) => {
-      const end = isNewest ? ", the newest commit" : "";
+    ...window.ranges.map(({ fromMs, toMs, timeline, isNewest, isPlain }) => {
+      const end = isNewest ? ", the newest commit" : isPlain ? ", without the key" : "";
       return { fromMs, text: `${isoOf(fromMs)} to ${isoOf(toMs)}${end} (timeline ${timeline})` };
     }),
     ...window.gaps.map(({ fromMs, toMs }) => {
@@ -156,6 +175,11 @@ async function printWindow(output: Output, window: RestoreWindow): Promise<void>
   await output.line(
     `last verified: ${window.lastProofMs === undefined ? "never" : isoOf(window.lastProofMs)}`,
   );
+  await printNotes(output, window);
+}
+
+async function printNotes(output: Output, { notes = [] }: RestoreWindow): Promise<void> {
+  for (const note of notes) await output.say(`note: ${note}`);
 }
 
 /** JSON has no `undefined`. */
@@ -163,9 +187,10 @@ function withoutAbsent(window: RestoreWindow): unknown {
   return JSON.parse(JSON.stringify(window));
 }
 
-function failOnProblems(problems: readonly BackupProblem[]): void {
+function failOnProblems({ problems, ranges }: RestoreWindow): void {
   if (problems.length === 0) return;
   const lines = problems.map(({ message, code }) => `\n  ${message} (${code})`);
+  if (ranges.at(-1)?.isNewest !== true) lines.push(`\n  ${TAKE_ADVICE}`);
   throw new CommandFailure(
     `the target is incomplete, and only the window that is shown can be restored:${lines.join("")}`,
   );

@@ -360,7 +360,7 @@ export const WITHOUT_DATA: readonly string[] = [
   "enlist recordDecision askDecision applyDecision forgetDecision listDecisions",
   "stats checkpoint compact operations killOperation connections top health history backups diagnostics",
   "slowQueries setSlowQueryThreshold slowQueryExample auditRecords",
-  "clusterStatus transferLeadership addNode joinCluster leaveCluster followHead",
+  "takeBackup clusterStatus transferLeadership addNode joinCluster leaveCluster followHead",
   "standbyStatus promote fence cancelPromotion discardDiverged",
   "accounts changeAccounts tenants changeTenant moveTenant",
 ].flatMap((line) => line.split(" "));

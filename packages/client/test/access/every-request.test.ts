@@ -155,6 +155,7 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   dump: [{ part: "keys" }, "server", "admin dump"],
   moveTenant: [{ step: { action: "begin", name: "acme" } }, "server", "admin moveTenant"],
   backups: [{}, "server", "admin backups"],
+  takeBackup: [{}, "server", "admin takeBackup"],
   diagnostics: [{}, "server", "admin diagnostics"],
   top: [{}, "server", "admin top"],
   slowQueries: [{}, "server", "admin slowQueries"],

@@ -1,3 +1,4 @@
+import { takeFullBackup } from "@kvs/protocol";
 import { json } from "../reply.ts";
 import { type Route } from "../route.ts";
 import { COUNT, FLAG, NUMBER, OBJECT, TEXT, choice, described, listOf, output } from "../schema.ts";
@@ -98,5 +99,22 @@ export const MONITORING_ROUTES: readonly Route[] = [
     },
     isOfLeader: true,
     run: async (call) => json(await call.execute({ type: "backups" }, {})),
+  },
+  {
+    name: "takeBackup",
+    at: "POST /cluster/takeBackup",
+    summary: "Takes a full backup now. If the request times out, the backup goes on.",
+    requests: ["takeBackup"],
+    answers: {
+      200: output({
+        timeline: COUNT,
+        version: COUNT,
+        completedMs: NUMBER,
+        bytes: COUNT,
+        storedBytes: COUNT,
+      }),
+    },
+    isOfLeader: true,
+    run: async (call) => json(await takeFullBackup(call, { signal: call.asked.exchange.signal })),
   },
 ];

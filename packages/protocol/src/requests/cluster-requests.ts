@@ -1,4 +1,6 @@
-/** The requests about the members of a cluster and its leader. */
+/** The requests about the members of a cluster, its leader and its backup. */
+import { decodeDocument } from "@kvs/codec";
+import type { Batches, Executor, RequestContext } from "../executors/executor.ts";
 import { INVITATION, NOTHING, STATUS, TEXT, TOKEN } from "../wire/answer-formats.ts";
 import type { ClusterStatus } from "../wire/cluster-status.ts";
 import {
@@ -10,6 +12,7 @@ import {
 } from "../wire/join-messages.ts";
 import { writeTextIfAny } from "./request-fields.ts";
 import type { RequestRows } from "./request-row.ts";
+import { resultOf } from "./store-requests.ts";
 import { WITHOUT_ROLES } from "./targets.ts";
 
 export type ClusterRequest =
@@ -17,7 +20,20 @@ export type ClusterRequest =
   | { readonly type: "transferLeadership"; readonly to: string | undefined }
   | { readonly type: "addNode"; readonly name: string | undefined; readonly ttlMs: number }
   | { readonly type: "joinCluster"; readonly node: JoinRequest }
-  | { readonly type: "leaveCluster"; readonly name: string };
+  | { readonly type: "leaveCluster"; readonly name: string }
+  | { readonly type: "takeBackup" };
+
+/** A full backup in the target of a continuous backup. */
+export interface TakenBackup {
+  readonly timeline: number;
+  /** Every moment from this commit on can be restored from it. */
+  readonly version: number;
+  /** In milliseconds since 1970. */
+  readonly completedMs: number;
+  /** Its length before compression, and in the target. */
+  readonly bytes: number;
+  readonly storedBytes: number;
+}
 
 /** The names in `RequestCode` of the requests whose rows state a name. */
 export interface ClusterCodeNames {
@@ -34,6 +50,8 @@ export interface ClusterAnswers {
   readonly addNode: JoinToken;
   readonly joinCluster: Invitation;
   readonly leaveCluster: undefined;
+  /** Steps without an item while the backup is taken, then one item. */
+  readonly takeBackup: Batches<TakenBackup>;
 }
 
 export const CLUSTER_ROWS: RequestRows<{
@@ -42,6 +60,7 @@ export const CLUSTER_ROWS: RequestRows<{
   addNode: 42;
   joinCluster: 43;
   leaveCluster: 44;
+  takeBackup: 49;
 }> = {
   clusterStatus: {
     code: 40,
@@ -110,4 +129,27 @@ export const CLUSTER_ROWS: RequestRows<{
     read: (reader) => ({ type: "leaveCluster", name: reader.text() }),
     answer: NOTHING,
   },
+  takeBackup: {
+    code: 49,
+    access: "admin",
+    scope: "cluster",
+    targets: [{ scope: "server" }],
+    fields: 0,
+    write: () => undefined,
+    read: () => ({ type: "takeBackup" }),
+    answer: {
+      type: "batches",
+      elements: 1,
+      write: (frame, backup) => frame.message(backup),
+      read: (reader) => decodeDocument(reader.bytes().slice()) as unknown as TakenBackup,
+    },
+  },
 };
+
+/** Has the leader take a full backup, and waits for its end. If the context is canceled, the backup goes on. */
+export async function takeFullBackup(
+  executor: Executor,
+  context: RequestContext,
+): Promise<TakenBackup> {
+  return resultOf(await executor.execute({ type: "takeBackup" }, context), context, "backup");
+}

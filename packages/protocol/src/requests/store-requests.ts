@@ -109,13 +109,21 @@ export async function compactStore(
   executor: Executor,
   context: RequestContext,
 ): Promise<CompactionResult> {
-  const steps = await executor.execute({ type: "compact" }, context);
+  return resultOf(await executor.execute({ type: "compact" }, context), context, "compaction");
+}
+
+/** Waits through the empty steps of long work for its one item. @param what Names the work in a message. */
+export async function resultOf<T>(
+  steps: Batches<T>,
+  context: RequestContext,
+  what: string,
+): Promise<T> {
   try {
     for (;;) {
       const { items, isEnd } = await steps.next(1, CURSOR_BATCH_BYTES);
       if (items[0] !== undefined) return items[0];
       if (isEnd)
-        throw protocolError("CURSOR_EXPIRED", "the compaction ended without a result; repeat it");
+        throw protocolError("CURSOR_EXPIRED", `the ${what} ended without a result; repeat it`);
       throwIfCanceled(context.signal);
     }
   } finally {

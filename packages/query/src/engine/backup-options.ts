@@ -1,8 +1,9 @@
 import type { BackupStatus } from "@kvs/archive/core";
-import { type KeyProvider, type KvsError } from "@kvs/env";
+import { type KeyProvider, type KvsError, durationMsOf } from "@kvs/env";
 import {
   type Database,
   KnownOptions,
+  type TakenBackup,
   badArgument,
   checkInteger,
   checkListener,
@@ -18,6 +19,8 @@ export interface OpenBackupOptions {
 }
 
 export interface BackupOptions {
+  /** How often the log is uploaded, up to `"1h"`. A longer time makes fewer requests, and a longer lag. Default: `"750ms"`. */
+  readonly uploadInterval?: string | undefined;
   /** When full backups are taken: an interval such as `"6h"`, or cron in UTC such as `"30 2 * * *"`. Default: `"1d"`. */
   readonly schedule?: string | undefined;
   /** Every moment of this time before now can be restored. Default: `"7d"`. */
@@ -54,20 +57,24 @@ export interface EmbeddedDatabase extends Database {
 export interface ContinuousBackup {
   status(): BackupStatus;
   /**
-   * Waits until every write so far can be restored from the target. In a new target that includes a full backup.
+   * Waits until every write so far can be restored from the target. That includes a full backup if the target is new, or has
+   * lost an object.
    *
    * @throws {KvsError} The first failure that it meets. The backup goes on trying.
    */
   flush(): Promise<void>;
+  /** Takes a full backup now, and waits until it is complete. @throws {KvsError} as `flush`. */
+  take(): Promise<TakenBackup>;
 }
 
 /** A backup that the closing of its store ends. */
 export interface RunningBackup extends ContinuousBackup {
-  /** Uploads what is left, for a bounded time. It does not throw. */
+  /** Uploads what is left, for a bounded time, and stops. @throws {KvsError} `ARCHIVE_INCOMPLETE` if that was not all. */
   close(): Promise<void>;
 }
 
 const BACKUP_OPTIONS: KnownOptions<BackupOptions> = new KnownOptions("backup", {
+  uploadInterval: true,
   schedule: true,
   keepFor: true,
   verifySchedule: true,
@@ -79,6 +86,16 @@ const BACKUP_OPTIONS: KnownOptions<BackupOptions> = new KnownOptions("backup", {
 });
 
 const HOLD_BYTES_MIN: number = 1 << 20;
+const UPLOAD_INTERVAL_MS = { min: 750, max: 3_600_000 } as const;
+
+/** `undefined` for the default. @throws {KvsError} `BAD_OPTION`. */
+export function uploadIntervalMsOf({ uploadInterval: text }: BackupOptions): number | undefined {
+  if (text === undefined) return undefined;
+  const ms = durationMsOf(text) ?? 0;
+  if (ms >= UPLOAD_INTERVAL_MS.min && ms <= UPLOAD_INTERVAL_MS.max) return ms;
+  const expected = 'uploadInterval is a time from "750ms" to "1h", such as "30s"';
+  throw badArgument("uploadInterval", `${expected}, not ${describeGiven(text)}`);
+}
 
 /** @throws {KvsError} `BAD_OPTION`. */
 export function checkBackupOptions({ backupTo, backup }: OpenBackupOptions): void {

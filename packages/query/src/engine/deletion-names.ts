@@ -1,4 +1,4 @@
-import { compareBytes, decodeKey, readUnsigned } from "@kvs/codec";
+import { type Key, compareBytes, decodeDocument, decodeKey, readUnsigned } from "@kvs/codec";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
 import { entryOf } from "../indexes/catalog.ts";
 import { deletedCountOf } from "../indexes/series/points.ts";
@@ -12,6 +12,7 @@ import {
   SPACE_CATALOG,
   SPACE_CHANGES,
   SPACE_LIST,
+  decodeValueRow,
   keyOfRow,
   rowRange,
 } from "../rows/rows.ts";
@@ -24,9 +25,17 @@ export interface NamedDeletion {
   readonly kind: "delete" | "series" | "drop" | "replace";
   readonly name: string;
   readonly count: number;
+  readonly beginsIn?: string;
+}
+
+/** A database in which the put of a key may begin an accident. */
+export interface WatchedKeys {
+  readonly database: string;
+  describe(key: Key, readValue: () => unknown): NamedDeletion | undefined;
 }
 
 interface ListRow {
+  readonly database: string;
   readonly name: string;
   readonly space: number | undefined;
   /** Whether the batch that writes the row drops the collection or renames it; and whether it gives it another's documents. */
@@ -40,6 +49,8 @@ interface Findings {
   readonly deleted: Map<number, number>;
   /** The spaces that an `$out` has filled anew in this batch. */
   readonly emptied: number[];
+  /** What its puts of watched keys begin. */
+  readonly begun: NamedDeletion[];
   /** Whether it marks the catalog of a collection as dropped. */
   hasDropped: boolean;
   /** Whether it takes a new space. A name that is reserved for one is stored as dropped. */
@@ -61,10 +72,13 @@ export class DeletionNames {
   /** An index has no name. Nor has the space of a dropped collection, whose rows are deleted afterwards. */
   readonly #names = new Map<number, string>();
   readonly #spaces = new Map<string, number | undefined>();
+  readonly #watched: WatchedKeys | undefined;
+  #watchedSpace: number | undefined;
   #isLoaded = false;
 
-  constructor(rows: Pick<RowSource, "scan">) {
+  constructor(rows: Pick<RowSource, "scan">, watched?: WatchedKeys) {
     this.#rows = rows;
+    this.#watched = watched;
   }
 
   /**
@@ -80,21 +94,33 @@ export class DeletionNames {
     this.#isLoaded = true;
   }
 
+  /** As `load`, after batches were left out: they may have made collections, whose deletions would have no name. */
+  reload(): Promise<void> {
+    this.#isLoaded = false;
+    return this.load();
+  }
+
   /** Call it for the batches in their order. It answers `undefined` at once for nearly all of them. */
   describe(batch: Uint8Array): Promise<NamedDeletion[]> | undefined {
+    if (this.#watched !== undefined && !this.#isLoaded)
+      return this.load().then(() => this.describe(batch) ?? []);
     const reader = this.#reader.reset(batch);
     let found: Findings | undefined;
-    while (reader.next()) {
-      if (reader.tree !== MAIN_TREE) continue;
-      const space = readUnsigned(batch, reader.keyFrom, SPACE_BYTES);
-      const isDelete = reader.type === MUTATION_DELETE;
-      if (space >= FIRST_SPACE && batch[reader.keyFrom + SPACE_BYTES] === 0) {
-        const count = this.#names.has(space) ? deletedPoints(reader) : 0;
-        if (count > 0) addDeleted((found ??= noFindings()), space, count);
-      } else if (this.#matters(space, isDelete)) noteRow((found ??= noFindings()), reader, space);
-    }
+    while (reader.next()) if (reader.tree === MAIN_TREE) found = this.#note(reader, found);
     reader.release();
     return found && this.#name(found);
+  }
+
+  /** @returns The findings with those of this row. They are made when a row first has any. */
+  #note(row: BatchReader, found: Findings | undefined): Findings | undefined {
+    const space = readUnsigned(row.bytes, row.keyFrom, SPACE_BYTES);
+    const isDelete = row.type === MUTATION_DELETE;
+    if (space === this.#watchedSpace && !isDelete) return notePut(found, this.#watched!, row);
+    if (space >= FIRST_SPACE && row.bytes[row.keyFrom + SPACE_BYTES] === 0) {
+      const count = this.#names.has(space) ? deletedPoints(row) : 0;
+      if (count > 0) addDeleted((found ??= noFindings()), space, count);
+    } else if (this.#matters(space, isDelete)) noteRow((found ??= noFindings()), row, space);
+    return found;
   }
 
   #matters(space: number, isDelete: boolean): boolean {
@@ -119,7 +145,7 @@ export class DeletionNames {
       if (emptied.includes(space)) found.push({ kind: "replace", name, count: 0 });
       else found.push({ kind: count >= DELETED_MIN ? "delete" : "series", name, count });
     }
-    return [...found, ...lostCollections(findings)];
+    return [...findings.begun, ...found, ...lostCollections(findings)];
   }
 
   #follow(rows: readonly ListRow[]): void {
@@ -127,6 +153,8 @@ export class DeletionNames {
     for (const { name, space } of rows) {
       this.#spaces.set(name, space);
       if (space !== undefined) this.#names.set(space, name);
+      if (this.#watched !== undefined && name === keysOf(this.#watched.database))
+        this.#watchedSpace = space;
     }
   }
 }
@@ -138,11 +166,29 @@ function lostCollections({ listed, hasDropped, isReserving }: Findings): NamedDe
     return hasDropped ? [{ kind: "replace", name: arrived.name, count: 0 }] : [];
   return listed
     .filter(({ isGone }) => isGone && isReserving !== true)
-    .map(({ name }) => ({ kind: "drop", name, count: 0 }));
+    .map(({ name, database }) => ({ kind: "drop", name, count: 0, beginsIn: keysOf(database) }));
+}
+
+/** The name of a database's keys. The drop of a database removes them before its collections. */
+function keysOf(database: string): string {
+  return `${database} (keys)`;
+}
+
+function notePut(
+  found: Findings | undefined,
+  watched: WatchedKeys,
+  row: BatchReader,
+): Findings | undefined {
+  const { bytes, keyFrom, keyTo, valueFrom, valueTo } = row;
+  const begun = watched.describe(decodeKey(keyOfRow(bytes.subarray(keyFrom, keyTo))), () =>
+    decodeDocument(decodeValueRow(bytes.subarray(valueFrom, valueTo)).value),
+  );
+  if (begun !== undefined) (found ??= noFindings()).begun.push(begun);
+  return found;
 }
 
 function noFindings(): Findings {
-  return { listed: [], deleted: new Map(), emptied: [], hasDropped: false };
+  return { listed: [], deleted: new Map(), emptied: [], begun: [], hasDropped: false };
 }
 
 function addDeleted({ deleted }: Findings, space: number, count: number): void {
@@ -176,8 +222,8 @@ function readListRow(key: Uint8Array, value: Uint8Array): ListRow[] {
   const parts = decodeKey(keyOfRow(key)) as [string, string, string] | null;
   if (parts === null) return [];
   const [database, kind, collection] = parts;
-  const name = kind === "kv" ? `${database} (keys)` : `${database}.${collection}`;
+  const name = kind === "kv" ? keysOf(database) : `${database}.${collection}`;
   const { space, isDropped = false, movedAt } = readListed({ value, version: MOVED_NOW });
   const hasArrived = space !== undefined && movedAt === MOVED_NOW;
-  return [{ name, space, isGone: space === undefined || isDropped, hasArrived }];
+  return [{ database, name, space, isGone: space === undefined || isDropped, hasArrived }];
 }

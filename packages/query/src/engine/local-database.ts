@@ -29,7 +29,7 @@ import { describeIndexUsage, listSlowQueries } from "./query-statistics.ts";
 import { validateCollection } from "./check-indexes.ts";
 import { impliedCollection } from "./implied-collection.ts";
 import { CollectionService } from "./collection-service.ts";
-import { CompactionSteps } from "./compaction.ts";
+import { LongWorkSteps } from "./long-work-steps.ts";
 import { type EngineDependencies } from "./database-engine.ts";
 import { DocumentRows } from "../execution/document-rows.ts";
 import { Dump } from "./dump.ts";
@@ -281,7 +281,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
 
   compact(): Answers["compact"] {
     const { clock, engine, indexes } = this.#deps;
-    return new CompactionSteps(clock, async () => {
+    return new LongWorkSteps(clock, async () => {
       await indexes.untilDropsEnd();
       return engine.compact?.() ?? { bytesFreed: 0, node: undefined, askedNodes: [] };
     });

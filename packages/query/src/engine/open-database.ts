@@ -177,6 +177,7 @@ export interface OpenedStore {
   readonly store: Store;
   readonly engine: DatabaseEngine;
   readonly backup?: RunningBackup | undefined;
+  /** @throws {KvsError} `ARCHIVE_INCOMPLETE`, after the store has closed, if the backup lacks commits. */
   close(): Promise<void>;
 }
 
@@ -216,7 +217,7 @@ export async function openEngine(
   const startBackup = plan && (async (): Promise<void> => void (backup = await plan.start(store)));
   const opening = openOn(environment, store, options, { startBackup, wrapLog });
   const engine = await opening.catch(async (error: unknown) => {
-    await backup?.close();
+    await backup?.close().catch(() => undefined);
     await store.close().catch(() => undefined); // why it cannot be opened says more
     throw error;
   });
@@ -226,8 +227,11 @@ export async function openEngine(
     backup,
     async close() {
       await engine.close();
-      await backup?.close();
-      await store.close();
+      try {
+        await backup?.close();
+      } finally {
+        await store.close();
+      }
     },
   };
 }

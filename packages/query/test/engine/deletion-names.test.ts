@@ -48,12 +48,14 @@ test("drops, replacements and deletions are named, and other commits are not", (
       ),
     ).toEqual(replaced);
     expect(await named(db.renameCollection("copy", "old", { dropTarget: true }))).toEqual(replaced);
-    expect(await named(old.drop())).toEqual([{ kind: "drop", name: "shop.old", count: 0 }]);
+    expect(await named(old.drop())).toEqual([
+      { kind: "drop", name: "shop.old", count: 0, beginsIn: "shop (keys)" },
+    ]);
     const collation = { locale: "en", strength: 2 } as const;
     expect(await named(db.createCollection("names", { collation }))).toEqual([]);
     expect(await named(db.collection("small").insert({}))).toEqual([]);
     expect(await named(db.collection("small").drop())).toEqual([
-      { kind: "drop", name: "shop.small", count: 0 },
+      { kind: "drop", name: "shop.small", count: 0, beginsIn: "shop (keys)" },
     ]);
   }));
 

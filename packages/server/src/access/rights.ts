@@ -90,7 +90,12 @@ export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<str
   ["admin", [{ access: "admin" }]],
   [
     "backup",
-    [{ access: "admin", operations: ["copy", "checkpoint", "follow", "standbyStatus", "backups"] }],
+    [
+      {
+        access: "admin",
+        operations: ["copy", "checkpoint", "follow", "standbyStatus", "backups", "takeBackup"],
+      },
+    ],
   ],
   [
     "monitor",

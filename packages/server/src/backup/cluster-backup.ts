@@ -21,8 +21,13 @@ import {
   storeContents,
 } from "@kvs/archive/core";
 import { CLUSTER_BACKUPS } from "@kvs/codec";
-import { type Timer, isKvsError, withoutCode } from "@kvs/env";
-import { type BackupOverview, type HostedDatabase } from "@kvs/protocol";
+import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
+import {
+  type BackupOverview,
+  type HostedDatabase,
+  type TakenBackup,
+  notLeader,
+} from "@kvs/protocol";
 import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine";
 import { type LogIndex } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
@@ -44,6 +49,7 @@ import {
   type StartBackup,
 } from "./node-backup.ts";
 import { RaftCommitStream } from "./raft-commit-stream.ts";
+import { TENANT_ACCIDENTS } from "./tenant-accidents.ts";
 import { WindowCache } from "./window-cache.ts";
 
 /** The position is saved when the archived log before it has this length, or this share of the hold's limit if that is less. */
@@ -51,12 +57,14 @@ const SAVE = { bytesMax: 1 << 20, share: 1 / 16, bytesMin: 4096 } as const;
 /** How long a leader uploads before it hands over, and before it closes. Docker kills a container after ten seconds. */
 const CATCH_UP_MS = 2000;
 const CLOSE_MS = 5000;
-/** A target keeps up while no commit has waited for it longer than this. */
+/** A target keeps up while no commit has waited for it longer than this, beyond the upload interval. */
 const LAG_MS_MAX = 2000;
 
 export interface ClusterBackupOptions extends Omit<BackupWriterOptions, "source"> {
   /** The most log that a node keeps for a target that is behind. Default: 1 GiB. */
   readonly holdBytes?: number | undefined;
+  /** Told with `ARCHIVE_INCOMPLETE` that the node has closed as the leader, and left commits out of the backup. */
+  readonly onIncomplete?: ((error: KvsError) => void) | undefined;
 }
 
 /**
@@ -105,7 +113,8 @@ class ClusterBackup implements NodeBackup {
 
   truncationLimit(): LogIndex {
     const leading = this.#leading;
-    const keepsUp = leading !== undefined && leading.writer.status().lagMs <= LAG_MS_MAX;
+    const lagMsMax = LAG_MS_MAX + (this.#options.uploadIntervalMs ?? 0);
+    const keepsUp = leading !== undefined && leading.writer.status().lagMs <= lagMsMax;
     return this.#hold.truncationLimit(keepsUp ? leading.source.releasedIndex : undefined);
   }
 
@@ -118,7 +127,12 @@ class ClusterBackup implements NodeBackup {
     const status = this.#leading?.writer.status();
     if (status === undefined || status.state === "stopped")
       return { state: "following", heldBytes };
-    return { ...status, state: status.state, heldBytes };
+    return {
+      ...status,
+      state: status.state,
+      heldBytes,
+      uploadIntervalMs: this.#options.uploadIntervalMs,
+    };
   }
 
   async overview(): Promise<Omit<BackupOverview, "node">> {
@@ -137,24 +151,42 @@ class ClusterBackup implements NodeBackup {
     };
   }
 
-  async catchUp(): Promise<void> {
+  async takeFull(): Promise<TakenBackup> {
     const writer = this.#leading?.writer;
-    if (writer === undefined) return;
-    let timer: Timer | undefined;
-    await new Promise<void>((resolve) => {
-      timer = this.#deps.environment.clock.schedule(CATCH_UP_MS, resolve);
-      writer.flush().then(resolve, () => resolve()); // the writer has reported the failure
-    });
-    timer?.cancel();
+    if (writer === undefined) throw notLeader(undefined);
+    try {
+      return await writer.takeFullBackup();
+    } catch (error) {
+      throw isKvsError(error, "ARCHIVE_STOPPED") ? notLeader(undefined) : error;
+    }
+  }
+
+  async catchUp(): Promise<void> {
+    const failure = await this.#leading?.writer.catchUp(CATCH_UP_MS);
+    if (failure !== undefined) this.#warnOfLeftCommits(failure);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#leading?.writer.close(CLOSE_MS);
+    const leading = this.#leading;
+    try {
+      await leading?.writer.finish(CLOSE_MS);
+    } catch (error) {
+      if (!isKvsError(error, "ARCHIVE_INCOMPLETE")) throw error;
+      this.#warnOfLeftCommits(error);
+      // The commits of a node that has lost its leadership are its successor's to upload.
+      const isDeposed = this.#leading !== leading || error.details["cause"] === "NOT_LEADER";
+      if (!isDeposed) this.#options.onIncomplete?.(error);
+    }
     this.#unsubscribe();
     this.#hold.close();
     await this.#window.close();
     await this.#stopped;
+  }
+
+  #warnOfLeftCommits({ code, message: error }: KvsError): void {
+    const message = "the newest commits are not in the backup; the next leader uploads them";
+    this.#deps.environment.trace.event("warn", "server.backup", message, { code, error });
   }
 
   #followLeadership(): void {
@@ -207,7 +239,7 @@ class TermSource {
   source(): BackupSource {
     const { environment, state, clusterId, timelines } = this.#deps;
     const { store, path } = state;
-    const names = new DeletionNames(store);
+    const names = new DeletionNames(store, TENANT_ACCIDENTS);
     names.load().catch(ignoreFailure);
     return {
       ...storeContents(environment, () => store, { path, holdBytes: this.#limits.holdBytes }),
@@ -217,6 +249,7 @@ class TermSource {
       history: () => Promise.resolve(timelines.history),
       isSuccessorOf: (owner) => timelines.wasPromotedFrom(historyIn(owner)),
       describe: (batch) => names.describe(batch),
+      skipToNewest: () => names.reload(),
       readState: () => this.#readState(),
       updateState: (change) => this.#updateState(change),
     };

@@ -1,6 +1,6 @@
 /** What the rest of the server knows of backups. The code behind it is `@kvs/server/backup`, which is loaded on demand. */
 import type { Environment, KvsError } from "@kvs/env";
-import type { BackupOverview } from "@kvs/protocol";
+import type { BackupOverview, TakenBackup } from "@kvs/protocol";
 import type { LogIndex, RaftNode } from "@kvs/raft";
 import type { WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import type { Timelines } from "../follow/timelines.ts";
@@ -33,6 +33,8 @@ export interface NodeBackup {
   status(): NodeBackupStatus;
   /** The status with the target, and on the leader with the restore window. It waits briefly for the target at most. */
   overview(): Promise<Omit<BackupOverview, "node">>;
+  /** On the leader: takes a full backup now. @throws {KvsError} `NOT_LEADER`; errors of the target. */
+  takeFull(): Promise<TakenBackup>;
   /** On the leader: waits for a short time until all commits are in the target. It does not throw. */
   catchUp(): Promise<void>;
   /** On the leader, uploads what is left, for a bounded time. Call it while the node can still commit. It does not throw. */
@@ -42,7 +44,7 @@ export interface NodeBackup {
 /** What a node knows of the backup. Only the leader knows more than `heldBytes`. Times are milliseconds since 1970. */
 export interface NodeBackupStatus {
   /**
-   * `following`: this node does not lead, so it only keeps its log. `starting`: the timeline has no full backup yet.
+   * `following`: this node does not lead, so it only keeps its log. `starting`: the newest commits wait for a full backup.
    * `failing`: see `error`.
    */
   readonly state: "following" | "starting" | "ok" | "failing";
@@ -53,6 +55,8 @@ export interface NodeBackupStatus {
   readonly archivedVersion?: number | undefined;
   /** How long the oldest commit that is not in the target has waited; 0 if there is none. */
   readonly lagMs?: number | undefined;
+  /** A lag of this length is intended. Absent with the default interval. */
+  readonly uploadIntervalMs?: number | undefined;
   readonly lastFullBackupMs?: number | undefined;
   readonly lastProofMs?: number | undefined;
   /** When this leader last found that commits were lost to the backup. */

@@ -7,7 +7,7 @@
  *    accepted if the first commit after the fork names its timeline.
  * 3. A target has no clock and no leader. An idle primary, a dead one and one that cannot upload all look the same here.
  */
-import { BackupTail, type ReadOptions, type TailView } from "@kvs/archive/core";
+import { BackupTail, type TailOptions, type TailView } from "@kvs/archive/core";
 import { encodeUtf8 } from "@kvs/codec";
 import { type CancelSignal, CancelSource, type Environment } from "@kvs/env";
 import { type CommitSource, type SourceAnswer, type SourceHead } from "./commit-source.ts";
@@ -22,10 +22,7 @@ import { type History, type Position, isAncestor, startsWith } from "./history.t
  * const source = archiveSource(environment, { target: openTarget("s3://backups/shop"), keyProvider });
  * ```
  */
-export function archiveSource(
-  environment: Environment,
-  options: Omit<ReadOptions, "signal">,
-): CommitSource {
+export function archiveSource(environment: Environment, options: TailOptions): CommitSource {
   const tail = new BackupTail(environment, options);
   let closing = new CancelSource();
   return {

@@ -158,6 +158,10 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
     return this.#replica.write();
   }
 
+  takeBackup(): Promise<never> {
+    return this.#replica.write();
+  }
+
   addNode(): Promise<never> {
     return this.#replica.write();
   }

@@ -3,7 +3,7 @@ import type { NodeBackupStatus } from "../backup/node-backup.ts";
 import type { CheckStatus } from "./health.ts";
 import { type Metrics } from "./metrics.ts";
 
-/** Commits that wait longer than this mean that the target hangs or is too slow, even if no request has failed yet. */
+/** Commits that wait this much longer than the upload interval mean that the target hangs or is too slow, even if no request has failed yet. */
 const LAG_WARN_MS = 10_000;
 
 /** The continuous backup in `GET /health`. Only the leader has more than `state` and `held_bytes`. */
@@ -27,12 +27,15 @@ export interface BackupReport {
 }
 
 export function reportBackup(status: NodeBackupStatus, nowMs: number): BackupReport {
-  const { state, lagMs, lastGapMs } = status;
+  const { state, lagMs, lastGapMs, uploadIntervalMs = 0 } = status;
   const ageOf = (atMs: number | undefined): number | undefined =>
     atMs === undefined ? undefined : secondsOf(Math.max(0, nowMs - atMs));
   const isInGap = state === "starting" && lastGapMs !== undefined;
   return {
-    check: state === "failing" || isInGap || (lagMs ?? 0) > LAG_WARN_MS ? "warn" : "ok",
+    check:
+      state === "failing" || isInGap || (lagMs ?? 0) > uploadIntervalMs + LAG_WARN_MS
+        ? "warn"
+        : "ok",
     health: {
       state,
       held_bytes: status.heldBytes,

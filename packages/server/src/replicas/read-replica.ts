@@ -220,6 +220,10 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     this.#link.reportSoon();
   }
 
+  takeBackup(): Promise<never> {
+    return this.#node.takeBackup();
+  }
+
   transferLeadership(): Promise<never> {
     return this.#node.transferLeadership();
   }

@@ -20,12 +20,13 @@ import {
   type NodeLocation,
   type HostedLockWait,
   type LiveFigures,
+  type TakenBackup,
   type TransactionFigures,
   checkDatabaseName,
   notLeader,
   protocolError,
 } from "@kvs/protocol";
-import { noteStandalone, removeStandaloneNote } from "@kvs/query/engine";
+import { LongWorkSteps, noteStandalone, removeStandaloneNote } from "@kvs/query/engine";
 import {
   DiskSnapshotStore,
   type GroupOptions,
@@ -279,6 +280,12 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   /** The answer to the request `backups`; `undefined` if this node takes no part in a continuous backup. */
   backupOverview(): ReturnType<NodeBackup["overview"]> | undefined {
     return this.#deps.backup?.overview();
+  }
+
+  takeBackup(): LongWorkSteps<TakenBackup> | undefined {
+    const { environment, replica, backup } = this.#deps;
+    replica.leadership.require();
+    return backup && new LongWorkSteps(environment.clock, () => backup.takeFull());
   }
 
   /** Whether a leader of this cluster has ever begun a continuous backup. False if the data cannot be read at the moment. */

@@ -343,6 +343,82 @@ test("a node that closes uploads its last commits, and gives up on a target that
   });
 });
 
+test("a node that closes outlasts a short failure of the target, and reports the commits that a long one leaves", async () => {
+  const left: string[] = [];
+  const writer = { onIncomplete: ({ message }: Error) => void left.push(message) };
+  await withBackups({ ...ALONE, writer }, async (backups, { node, kill, restart, environment }) => {
+    await backups.untilArchived();
+    backups.faults = { isDown: true };
+    await backups.write(1, { pauseMs: 0 });
+    const { publishedTs } = node("n1").store;
+    environment.clock.schedule(3000, () => (backups.faults = {}));
+
+    await node("n1").close();
+    expect(await backups.newestVersion()).toBeGreaterThanOrEqual(publishedTs);
+    expect(left).toEqual([]);
+    kill("n1");
+    backups.faults = { isDown: true };
+    await restart("n1");
+    await backups.write(1);
+    await node("n1").close();
+
+    expect(left).toEqual([expect.stringMatching(/^ARCHIVE_INCOMPLETE: .*cannot be reached/)]);
+  });
+});
+
+test.each([
+  [
+    "has lost a segment",
+    (names: string[]) => names.filter((name) => name.startsWith("log/")).slice(-3, -2),
+  ],
+  ["was emptied", (names: string[]) => names],
+])("a new leader reports and heals a target that %s", async (_, lost) => {
+  const objects = new Map<string, Uint8Array>();
+  await withBackups({ objects }, async (backups, { node, leader, until }) => {
+    await backups.untilArchived();
+    await backups.write(6, { pauseMs: 1000 });
+    const old = await leader();
+
+    for (const name of lost([...objects.keys()])) objects.delete(name);
+    await node(old).transferLeadership(undefined);
+    await leader(old);
+    await until(async () => (await backups.status()).state === "ok");
+    await backups.untilArchived();
+
+    expect((await backups.status()).lastGapMs).toBeDefined();
+    expect(await backups.newestVersion()).toBe(node(await leader()).store.publishedTs);
+  });
+});
+
+test("only the leader takes a full backup on demand", async () => {
+  await withBackups({}, async (backups, { node, leader }) => {
+    await backups.write(3);
+    await backups.untilArchived();
+    const name = await leader();
+
+    const { items } = await node(name).takeBackup()!.next();
+
+    expect(items).toMatchObject([{ timeline: 1, version: node(name).store.publishedTs }]);
+    expect(() => node(name === "n1" ? "n2" : "n1").takeBackup()).toThrow("NOT_LEADER");
+  });
+});
+
+test("the lag of a long upload interval is no warning", async () => {
+  await withBackups(
+    { ...ALONE, writer: { uploadIntervalMs: 20_000, segmentBytes: 1 << 20 } },
+    async (backups, { sleep }) => {
+      await backups.untilArchived();
+      await backups.write(1);
+      await sleep(15_000);
+
+      const status = await backups.status();
+
+      expect(status.lagMs).toBeGreaterThan(10_000);
+      expect(reportBackup(status, 0).check).toBe("ok");
+    },
+  );
+});
+
 test("a leader that makes room on its full disk keeps the commits that are on their way to the target", async () => {
   const knobs = { storage: { totalBytes: 6 << 20 } };
   const options = {

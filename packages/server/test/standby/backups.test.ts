@@ -47,6 +47,7 @@ test("a standby uploads nothing, and each promotion continues the target on a ne
     const { forkVersion } = await sites.promote("b1");
     await sites.expectPrimary("b", "a");
     await untilArchived(sites, "b1", 2);
+    expect(backupOf(sites, "b1")!.lastGapMs).toBeDefined();
     await sites.promote("a1");
     await sites.expectPrimary("a", "b");
     await untilArchived(sites, "a1", 3);

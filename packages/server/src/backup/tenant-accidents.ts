@@ -1,0 +1,17 @@
+import { type WatchedKeys } from "@kvs/query/engine";
+import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { type TenantRecord } from "../tenants/tenant-rows.ts";
+
+/**
+ * The drop of a tenant, and the restore that replaces its data, each begin with a commit that only changes its record. From that
+ * commit on the tenant cannot be restored, so `kvsctl backups log` must offer the version before it.
+ */
+export const TENANT_ACCIDENTS: WatchedKeys = {
+  database: CLUSTER_DATABASE,
+  describe(key, readValue) {
+    if (!Array.isArray(key) || key[0] !== "tenants") return undefined;
+    const { name, state, move } = readValue() as TenantRecord;
+    if (state !== "dropping" && move?.phase !== "restoring") return undefined;
+    return { kind: state === "dropping" ? "drop" : "replace", name: `tenant ${name}`, count: 0 };
+  },
+};
