@@ -17,4 +17,12 @@ export const mutants = [
     seeds: { standby: 6 },
     shows: /is lost|a read sees a prefix/,
   },
+  {
+    id: "server.promotion-cancels-copy",
+    breaks: "a promotion never ends if a node needs a long copy",
+    file: "packages/server/src/standby/catch-up.ts",
+    find: "if (this.#isCopying) return;",
+    replace: "",
+    tests: { "tools/simulator/test/standby-scenario.test.ts": "after a blackout" },
+  },
 ];

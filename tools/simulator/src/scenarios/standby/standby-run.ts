@@ -53,6 +53,7 @@ const BLOWS_PER_SWITCH = 4;
 const CUT_MS_MAX = 3000;
 /** The primary takes writes that the standby never gets for up to this long before the command. */
 const DISASTER_MS_MAX = 1500;
+const STAGGER_MS_MAX = 10_000;
 const READ_PAUSE_MS_MAX = 400;
 /** Each step of a healed system ends within this time. */
 const STEP_MS = 90_000;
@@ -227,7 +228,12 @@ export class StandbyRun {
     const standby = sites.hosts(otherThan(this.#primary));
     this.#simulation.countFault(BLACKOUT_FAULT);
     for (const name of shuffle(this.#random, standby)) {
+      const version = sites.status(name)?.version ?? 0;
       this.#cutPower(name);
+      // The other nodes may need seconds to turn to another source, and have no later commit before.
+      const isAhead = (each: string): boolean =>
+        sites.dark.has(each) || (sites.status(each)?.version ?? 0) > version;
+      await this.#driver.poll(() => standby.every(isAhead), STAGGER_MS_MAX);
       await this.#driver.forMs(this.#random.below(DISASTER_MS_MAX));
     }
     for (const name of sites.hosts(this.#primary)) this.#cutPower(name);
