@@ -9,17 +9,18 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TLSSocket } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { CollectorAgent } from "../../src/telemetry/collector-agent.ts";
+import { findProgram } from "../../../rigs.config.ts";
+import { CollectorAgent } from "../src/telemetry/collector-agent.ts";
 
-const hasOpenssl = spawnSync("openssl", ["version"]).status === 0;
+const OPENSSL = findProgram("openssl");
 
-test.skipIf(!hasOpenssl)("a collector sees the certificate that is in the file now", async () => {
+test("a collector sees the certificate that is in the file now", async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvs-collector-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const issue = (file: string, name: string) => {
     const [certificate, key] = [join(folder, `${file}.pem`), join(folder, `${file}.key`)];
     const command = `req -x509 -newkey rsa:2048 -nodes -subj /CN=${name} -addext subjectAltName=IP:127.0.0.1`;
-    spawnSync("openssl", [...command.split(" "), "-out", certificate, "-keyout", key]);
+    spawnSync(OPENSSL, [...command.split(" "), "-out", certificate, "-keyout", key]);
     return { certificate, key };
   };
   const own = issue("collector", "collector");
