@@ -33,7 +33,7 @@ export interface IndexAnswers {
 
 const DEFINING: Omit<
   RequestRow<"createIndex" | "replaceIndex">,
-  "code" | "targets" | "read" | "readInSteps"
+  "code" | "targets" | "read" | "readInSteps" | "afterItemsMax"
 > = {
   isWrite: true,
   access: "admin",
