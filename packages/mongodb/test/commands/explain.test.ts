@@ -1,0 +1,53 @@
+import { afterAll, expect, test } from "vitest";
+import { startGateway } from "../world.ts";
+
+const world = await startGateway();
+afterAll(() => world.close());
+const db = (await world.connect()).db("shop");
+await db
+  .collection("c")
+  .insertMany(Array.from({ length: 200 }, (_, n) => ({ a: n, b: n, c: n % 2 })));
+await db.collection("c").createIndexes([{ key: { a: 1 } }, { key: { b: 1 } }]);
+
+const SET = { $set: { isSeen: true } };
+
+test.each<[object, object]>([
+  [{ filter: { $or: [{ a: 1 }, { b: 2 }] } }, { stage: "FETCH", inputStage: { stage: "OR" } }],
+  [{ filter: { a: 1 }, projection: { _id: 0, a: 1 } }, { stage: "PROJECTION_COVERED" }],
+  [{ sort: { c: 1 } }, { stage: "SORT", inputStage: { stage: "COLLSCAN" } }],
+  [{ sort: { a: -1 }, limit: 1 }, { inputStage: { indexName: "a_1", direction: "backward" } }],
+])("the plan of %j is %j", async (query, winningPlan) => {
+  const found = await db.command({ explain: { find: "c", ...query }, verbosity: "queryPlanner" });
+
+  expect(found).toMatchObject({ queryPlanner: { winningPlan } });
+  expect(found).not.toHaveProperty("executionStats");
+});
+
+test.each<[object, number]>([
+  [{ findAndModify: "c", query: { c: 1 }, update: SET }, 1],
+  [{ update: "c", updates: [{ q: { c: 1 }, u: SET }] }, 1],
+  [{ update: "c", updates: [{ q: { c: 1 }, u: SET, multi: true }] }, 100],
+  [{ aggregate: "c", pipeline: [{ $match: { c: 1 } }], cursor: {} }, 100],
+])("%j would take %i documents, and writes none", async (explain, nReturned) => {
+  expect(await db.command({ explain })).toMatchObject({ executionStats: { nReturned } });
+
+  expect(await db.collection("c").countDocuments({ isSeen: true })).toBe(0);
+});
+
+test("the stages of a pipeline have figures only if they are asked for", async () => {
+  const explain = { aggregate: "c", pipeline: [{ $group: { _id: "$c" } }], cursor: {} };
+
+  const plain = await db.command({ explain, verbosity: "queryPlanner" });
+  const counted = await db.command({ explain, verbosity: "executionStats" });
+
+  expect(plain["stages"][1]).not.toHaveProperty("nReturned");
+  expect(counted["stages"][1]).toMatchObject({ $group: {}, nReturned: 2 });
+});
+
+test.each<[object, string]>([
+  [{ explain: { find: "c" }, verbosity: "loud" }, "verbosity is one of"],
+  [{ explain: { insert: "c", documents: [{}] } }, "no command that can be explained"],
+  [{ explain: {} }, "no command that can be explained"],
+  [{ explain: { update: "c" } }, "updates"],
+  [{ explain: { delete: "c", deletes: [] } }, "one statement"],
+])("%j is refused", (command, message) => expect(db.command(command)).rejects.toThrow(message));
