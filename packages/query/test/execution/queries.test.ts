@@ -51,7 +51,7 @@ function source(count: number, chunk = 7): Source {
   const shortcuts = shortcutsOf({ hooks: noTestHooks });
   const rows = { shortcuts, scan, read, readFirst: read, close: read } as unknown as RowView;
   const open = async (): Promise<CollectionView> =>
-    new CollectionView(FIRST_SPACE, rows, new Catalogs({ clock } as never));
+    new CollectionView(FIRST_SPACE, rows, new Catalogs({ clock, sortSpace } as never));
   const byId = async (asked: unknown): Promise<StoredDocument | undefined> =>
     stored.find(({ id }) => id === asked);
   const names = {
