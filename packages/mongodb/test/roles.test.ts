@@ -80,6 +80,29 @@ test("a grant of changeCollection allows creating a collection with options", as
   expect(answer).toEqual({ ok: 1 });
 });
 
+test.for(["insert", "modify"])("a grant of %s allows a driver's inserts", async (operation) => {
+  await using world = await startShop();
+  const grants = [{ access: "write", collection: "orders", operations: [operation] }] as const;
+  await world.change({ action: "setRole", name: "ingest", grants });
+  const importer = await logInWith(world, "ann", ["ingest"]);
+  const bulk = (...ops: Document[]): Document => ({
+    bulkWrite: 1,
+    ops,
+    nsInfo: [{ ns: "shop.orders" }],
+    $db: "admin",
+  });
+  const insert = { insert: 0, document: {} };
+  const inserts = [{ insert: "orders", documents: [{}, {}], ...SHOP }, bulk(insert)];
+  const others = [
+    { insert: "other", documents: [{}], ...SHOP },
+    { update: "orders", updates: [{ q: { _id: 1 }, u: {}, upsert: true }], ...SHOP },
+    bulk(insert, { delete: 0, filter: {} }),
+  ];
+
+  expect(await outcomesOf(importer, inserts)).toEqual(["ok", "ok"]);
+  expect(await outcomesOf(importer, others)).toEqual(others.map(() => "Unauthorized"));
+});
+
 test("a grant of write alone lists indexes, and shows neither sizes nor other collections", async () => {
   await using world = await startShop();
   await world.change({ action: "setRole", name: "clerk", grants: [{ access: "write" }] });

@@ -53,7 +53,13 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
     ],
   },
   scan: { "": [{ range }] },
-  insert: { "": [{ collection, documents: [encoded] }, ["x"]] },
+  insert: {
+    "": [{ collection, documents: [encoded] }, ["x"]],
+    "at a place of the insertion order": [
+      { collection, documents: [encoded], sequences: [1] },
+      ["x"],
+    ],
+  },
   fetch: { "": [{ collection, id: "x" }] },
   fetchEnvelope: { "": [{ collection, id: "x" }] },
   update: {

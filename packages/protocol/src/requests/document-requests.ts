@@ -74,7 +74,17 @@ export const DOCUMENT_ROWS: RequestRows<{
     isWrite: true,
     access: "write",
     scope: "data",
-    targets: [{ scope: "collection" }],
+    targets: [
+      { scope: "collection" },
+      // A copy states the places of its documents. A plain writer could put a job at the head of a queue with them.
+      {
+        scope: "collection",
+        operation: "createWithOptions",
+        or: ["changeCollection"],
+        when: ({ sequences }) => sequences !== undefined,
+        checkedBy: ["roles"],
+      },
+    ],
     audit: {
       facts: ({ documents }) => ({ items: documents.length }),
       values: ({ documents }) => ({ documents }),

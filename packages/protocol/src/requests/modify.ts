@@ -117,6 +117,10 @@ const MODIFIED: AnswerFormat<ModifyAnswer> = {
   read: (reader) => decodeModifyAnswer(reader.bytes()),
 };
 
+function hasFilter({ operations }: ModifyRequest): boolean {
+  return operations.some(({ type }) => type !== "insert");
+}
+
 export const MODIFY_ROWS: RequestRows<{ modify: 60 }> = {
   modify: {
     code: 60,
@@ -125,12 +129,16 @@ export const MODIFY_ROWS: RequestRows<{ modify: 60 }> = {
     access: "write",
     scope: "data",
     targets: [
-      { scope: "collection" },
-      // A filter tests what is stored, and the number of matches tells the result. A list of inserts reads nothing.
+      { scope: "collection", when: hasFilter },
+      // The inserts of MongoDB's drivers arrive in this form.
       {
-        ...SHOWS_DOCUMENTS,
-        when: ({ operations }) => operations.some(({ type }) => type !== "insert"),
+        scope: "collection",
+        operation: "insert",
+        or: ["modify"],
+        when: (request) => !hasFilter(request),
       },
+      // A filter tests what is stored, and the number of matches tells the result. A list of inserts reads nothing.
+      { ...SHOWS_DOCUMENTS, when: hasFilter },
       // Whoever may remove a validator may bypass it.
       {
         scope: "collection",
