@@ -87,6 +87,14 @@ export class Condition {
     return first ?? Number.MAX_SAFE_INTEGER;
   }
 
+  /** The one version that it names: that of a single tag in `If-Match`, or 0 for `If-None-Match: *`. */
+  get onlyVersion(): number | undefined {
+    const [match, noneMatch] = [this.#match, this.#noneMatch];
+    if (match === undefined) return noneMatch === "*" ? 0 : undefined;
+    const isSingle = match !== "*" && match.length === 1 && noneMatch === undefined;
+    return isSingle ? versionIn(match[0]!) : undefined;
+  }
+
   /** The header that is not met. @param current `undefined` if nothing is there. */
   unmetBy(current: Tagged | undefined): "If-Match" | "If-None-Match" | undefined {
     const has = (tags: Tags, isOwn: (tag: string) => boolean): boolean =>
@@ -101,10 +109,10 @@ export class Condition {
   /** For the fingerprint of an idempotency key. What programs of 3f42e9e0 take keeps their form, since they store it too. */
   toJSON(): unknown {
     const [match, noneMatch] = [this.#match, this.#noneMatch];
-    if (match === undefined && noneMatch === "*") return 0;
     if (this.isAny) return "*";
-    const isVersion = match?.length === 1 && match[0] === `${this.ifVersion}`;
-    return isVersion ? this.ifVersion : { match, noneMatch };
+    const version = this.onlyVersion;
+    const isBare = version !== undefined && (match === undefined || match[0] === `${version}`);
+    return isBare ? version : { match, noneMatch };
   }
 }
 
@@ -134,9 +142,8 @@ export class TagWitness implements RowWitness {
     // With `If-Match: *`, the route answers for what is absent.
     if (unmet === undefined || condition!.isAny) return undefined;
     // The database's own refusal names both versions.
-    const { ifVersion } = condition!;
-    const isPlain = typeof condition!.toJSON() === "number" && ifVersion !== (row?.version ?? 0);
-    if (isPlain) return ifVersion;
+    const { onlyVersion } = condition!;
+    if (onlyVersion !== undefined && onlyVersion !== (row?.version ?? 0)) return onlyVersion;
     throw unmetCondition(unmet);
   }
 

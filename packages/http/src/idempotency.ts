@@ -73,13 +73,10 @@ class KeyedRequest {
 
   constructor(asked: Asked, database: DatabaseExecutor, name: string) {
     const hashes = hashesOf(asked.services.environment);
-    const { body } = asked.exchange.request;
-    // Parsed, because a node that forwards a request may spell its URL in another way.
-    const head = [asked.routeName, [...asked.parameters], asked.query, asked.condition];
     this.#asked = asked;
     this.#database = database;
     this.#row = { session: hashes.sha256(encodeUtf8(name)), number: 1 };
-    this.#fingerprint = encodeBase64(hashes.sha256(encodeUtf8(JSON.stringify(head)), body));
+    this.#fingerprint = this.#fingerprintWith(asked.condition);
     this.#wasReader = this.#mayRead();
   }
 
@@ -143,7 +140,7 @@ class KeyedRequest {
     );
     if (found.bytes === undefined) return own;
     const kept = decodeDocument(found.bytes, KEPT_LIMITS) as unknown as Kept;
-    if (kept.fingerprint !== this.#fingerprint) {
+    if (!this.#isSameRequest(kept)) {
       const message =
         "this Idempotency-Key was used for another request; make a new key for each write";
       throw httpError("HTTP_KEY_REUSED", message);
@@ -153,6 +150,20 @@ class KeyedRequest {
     const message =
       "the request with this Idempotency-Key was executed, but the caller has lost the right to read its answer";
     throw protocolError("FORBIDDEN", message, { outcome: "unknown" });
+  }
+
+  /** A leader of 3f42e9e0 has got only the version in the tag of a document, and has kept the fingerprint of that. */
+  #isSameRequest({ fingerprint }: Kept): boolean {
+    if (fingerprint === this.#fingerprint) return true;
+    const version = this.#asked.condition?.onlyVersion;
+    return version !== undefined && fingerprint === this.#fingerprintWith(version);
+  }
+
+  #fingerprintWith(condition: Asked["condition"] | number): string {
+    const { services, exchange, routeName, parameters, query } = this.#asked;
+    // Parsed, because a node that forwards a request may spell its URL in another way.
+    const head = encodeUtf8(JSON.stringify([routeName, [...parameters], query, condition]));
+    return encodeBase64(hashesOf(services.environment).sha256(head, exchange.request.body));
   }
 
   #mayRead(): boolean {

@@ -7,8 +7,8 @@ export const mutants: readonly Mutant[] = [
     breaks:
       "a write with another If-Match gets the kept answer of an idempotency key, and is not executed",
     file: "packages/http/src/idempotency.ts",
-    find: "[...asked.parameters], asked.query, asked.condition];",
-    replace: "[...asked.parameters], asked.query];",
+    find: "[...parameters], query, condition]",
+    replace: "[...parameters], query]",
     tests: {
       "packages/http/test/cluster.test.ts": "a key answers only the request that it came with",
     },
