@@ -1,3 +1,5 @@
+import { sleep } from "@kvs/env";
+import { VERSIONS_PER_MS } from "@kvs/protocol";
 import { type Document, Timestamp } from "bson";
 import { expect, test } from "vitest";
 import { type Cluster, NODES, withCluster } from "./cluster.ts";
@@ -45,6 +47,17 @@ test("with history, every node answers for the time of a write, and a session ou
     expect((await read(cluster, next, shifted(-3600)))[0]).toBe("SnapshotTooOld");
     expect((await read(cluster, next, shifted(3600)))[0]).toBe("InvalidOptions");
     expect((await cluster.ask(next, out))!["ok"]).toBe(0);
+  }));
+
+test("a session on an idle cluster reads at a date, which no lost commit can be mistaken for", () =>
+  withCluster({ historyMs: 10 * MINUTE_MS }, async (cluster) => {
+    const primary = await cluster.primary();
+    await set(cluster, primary, 1);
+    await sleep(cluster.environment.clock, 5000);
+
+    const [values, time] = await read(cluster, primary);
+
+    expect([values, (time.i - 1) % VERSIONS_PER_MS]).toEqual([[1], VERSIONS_PER_MS - 1]);
   }));
 
 test("a secondary that is cut off does not answer for a time whose writes it lacks", () =>

@@ -146,7 +146,7 @@ export class Past {
     await this.untilPassed(at);
     // A commit has its timestamp before it is durable. In a cluster, the server has waited for such commits.
     if (at > rows.publishedTs && !isFollowing) await log.sync();
-    if (await this.#isOfLostCommit(at)) throw ofLostCommit(at);
+    if (at >= rows.history!.oldestTs && (await this.#isOfLostCommit(at))) throw ofLostCommit(at);
     const snapshot = rows.snapshotAt!(at);
     if (snapshot === undefined) throw tooOld(at, this.status!);
     const known = this.#moments.find((each) => each.isOf(at, snapshot));

@@ -26,4 +26,9 @@ test("a version between a fork and the first commit of its timeline is refused, 
         expect(await app.at(moment).kv.get("before")).toBe(id[0]);
     }
     expect(await app.at(newest).kv.get("before")).toBe("none");
+
+    await sleep(environment.clock, 120_000);
+    await app.kv.put("before", "later");
+    const outside = app.at(timelines.at(-1)!.forkTs + 1).kv.get("before");
+    await expect(outside).rejects.toMatchObject({ code: "MOMENT_TOO_OLD" });
   }));
