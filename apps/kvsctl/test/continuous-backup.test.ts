@@ -1,3 +1,4 @@
+import type { RestoredBackup } from "@kvs/archive";
 import { once } from "node:events";
 import {
   cpSync,
@@ -23,6 +24,7 @@ import { fileKeyProvider, open } from "@kvs/query";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { runKvsctl } from "./real-kvsctl.ts";
 import { servedKvsctl } from "./served-kvsctl.ts";
+import { resumeAdvice } from "../src/commands/restore.ts";
 
 const { folder, run, lines, values, url } = servedKvsctl({ isBackedUp: true });
 
@@ -191,6 +193,13 @@ test("an interrupted restore is not resumed by words that mean a later moment by
     expect(await withServer((live) => live.collection(into).distinct("_id"))).toEqual(["Monday"]);
   }
   expect(scratchFolders()).toEqual([]);
+});
+
+test("once the newest commit is unpacked, the advice to resume names its version", () => {
+  const [flags, unpacked] = [{ from: "target", dataDir: "" }, { version: 42 } as RestoredBackup];
+
+  expect(resumeAdvice(flags, "scratch")).toMatch(/^repeat the command to resume/);
+  expect(resumeAdvice(flags, "scratch", unpacked)).toMatch(/^repeat the command with --at 42 to/);
 });
 
 test("the log names the accident, and the version before it restores a data directory", async () => {

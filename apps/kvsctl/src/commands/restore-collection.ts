@@ -8,7 +8,8 @@
  * 4. A rename, which replaces nothing, gives the collection its name. Programs never see a part of it.
  */
 import { hash } from "node:crypto";
-import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { existsSync, readFileSync } from "node:fs";
+import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -160,12 +161,12 @@ export async function withScratch<T>(job: Job, body: () => Promise<T>): Promise<
   });
   const lock = await createNodeEnvironment().disk.lock(join(scratch, "lock"));
   let isKept = false;
-  const advice = resumeAdvice(flags, scratch);
+  const advice = (): string => resumeAdvice(flags, scratch, readNote(scratch)?.restored);
   try {
     return await advisingOnInterrupt(progress, advice, body);
   } catch (error) {
     isKept = isKvsError(error) && !/^(?:ARCHIVE|KEY)_/.test(error.code);
-    if (isKept) progress.note(`kvsctl: ${advice}`);
+    if (isKept) progress.note(`kvsctl: ${advice()}`);
     throw error;
   } finally {
     await lock.release();
@@ -178,7 +179,7 @@ export async function withScratch<T>(job: Job, body: () => Promise<T>): Promise<
  * is wanted: the earlier attempt may have been given up days ago, and the later moment may lie after the accident.
  */
 async function refuseOtherMoment({ environment, source, flags, scratch }: Job): Promise<void> {
-  const note = await readNote(scratch);
+  const note = readNote(scratch);
   if (note?.typed !== typedOf(flags)) return;
   const refuse = (moment: string, cause: string, at: string | number): never => {
     const advice = `give --at ${at} to resume it, or remove that folder to begin again`;
@@ -203,11 +204,10 @@ function typedOf({ at, timeline }: RestoreFlags): string {
   return `${at?.typed ?? "newest"} in ${timeline ?? "any"}`;
 }
 
-function readNote(scratch: string): Promise<Note | undefined> {
-  return readFile(join(scratch, NOTE_FILE), "utf8").then(
-    (text) => JSON.parse(text) as Note,
-    () => undefined,
-  );
+/** It is synchronous because the handler of Ctrl-C calls it. */
+function readNote(scratch: string): Note | undefined {
+  const path = join(scratch, NOTE_FILE);
+  return existsSync(path) ? (JSON.parse(readFileSync(path, "utf8")) as Note) : undefined;
 }
 
 /** Whether the flags name the moment of a note, in its words or as the time or version that `refuseOtherMoment` advises. */
@@ -233,7 +233,7 @@ export async function restoreStore({
     await writeFile(`${notePath}.new`, JSON.stringify(note), { flush: true });
     await renameFile(`${notePath}.new`, notePath);
   };
-  let note = await readNote(scratch);
+  let note = readNote(scratch);
   if (note !== undefined && isOfMoment(note, flags))
     progress.note(`resuming the restore in ${scratch}`);
   else {

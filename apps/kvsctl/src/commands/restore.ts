@@ -42,8 +42,10 @@ export function restoreFolder({ output }: Invocation, flags: RestoreFlags): Prom
       store: restoringStore(),
       onProgress: progress.ofRestore,
     };
-    const restored = await advisingOnInterrupt(progress, resumeAdvice(flags, dataDir), () =>
-      restoreBackup(createNodeEnvironment(), options),
+    const restored = await advisingOnInterrupt(
+      progress,
+      () => resumeAdvice(flags, dataDir),
+      () => restoreBackup(createNodeEnvironment(), options),
     );
     noteDoubts(progress, restored);
     if (output.isJson) return output.value(restored);
@@ -52,9 +54,15 @@ export function restoreFolder({ output }: Invocation, flags: RestoreFlags): Prom
   });
 }
 
-export function resumeAdvice({ at }: RestoreFlags, folder: string): string {
-  const moment =
-    at?.isRelative === true && "timeMs" in at.at ? ` with --at ${isoOf(at.at.timeMs)}` : "";
+export function resumeAdvice(
+  { at }: RestoreFlags,
+  folder: string,
+  unpacked?: RestoredBackup,
+): string {
+  // Words such as "10m ago", and the newest commit, mean a later moment by the time of the repeat.
+  const time = at?.isRelative === true && "timeMs" in at.at ? isoOf(at.at.timeMs) : undefined;
+  const fixed = at === undefined ? unpacked?.version : time;
+  const moment = fixed === undefined ? "" : ` with --at ${fixed}`;
   return `repeat the command${moment} to resume, or remove ${folder}`;
 }
 
@@ -67,11 +75,11 @@ export function restoringStore(): RestoredStoreOptions {
 /** Ctrl-C ends the process as it always does. All that a restore has on the disk survives that, as it survives a crash. */
 export async function advisingOnInterrupt<T>(
   progress: Progress,
-  advice: string,
+  advice: () => string,
   body: () => Promise<T>,
 ): Promise<T> {
   const onInterrupt = (): void => {
-    progress.note(`kvsctl: the restore was interrupted; ${advice}`);
+    progress.note(`kvsctl: the restore was interrupted; ${advice()}`);
     process.kill(process.pid, "SIGINT");
   };
   process.once("SIGINT", onInterrupt);
