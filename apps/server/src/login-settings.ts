@@ -1,6 +1,12 @@
 import { readFile } from "node:fs/promises";
 import { badArgument } from "@kvs/protocol";
-import { type JwtOptions, type LoginMode, type LoginOptions, isLoopback } from "@kvs/server";
+import {
+  type JwtOptions,
+  type LoginMode,
+  type LoginOptions,
+  isLoopback,
+  parseJwtKeys,
+} from "@kvs/server";
 import { choice, duration, place, text } from "./setting-schemas.ts";
 import type { SettingFiles } from "./setting-files.ts";
 import type { ServerConfig, Setting, SettingName } from "./settings.ts";
@@ -140,21 +146,18 @@ export function checkLogin(
 export async function loginOptionsOf(
   config: ServerConfig,
   hasAccounts: boolean,
-  files: SettingFiles,
+  jwt: JwtOptions | undefined,
 ): Promise<LoginOptions> {
   const { login: mode, firstAdmin: name = "", firstAdminPasswordFile = "" } = config;
-  const options = {
-    mode,
-    jwt: await jwtOptionsOf(config, files),
-    adminCertificate: config.adminCertificate || undefined,
-  };
+  const options = { mode, jwt, adminCertificate: config.adminCertificate || undefined };
   if (name === "" || hasAccounts) return options;
   const content = await readText("firstAdminPasswordFile", firstAdminPasswordFile);
   const password = content.replace(/^\uFEFF|\r?\n$/g, ""); // as editors and `echo` write it
   return { ...options, firstAdministrator: { name, password } };
 }
 
-async function jwtOptionsOf(
+/** @throws {KvsError} `BAD_OPTION` if the file of keys cannot be read, or is empty. */
+export async function jwtOptionsOf(
   config: ServerConfig,
   files: SettingFiles,
 ): Promise<JwtOptions | undefined> {
@@ -171,13 +174,16 @@ async function jwtOptionsOf(
   };
 }
 
-/** The server parses the text, and keeps its earlier keys if that fails. */
+/** The server parses the first content when it starts. */
 async function followJwtKeys(
   path: string,
   files: SettingFiles,
 ): Promise<Pick<JwtOptions, "keys" | "keysVersion">> {
-  const first = await readText("jwtKeysFile", path);
-  const current = files.follow("jwtKeysFile", { text: first, parse: (content) => content });
+  const current = files.follow("jwtKeysFile", {
+    text: await readText("jwtKeysFile", path),
+    parse: (content) => content,
+    check: async (content) => void (await parseJwtKeys(content, false)),
+  });
   return { keys: async () => current(), keysVersion: current };
 }
 

@@ -22,8 +22,7 @@ export async function startReadReplica(
   }
   const address = nodeAddress === "" ? addressOf(host, port) : nodeAddress;
   const seeds = (): Promise<readonly string[]> => findMembers(join);
-  const shared = membership?.sharedToken;
-  const token = joinToken || (typeof shared === "function" ? shared() : shared);
+  const token = joinToken || membership?.sharedToken;
   const options = { name, address, seeds, token, location, store, tls, onFailure };
   const replica = await ReadReplica.open(environment, options);
   const server = await serve(replica).catch(async (error: unknown) => {

@@ -16,6 +16,8 @@ import {
   type CheckStatus,
   type MetricFamily,
   type NodeSource,
+  type AuditOptions,
+  type JwtOptions,
   ReadReplica,
   ReplicatedNode,
   type ResourceUsage,
@@ -34,7 +36,7 @@ import { limitOptions } from "./limit-settings.ts";
 import { loadAcrossPeers } from "./load-across-peers.ts";
 import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
 import { type LoadedSite, loadOtherSite } from "./load-other-site.ts";
-import { loginOptionsOf } from "./login-settings.ts";
+import { jwtOptionsOf, loginOptionsOf } from "./login-settings.ts";
 import { loadGateway } from "./mongodb-settings.ts";
 import { startReadReplica } from "./read-replica.ts";
 import { splitMemory } from "./request-memory.ts";
@@ -109,6 +111,11 @@ export async function runServer(
     await restoreAtStart(environment, config);
     otherSite = await loadOtherSite(environment, config, secure?.tls, files);
     acrossPeers = await loadAcrossPeers(environment, files, secure?.tls);
+    const secrets: Secrets = {
+      secure,
+      jwt: await jwtOptionsOf(config, files),
+      audit: await auditOptionsOf(config, files),
+    };
     let served: ServedNode | undefined;
     const serve = async (node: RoleNode | ReadReplica): Promise<Server> => {
       beforeServing?.();
@@ -117,12 +124,7 @@ export async function runServer(
         port: served.server.port,
         mongodbPort: served.mongodbPort ?? ("off" as const),
       };
-      served = await serveNode(
-        environment,
-        { ...config, ...ports, version },
-        { secure, files },
-        node,
-      );
+      served = await serveNode(environment, { ...config, ...ports, version }, secrets, node);
       if (backup === undefined && node instanceof ReplicatedNode)
         warnOfMissingTarget(environment, node);
       return served.server;
@@ -166,6 +168,13 @@ interface WatchedEnvironment extends Environment {
   readonly slowQueries: { readonly count: number };
 }
 
+/** What comes from files that are followed. It is read once, so that a promotion does not depend on what the files hold by then. */
+interface Secrets {
+  readonly secure: ServedTls | undefined;
+  readonly jwt: JwtOptions | undefined;
+  readonly audit: AuditOptions | undefined;
+}
+
 interface ServedNode {
   readonly server: Server;
   readonly mongodbPort: number | undefined;
@@ -175,7 +184,7 @@ interface ServedNode {
 async function serveNode(
   environment: WatchedEnvironment,
   config: ServerConfig & { readonly version: string | undefined },
-  { secure, files }: { readonly secure: ServedTls | undefined; readonly files: SettingFiles },
+  { secure, jwt, audit }: Secrets,
   node: RoleNode | ReadReplica,
 ): Promise<ServedNode> {
   const startGateway = await loadGateway(environment, config);
@@ -188,13 +197,13 @@ async function serveNode(
     insecure: config.insecure,
     tls: secure?.tls,
     compression: compressionOf(config),
-    login: await loginOptionsOf(config, node.accounts.hasAccounts, files),
+    login: await loginOptionsOf(config, node.accounts.hasAccounts, jwt),
     allowedOrigins: listOf(config.allowedOrigins),
     httpGateway: httpGatewayOf(environment, config),
     consoleFiles: consoleFilesOf(config),
     nodeId: node.name,
     version: config.version,
-    audit: await auditOptionsOf(config, files),
+    audit,
     ...limitOptions(config),
     resourceUsage,
     systemMetrics: async () => [

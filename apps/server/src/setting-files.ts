@@ -31,8 +31,7 @@ interface Reading<T> {
 export class SettingFiles {
   readonly #trace: Trace;
   readonly #paths: Paths;
-  /** A node that changes its role follows some files anew, and each setting keeps only its last watch. */
-  readonly #watches = new Map<keyof Paths, FileWatch<"file"> | ClientTlsFiles>();
+  readonly #watches: (FileWatch<"file"> | ClientTlsFiles)[] = [];
 
   constructor(trace: Trace, paths: Paths) {
     this.#trace = trace;
@@ -83,7 +82,7 @@ export class SettingFiles {
       take: (texts, isNew) => take(texts.get("file")!, isNew),
       wantsAgain: () => isRefused, // the mode of a file can be mended without a change of its content
     });
-    this.#keep(name, watch);
+    this.#watches.push(watch);
     watch.start();
     return () => value;
   }
@@ -94,22 +93,17 @@ export class SettingFiles {
     if (authority === undefined) return undefined;
     const refused = (reason: string): void => this.#refused(name, reason);
     const files = new ClientTlsFiles({ authority: this.#paths[name] }, { authority }, refused);
-    this.#keep(name, files);
+    this.#watches.push(files);
     return () => files.texts.authority!;
   }
 
   /** Reads all followed files now. */
   async reload(): Promise<void> {
-    await Promise.all([...this.#watches.values()].map((watch) => watch.reload()));
+    await Promise.all(this.#watches.map((watch) => watch.reload()));
   }
 
   close(): void {
-    for (const watch of this.#watches.values()) watch.close();
-  }
-
-  #keep(name: keyof Paths, watch: FileWatch<"file"> | ClientTlsFiles): void {
-    this.#watches.get(name)?.close();
-    this.#watches.set(name, watch);
+    for (const watch of this.#watches) watch.close();
   }
 
   #refused(name: keyof Paths, reason: string): void {

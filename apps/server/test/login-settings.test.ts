@@ -1,7 +1,7 @@
 import { noTrace } from "@kvs/env";
 import { expect, test } from "vitest";
 import { loadConfig } from "../src/load-config.ts";
-import { loginOptionsOf } from "../src/login-settings.ts";
+import { jwtOptionsOf, loginOptionsOf } from "../src/login-settings.ts";
 import { SettingFiles } from "../src/setting-files.ts";
 import { type ServerConfig } from "../src/settings.ts";
 
@@ -29,7 +29,7 @@ test("the settings become the server's option, beside the variables of kvsctl", 
     KVS_NEW_PASSWORD: "y",
   });
 
-  expect(await loginOptionsOf(config, false, NO_FILES)).toEqual({
+  expect(await loginOptionsOf(config, false, await jwtOptionsOf(config, NO_FILES))).toEqual({
     mode: "auto",
     jwt: {
       issuer: "issuer",
@@ -45,8 +45,8 @@ test("the settings become the server's option, beside the variables of kvsctl", 
 test("the file with the first password is needed only while there is no account", async () => {
   const config = load({ KVS_FIRST_ADMIN: "root", KVS_FIRST_ADMIN_PASSWORD_FILE: "no-such-file" });
 
-  await expect(loginOptionsOf(config, false, NO_FILES)).rejects.toThrow(
+  await expect(loginOptionsOf(config, false, undefined)).rejects.toThrow(
     /no-such-file cannot be read/,
   );
-  expect((await loginOptionsOf(config, true, NO_FILES)).firstAdministrator).toBeUndefined();
+  expect((await loginOptionsOf(config, true, undefined)).firstAdministrator).toBeUndefined();
 });

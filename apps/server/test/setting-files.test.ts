@@ -14,6 +14,7 @@ import { type RunningServer, runServer } from "../src/run-server.ts";
 import { nodeOptionsOf } from "../src/served-data.ts";
 import { SettingFiles } from "../src/setting-files.ts";
 import { SETTINGS, type ServerConfig } from "../src/settings.ts";
+import { jwtOptionsOf } from "../src/login-settings.ts";
 
 /** Every setting that names a file, and when the file is read. A new one needs a row here, and a way to be renewed. */
 const FILES = {
@@ -158,6 +159,47 @@ test("a key of JWTs counts no longer once it has left its file", async () => {
 
   // Without a change, the keys would be read again after five minutes.
   await expect.poll(status, { timeout: 120_000 }).toBe(401);
+});
+
+test("keys of JWTs that are cut short are reported, and not taken", async () => {
+  const whole = JSON.stringify({ kty: "oct", k: "a".repeat(43) });
+  const jwtKeysFile = fileWith(whole);
+  const config = configOf({ jwtIssuer: "i", jwtAudience: "a", jwtKeysFile });
+  const { files, warnings, change } = filesOf(config);
+  const keys = (await jwtOptionsOf(config, files))!.keys as () => Promise<string>;
+
+  await change(jwtKeysFile, whole.slice(0, 20));
+
+  expect(await keys()).toBe(whole);
+  expect(JSON.stringify(warnings)).toMatch(/jwt.keys_file.*are no JWK/);
+});
+
+test("a standby is promoted although its files of keys have gone", async () => {
+  const primary = await start({});
+  const jwtKeysFile = fileWith(JSON.stringify({ kty: "oct", k: "a".repeat(43) }));
+  const auditKeyFile = fileWith("a".repeat(40));
+  const standby = await start({
+    standbyOf: `kvs://127.0.0.1:${primary.port}`,
+    login: "optional",
+    jwtIssuer: "i",
+    jwtAudience: "a",
+    jwtKeysFile,
+    auditDir: "audit",
+    auditKeyFile,
+  });
+  const ask = (method: string, path: string): Promise<number> =>
+    fetch(`http://127.0.0.1:${standby.port}/v1${path}`, { method, body: "{}" }).then(
+      ({ status }) => status,
+      () => 0,
+    );
+
+  for (const path of [jwtKeysFile, auditKeyFile]) rmSync(path);
+  const write = async (): Promise<number> => {
+    await ask("POST", "/cluster/standby/promote");
+    return ask("PUT", "/databases/default/keys/a");
+  };
+
+  await expect.poll(write, { interval: 250 }).toBe(200);
 });
 
 test("a standby follows with the password that is in its file now", async () => {

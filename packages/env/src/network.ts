@@ -324,9 +324,9 @@ export interface HttpRequest {
   readonly isEncrypted?: boolean;
   /**
    * A server adds this to a request that has come through a proxy which it trusts; `remote.host` is then the client's. The
-   * proxy has cut `prefix`, such as `/kvs`, from the path. It may be empty.
+   * proxy has cut `prefix`, such as `/kvs`, from the path. It may be empty. `identity` is the proxy's own, and logs nobody in.
    */
-  readonly proxy?: { readonly prefix: string };
+  readonly proxy?: { readonly prefix: string; readonly identity?: PeerIdentity | undefined };
 }
 
 export interface HttpResponse {

@@ -1,9 +1,21 @@
 /** The test is the proxy here: it sends a proxy's headers from 127.0.0.1. */
+import { decodeUtf8 } from "@kvs/codec";
+import { sleep } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
-import { type ServerOptions } from "@kvs/server";
+import { NetworkTls, ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
+import { Simulation, simulatedCertificate, simulatedCredentials } from "@kvs/sim";
 import { createHmac } from "node:crypto";
 import { expect, test, vi } from "vitest";
-import { type Headers, ROOT, WITH_ROOT, basic, outcomeOf, startWorld } from "./world.ts";
+import { createHttpGateway } from "../src/index.ts";
+import {
+  type Headers,
+  ROOT,
+  SMALL_STORE,
+  WITH_ROOT,
+  basic,
+  outcomeOf,
+  startWorld,
+} from "./world.ts";
 
 const TRUSTED = { networks: { proxies: ["127.0.0.1", "10.0.0.0/8"] } };
 const SECRET = "a secret of more than thirty-two bytes";
@@ -158,4 +170,40 @@ test("pages with old JWTs do not lock out the others at their address", async ()
   } finally {
     stoppedMs = undefined;
   }
+});
+
+test("the revocation of a proxy's certificate ends the event streams of its clients", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const [own, ofProxy] = ["n1", "proxy"].map((commonName) => simulatedCertificate({ commonName }));
+  let tls: NetworkTls | undefined;
+  let events: string | undefined;
+  simulation.addHost("n1", {
+    async main(environment) {
+      const cluster = { nodeName: "n1", nodes: [{ name: "n1", host: "n1", port: 5000 }] };
+      const node = await ReplicatedNode.open(environment, { cluster, store: SMALL_STORE });
+      const credentials = simulatedCredentials(own!);
+      const started = new NetworkTls(environment, { encryption: "required", credentials });
+      const httpGateway = () => createHttpGateway(environment);
+      const options = { host: "n1", insecure: true, tls: started, httpGateway };
+      await Server.start(environment, { databases: node, ...options, ...TRUSTED });
+      tls = started;
+    },
+  });
+  simulation.addHost("10.0.0.1", {
+    async main({ clock, network }) {
+      await sleep(clock, 2000);
+      const stream = network.request("https://n1:5000/v1/databases/shop/changes", {
+        headers: new Map(Object.entries({ ...from("192.0.2.1"), accept: "text/event-stream" })),
+        tls: { certificate: ofProxy!, key: "key" },
+        timeoutMs: 60_000,
+      });
+      await sleep(clock, 2000);
+      tls!.renew(simulatedCredentials(own!, { revoked: [ofProxy!] }));
+      events = decodeUtf8((await stream).body!);
+    },
+  });
+
+  await simulation.run({ until: () => events !== undefined, untilMs: 30_000 });
+
+  expect(events).toContain("CERTIFICATE_REFUSED");
 });

@@ -28,6 +28,7 @@ export { FollowerNode, type FollowerNodeOptions } from "./follow/follower-node.t
 export { type History, type Position, type Timeline } from "./follow/history.ts";
 export { NodeSource, type NodeSourceOptions, type SourceLogin } from "./follow/node-source.ts";
 export { type FollowerStatus, StreamFollower } from "./follow/stream-follower.ts";
+export { parseJwtKeys } from "./login/jwt-keys.ts";
 export {
   JWT_ALGORITHMS,
   type JwtOptions,

@@ -30,6 +30,7 @@ test("the package exports these names", () => {
       "parseAuditPosition",
       "parseAuditRules",
       "parseClusterNodes",
+      "parseJwtKeys",
       "parseOrigin",
       "readAudit",
       "recoverCluster",

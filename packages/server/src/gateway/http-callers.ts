@@ -53,13 +53,14 @@ export class HttpCallers {
     const principal =
       forwardedPrincipal(this.#host, request) ??
       (await principalOfHeader(logins, origin, headers.get("authorization")));
-    const key = keyOf(principal, identity?.fingerprint);
+    const shown = identity ?? request.proxy?.identity;
+    const key = keyOf(principal, shown?.fingerprint);
     const known = this.#callers.get(key);
     if (known !== undefined && !known.hasEnded) return known.hold();
     const caller = this.#add(key, { ...origin, address: principal.address }, principal);
     const end = (error: KvsError): void => caller.end(error);
-    const connection = { remote, identity, isEncrypted: true };
-    if (identity !== undefined) this.#host.tlsListener?.watch(key, { connection, end });
+    const connection = { remote, identity: shown, isEncrypted: true };
+    if (shown !== undefined) this.#host.tlsListener?.watch(key, { connection, end });
     return caller.hold();
   }
 

@@ -58,7 +58,7 @@ export class TrustedProxies {
       ...request,
       remote: { host: this.clientOf(remote.host, forwardedFor), port: remote.port },
       identity: undefined,
-      proxy: { prefix: PREFIX.test(prefix) ? prefix : "" },
+      proxy: { prefix: PREFIX.test(prefix) ? prefix : "", identity: request.identity },
     };
   }
 }

@@ -23,13 +23,23 @@ const ENTRIES_MAX = 10_000;
 /** Longer than any name of a user. */
 const NAME_KEPT_MAX = 256;
 
+/** Begins the name of a JWT's subject, which sets it apart from the user of the same name. */
+const SUBJECT_MARK = "\0";
+
+/** The name of a JWT's subject in the throttle. */
+export function throttledSubject(subject: string): string {
+  return SUBJECT_MARK + subject;
+}
+
 export class LoginThrottle {
   readonly #clock: Clock;
   readonly #pairs = new Debts(PAIR);
   readonly #addresses = new Debts(ADDRESS);
   readonly #names = new Debts(NAME);
   /** Pairs that have logged in, so that one wrong program behind a shared address does not stop the others. */
-  readonly #known = new Map<string, true>();
+  readonly #knownUsers = new Map<string, true>();
+  /** The same for the subjects of JWTs. They can be so many that they would push the users out. */
+  readonly #knownSubjects = new Map<string, true>();
   /** The end of the last check of each pair that has one under way. */
   readonly #lastChecks = new Map<string, Promise<unknown>>();
 
@@ -56,7 +66,8 @@ export class LoginThrottle {
     const addressMs = this.#addresses.waitMs(network, nowMs);
     if (name === undefined) return addressMs;
     const pair = pairOf(network, name);
-    return Math.max(this.#pairs.waitMs(pair, nowMs), this.#known.has(pair) ? 0 : addressMs);
+    const isKnown = this.#knownOf(name).has(pair);
+    return Math.max(this.#pairs.waitMs(pair, nowMs), isKnown ? 0 : addressMs);
   }
 
   /** @param name Absent for credentials that nobody can guess, such as keys. */
@@ -74,7 +85,11 @@ export class LoginThrottle {
 
   /** A success pays off nothing, or a user who logs in often would clear the way for a guesser at its address. */
   succeeded(address: string, name: string): void {
-    setNewest(this.#known, pairOf(countedAddress(address), name), true);
+    setNewest(this.#knownOf(name), pairOf(countedAddress(address), name), true);
+  }
+
+  #knownOf(name: string): Map<string, true> {
+    return name.startsWith(SUBJECT_MARK) ? this.#knownSubjects : this.#knownUsers;
   }
 }
 

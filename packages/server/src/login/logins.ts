@@ -39,7 +39,7 @@ import { type HttpToken, HttpTokens } from "./http-tokens.ts";
 import type { JwtVerifier } from "./jwt-verifier.ts";
 import { type Claim, LoginLog, NOBODY, type Origin, principalOf } from "./login-log.ts";
 import { type LoginOptions } from "./login-options.ts";
-import { LoginThrottle } from "./login-throttle.ts";
+import { LoginThrottle, throttledSubject } from "./login-throttle.ts";
 import { TOKEN_MS, type TokenClaims, readToken, signToken } from "./login-token.ts";
 import { PasswordCheck } from "./password-check.ts";
 
@@ -546,11 +546,6 @@ function userAs(origin: Origin, user: UserAccount, method: Principal["method"]):
 /** The name whose password the caller may be guessing. */
 function guessedName({ method, name }: Claim): string | undefined {
   return method === "password" ? name : undefined;
-}
-
-/** The name of a JWT's subject in the throttle, apart from the user of the same name. */
-function throttledSubject(subject: string): string {
-  return `\0${subject}`;
 }
 
 function unauthenticated(message: string, reason: string): KvsError {

@@ -51,8 +51,8 @@ export interface ReadReplicaOptions extends Pick<
   readonly address: string;
   /** Members of the cluster, as host and port. A function is called again while no leader answers, and may throw a `KvsError`. */
   readonly seeds: readonly string[] | (() => Promise<readonly string[]>);
-  /** From `addNode`. It is needed only while the cluster does not know the replica. */
-  readonly token?: string | undefined;
+  /** From `addNode`. It is needed only while the cluster does not know the replica. A function is called for each attempt. */
+  readonly token?: string | (() => string) | undefined;
   readonly location?: Pick<NodeLocation, "region" | "zone"> | undefined;
   /** The same as the server's. Default: nothing is encrypted. */
   readonly tls?: NetworkTls | undefined;
@@ -77,7 +77,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
   #node!: FollowerNode;
   #link!: LeaderLink;
   #record: ReplicaRecord;
-  #token: string;
+  #token: string | (() => string);
   #source: AssignedSource | undefined;
   #refusal: KvsError | undefined;
   #isUnlisted = false;
@@ -315,7 +315,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     const { state, lagMs } = this.followerStatus();
     return {
       replica: this.#record,
-      token: this.#token,
+      token: typeof this.#token === "function" ? this.#token() : this.#token,
       state: this.#isLeaving ? "leaving" : this.#isUnlisted ? "draining" : state,
       source: this.#source?.name ?? "",
       hasData: lagMs !== undefined,

@@ -1,6 +1,6 @@
 import { type Clock } from "@kvs/env";
 import { expect, test } from "vitest";
-import { LoginThrottle } from "../../src/login/login-throttle.ts";
+import { LoginThrottle, throttledSubject } from "../../src/login/login-throttle.ts";
 
 function newThrottle(): { throttle: LoginThrottle; pass: (ms: number) => void } {
   let nowMs = 0;
@@ -69,4 +69,15 @@ test("the oldest debt is forgotten after ten thousand others", () => {
   expect(throttle.waitMs("first", "ann")).toBe(3000);
   throttle.failed("last", "bob");
   expect(throttle.waitMs("first", "ann")).toBe(0);
+});
+
+test("the subjects of JWTs do not make the throttle forget a user who has logged in", () => {
+  const { throttle } = newThrottle();
+  throttle.succeeded("10.0.0.1", "ann");
+
+  for (let at = 0; at <= 10_000; at++) throttle.succeeded("10.0.0.1", throttledSubject(`${at}`));
+  guess(throttle, 500, (at) => ["10.0.0.1", `user${at}`]);
+
+  const names = ["ann", throttledSubject("10000"), throttledSubject("0")];
+  expect(names.map((name) => throttle.waitMs("10.0.0.1", name))).toEqual([0, 0, 100]);
 });

@@ -125,6 +125,20 @@ test("a replica looks its seeds up again until they resolve, and says so if they
     await expect(world.start("r2", { seeds })).rejects.toThrow("(db is no known name)");
   }));
 
+test("a replica that has not registered yet shows the token that it has now", () =>
+  withReplicas(ALONE, async (world) => {
+    const renewed = await world.token();
+    let current = "00";
+    const seeds = async (): Promise<string[]> => {
+      current = renewed;
+      return ["n1:5000"];
+    };
+
+    await world.start("r1", { seeds, token: () => current });
+
+    await world.untilListed({ r1: "n1" });
+  }));
+
 test("a replica is refused with a bad token, or the name or address of a node at work", () =>
   withReplicas(ALONE, async (world) => {
     const used = await world.token();
