@@ -1,4 +1,4 @@
-import { type KvsError, ManyFields, type Span, isKvsError } from "@kvs/env";
+import { type Clock, type KvsError, ManyFields, type Span, isKvsError, yieldTurn } from "@kvs/env";
 import { MAIN_TREE } from "../batch-format.ts";
 import type { Commit, CommitDependency, CommitLog, Route } from "../commit-log.ts";
 import type { Timestamp } from "../timestamp.ts";
@@ -8,7 +8,7 @@ import type { LockOwner, LockTable } from "./lock-table.ts";
 import type { CallSite, Requester } from "./lock-wait.ts";
 import type { Proposal, ProposedRows } from "./proposed-rows.ts";
 import { LOCK_TIMEOUT_MS_DEFAULT } from "./transaction-options.ts";
-import type { QueuePosition } from "./write-order.ts";
+import type { QueuePosition, RankedWrite, WriteOrder } from "./write-order.ts";
 
 /** A write from its call on, where something has to be found out before its keys are known. */
 export interface WriteCall {
@@ -25,7 +25,9 @@ export const UNORDERED: WriteCall = { isCounted: false, place: undefined };
 
 /** What an autocommit write uses of the `CommitPipelineDependencies`. */
 export interface AutocommitWriteDependencies {
+  readonly clock: Clock;
   readonly log: Pick<CommitLog, "admit" | "passOver">;
+  readonly queue: WriteOrder | undefined;
   readonly locks: LockTable;
   readonly proposed: ProposedRows;
   readonly callSite: (() => CallSite) | undefined;
@@ -48,7 +50,7 @@ interface AutocommitRequest {
  */
 export class AutocommitWrite
   extends ManyFields
-  implements LockOwner, CommitDependency, Proposal, WrittenKeys
+  implements LockOwner, CommitDependency, Proposal, RankedWrite
 {
   readonly isAutocommit = true;
   readonly age: number;
@@ -65,6 +67,7 @@ export class AutocommitWrite
   written: WrittenKeys = this;
   /** `undefined` if it has not had to wait, or keeps no order. */
   position: QueuePosition | undefined = undefined;
+  rank = 0;
   /** See `LockOwner`. */
   heldKeys: string[] | undefined = undefined;
   waitsForTurn = false;
@@ -82,6 +85,8 @@ export class AutocommitWrite
   /** While it waits for locks: called when it has asked again. */
   onAsked: (() => void) | undefined = undefined;
   readonly #deps: AutocommitWriteDependencies;
+  /** `undefined` if it keeps no order. */
+  readonly #order: WriteOrder | undefined;
   /** By lock key: the owner from which it has the lock, if that owner was not decided then. */
   #followed: Map<string, LockOwner> | undefined = undefined;
 
@@ -91,6 +96,7 @@ export class AutocommitWrite
     const distinct =
       call?.nameSet ?? (keys.length === 1 ? undefined : new Set(keys.map(lockKeyIn)));
     this.#deps = deps;
+    this.#order = request.isOrdered ? deps.queue : undefined;
     this.age = deps.nextAge();
     this.route = request.route;
     this.requester = request.requester;
@@ -116,6 +122,7 @@ export class AutocommitWrite
 
   onVictim(error: KvsError): void {
     this.passOver(error);
+    this.#order?.hasLostLocks(this);
     this.#deps.locks.releaseAll(this, () => error);
   }
 
@@ -176,6 +183,7 @@ export class AutocommitWrite
     if (this.shownLockKeys !== undefined) this.#deps.proposed.hide(this);
     this.batch = undefined;
     this.history = undefined;
+    this.#order?.forgetVictim(this);
     this.#deps.locks.releaseAll(this);
     this.#followed = undefined;
   }
@@ -186,8 +194,9 @@ export class AutocommitWrite
    * @returns `undefined` if they are held now; else a promise of that, which rejects as `LockTable.acquire`.
    */
   lock(): Promise<void> | undefined {
+    this.rank ||= this.#order?.nextRank() ?? 0;
     const waits = this.#acquire();
-    return waits === undefined ? undefined : this.#wait(waits);
+    return waits === undefined && this.#keepsLocks() ? undefined : this.#wait(waits ?? []);
   }
 
   /** Locks one more key. @returns As `LockTable.acquire`. */
@@ -222,17 +231,28 @@ export class AutocommitWrite
   }
 
   async #wait(first: readonly Promise<void>[]): Promise<void> {
-    let waits: readonly Promise<void>[] | undefined = first;
-    while (waits !== undefined) {
+    for (let waits = first; ;) {
       try {
         await Promise.all(waits);
-        break;
+        if (this.#keepsLocks()) return;
+        this.#order!.hasLostLocks(this);
+        this.#deps.locks.releaseAll(this);
+        await yieldTurn(this.#deps.clock); // a victim with many keys may need a turn to ask again
       } catch (error) {
         if (!this.mayTryAgain(error)) throw error;
       }
-      waits = this.#acquire();
+      const next = this.#acquire();
       this.onAsked?.();
+      if (next === undefined && this.#keepsLocks()) return;
+      waits = next ?? [];
     }
+  }
+
+  /** Call it once the write has all its locks. False if it would pass the victim of a deadlock with them. */
+  #keepsLocks(): boolean {
+    if (this.#order?.passesVictim(this) === true) return false;
+    this.#order?.forgetVictim(this);
+    return true;
   }
 }
 

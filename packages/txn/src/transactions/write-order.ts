@@ -1,4 +1,5 @@
 import { txnError } from "../txn-error.ts";
+import type { WrittenKeys } from "./lock-key.ts";
 
 /** Batches that wait for those before them hold so many bytes at most: two of the longest. */
 const WAITING_BYTES_MAX: number = 128 << 20;
@@ -68,6 +69,12 @@ export interface QueuePosition {
   proposing: Turn | undefined;
 }
 
+/** A write as rule 3 of `WriteOrder` sees it. */
+export interface RankedWrite extends WrittenKeys {
+  /** From `nextRank`, when it first asks for its locks. */
+  readonly rank: number;
+}
+
 /**
  * Has writes proposed in the order of their calls, though what they read first may come late.
  *
@@ -81,6 +88,9 @@ export interface QueuePosition {
  * 1. Locks are asked for in the order of the calls: nobody waits for a lock of one who comes later.
  * 2. The first of all that waits for a lock of an open transaction, for which nobody knows how long that
  *    takes, lets the others go first. It comes last when it has the lock.
+ * 3. The victim of a deadlock loses its places in the queues of its locks. Suppose that `batch(a, b)` is the victim, and that
+ *    `put(a)` has waited behind it. The put now gets the lock, and the batch would overwrite its value later. So a write that gets
+ *    a key of an earlier victim gives up its locks too, and asks again behind that victim.
  *
  * The order covers all keys, because a crash must not keep a marker such as `put("done")` and lose an earlier write of another
  * key. A slow read therefore delays the writes behind it. Evaluating writes one by one would be simpler, but a cold cache
@@ -89,7 +99,10 @@ export interface QueuePosition {
 export class WriteOrder {
   readonly #locking = new Queue();
   readonly #proposing = new Queue();
+  /** Those that have given up their locks, and do not have them all again. */
+  readonly #victims = new Set<RankedWrite>();
   #waitingBytes = 0;
+  #lastRank = 0;
 
   /** Whether a write that begins now has nobody to wait for. */
   get isEmpty(): boolean {
@@ -120,6 +133,27 @@ export class WriteOrder {
     const { locking } = position;
     position.locking = undefined;
     if (locking !== undefined) this.#locking.leave(locking);
+  }
+
+  nextRank(): number {
+    return ++this.#lastRank;
+  }
+
+  hasLostLocks(write: RankedWrite): void {
+    this.#victims.add(write);
+  }
+
+  /** Whether a write that has its locks must give them up: rule 3. */
+  passesVictim(write: RankedWrite): boolean {
+    if (this.#victims.size === 0) return false;
+    for (const each of this.#victims)
+      if (each.rank < write.rank && shareKey(each, write)) return true;
+    return false;
+  }
+
+  /** It has its locks for good, or has ended. */
+  forgetVictim(write: RankedWrite): void {
+    if (this.#victims.size > 0) this.#victims.delete(write);
   }
 
   /** While it waits for locks: lets the others go first if it is the first, and `isStuck`. */
@@ -175,4 +209,10 @@ export class WriteOrder {
     position.proposing = undefined;
     if (proposing !== undefined) this.#proposing.leave(proposing);
   }
+}
+
+/** Cost: the keys of the smaller write. */
+function shareKey(a: WrittenKeys, b: WrittenKeys): boolean {
+  const [small, large] = a.lockKeys.length < b.lockKeys.length ? [a, b] : [b, a];
+  return small.lockKeys.some((key) => large.lockKeySet?.has(key) ?? large.lockKeys.includes(key));
 }

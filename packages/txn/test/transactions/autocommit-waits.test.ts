@@ -62,3 +62,34 @@ test("a write outlasts any number of deadlocks with older transactions", () =>
     expect(await written).toEqual(expect.any(Number));
     expect(transactions.stats().deadlocks).toBeGreaterThanOrEqual(holders.length);
   }));
+
+test.for([
+  ["wait for the key that it has", A, 0],
+  ["wait for the key that it lacks", B, 0],
+  ["come just as it has lost its locks", A, 1],
+] as const)("later writes that %s do not pass the victim of a deadlock", ([, key, isLate]) =>
+  withTransactions(async (transactions, clock) => {
+    const order: string[] = [];
+    const write = (name: string, keys: readonly Uint8Array[]): Promise<unknown> => {
+      const evaluate = () => (order.push(name), [{ type: "put", key, value: A } as const]);
+      return transactions.write(
+        keys.map((each) => ({ key: each })),
+        evaluate,
+      );
+    };
+    const writeLater = () => [write("second", [key]), write("third", [key])];
+    const holder = transactions.begin();
+    await holder.put(B, B);
+    const writes = [write("victim", [A, B]), ...(isLate ? [] : writeLater())];
+    await sleep(clock, 1);
+
+    const circle = holder.put(A, A);
+    if (isLate) writes.push(...writeLater());
+    await circle;
+    await holder.commit();
+    await Promise.all(writes);
+
+    expect(transactions.stats().deadlocks).toBe(1);
+    expect(order).toEqual(["victim", "second", "third"]);
+  }),
+);

@@ -12,6 +12,16 @@ export const mutants = [
     },
   },
   {
+    id: "txn.write-passes-victim",
+    breaks: "the victim of a deadlock overwrites a later write of its key in an embedded store",
+    file: "packages/txn/src/transactions/autocommit-write.ts",
+    find: "    if (this.#order?.passesVictim(this) === true) return false;\n",
+    replace: "",
+    tests: {
+      "packages/txn/test/transactions/autocommit-waits.test.ts": "do not pass the victim",
+    },
+  },
+  {
     id: "txn.skip-point-validation",
     breaks: "a key that was read may have changed when the transaction commits",
     file: "packages/txn/src/transactions/read-set.ts",
