@@ -49,7 +49,7 @@ test.for([
       limits: { connectionRequestsMax: 1, connectionBytesMax: 1 },
       hooks: { buggify: () => false },
       clock: { monotonicMs: () => 0 },
-      outbox: { abort() {}, writer: () => new FrameWriter() },
+      outbox: { abort() {}, isBeyondShare: () => false, writer: () => new FrameWriter() },
       metrics: { error: (each: string) => codes.push(each) },
       isClosing: () => false,
     } as unknown as ExchangeDependencies);
