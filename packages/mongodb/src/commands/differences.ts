@@ -35,7 +35,7 @@ export async function reportDifferences(
     }
     const field = await unboundTextPrefixOf(command, scope);
     if (field !== undefined) {
-      const message = `MongoDB refuses a $text query without an equality for ${quote(field)}, which comes before the text in its index; KVS answers it`;
+      const message = `MongoDB refuses a $text query without an equality for ${quote(field)}, which comes before the text in its index; add one`;
       report("prefix of a text index", message);
     }
     if (await isSearchIndexOfNoCollection(command, scope)) {
