@@ -9,7 +9,7 @@ import { type Grid, LEAF_LEVEL, cellAt, cellOfPoint, vectorOnFace } from "./cell
 import { TOUCH } from "./edge.ts";
 import { type FlatRegion, type Region, type SphereRegion, isOnSphere } from "./region.ts";
 import { type Figure, type Shape, flatDistance } from "./shape.ts";
-import { Steps } from "./steps.ts";
+import { Steps, type Work, atOnce } from "./steps.ts";
 import {
   type Position,
   RADIANS_PER_DEGREE,
@@ -31,12 +31,24 @@ const QUERY_CELLS_MAX = 16;
  */
 export function coverShape(shape: Shape): number[] {
   if (shape.type === "point") return [cellOfPoint(shape)];
-  return coverSphere(judgeFigure(shape), STORED_CELLS_MAX);
+  return atOnce(coverShapeInSlices(shape));
+}
+
+/** As `coverShape`, with pauses. */
+export function* coverShapeInSlices(shape: Shape): Work<number[]> {
+  if (shape.type === "point") return coverShape(shape);
+  const steps = new Steps();
+  const covering = coverSphere(judgeFigure(shape, steps), STORED_CELLS_MAX);
+  for (;;) {
+    const step = covering.next();
+    if (step.done === true) return step.value;
+    if (steps.isPauseDue()) yield;
+  }
 }
 
 /** @throws {KvsError} `GEO_TOO_COMPLEX`. */
 export function coverRegion(region: SphereRegion, cellsMax: number = QUERY_CELLS_MAX): number[] {
-  return coverSphere(judgeRegion(region), cellsMax);
+  return atOnce(coverSphere(judgeRegion(region), cellsMax));
 }
 
 /** Cells of a grid. For a region on the sphere, the grid's coordinates are longitudes and latitudes. */
@@ -46,7 +58,7 @@ export function coverRegionInGrid(
   cellsMax: number = QUERY_CELLS_MAX,
 ): number[] {
   const judge = isOnSphere(region) ? inDegrees(judgeRegion(region)) : judgeFlat(region);
-  return coverGrid(grid, judge, cellsMax);
+  return atOnce(coverGrid(grid, judge, cellsMax));
 }
 
 /** How much of a cell belongs to what is covered. "some" is never wrong. */
@@ -69,21 +81,27 @@ interface Square {
   readonly isFinal: boolean;
 }
 
-/** Splits the largest cells first, as long as their parts fit into `cellsMax`. The faces are kept in any case. */
-function cover(faces: number, judge: CellJudge, levelMax: number, cellsMax: number): number[] {
+/** Splits the largest cells first, as long as their parts fit into `cellsMax`. The faces are kept in any case. It yields after each cell that it judges. */
+function* cover(
+  faces: number,
+  judge: CellJudge,
+  levelMax: number,
+  cellsMax: number,
+): Work<number[]> {
   const queue: Square[] = [];
-  const offer = (face: number, i: number, j: number, level: number): void => {
+  const offer = (face: number, i: number, j: number, level: number): undefined => {
     const share = judge(face, i, j, level);
     if (share !== "none")
       queue.push({ face, i, j, level, isFinal: share === "all" || level >= levelMax });
   };
-  for (let face = 0; face < faces; face++) offer(face, 0, 0, 0);
+  for (let face = 0; face < faces; face++) yield offer(face, 0, 0, 0);
   const cells: number[] = [];
   for (let next = 0; next < queue.length; next++) {
     const { face, i, j, level, isFinal } = queue[next]!;
     if (!isFinal) {
       const before = queue.length;
-      for (let at = 0; at < 4; at++) offer(face, 2 * i + (at >> 1), 2 * j + (at & 1), level + 1);
+      for (let at = 0; at < 4; at++)
+        yield offer(face, 2 * i + (at >> 1), 2 * j + (at & 1), level + 1);
       const count = cells.length + queue.length - next - 1;
       if (queue.length <= before + 1 || count <= cellsMax) continue;
       queue.length = before;
@@ -96,7 +114,7 @@ function cover(faces: number, judge: CellJudge, levelMax: number, cellsMax: numb
 /** No point of a cell is further from its center than this angle times 2^-level. S2's longest diagonal is 2.44 times that. */
 export const CELL_RADIUS_MAX = 1.25;
 
-function coverSphere(judge: SphereJudge, cellsMax: number): number[] {
+function coverSphere(judge: SphereJudge, cellsMax: number): Work<number[]> {
   const judgeSquare: CellJudge = (face, i, j, level) => {
     const width = 1 / (1 << level);
     const center = vectorOnFace(face, (i + 0.5) * width, (j + 0.5) * width);
@@ -105,7 +123,7 @@ function coverSphere(judge: SphereJudge, cellsMax: number): number[] {
   return cover(6, judgeSquare, LEAF_LEVEL, cellsMax);
 }
 
-function coverGrid({ min, max, bits }: Grid, judge: FlatJudge, cellsMax: number): number[] {
+function coverGrid({ min, max, bits }: Grid, judge: FlatJudge, cellsMax: number): Work<number[]> {
   // Rounding may put a point into the cell next to its own.
   const margin = 8 * Number.EPSILON * Math.max(Math.abs(min), Math.abs(max));
   const judgeSquare: CellJudge = (_face, i, j, level) => {
@@ -116,12 +134,11 @@ function coverGrid({ min, max, bits }: Grid, judge: FlatJudge, cellsMax: number)
 }
 
 function judgeRegion(region: SphereRegion): SphereJudge {
-  if (region.type === "geometry") return judgeFigure(region.figure);
+  if (region.type === "geometry") return judgeFigure(region.figure, new Steps());
   return (center, chord) => shareOfDisc(chordBetween(region.center, center), chord, region.chord);
 }
 
-function judgeFigure(figure: Figure): SphereJudge {
-  const steps = new Steps();
+function judgeFigure(figure: Figure, steps: Steps): SphereJudge {
   return (center, chord) => {
     if (figure.hasEdgeWithin(center, chord, steps)) return "some";
     return figure.covers(center, steps) ? "all" : "none";

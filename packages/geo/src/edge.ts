@@ -12,9 +12,6 @@ export interface Edge {
   readonly index: number;
 }
 
-/** Edges of which each begins where the one before it ends: a point, a line or a ring. */
-export type Path = readonly Edge[];
-
 /**
  * Things that are closer than this angle touch: 3 mm on the Earth. Coordinates are rounded, so without a tolerance
  * hardly any point would lie on an edge. MongoDB's tolerance is the point's smallest cell, which is up to 1 cm wide.
@@ -23,22 +20,6 @@ export const TOUCH = 5e-10;
 
 /** A few times what rounding may move a point. */
 const ROUNDING = 2e-15;
-
-/** Appends the way from `a` to `b`. A long way is halved, because sums of nearly opposite vectors have no precision. */
-export function appendEdge(path: Edge[], { a, b, ring, index }: Omit<Edge, "normal">): void {
-  // This equals 2(a × b), but keeps its precision for points that are very close.
-  const normal = normalize(cross(add(b, a), add(b, a, -1)));
-  if (dot(a, b) >= -0.5) {
-    path.push({ a, b, normal, ring, index });
-    return;
-  }
-  const middle = normalize(cross(normal, add(a, b, -1)));
-  path.push({ a, b: middle, normal, ring, index }, { a: middle, b, normal, ring, index });
-}
-
-export function pathOfPoint(point: Vector): Path {
-  return [{ a: point, b: point, normal: { x: 0, y: 0, z: 0 }, ring: 0, index: 0 }];
-}
 
 export function middleOf(a: Vector, b: Vector): Vector {
   return normalize(add(a, b));

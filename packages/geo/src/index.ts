@@ -6,9 +6,9 @@ export {
   cellOfPoint,
   rangesOf,
 } from "./cells.ts";
-export { coverRegion, coverRegionInGrid, coverShape } from "./covering.ts";
+export { coverRegion, coverRegionInGrid, coverShape, coverShapeInSlices } from "./covering.ts";
 export { type NearCell, NearCells } from "./near-cells.ts";
-export { POSITIONS_MAX, readPair, readPoint, readShape } from "./read-shape.ts";
+export { POSITIONS_MAX, readPair, readPoint, readShape, readShapeInSlices } from "./read-shape.ts";
 export {
   type FlatRegion,
   type Region,
@@ -16,8 +16,10 @@ export {
   type SphereRegion,
   isOnSphere,
   readRegion,
+  readRegionInSlices,
   relates,
+  relatesInSlices,
 } from "./region.ts";
 export { type Figure, type Point, type Shape, anglesFrom, flatDistance } from "./shape.ts";
-export { type GeoErrorCode, Steps } from "./steps.ts";
+export { type GeoErrorCode, Steps, type Work, atOnce } from "./steps.ts";
 export { EARTH_RADIUS_METERS, type Position, isOnEarth } from "./vector.ts";

@@ -1,14 +1,7 @@
-import {
-  type Edge,
-  type Path,
-  TOUCH,
-  chordToEdge,
-  crossClearly,
-  isSameEdge,
-  middleOf,
-} from "./edge.ts";
+import { type Path } from "./edge-list.ts";
+import { type Edge, TOUCH, chordToEdge, crossClearly, isSameEdge, middleOf } from "./edge.ts";
 import { type Polygon } from "./polygon.ts";
-import { type Steps } from "./steps.ts";
+import { type Steps, type Work } from "./steps.ts";
 import { isSame } from "./vector.ts";
 
 /**
@@ -23,11 +16,11 @@ import { isSame } from "./vector.ts";
  *
  * @param show Names the vertex at which an edge begins.
  */
-export function polygonProblem(
+export function* polygonProblem(
   polygon: Polygon,
   show: (edge: Edge) => string,
   steps: Steps,
-): string | undefined {
+): Work<string | undefined> {
   const touchingHoles = new Set<number>();
   const problemOf = (first: Edge, second: Edge): string | undefined => {
     if (crossClearly(first, second))
@@ -46,22 +39,26 @@ export function polygonProblem(
     return undefined;
   };
   let problem: string | undefined;
-  polygon.tree.somePair(
+  yield* polygon.prepare();
+  yield* polygon.tree.somePair(
     (first, second) => (problem = problemOf(first, second)) !== undefined,
     steps,
   );
-  for (const hole of polygon.rings.slice(1)) problem ??= holeProblem(polygon, hole, show, steps);
+  for (const hole of polygon.rings.slice(1))
+    problem ??= yield* holeProblem(polygon, hole, show, steps);
   return problem;
 }
 
 /** No rings cross, so one point of the hole that touches no other ring tells where all of it lies. */
-function holeProblem(
+function* holeProblem(
   polygon: Polygon,
-  hole: Path,
+  { edges, from, to }: Path,
   show: (edge: Edge) => string,
   steps: Steps,
-): string | undefined {
-  for (const edge of hole) {
+): Work<string | undefined> {
+  for (let at = from; at < to; at++) {
+    if (steps.isPauseDue()) yield;
+    const edge = edges.at(at);
     const point = middleOf(edge.a, edge.b);
     const touches = (other: Edge): boolean =>
       other.ring !== edge.ring && chordToEdge(point, other) <= TOUCH;

@@ -1,7 +1,8 @@
-import { EdgeTree, meetsPlane } from "./edge-tree.ts";
-import { type Edge, type Path, TOUCH, contacts, isSameEdge, middleOf, passage } from "./edge.ts";
-import { type Steps } from "./steps.ts";
-import { type Vector, add, chordBetween, cross, dot, normalize, scale } from "./vector.ts";
+import { type Path } from "./edge-list.ts";
+import { EdgeTree } from "./edge-tree.ts";
+import { type Edge, TOUCH, contacts, isSameEdge, middleOf, passage } from "./edge.ts";
+import { SLICE_EDGES, type Steps, type Work, atOnce } from "./steps.ts";
+import { type Vector, add, chordBetween, cross, dot, isSame, normalize, scale } from "./vector.ts";
 
 /** Where a point lies. Where a path runs is a sum of these bits. */
 export const INSIDE = 1;
@@ -35,16 +36,23 @@ export class Polygon {
   constructor(rings: readonly Path[], isBig: boolean) {
     this.rings = rings;
     this.isBig = isBig;
-    const shell = rings[0]!;
-    this.#center = middleOf(shell[0]!.a, shell[shell.length >>> 1]!.a);
+    const { edges, from, to } = rings[0]!;
+    this.#center = middleOf(edges.startOf(from), edges.startOf((from + to) >>> 1));
     let reach = 0;
-    for (const { a } of shell) reach = Math.max(reach, chordBetween(this.#center, a));
+    for (let at = from; at < to; at++)
+      reach = Math.max(reach, chordBetween(this.#center, edges.startOf(at)));
     // Only a cap of less than a hemisphere holds the edges between its points, and the smaller side of their ring.
     this.#reach = isBig || reach >= 0.99 ? Infinity : reach + 2 * TOUCH;
   }
 
   get tree(): EdgeTree {
-    return (this.#tree ??= new EdgeTree(this.rings));
+    return (this.#tree ??= atOnce(EdgeTree.of(this.rings)));
+  }
+
+  /** Computes with pauses what the first question would otherwise compute at once. */
+  *prepare(): Work<void> {
+    this.#tree ??= yield* EdgeTree.of(this.rings);
+    this.#aroundReference ??= yield* ringsAroundReference(this);
   }
 
   /** False only if all of the polygon is further from the point than this chord. It costs next to nothing. */
@@ -73,15 +81,17 @@ export class Polygon {
    * Where the paths run, as a sum of bits. A line has `BORDER` only if it runs along the border, not if it meets it at a
    * point. The search ends once it has found one of the bits in `enough`.
    */
-  trace(paths: readonly Path[], enough: number, steps: Steps): number {
+  *trace(paths: readonly Path[], enough: number, steps: Steps): Work<number> {
     let found = 0;
-    for (const path of paths) {
+    for (const { edges, from, to } of paths) {
       let isKnown = false;
-      for (const edge of path) {
-        const cuts = edge.a === edge.b ? [] : this.#cutsOf(edge, steps);
+      for (let at = from; at < to; at++) {
+        if (steps.isPauseDue()) yield;
+        const edge = edges.at(at);
+        const cuts = isSame(edge.a, edge.b) ? [] : this.#cutsOf(edge, steps);
         // A path that meets no border stays on its side, so one point tells for all such edges in a row.
         if (cuts === "shared") found |= BORDER;
-        else if (cuts.length > 0) found |= this.#tracePieces(edge, cuts, enough, steps);
+        else if (cuts.length > 0) found |= yield* this.#tracePieces(edge, cuts, enough, steps);
         else if (!isKnown) found |= this.locate(edge.a, steps);
         isKnown = cuts !== "shared" && cuts.length === 0;
         if ((found & enough) !== 0) return found;
@@ -91,45 +101,48 @@ export class Polygon {
   }
 
   /** Whether no part of the other polygon is outside. They may share borders. */
-  contains(other: Polygon, steps: Steps): boolean {
+  *contains(other: Polygon, steps: Steps): Work<boolean> {
     steps.take(1);
     if (!this.mayReach(other.#center, other.#reach)) return false;
-    const found = this.trace(other.rings, OUTSIDE, steps);
-    if ((found & OUTSIDE) !== 0 || other.#isEnteredBy(this, steps)) return false;
+    const found = yield* this.trace(other.rings, OUTSIDE, steps);
+    if ((found & OUTSIDE) !== 0 || (yield* other.#isEnteredBy(this, steps))) return false;
     // A polygon that has its whole border on ours is either this one or one of its holes.
-    return (found & INSIDE) !== 0 || this.#holdsInteriorOf(other, steps);
+    return (found & INSIDE) !== 0 || (yield* this.#holdsInteriorOf(other, steps));
   }
 
   /** Whether the two share some area. As in MongoDB, neighbors that share only a border do not. */
-  overlaps(other: Polygon, steps: Steps): boolean {
+  *overlaps(other: Polygon, steps: Steps): Work<boolean> {
     steps.take(1);
     if (!this.mayReach(other.#center, other.#reach)) return false;
     return (
-      this.#isEnteredBy(other, steps) ||
-      other.#isEnteredBy(this, steps) ||
-      this.#holdsInteriorOf(other, steps)
+      (yield* this.#isEnteredBy(other, steps)) ||
+      (yield* other.#isEnteredBy(this, steps)) ||
+      (yield* this.#holdsInteriorOf(other, steps))
     );
   }
 
   /** Whether the other's border runs through our interior. Only edges within our reach are looked at. */
-  #isEnteredBy(other: Polygon, steps: Steps): boolean {
+  *#isEnteredBy(other: Polygon, steps: Steps): Work<boolean> {
     const paths =
       other.#reach <= this.#reach
         ? other.rings
         : other.tree.pathsWithin(this.#center, this.#reach, steps);
-    return (this.trace(paths, INSIDE, steps) & INSIDE) !== 0;
+    return ((yield* this.trace(paths, INSIDE, steps)) & INSIDE) !== 0;
   }
 
   /** Asks about one point that lies just inside the other polygon. */
-  #holdsInteriorOf(other: Polygon, steps: Steps): boolean {
-    for (const { a, b, normal } of other.rings[0]!) {
+  *#holdsInteriorOf(other: Polygon, steps: Steps): Work<boolean> {
+    const { edges, from, to } = other.rings[0]!;
+    for (let at = from; at < to; at++) {
+      if (steps.isPauseDue()) yield;
+      const { a, b, normal } = edges.at(at);
       for (const side of [3 * TOUCH, -3 * TOUCH]) {
         const point = normalize(add(middleOf(a, b), normal, side));
         if (other.locate(point, steps) === INSIDE) return this.locate(point, steps) === INSIDE;
       }
     }
     // The other polygon has no area, so its border stands for it.
-    return this.locate(other.rings[0]![0]!.a, steps) !== OUTSIDE;
+    return this.locate(edges.startOf(from), steps) !== OUTSIDE;
   }
 
   /** Where the edge meets the border. Neighbors have many edges in common, which need no further look. */
@@ -145,11 +158,17 @@ export class Polygon {
   }
 
   /** Between two cuts an edge stays on one side, so the middle of each piece tells. */
-  #tracePieces({ a, b }: Edge, cuts: readonly Vector[], enough: number, steps: Steps): number {
+  *#tracePieces(
+    { a, b }: Edge,
+    cuts: readonly Vector[],
+    enough: number,
+    steps: Steps,
+  ): Work<number> {
     const ends = cuts.toSorted((first, second) => chordBetween(a, first) - chordBetween(a, second));
     let found = 0;
     let start = a;
     for (const end of [...ends, b]) {
+      if (steps.isPauseDue()) yield;
       if (chordBetween(start, end) > TOUCH) found |= this.locate(middleOf(start, end), steps);
       if ((found & enough) !== 0) break;
       start = end;
@@ -162,18 +181,15 @@ export class Polygon {
     const normal = cross(REFERENCE, point);
     const afterStart = cross(normal, REFERENCE);
     const beforeEnd = cross(point, normal);
-    const look = (edge: Edge): boolean => {
+    const look = (edge: Edge): void => {
       const at = passage(edge, normal);
       if (at !== undefined && dot(at, afterStart) > 0 && dot(at, beforeEnd) > 0) visit(edge);
-      return false;
     };
-    this.tree.some((box) => meetsPlane(box, normal), look, steps);
+    this.tree.visitAlong(normal, look, steps);
   }
 
   #ringsAroundReference(): readonly number[] {
-    return (this.#aroundReference ??= this.rings.flatMap((ring, number) =>
-      enclosesReference(ring, this.isBig) ? [number] : [],
-    ));
+    return (this.#aroundReference ??= atOnce(ringsAroundReference(this)));
   }
 }
 
@@ -181,16 +197,33 @@ export class Polygon {
 const HEMISPHERE_TOLERANCE = 1e-9;
 
 /**
- * The triangles from the reference's antipode to the edges add up to the area of the side without the reference. The sum
- * is positive if that is the left side. The formula of a triangle is Van Oosterom and Strackee's (1983).
+ * The numbers of the rings that enclose the reference. The triangles from the reference's antipode to the edges of a ring add
+ * up to the area of the side without the reference. The sum is positive if that is the left side.
  */
-function enclosesReference(ring: Path, isBig: boolean): boolean {
+function* ringsAroundReference({ rings, isBig }: Polygon): Work<number[]> {
+  const around = [];
+  for (const [number, { edges, from, to }] of rings.entries()) {
+    let area = 0;
+    for (let at = from; at < to; at += SLICE_EDGES) {
+      if (at > from || number % SLICE_EDGES === SLICE_EDGES - 1) yield;
+      area = addTriangles(area, { edges, from: at, to: Math.min(to, at + SLICE_EDGES) });
+    }
+    const excess = Math.abs(area) - 2 * Math.PI;
+    if (isBig || Math.abs(excess) < HEMISPHERE_TOLERANCE ? area < 0 : excess > 0)
+      around.push(number);
+  }
+  return around;
+}
+
+/** The formula of a triangle is Van Oosterom and Strackee's (1983). */
+function addTriangles(areaBefore: number, { edges, from, to }: Path): number {
   const apex = scale(REFERENCE, -1);
-  let area = 0;
-  for (const { a, b } of ring) {
+  let area = areaBefore;
+  for (let at = from; at < to; at++) {
+    const a = edges.startOf(at);
+    const b = edges.endOf(at);
     const volume = dot(apex, cross(a, add(b, a, -1)));
     area += 2 * Math.atan2(volume, 1 + dot(apex, a) + dot(apex, b) + dot(a, b));
   }
-  const excess = Math.abs(area) - 2 * Math.PI;
-  return isBig || Math.abs(excess) < HEMISPHERE_TOLERANCE ? area < 0 : excess > 0;
+  return area;
 }

@@ -14,16 +14,17 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec";
-import { type Edge, type Path, appendEdge, pathOfPoint } from "./edge.ts";
+import { EdgeList, type Path } from "./edge-list.ts";
+import { type Edge } from "./edge.ts";
 import { Polygon } from "./polygon.ts";
 import { polygonProblem } from "./polygon-problem.ts";
 import { Figure, type Point, type Shape } from "./shape.ts";
-import { Steps, tooComplex } from "./steps.ts";
+import { SLICE_EDGES, Steps, type Work, atOnce, tooComplex } from "./steps.ts";
 import { type Position, type Vector, isOnEarth, isSame, scale, vectorOf } from "./vector.ts";
 
 type Value = DocumentValue | undefined;
 
-/** Positions in one shape. Reading and validating cannot pause, and take a few microseconds for each. */
+/** Positions in one shape. Each takes about 150 bytes, and up to two microseconds to read and validate. */
 export const POSITIONS_MAX = 250_000;
 
 /**
@@ -35,12 +36,31 @@ export const POSITIONS_MAX = 250_000;
  * @throws {KvsError} `GEO_TOO_COMPLEX`.
  */
 export function readShape(value: Value, isTrusted = false, steps?: Steps): Shape | string {
+  return (
+    readIfNoFigure(value) ?? atOnce(new FigureReader(isTrusted, steps).read(value as AnyDocument))
+  );
+}
+
+/** As `readShape`, with pauses. A large shape is also prepared, so that no question about it begins with long work. */
+export function* readShapeInSlices(
+  value: Value,
+  isTrusted = false,
+  steps?: Steps,
+): Work<Shape | string> {
+  const simple = readIfNoFigure(value);
+  if (simple !== undefined) return simple;
+  const reader = new FigureReader(isTrusted, steps);
+  const figure = yield* reader.read(value as AnyDocument);
+  if (typeof figure !== "string" && reader.isLarge) yield* figure.prepare();
+  return figure;
+}
+
+/** @returns `undefined` for an object that is no point. */
+function readIfNoFigure(value: Value): Point | string | undefined {
   if (Array.isArray(value)) return readPair(value, true);
   if (!isDocument(value)) return "a shape must be an array or an object";
   if (beginsWithNumber(value)) return readPair(value, true);
-  if (memberOf(value, "type") === "Point") return readGeoJsonPoint(value);
-  const reader = new FigureReader(isTrusted ? undefined : (steps ?? new Steps()));
-  return reader.read(value) ?? new Figure(reader.paths, reader.polygons);
+  return memberOf(value, "type") === "Point" ? readGeoJsonPoint(value) : undefined;
 }
 
 /** Reads the center of a search: a pair of exactly two numbers, or a GeoJSON point, whose `type` MongoDB does not check. */
@@ -121,31 +141,47 @@ const SIMPLE_TYPES = [
   "MultiPolygon",
 ];
 
+type Problem = string | undefined;
+
 /** Collects the parts of one geometry. Each method returns the first problem, if there is one. */
 class FigureReader {
-  readonly paths: Path[] = [];
-  readonly polygons: Polygon[] = [];
+  readonly #edges = new EdgeList();
+  readonly #paths: Path[] = [];
+  readonly #polygons: Polygon[] = [];
   /** Absent if polygons are not validated. */
   readonly #steps: Steps | undefined;
   #positions = 0;
+  /** A pause follows when so many positions are read. */
+  #pauseAt = SLICE_EDGES;
 
-  constructor(steps: Steps | undefined) {
-    this.#steps = steps;
+  constructor(isTrusted: boolean, steps: Steps | undefined) {
+    this.#steps = isTrusted ? undefined : (steps ?? new Steps());
   }
 
-  read(geometry: AnyDocument): string | undefined {
-    if (memberOf(geometry, "type") !== "GeometryCollection") return this.#simple(geometry, true);
-    return eachOf(memberOf(geometry, "geometries"), "geometries", (part, at) => {
-      if (!isDocument(part)) return `${at} must be an object`;
-      const isNested = memberOf(part, "type") === "GeometryCollection";
-      const problem = isNested
-        ? "a GeometryCollection cannot hold another"
-        : this.#simple(part, false);
-      return problem === undefined ? undefined : `in ${at}, ${problem}`;
-    });
+  get isLarge(): boolean {
+    return this.#positions > SLICE_EDGES;
   }
 
-  #simple(geometry: AnyDocument, isAlone: boolean): string | undefined {
+  *read(geometry: AnyDocument): Work<Figure | string> {
+    const problem =
+      memberOf(geometry, "type") === "GeometryCollection"
+        ? yield* this.#each(memberOf(geometry, "geometries"), "geometries", (part, at) =>
+            this.#member(part, at),
+          )
+        : yield* this.#simple(geometry, true);
+    return problem ?? new Figure(this.#paths, this.#polygons);
+  }
+
+  *#member(part: Value, at: string): Work<Problem> {
+    if (!isDocument(part)) return `${at} must be an object`;
+    const isNested = memberOf(part, "type") === "GeometryCollection";
+    const problem = isNested
+      ? "a GeometryCollection cannot hold another"
+      : yield* this.#simple(part, false);
+    return problem === undefined ? undefined : `in ${at}, ${problem}`;
+  }
+
+  *#simple(geometry: AnyDocument, isAlone: boolean): Work<Problem> {
     const type = memberOf(geometry, "type");
     if (typeof type !== "string" || !SIMPLE_TYPES.includes(type)) {
       const given = typeof type === "string" ? ` ${JSON.stringify(type.slice(0, 40))}` : "";
@@ -154,65 +190,108 @@ class FigureReader {
     const isBig = readCrs(geometry, isAlone && type === "Polygon");
     if (typeof isBig === "string") return isBig;
     const coordinates = memberOf(geometry, "coordinates");
-    const readPart = (part: Value, at: string): string | undefined => {
-      if (type.endsWith("Polygon")) return this.#polygon(part, at, isBig);
-      if (type.endsWith("LineString")) return this.#line(part, at);
-      const point = this.#position(type === "Point" ? membersOf(part) : part);
-      if (typeof point === "string") return `at ${at}, ${point}`;
-      this.paths.push(pathOfPoint(point));
-      return undefined;
-    };
-    return type.startsWith("Multi")
-      ? eachOf(coordinates, "coordinates", readPart)
+    const readPart = (part: Value, at: string): Work<Problem> => this.#part(type, part, at, isBig);
+    return yield* type.startsWith("Multi")
+      ? this.#each(coordinates, "coordinates", readPart)
       : readPart(coordinates, "coordinates");
   }
 
-  #line(coordinates: Value, at: string): string | undefined {
-    const path = this.#path(coordinates, at, 0);
-    if (typeof path === "string") return path;
-    if (path.length === 0) return `the line at ${at} must have at least 2 different vertices`;
-    this.paths.push(path);
+  *#part(type: string, part: Value, at: string, isBig: boolean): Work<Problem> {
+    if (type.endsWith("Polygon")) return yield* this.#polygon(part, at, isBig);
+    if (type.endsWith("LineString")) return yield* this.#line(part, at);
+    const point = this.#position(type === "Point" ? membersOf(part) : part);
+    if (typeof point === "string") return `at ${at}, ${point}`;
+    this.#paths.push(this.#edges.appendPoint(point));
     return undefined;
   }
 
-  #polygon(coordinates: Value, at: string, isBig: boolean): string | undefined {
+  *#line(coordinates: Value, at: string): Work<Problem> {
+    const path = yield* this.#path(coordinates, at, 0);
+    if (typeof path === "string") return path;
+    if (path.from === path.to) return `the line at ${at} must have at least 2 different vertices`;
+    this.#paths.push(path);
+    return undefined;
+  }
+
+  *#polygon(coordinates: Value, at: string, isBig: boolean): Work<Problem> {
     const rings: Path[] = [];
-    const problem = eachOf(coordinates, at, (given, place) => {
-      const ring = this.#path(given, place, rings.length);
-      if (typeof ring === "string") return ring;
-      if (ring.length > 0 && !isSame(ring[0]!.a, ring.at(-1)!.b))
-        return `the loop at ${place} is not closed: it must end with its first vertex, ${showVertex(given, 0)}`;
-      if (!ring.some(({ index }) => index > ring[0]!.index && index < ring.at(-1)!.index))
-        return `the loop at ${place} must have at least 3 different vertices`;
-      rings.push(ring);
-      return undefined;
-    });
+    const problem = yield* this.#each(coordinates, at, (given, place) =>
+      this.#ring(given, place, rings),
+    );
     if (problem !== undefined) return problem;
     if (isBig && rings.length > 1)
       return "a polygon with strict winding order can have only one loop";
     const polygon = new Polygon(rings, isBig);
-    this.polygons.push(polygon);
+    this.#polygons.push(polygon);
     if (this.#steps === undefined) return undefined;
     const show = ({ ring, index }: Edge): string =>
       `${showVertex(membersOf(coordinates)![ring], index)} (${at}[${ring}][${index}])`;
-    return polygonProblem(polygon, show, this.#steps);
+    return yield* polygonProblem(polygon, show, this.#steps);
   }
 
-  /** A vertex that repeats the one before it is left out. */
-  #path(coordinates: Value, at: string, ring: number): Path | string {
+  /** Adds a ring to `rings`. */
+  *#ring(coordinates: Value, at: string, rings: Path[]): Work<Problem> {
+    const ring = yield* this.#path(coordinates, at, rings.length);
+    if (typeof ring === "string") return ring;
+    const { edges, from, to } = ring;
+    if (to > from && !isSame(edges.startOf(from), edges.endOf(to - 1)))
+      return `the loop at ${at} is not closed: it must end with its first vertex, ${showVertex(coordinates, 0)}`;
+    if (!hasThreeWays(ring)) return `the loop at ${at} must have at least 3 different vertices`;
+    rings.push(ring);
+    return undefined;
+  }
+
+  *#path(coordinates: Value, at: string, ring: number): Work<Path | string> {
     if (!Array.isArray(coordinates)) return `${at} must be an array of positions`;
-    const path: Edge[] = [];
-    let a: Vector | undefined;
-    for (let index = 0; index < coordinates.length; index++) {
+    const from = this.#edges.count;
+    this.#edges.expect(Math.min(coordinates.length, POSITIONS_MAX));
+    const path: PathReading = { coordinates, at, ring, index: 0, last: undefined };
+    while (path.index < coordinates.length) {
+      if (this.#isPauseDue()) yield;
+      const problem = this.#slice(path);
+      if (problem !== undefined) return problem;
+    }
+    return this.#edges.pathFrom(from);
+  }
+
+  /** Reads the next positions of a path. A vertex that repeats the one before it is left out. */
+  #slice(path: PathReading): Problem {
+    const { coordinates, at, ring } = path;
+    const end = Math.min(coordinates.length, path.index + SLICE_EDGES);
+    let a = path.last;
+    for (let { index } = path; index < end; index++) {
       const b = this.#position(coordinates[index]);
       if (typeof b === "string") return `at ${at}[${index}], ${b}`;
       if (a !== undefined && isSame(a, b)) continue;
       if (a !== undefined && isSame(a, scale(b, -1)))
         return `at ${at}[${index}], ${showVertex(coordinates, index)} is the antipode of the vertex before it; put a vertex between them`;
-      if (a !== undefined) appendEdge(path, { a, b, ring, index: index - 1 });
+      if (a !== undefined) this.#edges.appendWay(a, b, ring, index - 1);
       a = b;
     }
-    return path;
+    path.index = end;
+    path.last = a;
+    return undefined;
+  }
+
+  *#each(
+    list: Value,
+    at: string,
+    read: (element: DocumentValue, at: string) => Work<Problem>,
+  ): Work<Problem> {
+    if (!Array.isArray(list) || list.length === 0)
+      return `${at} must be an array of at least 1 element`;
+    for (let index = 0; index < list.length; index++) {
+      if (this.#isPauseDue()) yield;
+      const problem = yield* read(list[index], `${at}[${index}]`);
+      if (problem !== undefined) return problem;
+    }
+    return undefined;
+  }
+
+  #isPauseDue(): boolean {
+    if (this.#positions < this.#pauseAt) return false;
+    this.#pauseAt = this.#positions + SLICE_EDGES;
+    return true;
   }
 
   #position(value: Value): Vector | string {
@@ -225,18 +304,24 @@ class FigureReader {
   }
 }
 
-function eachOf(
-  list: Value,
-  at: string,
-  read: (element: DocumentValue, at: string) => string | undefined,
-): string | undefined {
-  if (!Array.isArray(list) || list.length === 0)
-    return `${at} must be an array of at least 1 element`;
-  for (let index = 0; index < list.length; index++) {
-    const problem = read(list[index], `${at}[${index}]`);
-    if (problem !== undefined) return problem;
+/** How far the positions of a line or a ring are read. */
+interface PathReading {
+  readonly coordinates: readonly DocumentValue[];
+  readonly at: string;
+  readonly ring: number;
+  /** Of the next position. */
+  index: number;
+  last: Vector | undefined;
+}
+
+/** A long way is two edges with the same `index`. */
+function hasThreeWays({ edges, from, to }: Path): boolean {
+  if (to - from > 4) return true;
+  for (let at = from + 1; at < to - 1; at++) {
+    const { index } = edges.at(at);
+    if (index > edges.at(from).index && index < edges.at(to - 1).index) return true;
   }
-  return undefined;
+  return false;
 }
 
 function showVertex(positions: Value, index: number): string {

@@ -9,10 +9,10 @@ import {
   numberOf,
   offEarth,
   readPair,
-  readShape,
+  readShapeInSlices,
 } from "./read-shape.ts";
 import { type Figure, type Shape, figureOf, flatDistance } from "./shape.ts";
-import { Steps } from "./steps.ts";
+import { Steps, type Work, atOnce } from "./steps.ts";
 import {
   type Position,
   type Vector,
@@ -60,13 +60,22 @@ export function readRegion(
   operand: DocumentValue,
   steps?: Steps,
 ): Region | string {
+  return atOnce(readRegionInSlices(relation, operand, steps));
+}
+
+/** As `readRegion`, with pauses. */
+export function* readRegionInSlices(
+  relation: Relation,
+  operand: DocumentValue,
+  steps?: Steps,
+): Work<Region | string> {
   // Old applications still send this option, which MongoDB ignores.
   const [first, second] = entriesIn(operand).filter(([name]) => name !== "$uniqueDocs");
   if (first === undefined || second !== undefined)
     return `the operand must be an object with exactly one of ${SPECIFIERS}`;
   const [name, value] = first;
   const region =
-    READERS.get(name)?.(value, steps) ??
+    (name === "$geometry" ? yield* readGeometry(value, steps) : READERS.get(name)?.(value)) ??
     `unknown geo specifier ${JSON.stringify(name.slice(0, 40))}; known are ${SPECIFIERS}`;
   if (typeof region === "string") return region;
   if (relation === "intersects")
@@ -99,6 +108,15 @@ export function relates(shape: Shape, relation: Relation, region: Region): boole
   return relation === "within" ? figure.covers(point, steps) : figure.touches(point, steps);
 }
 
+/** As `relates`, with pauses while two figures are compared. */
+export function* relatesInSlices(shape: Shape, relation: Relation, region: Region): Work<boolean> {
+  if (shape.type === "point" || shape.isBig || region.type !== "geometry")
+    return relates(shape, relation, region);
+  return yield* relation === "within"
+    ? region.figure.containsInSlices(shape, new Steps())
+    : region.figure.intersectsInSlices(shape, new Steps());
+}
+
 function holdsFlat(region: FlatRegion, point: Position): boolean {
   switch (region.type) {
     case "box": {
@@ -114,19 +132,18 @@ function holdsFlat(region: FlatRegion, point: Position): boolean {
   }
 }
 
-const READERS = new Map<string, (value: DocumentValue, steps?: Steps) => Region | string>([
-  ["$geometry", readGeometry],
+const READERS = new Map<string, (value: DocumentValue) => Region | string>([
   ["$box", readBox],
   ["$polygon", readPolygon],
   ["$center", readCircle],
   ["$centerSphere", readCap],
 ]);
 
-const SPECIFIERS = [...READERS.keys()].join(", ");
+const SPECIFIERS = ["$geometry", ...READERS.keys()].join(", ");
 
-function readGeometry(value: DocumentValue, steps?: Steps): Region | string {
+function* readGeometry(value: DocumentValue, steps?: Steps): Work<Region | string> {
   const isGeoJson = isDocument(value) && !beginsWithNumber(value);
-  const shape = isGeoJson ? readShape(value, false, steps) : readPair(value);
+  const shape = isGeoJson ? yield* readShapeInSlices(value, false, steps) : readPair(value);
   if (typeof shape === "string") return shape;
   if (shape.type === "point" && !isOnEarth(shape)) return offEarth(shape);
   return { type: "geometry", figure: figureOf(shape) };

@@ -1,7 +1,8 @@
+import { EdgeList, type Path } from "./edge-list.ts";
 import { EdgeTree } from "./edge-tree.ts";
-import { type Path, TOUCH, contacts, pathOfPoint } from "./edge.ts";
+import { TOUCH, contacts } from "./edge.ts";
 import { BORDER, INSIDE, OUTSIDE, type Polygon } from "./polygon.ts";
-import { Steps } from "./steps.ts";
+import { SLICE_EDGES, Steps, type Work, atOnce } from "./steps.ts";
 import {
   type Position,
   type Vector,
@@ -38,6 +39,19 @@ export class Figure {
     return this.polygons[0]?.isBig === true;
   }
 
+  /** Computes with pauses what questions would otherwise compute at once, when they first need it. */
+  *prepare(): Work<void> {
+    if (this.paths.length > 0) this.#tree ??= yield* EdgeTree.of(this.paths);
+    let edges = 0;
+    for (const polygon of this.polygons) {
+      yield* polygon.prepare();
+      edges += polygon.rings.at(-1)!.to - polygon.rings[0]!.from;
+      if (edges < SLICE_EDGES) continue;
+      edges = 0;
+      yield;
+    }
+  }
+
   /** Whether a polygon holds the point, inside or on its border. */
   covers(point: Vector, steps: Steps): boolean {
     for (const polygon of this.polygons) if (polygon.locate(point, steps) !== OUTSIDE) return true;
@@ -67,46 +81,72 @@ export class Figure {
 
   /** Whether each part of the other lies within one of the polygons. As in MongoDB, a part cannot span two. */
   contains(other: Figure, steps: Steps): boolean {
-    const { polygons } = this;
-    return (
-      other.paths.every((path) =>
-        polygons.some((polygon) => (polygon.trace([path], OUTSIDE, steps) & OUTSIDE) === 0),
-      ) && other.polygons.every((part) => polygons.some((polygon) => polygon.contains(part, steps)))
-    );
+    return atOnce(this.containsInSlices(other, steps));
   }
 
   intersects(other: Figure, steps: Steps): boolean {
-    return (
-      this.#meetsPaths(other.paths, steps) ||
-      other.polygons.some(
-        (part) =>
-          meets(part, this.paths, steps) ||
-          this.polygons.some((polygon) => polygon.overlaps(part, steps)),
-      )
-    );
+    return atOnce(this.intersectsInSlices(other, steps));
   }
 
-  #meetsPaths(paths: readonly Path[], steps: Steps): boolean {
-    if (this.polygons.some((polygon) => meets(polygon, paths, steps))) return true;
+  *containsInSlices(other: Figure, steps: Steps): Work<boolean> {
+    for (const path of other.paths)
+      if (!(yield* this.#somePolygon((polygon) => holds(polygon, path, steps), steps)))
+        return false;
+    for (const part of other.polygons)
+      if (!(yield* this.#somePolygon((polygon) => polygon.contains(part, steps), steps)))
+        return false;
+    return true;
+  }
+
+  *intersectsInSlices(other: Figure, steps: Steps): Work<boolean> {
+    if (yield* this.#meetsPaths(other.paths, steps)) return true;
+    for (const part of other.polygons) {
+      if (yield* meets(part, this.paths, steps)) return true;
+      if (yield* this.#somePolygon((polygon) => polygon.overlaps(part, steps), steps)) return true;
+    }
+    return false;
+  }
+
+  *#meetsPaths(paths: readonly Path[], steps: Steps): Work<boolean> {
+    if (yield* this.#somePolygon((polygon) => meets(polygon, paths, steps), steps)) return true;
     const tree = this.#pathTree();
     if (tree === undefined) return false;
-    return paths.some((path) =>
-      path.some((edge) => tree.someNear(edge, (own) => contacts(edge, own).length > 0, steps)),
-    );
+    for (const { edges, from, to } of paths) {
+      for (let at = from; at < to; at++) {
+        if (steps.isPauseDue()) yield;
+        const edge = edges.at(at);
+        if (tree.someNear(edge, (own) => contacts(edge, own).length > 0, steps)) return true;
+      }
+    }
+    return false;
+  }
+
+  *#somePolygon(isFound: (polygon: Polygon) => Work<boolean>, steps: Steps): Work<boolean> {
+    for (const polygon of this.polygons) {
+      if (steps.isPauseDue()) yield;
+      if (yield* isFound(polygon)) return true;
+    }
+    return false;
   }
 
   #pathTree(): EdgeTree | undefined {
-    return this.paths.length === 0 ? undefined : (this.#tree ??= new EdgeTree(this.paths));
+    return this.paths.length === 0 ? undefined : (this.#tree ??= atOnce(EdgeTree.of(this.paths)));
   }
 }
 
-function meets(polygon: Polygon, paths: readonly Path[], steps: Steps): boolean {
-  return (polygon.trace(paths, INSIDE | BORDER, steps) & (INSIDE | BORDER)) !== 0;
+function* holds(polygon: Polygon, path: Path, steps: Steps): Work<boolean> {
+  return ((yield* polygon.trace([path], OUTSIDE, steps)) & OUTSIDE) === 0;
+}
+
+function* meets(polygon: Polygon, paths: readonly Path[], steps: Steps): Work<boolean> {
+  return ((yield* polygon.trace(paths, INSIDE | BORDER, steps)) & (INSIDE | BORDER)) !== 0;
 }
 
 /** @param shape A point must be on the Earth. */
 export function figureOf(shape: Shape): Figure {
-  return shape.type === "figure" ? shape : new Figure([pathOfPoint(vectorOf(shape))], []);
+  return shape.type === "figure"
+    ? shape
+    : new Figure([new EdgeList().appendPoint(vectorOf(shape))], []);
 }
 
 /**

@@ -7,15 +7,33 @@ import { KvsError } from "@kvs/env";
 export type GeoErrorCode = "GEO_TOO_COMPLEX";
 
 /**
- * The most boxes and edges that one operation looks at. An operation cannot pause, and this many take up to a second.
+ * The most boxes and edges that one operation looks at. This many take up to a second.
  * Validating a border takes about 7 steps for each vertex, and comparing two that coincide about 70.
  */
 const STEPS_MAX = 10_000_000;
+
+/** The steps between two pauses, which take about a millisecond. */
+const SLICE_STEPS = 8192;
+
+/** As many edges are read, or put into a tree, between two pauses. */
+export const SLICE_EDGES = 2048;
+
+/** A computation that yields about once a millisecond, so that its caller can let others have their turn. */
+export type Work<T> = Generator<undefined, T, undefined>;
+
+/** Does the work without a pause. */
+export function atOnce<T>(work: Work<T>): T {
+  for (;;) {
+    const step = work.next();
+    if (step.done === true) return step.value;
+  }
+}
 
 /** Counts the work of one operation, which for contrived shapes grows with the square of their edges. */
 export class Steps {
   readonly #max: number;
   #taken = 0;
+  #pausedAt = 0;
 
   constructor(max: number = STEPS_MAX) {
     this.#max = max;
@@ -26,6 +44,13 @@ export class Steps {
     this.#taken += count;
     if (this.#taken > this.#max)
       throw tooComplex("steps, because too many of its edges lie close together", this.#max);
+  }
+
+  /** True once for each slice of steps. */
+  isPauseDue(): boolean {
+    if (this.#taken - this.#pausedAt < SLICE_STEPS) return false;
+    this.#pausedAt = this.#taken;
+    return true;
   }
 }
 

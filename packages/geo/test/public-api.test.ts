@@ -10,11 +10,13 @@ test("the package exports these names", () => {
       "Steps",
       "ancestorsOf",
       "anglesFrom",
+      "atOnce",
       "cellInGrid",
       "cellOfPoint",
       "coverRegion",
       "coverRegionInGrid",
       "coverShape",
+      "coverShapeInSlices",
       "flatDistance",
       "isOnEarth",
       "isOnSphere",
@@ -22,8 +24,11 @@ test("the package exports these names", () => {
       "readPair",
       "readPoint",
       "readRegion",
+      "readRegionInSlices",
       "readShape",
+      "readShapeInSlices",
       "relates",
+      "relatesInSlices",
     ]
   `);
 });

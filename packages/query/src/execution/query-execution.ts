@@ -16,6 +16,7 @@ import { KvsError, ManyFields, assert, throwIfCanceled } from "@kvs/env";
 import { Encoded, type Explanation, type FindQuery, decodeQueryInTurns } from "@kvs/protocol";
 import { PAUSE_WORK } from "../language/element-stack.ts";
 import { isChangedByPlain } from "../language/filter/filter-node.ts";
+import { geoTestsAt } from "../language/filter/geo-test.ts";
 import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../language/filter/sliced-filter.ts";
 import { NO_COLLECTION } from "../plans/describe-plan.ts";
 import { DocumentSearch, type Need } from "../plans/document-search.ts";
@@ -57,6 +58,8 @@ export class QueryExecution extends ManyFields implements Turns {
   #releaseFilter: (() => void) | undefined;
   #explains = false;
   #sliced: SlicedFilter | undefined;
+  /** Whether it was asked about documents that its search has not found, and that no index may have seen. */
+  #isGivenDocuments = false;
   #isCanceled = false;
   #isSorting = false;
   /** Work since the latest pause. */
@@ -241,7 +244,7 @@ export class QueryExecution extends ManyFields implements Turns {
 
   /** Whether the filter holds for a document, whatever sort, skip and limit say. The query must have a plan. */
   async matches(document: StoredDocument): Promise<boolean> {
-    if ((await this.#test([document])).length === 0) return false;
+    if ((await this.#testGiven([document])).length === 0) return false;
     const { indexSearch } = this.plan;
     return (
       !indexSearch ||
@@ -251,7 +254,13 @@ export class QueryExecution extends ManyFields implements Turns {
 
   /** As `matches`, of many, for a query without an `indexSearch`: those for which the filter holds. */
   async matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
-    return (await this.#test(documents)).map(documentOf);
+    return (await this.#testGiven(documents)).map(documentOf);
+  }
+
+  #testGiven(documents: readonly StoredDocument[]): Promise<Match[]> {
+    if (!this.#isGivenDocuments) this.#sliced = undefined;
+    this.#isGivenDocuments = true;
+    return this.#test(documents);
   }
 
   async #planInTurns({ bytes }: Encoded): Promise<void> {
@@ -465,7 +474,10 @@ export class QueryExecution extends ManyFields implements Turns {
   #matches(members: AnyDocument, bytes: number): boolean | Promise<boolean> {
     const { filter, matches, testCost, collation, scope } = this.plan;
     if (bytes * testCost <= AT_ONCE_WORK_MAX) return matches(members);
-    this.#sliced ??= new SlicedFilter(this, collation, scope);
+    if (this.#sliced === undefined) {
+      const paths = this.#isGivenDocuments ? [] : (this.#search?.validShapePaths ?? []);
+      this.#sliced = new SlicedFilter(this, collation, scope, geoTestsAt(paths, filter));
+    }
     return this.#sliced.matches(filter, members, bytes);
   }
 

@@ -24,6 +24,7 @@ import {
 } from "@kvs/protocol";
 import { type Variables } from "../language/expression/variables.ts";
 import { type FilterNode } from "../language/filter/filter-node.ts";
+import { isRegion } from "../language/filter/geo-test.ts";
 import { queryError } from "../language/query-error.ts";
 import {
   type CompiledUpdate,
@@ -117,18 +118,34 @@ export class WriteOperation {
     return this.given.type === "delete" ? "deleted" : "modified";
   }
 
-  /** A promise only for a long query. */
+  /** A promise only for a long query, or one with a large shape. */
   static of(
     given: Modification,
     means: Means,
     returns?: ModifyRequest["returns"],
   ): WriteOperation | Promise<WriteOperation> {
     const { query = {} } = given;
-    const make = (decoded: FindQuery): WriteOperation =>
-      new WriteOperation(given, decoded, means, returns);
+    const make = (decoded: FindQuery): WriteOperation | Promise<WriteOperation> => {
+      const operation = new WriteOperation(given, decoded, means, returns);
+      return operation.#plan?.lists.some(isRegion) === true
+        ? operation.#withRegions(means)
+        : operation;
+    };
     if (!(query instanceof Encoded)) return make(query);
     if (query.bytes.length <= SHORT_DOCUMENT_BYTES) return make(decodeQuery(query.bytes));
     return decodeQueryInTurns(query.bytes, means.budget).then(make);
+  }
+
+  /** An invalid shape is an error also where the write tests no document. */
+  async #withRegions({ budget, sortSpace }: Means): Promise<this> {
+    const { lists, sizeBytes } = this.plan;
+    const release = sortSpace.filters?.hold(sizeBytes, sortSpace.quota);
+    try {
+      for (const region of lists.filter(isRegion)) await region.indexInTurns(budget);
+    } finally {
+      release?.();
+    }
+    return this;
   }
 
   /**
@@ -195,7 +212,7 @@ function isOfAny({ isMany, ifVersion }: Modification, { sort }: FindQuery): bool
   return isMany !== true && ifVersion === undefined && sort === undefined;
 }
 
-type Means = Pick<RowAccess, "budget" | "shortcuts">;
+type Means = Pick<RowAccess, "budget" | "shortcuts" | "sortSpace">;
 
 function withVariables(update: CompiledUpdate, variables: Variables): CompiledUpdate {
   const within = (context: UpdateContext): UpdateContext => ({

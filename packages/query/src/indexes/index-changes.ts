@@ -82,13 +82,14 @@ export class IndexChanges implements SecondaryWrites {
       }
       return undefined;
     };
-    const withBefore = (before: AnyDocument | undefined): Promise<void> | undefined => {
-      const after = this.#membersOf(change.key, change.type === "put" ? change.value : undefined);
-      return after instanceof Promise
-        ? after.then((members) => compareAll(first, before, members))
-        : compareAll(first, before, after);
-    };
-    const before = this.#membersOf(change.key, change.before);
+    const { key } = change;
+    if (change.type !== "put")
+      return this.#withMembers(key, change.before, (before) =>
+        compareAll(first, before, undefined),
+      );
+    const withBefore = (before: AnyDocument | undefined): Promise<void> | undefined =>
+      this.#withMembers(key, change.value, (after) => compareAll(first, before, after));
+    const before = this.#withMembers(key, change.before, (members) => members);
     return before instanceof Promise ? before.then(withBefore) : withBefore(before);
   }
 
@@ -124,16 +125,19 @@ export class IndexChanges implements SecondaryWrites {
       : this.#settleClaims();
   }
 
-  #membersOf(
+  /** The members of a long document count as memory until `use` has ended, which takes many turns for a large shape. */
+  #withMembers<T>(
     key: Uint8Array,
     row: Uint8Array | undefined,
-  ): AnyDocument | undefined | Promise<AnyDocument> {
-    if (row === undefined) return undefined;
+    use: (members: AnyDocument | undefined) => T,
+  ): T | Promise<Awaited<T>> {
+    if (row === undefined) return use(undefined);
     const document = storedDocument(key, row);
-    if (document.data.length <= SHORT_DOCUMENT_BYTES) return indexedMembers(document, this.#names);
+    if (document.data.length <= SHORT_DOCUMENT_BYTES)
+      return use(indexedMembers(document, this.#names));
     const { budget: turns, sortSpace } = this.#rows;
     const means = { turns, decoding: sortSpace.decoding };
-    return withIndexedMembers(document, this.#names, means, (members) => members);
+    return withIndexedMembers(document, this.#names, means, use as () => Awaited<T>);
   }
 
   async #keepsMembers(index: Index, change: DocumentChange): Promise<boolean> {

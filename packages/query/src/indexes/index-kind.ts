@@ -136,6 +136,8 @@ export interface Index extends IndexLayout {
   readonly hasCostlyEntries: boolean;
   /** `undefined` if only the operators of its kind read the index. */
   readonly planner: IndexPlanner | undefined;
+  /** The paths at which it refuses a document with an invalid shape, so that queries need not validate those again. */
+  readonly shapePaths?: readonly string[];
   /** Present if its rows hold many documents each: packed/packing.ts. Such an index has no `planner` and no `entries`. */
   readonly packed?: Packing;
 

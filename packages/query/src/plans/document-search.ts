@@ -56,7 +56,7 @@ export class DocumentSearch implements ObservedQuery {
   readonly #deps: DocumentSearchDependencies;
   #view: CollectionView | undefined;
   #path: AccessPath | undefined;
-  /** The indexes of the collection, if the query is explained. */
+  /** The indexes of the collection, once a plan is chosen. */
   #indexes: readonly Index[] = [];
   #reader: DocumentReader | undefined;
   /** Of a query that names one `_id`, until it is given out. */
@@ -91,6 +91,14 @@ export class DocumentSearch implements ObservedQuery {
   /** The indexes that it reads. `undefined` for a read by `_id`, and where there is no collection. */
   get plans(): AccessPath["plans"] | undefined {
     return this.#path?.plans;
+  }
+
+  /** The paths at which an index has validated the shapes of all documents that it gives. */
+  get validShapePaths(): string[] {
+    if (this.#path instanceof SeriesPath) return [];
+    return this.#indexes.flatMap(({ state, partial, shapePaths = [] }) =>
+      state === "ready" && partial === undefined ? shapePaths : [],
+    );
   }
 
   get examined(): ObservedQuery["examined"] {
@@ -144,13 +152,13 @@ export class DocumentSearch implements ObservedQuery {
       path = new PlannedPath(await planner.choose(hint, catalog), planner, hint !== undefined);
     } else path = await indexSearch.accessPath(view, query, turns, hint);
     this.#path = path;
+    this.#indexes = catalog.maintained;
     source.observer?.begin(this);
     this.isSorted = path.isSorted;
     this.#reader = path.open({ view, query, examined: meter, sortSpace: source.sortSpace, sink });
     if (!explains) return view.noteReads(path.plans);
     meter.stop();
     this.explained = await path.explain();
-    this.#indexes = catalog.maintained;
     meter.start();
   }
 

@@ -96,6 +96,8 @@ export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPla
 export function filtering(run: PipelineRun, plan: QueryPlan): Stage {
   const execution = new QueryExecution(plan, run.noSource, false);
   return async function* (input) {
+    // An invalid shape or regular expression is an error also where no document comes.
+    if (plan.lists.length > 0) await execution.matching([]);
     for await (const some of input) {
       const found = await execution.matching(some);
       if (found.length > 0) yield found;

@@ -14,7 +14,14 @@
  */
 import { type AnyDocument, type DocumentValue } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import { type Grid, type Shape, cellInGrid, coverShape } from "@kvs/geo";
+import {
+  type Grid,
+  type Point,
+  type Work,
+  cellInGrid,
+  cellOfPoint,
+  coverShapeInSlices,
+} from "@kvs/geo";
 import type { IndexDefinition } from "@kvs/protocol";
 import { parsePath } from "../../language/document-path.ts";
 import { showValue } from "../../language/show-value.ts";
@@ -22,6 +29,7 @@ import {
   DOCUMENT_ENTRIES_MAX,
   type FoundFlags,
   type KeyedEntry,
+  PAUSE,
   refused,
   tooMany,
 } from "../index-keys.ts";
@@ -56,15 +64,32 @@ export function compileGeoIndex(base: IndexBase): Index {
     members: new Set(fields.map(({ path }) => path.names[0]!)),
     hasCostlyEntries: true,
     planner: new GeoPlanner(layout),
+    shapePaths: key.flatMap(([text, order]) => (order === "2dsphere" ? [text] : [])),
     entries(members, idKey, flags, keys) {
-      const lists = valuesOfFields(layout, members, flags);
-      const count = lists?.reduce((product, { length }) => product * length, 1) ?? 0;
-      if (count > DOCUMENT_ENTRIES_MAX) throw tooMany(layout, members);
-      const entryAt = (number: number): KeyedEntry =>
-        keys.entry(layout, combinationAt(lists!, number), idKey, flags, false);
-      return count === 1 ? [entryAt(0)] : numbered(count, entryAt);
+      const entriesOf = (lists: FieldValues): Iterable<KeyedEntry> => {
+        const count = lists?.reduce((product, { length }) => product * length, 1) ?? 0;
+        if (count > DOCUMENT_ENTRIES_MAX) throw tooMany(layout, members);
+        const entryAt = (number: number): KeyedEntry =>
+          keys.entry(layout, combinationAt(lists!, number), idKey, flags, false);
+        return count === 1 ? [entryAt(0)] : numbered(count, entryAt);
+      };
+      // Points need no pause, and the entry of a single one then needs no promise.
+      const work = valuesOfFields(layout, members, flags);
+      const first = work.next();
+      return first.done === true ? entriesOf(first.value) : afterPauses(work, entriesOf);
     },
   };
+}
+
+function* afterPauses(
+  work: Work<FieldValues>,
+  entriesOf: (lists: FieldValues) => Iterable<KeyedEntry>,
+): Iterable<KeyedEntry> {
+  for (;;) {
+    yield PAUSE;
+    const step = work.next();
+    if (step.done === true) return yield* entriesOf(step.value);
+  }
 }
 
 /** Entries hold exact coordinates, so the option `bits` has nothing to decide. */
@@ -73,12 +98,16 @@ export function gridOf({ min = -180, max = 180 }: IndexDefinition): Grid {
 }
 
 /** The values of each field, or `undefined` if the document has no location. */
-function valuesOfFields(
+type FieldValues = (readonly FieldValue[])[] | undefined;
+
+function* valuesOfFields(
   index: GeoLayout,
   members: AnyDocument,
   flags: FoundFlags,
-): (readonly FieldValue[])[] | undefined {
-  const cells = index.geoFields.map((field) => cellsOfField(index, field, members, flags));
+): Work<FieldValues> {
+  const cells: DocumentValue[][] = [];
+  for (const field of index.geoFields)
+    cells.push(yield* cellsOfField(index, field, members, flags));
   if (cells.every(({ length }) => length === 0)) return undefined;
   return index.fields.map((_, field) => {
     const own =
@@ -87,32 +116,41 @@ function valuesOfFields(
   });
 }
 
-function cellsOfField(
+function* cellsOfField(
   index: GeoLayout,
   field: number,
   members: AnyDocument,
   flags: FoundFlags,
-): DocumentValue[] {
+): Work<DocumentValue[]> {
   const { grid } = index;
   const { path } = index.fields[field]!;
   const values = valuesOfPath(members, path);
   const refusal = (why: string, mongoCode: number): Error =>
     refused(index, members, `at ${showValue(path.text)}, ${why}`, mongoCode);
   try {
-    const problem = grid === undefined ? problemOnSphere(values) : problemInGrid(values, grid);
+    const problem =
+      grid === undefined ? yield* problemOnSphere(values) : problemInGrid(values, grid);
     if (problem !== undefined) throw refusal(...problem);
-    const shapes = locationsIn(values).map(({ shape }) => shape);
+    const shapes = (yield* locationsIn(values)).map(({ shape }) => shape);
     if (shapes.length > 1 || shapes[0]?.type === "figure") flags.arrays |= 1 << field;
-    return shapes.flatMap((shape) => cellsOf(shape, grid));
+    const cells: DocumentValue[] = [];
+    for (const shape of shapes) {
+      if (shape.type === "point") {
+        cells.push(valueOfPoint(shape, grid));
+        continue;
+      }
+      for (const cell of yield* coverShapeInSlices(shape)) cells.push([cell]);
+      yield;
+    }
+    return cells;
   } catch (error) {
     if (!isKvsError(error, "GEO_TOO_COMPLEX")) throw error;
     throw refusal("too many edges of the shape lie close together; simplify it", 16_755);
   }
 }
 
-function cellsOf(shape: Shape, grid: Grid | undefined): DocumentValue[] {
-  if (shape.type === "figure") return coverShape(shape).map((cell) => [cell]);
-  return [[grid === undefined ? coverShape(shape)[0]! : cellInGrid(grid, shape), shape.x, shape.y]];
+function valueOfPoint(point: Point, grid: Grid | undefined): DocumentValue {
+  return [grid === undefined ? cellOfPoint(point) : cellInGrid(grid, point), point.x, point.y];
 }
 
 function combinationAt(lists: readonly (readonly FieldValue[])[], number: number): FieldValue[] {

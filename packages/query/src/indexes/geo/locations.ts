@@ -1,6 +1,14 @@
 /** Which locations a document has at a path, and which values there a geo index refuses. The rules and codes are MongoDB's. */
 import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
-import { type Grid, type Shape, isOnEarth, readPair, readShape } from "@kvs/geo";
+import {
+  type Grid,
+  type Shape,
+  type Work,
+  isOnEarth,
+  readPair,
+  readShape,
+  readShapeInSlices,
+} from "@kvs/geo";
 import { type DocumentPath, valuesAt } from "../../language/document-path.ts";
 import { isNumber } from "../../language/expression/arithmetic.ts";
 import { showValue } from "../../language/show-value.ts";
@@ -22,34 +30,42 @@ export function valuesOfPath(members: AnyDocument, path: DocumentPath): readonly
 }
 
 /** The locations in values that an index has accepted. They include all shapes that a filter finds in these values. */
-export function locationsIn(values: readonly DocumentValue[]): Location[] {
+export function* locationsIn(values: readonly DocumentValue[]): Work<Location[]> {
   const locations: Location[] = [];
-  const add = (value: DocumentValue): boolean => {
-    const shape = readShape(value, true);
-    return typeof shape !== "string" && locations.push({ shape, value }) > 0;
-  };
   for (const value of values) {
+    const shape = yield* readShapeInSlices(value, true);
+    if (typeof shape !== "string") locations.push({ shape, value });
     // A filter also looks at the elements that follow the numbers of a pair.
-    const hasMore = !add(value) || (isArray(value) && value.length > 2);
-    if (hasMore) for (const member of membersOf(value) ?? []) add(member);
+    const hasMore = typeof shape === "string" || (isArray(value) && value.length > 2);
+    for (const member of (hasMore ? membersOf(value) : undefined) ?? []) {
+      const inner = yield* readShapeInSlices(member, true);
+      if (typeof inner !== "string") locations.push({ shape: inner, value: member });
+    }
+    if (isFigure(shape)) yield;
   }
   return locations;
 }
 
 /** Why a `2dsphere` index cannot hold these values. One that is null or empty stands for no location. */
-export function problemOnSphere(values: readonly DocumentValue[]): Problem | undefined {
+export function* problemOnSphere(values: readonly DocumentValue[]): Work<Problem | undefined> {
   if (values.length === 1 && isEmpty(values[0]!)) return undefined;
   for (const value of values) {
     for (const each of [value, ...shapesBehindPair(value)]) {
-      const why = whyNotOnSphere(each);
+      const shape = yield* readShapeInSlices(each);
+      const why = whyNotOnSphere(each, shape);
       if (why !== undefined) return [why, 16_755];
+      if (isFigure(shape)) yield;
     }
   }
   return undefined;
 }
 
-function whyNotOnSphere(value: DocumentValue): string | undefined {
-  const shape = readShape(value);
+/** A pause follows each figure, because a document may have thousands that are too small to pause. */
+function isFigure(shape: Shape | string): boolean {
+  return typeof shape !== "string" && shape.type === "figure";
+}
+
+function whyNotOnSphere(value: DocumentValue, shape: Shape | string): string | undefined {
   if (typeof shape === "string") {
     const isList = isArray(value) && membersOf(value[0]) !== undefined;
     return isList

@@ -1,6 +1,7 @@
 import { type AnyDocument, MemberNames, type Turns } from "@kvs/codec";
 import { type DocumentMeta, metaNamesIn, withMeta } from "../../language/document-meta.ts";
 import { type DocumentPath, parsePath } from "../../language/document-path.ts";
+import { inTurns } from "../../language/filter/geo-test.ts";
 import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";
 import type { SortSpace } from "../../language/sort/external-sorter.ts";
@@ -215,7 +216,7 @@ function nearestFinder(
       document,
       (names ??= new MemberNames(new Set([path.names[0]!]))),
       { turns, decoding },
-      (members) => distances.nearestIn(members),
+      (members) => inTurns(distances.nearestIn(members), turns),
     );
 }
 

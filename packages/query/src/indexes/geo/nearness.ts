@@ -1,5 +1,12 @@
 import { type AnyDocument, type DocumentValue } from "@kvs/codec";
-import { EARTH_RADIUS_METERS, type Position, type Shape, anglesFrom, flatDistance } from "@kvs/geo";
+import {
+  EARTH_RADIUS_METERS,
+  type Position,
+  type Shape,
+  type Work,
+  anglesFrom,
+  flatDistance,
+} from "@kvs/geo";
 import type { DocumentPath } from "../../language/document-path.ts";
 import { locationsIn, valuesOfPath } from "./locations.ts";
 
@@ -48,9 +55,9 @@ export class Distances {
   }
 
   /** @returns `undefined` if the document does not match. As in MongoDB, only its nearest location counts. */
-  nearestIn(members: AnyDocument): NearestLocation | undefined {
+  *nearestIn(members: AnyDocument): Work<NearestLocation | undefined> {
     let nearest: NearestLocation | undefined;
-    for (const { shape, value } of locationsIn(valuesOfPath(members, this.#path))) {
+    for (const { shape, value } of yield* locationsIn(valuesOfPath(members, this.#path))) {
       const distance = this.to(shape);
       if (distance < (nearest?.geoNearDistance ?? Infinity))
         nearest = { geoNearDistance: distance, geoNearPoint: value };

@@ -20,7 +20,7 @@ import { compileComparison } from "./comparison.ts";
 import { type FilterNode, type ValueTest } from "./filter-node.ts";
 import { compileGeo } from "./geo-test.ts";
 import { compileBits, compileMod } from "./integer-tests.ts";
-import { Membership } from "./membership.ts";
+import { Membership, type Preparation } from "./membership.ts";
 import { isArray, isObject, type MutableObject } from "./value-kind.ts";
 
 /**
@@ -46,8 +46,8 @@ export function compileFilter(
 /** A compiled filter that answers once each of its lists is indexed. */
 export interface UnindexedFilter {
   readonly matches: DocumentQuestion;
-  /** Those of `$in` and `$nin`, and a list of one for each other regular expression. */
-  readonly lists: Membership[];
+  /** Those of `$in` and `$nin`, a list of one for each other regular expression, and large regions. */
+  readonly lists: Preparation[];
 }
 
 /** As `compileFilter`, and leaves the indexing of lists to the caller, who may take several turns for it. */
@@ -56,7 +56,7 @@ export function compileUnindexed(
   collation?: Collation,
   scope: ExpressionScope = TIMELESS,
 ): UnindexedFilter {
-  const lists: Membership[] = [];
+  const lists: Preparation[] = [];
   return { matches: compileNode(node, { lists, collation, scope }), lists };
 }
 
@@ -70,7 +70,7 @@ export const TIMELESS: ExpressionScope = {
 /** What all parts of one filter share. */
 export interface Compilation {
   /** Takes the lists that are still to be indexed. */
-  readonly lists: Membership[];
+  readonly lists: Preparation[];
   readonly collation: Collation | undefined;
   readonly scope: ExpressionScope;
 }
@@ -138,7 +138,7 @@ export function compileTest(test: ValueTest, within: Compilation): ValueQuestion
     case "bits":
       return compileBits(test);
     case "geo":
-      return compileGeo(test);
+      return compileGeo(test, lists);
     case "exists":
       return (value) => value !== undefined;
     case "type": {

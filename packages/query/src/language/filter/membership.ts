@@ -10,13 +10,21 @@ import { CompiledRegex } from "./regular-expression.ts";
 /** Values that are indexed between two looks at the clock. */
 const SLICE_VALUES = 1024;
 
+/** A part of a compiled filter that takes long to make ready. Call `index` once or `indexInTurns`, before the filter is used. */
+export interface Preparation {
+  /** The regular expressions that it has compiled. */
+  readonly expressions: readonly CompiledRegex[];
+  index(): void;
+  indexInTurns(turns: Turns): Promise<void>;
+}
+
 /**
  * `$in`: equality with one of many values, or a text that one of the expressions finds. null among the values also
  * means missing. Call `index` once or `indexInTurns`, before `has`.
  *
  * Cost: one look-up for null, booleans, numbers and texts; a binary search for all else, and for decimals.
  */
-export class Membership {
+export class Membership implements Preparation {
   /** Filled when the list is indexed. */
   readonly expressions: CompiledRegex[] = [];
   readonly #test: InTest;

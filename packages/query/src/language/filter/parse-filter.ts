@@ -39,7 +39,7 @@ export function parseFilter(filter: unknown): FilterNode {
 const EXPRESSIONS_AT_ONCE = 4;
 
 /**
- * As `parseFilter`, for `compileUnindexed`: all but the first regular expressions are checked when its lists are indexed.
+ * As `parseFilter`, for `compileUnindexed`: large shapes and all but the first regular expressions are checked when its lists are indexed.
  *
  * @param takeIndexOperator Takes an operator such as `$text`, which the result leaves out.
  */

@@ -35,6 +35,9 @@ const PART_BYTES = {
   character: 2,
 } as const;
 
+/** Validating shapes with so many values takes a few milliseconds, however their edges lie. */
+const SHAPE_VALUES_AT_ONCE = 1024;
+
 /** Is given one of `INDEX_OPERATORS` with its operand, and where it stands. */
 export type IndexOperatorSink = (operator: string, operand: DocumentValue, at: string) => void;
 
@@ -119,6 +122,11 @@ export class QueryReader {
     const copy = this.value(value, at);
     this.#isInShape = false;
     return copy;
+  }
+
+  /** Whether the latest shape is to be validated when the filter's lists are indexed, as later regular expressions are. */
+  get defersShapes(): boolean {
+    return this.#expressionsAtOnce < Infinity && this.#shapeValues > SHAPE_VALUES_AT_ONCE;
   }
 
   /** Bounds the validation of all shapes in the filter together. */

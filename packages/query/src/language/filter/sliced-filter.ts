@@ -18,8 +18,9 @@ import {
   compileUnindexed,
   leafArraysOf,
 } from "./compile-filter.ts";
-import { type FilterNode, type ValueTest } from "./filter-node.ts";
-import { type Membership } from "./membership.ts";
+import { type FilterNode, type GeoTest, type ValueTest } from "./filter-node.ts";
+import { geoHolds, inTurns } from "./geo-test.ts";
+import { type Preparation } from "./membership.ts";
 import { type CompiledRegex } from "./regular-expression.ts";
 import { isArray, isObject } from "./value-kind.ts";
 
@@ -54,9 +55,17 @@ export class SlicedFilter {
   readonly #schemas = new Map<FilterNode, CompiledSchema>();
   readonly #collation: Collation | undefined;
   readonly #scope: ExpressionScope;
+  readonly #validShapes: readonly GeoTest[];
   #work = 0;
 
-  constructor(turns: Turns, collation?: Collation, scope: ExpressionScope = TIMELESS) {
+  /** @param validShapes Conditions of the filter whose path has only valid shapes, in all documents that it is given. */
+  constructor(
+    turns: Turns,
+    collation?: Collation,
+    scope: ExpressionScope = TIMELESS,
+    validShapes: readonly GeoTest[] = [],
+  ) {
+    this.#validShapes = validShapes;
     this.#turns = turns;
     this.#collation = collation;
     this.#scope = scope;
@@ -137,6 +146,7 @@ export class SlicedFilter {
   async #holdsForAny(test: ValueTest, values: readonly Value[]): Promise<boolean> {
     if (test.type === "elemMatch") return this.#hasElement(test, values);
     const parts = this.#compiledTests.get(test) ?? (await this.#compileTest(test));
+    if (test.type === "geo") return this.#hasShape(test, values);
     for (let at = 0; at < values.length; at++) {
       const value = values[at];
       const bytes = workOf(value);
@@ -147,6 +157,16 @@ export class SlicedFilter {
           expression !== undefined && typeof value === "string" && cost * bytes > AT_ONCE_WORK_MAX;
         if (isLong ? await expression.testInTurns(value, this.#turns) : holds(value)) return true;
       }
+    }
+    return false;
+  }
+
+  async #hasShape(test: GeoTest, values: readonly Value[]): Promise<boolean> {
+    const isValid = this.#validShapes.includes(test);
+    for (const value of values) {
+      if (this.#isDue(GEO_COST * workOf(value))) await this.#turns.wait();
+      const holds = inTurns(geoHolds(test, value, isValid), this.#turns);
+      if (holds instanceof Promise ? await holds : holds) return true;
     }
     return false;
   }
@@ -183,7 +203,7 @@ export class SlicedFilter {
     const tests = test.type === "in" ? [{ ...test, expressions: [] }, ...test.expressions] : [test];
     const parts: Part[] = [];
     for (const each of tests) {
-      const lists: Membership[] = [];
+      const lists: Preparation[] = [];
       const holds = compileTest(each, { lists, collation: this.#collation, scope: this.#scope });
       await this.#index(lists);
       const expression = each.type === "regex" ? lists[0]!.expressions[0] : undefined;
@@ -193,7 +213,7 @@ export class SlicedFilter {
     return parts;
   }
 
-  async #index(lists: readonly Membership[]): Promise<void> {
+  async #index(lists: readonly Preparation[]): Promise<void> {
     for (const list of lists) await list.indexInTurns(this.#turns);
   }
 
@@ -208,7 +228,7 @@ export class SlicedFilter {
 /** What a filter may cost for each byte of a document, in plain conditions. Expressions count once their lists are indexed. */
 export function costOf(
   part: FilterNode | ValueTest,
-  lists: readonly Membership[],
+  lists: readonly Preparation[],
   collation?: Collation,
 ): number {
   let cost = conditionsOf(part) * (collation === undefined ? 1 : COLLATION_COST);
