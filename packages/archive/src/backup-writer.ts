@@ -13,6 +13,7 @@ import {
   scheduleUpkeep,
   sleep,
   unreachable,
+  within,
   withoutCode,
 } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
@@ -516,21 +517,6 @@ function tooSlow(timeoutMs: number): KvsError {
 /** For `catch`. */
 function unlessBug(error: unknown): undefined {
   if (error instanceof AssertionFailure) throw error;
-}
-
-/** The result of `work`, or `undefined` if it takes longer. The work goes on, and the process stays for the wait. */
-async function within<T>(
-  clock: Clock,
-  timeoutMs: number,
-  work: Promise<T>,
-): Promise<T | undefined> {
-  const late = Promise.withResolvers<undefined>();
-  const timer = clock.schedule(Math.max(0, timeoutMs), () => late.resolve(undefined));
-  try {
-    return await Promise.race([work, late.promise]);
-  } finally {
-    timer.cancel();
-  }
 }
 
 /** Lets one loop sleep until a time, or until somebody needs it. A ring is remembered until `reset`. */

@@ -60,6 +60,21 @@ export function sleep(clock: Clock, delayMs: number, signal?: CancelSignal): Pro
   });
 }
 
+/** The result of `work`, or `undefined` if it takes longer. The work goes on, and the process stays for the wait. */
+export async function within<T>(
+  clock: Clock,
+  timeoutMs: number,
+  work: Promise<T>,
+): Promise<T | undefined> {
+  const { promise: late, resolve } = Promise.withResolvers<undefined>();
+  const timer = clock.schedule(Math.max(0, timeoutMs), () => resolve(undefined));
+  try {
+    return await Promise.race([work, late]);
+  } finally {
+    timer.cancel();
+  }
+}
+
 /**
  * As `clock.schedule`, for upkeep that nobody waits for, such as checkpoints: a program that has nothing else to do
  * ends, also if it never closed what it opened.

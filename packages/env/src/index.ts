@@ -17,7 +17,7 @@ export {
   NONCE_BYTES,
   TAG_BYTES,
 } from "./ciphers.ts";
-export { type Clock, type Timer, scheduleUpkeep, sleep, yieldTurn } from "./clock.ts";
+export { type Clock, type Timer, scheduleUpkeep, sleep, within, yieldTurn } from "./clock.ts";
 export { closestName } from "./closest-name.ts";
 export {
   type CompressionMethod,

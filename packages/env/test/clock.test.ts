@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { CancelSource } from "../src/cancel-signal.ts";
-import { sleep, yieldTurn } from "../src/clock.ts";
+import { sleep, within, yieldTurn } from "../src/clock.ts";
 import { HandClock } from "./hand-clock.ts";
 
 test("a sleep ends when its time has passed, not before", async () => {
@@ -56,4 +56,14 @@ test("yielding waits for the end of the turn", async () => {
   ran.push("the rest of the turn");
   await clock.advance(0);
   expect(ran).toEqual(["the rest of the turn", "yielded"]);
+});
+
+test("within gives the result of quick work and leaves no timer, and gives up on slow work", async () => {
+  const clock = new HandClock();
+
+  expect(await within(clock, 10, Promise.resolve("quick"))).toBe("quick");
+  expect(clock.timerCount).toBe(0);
+  const slow = within(clock, 10, Promise.withResolvers<string>().promise);
+  await clock.advance(10);
+  expect(await slow).toBeUndefined();
 });

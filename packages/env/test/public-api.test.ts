@@ -56,6 +56,7 @@ test("the package exports these names", () => {
       "sleep",
       "throwIfCanceled",
       "unreachable",
+      "within",
       "withoutCode",
       "writeFullyAt",
       "yieldTurn",

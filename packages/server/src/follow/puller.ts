@@ -22,6 +22,7 @@ import {
   isKvsError,
   sleep,
   throwIfCanceled,
+  within,
 } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
 import { serverError } from "../server-error.ts";
@@ -41,7 +42,6 @@ import {
   mayDiscardFor,
 } from "./history.ts";
 import { ignoreFailure } from "./ignore.ts";
-import { within } from "./until-true.ts";
 
 /** The pause after a round without progress doubles between these. */
 const PAUSE_MS = { min: 50, max: 2000 } as const;

@@ -28,18 +28,3 @@ export async function untilTrue(holds: () => boolean, options: UntilOptions): Pr
   throwIfCanceled(signal);
   return hasHeld;
 }
-
-/** The result of a promise, or `undefined` if it takes longer. The promise goes on. */
-export async function within<T>(
-  clock: Clock,
-  timeoutMs: number,
-  promise: Promise<T>,
-): Promise<T | undefined> {
-  const { promise: late, resolve } = Promise.withResolvers<undefined>();
-  const timer = clock.schedule(timeoutMs, () => resolve(undefined));
-  try {
-    return await Promise.race([promise, late]);
-  } finally {
-    timer.cancel();
-  }
-}

@@ -1,8 +1,7 @@
-import { type Environment } from "@kvs/env";
+import { type Environment, within } from "@kvs/env";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { type Position, leadsTo } from "../follow/history.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
-import { within } from "../follow/until-true.ts";
 import { type NodeFile } from "../replication/node-file.ts";
 import { CatchUp } from "./catch-up.ts";
 import { canReach, forkIn } from "./promotion.ts";

@@ -1,7 +1,6 @@
-import { type Environment, type KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { type Environment, type KvsError, isKvsError, within, withoutCode } from "@kvs/env";
 import { type AnswerTo, type StandbyRequest, type StandbyStatus } from "@kvs/protocol";
 import { type CommitSource } from "../follow/commit-source.ts";
-import { within } from "../follow/until-true.ts";
 import { refused } from "./promotion.ts";
 
 /** A fence may wait for a new format, and a canceled promotion for its ballots. */

@@ -1,10 +1,9 @@
-import { type Environment, isKvsError } from "@kvs/env";
+import { type Environment, isKvsError, within } from "@kvs/env";
 import { type ClusterStatus, type NodeRecord } from "@kvs/protocol";
 import { removeStandaloneNote } from "@kvs/query/engine";
 import { makeDirectory, removeTree, storePaths } from "@kvs/txn";
 import { FollowerNode } from "../follow/follower-node.ts";
 import { writeHistoryFile } from "../follow/history-file.ts";
-import { within } from "../follow/until-true.ts";
 import { addressOf } from "../replication/cluster-options.ts";
 import { founder, knownNode } from "../replication/identify.ts";
 import { NodeFile } from "../replication/node-file.ts";
