@@ -102,7 +102,8 @@ test("a standby of a backup target is promoted under a MongoDB driver, and conti
   ];
   const target = join(folder, "target");
   await start("a", "--backup-to", target, ...gateway(0));
-  await start("b", "--backup-to", target, "--standby-of", target, ...gateway(1));
+  const standby = ["--standby-of", target, "--standby-poll-interval", "1h"];
+  await start("b", "--backup-to", target, ...standby, ...gateway(1));
   await untilHealth("b", { standby: { state: "following" } });
   expect((await run("b", "standby", "promote")).stderr).toMatch(/has no fence.*--primary/);
   await using driver = new MongoClient(`mongodb://127.0.0.1:${gateways[0]}/?replicaSet=kvs`);

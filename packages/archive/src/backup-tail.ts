@@ -49,9 +49,15 @@ export interface TailOptions extends Omit<ReadOptions, "signal"> {
 export class PollPause {
   readonly intervalMs: number;
   readonly #waits = new Set<CancelSource>();
+  #ends = 0;
 
   constructor(intervalMs: number) {
     this.intervalMs = intervalMs;
+  }
+
+  /** How often `end` was called. A reader does not pause if that has happened since it began its request. */
+  get ends(): number {
+    return this.#ends;
   }
 
   async wait(clock: Clock, signal: CancelSignal | undefined): Promise<void> {
@@ -67,6 +73,7 @@ export class PollPause {
   }
 
   end(): void {
+    this.#ends++;
     for (const waiting of this.#waits) waiting.cancel();
   }
 }
@@ -342,18 +349,18 @@ class View implements TailView {
   async *#pages(cursor: Cursor, first?: LogSegment): AsyncGenerator<TailPage, void, undefined> {
     const { environment, target, manifests, pause } = this.#deps;
     const { clock } = environment;
-    const checkMs = Math.max(CHECK.ms, CHECK.pauses * (pause?.intervalMs ?? 0));
     let format = first?.format ?? 0;
     let [newsMs, checkedMs] = [clock.monotonicMs(), clock.monotonicMs()];
     if (first !== undefined) yield this.#advance(cursor, first);
     for (;;) {
+      const ends = pause?.ends;
       for await (const object of this.#present(cursor.segment)) {
         const segment = await this.#open(object, cursor.segment);
         if (segment === "end") return;
         [format, newsMs] = [segment.format, clock.monotonicMs()];
         yield this.#advance(cursor, segment);
       }
-      if (clock.monotonicMs() - checkedMs >= checkMs) {
+      if (clock.monotonicMs() - checkedMs >= this.#checkMs) {
         if ((await listManifests(target)).at(-1) !== manifests.at(-1)) return;
         await this.#probe(cursor.segment + 1);
         checkedMs = clock.monotonicMs();
@@ -361,12 +368,18 @@ class View implements TailView {
       // The next look tells whether the segment is lost, or has come in the meantime.
       if (this.newestTs > cursor.afterTs) return;
       yield { afterTs: cursor.afterTs, commits: [], format, newestTs: this.newestTs };
-      await this.#pause(clock.monotonicMs() - newsMs);
+      await this.#pause(clock.monotonicMs() - newsMs, ends);
     }
   }
 
-  #pause(quietMs: number): Promise<void> {
+  get #checkMs(): number {
+    return Math.max(CHECK.ms, CHECK.pauses * (this.#deps.pause?.intervalMs ?? 0));
+  }
+
+  /** @param ends `PollPause.ends` before the request that found nothing. */
+  #pause(quietMs: number, ends: number | undefined): Promise<void> {
     const { environment, target, pause } = this.#deps;
+    if (pause?.ends !== ends) return Promise.resolve();
     if (pause !== undefined) return pause.wait(environment.clock, target.signal);
     const pauseMs = Math.min(Math.max(quietMs * POLL.share, POLL.msMin), POLL.msMax);
     return sleep(environment.clock, pauseMs, target.signal);

@@ -1,7 +1,7 @@
 import { decodeUtf8 } from "@kvs/codec";
 import { CancelSource, type KeyProvider, type KvsError, isKvsError } from "@kvs/env";
 import { Store, restoreCopy } from "@kvs/txn";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { BackupTail, type ObjectStore, PollPause } from "../src/index.ts";
 import { MemoryObjectStore } from "../src/testing/index.ts";
 import {
@@ -366,6 +366,35 @@ test("a long pause between polls saves requests, and a look of another tail ends
     await scene.pause(100);
 
     expect(reads).toBe(8);
+    expect(reader.store!.publishedTs).toBe(version);
+    await reader.stop();
+  }));
+
+test("a look also ends the long pause that a reader is about to begin", () =>
+  withScene(async (scene) => {
+    const writer = scene.start();
+    await scene.work(3);
+    await writer.flush();
+    const pause = new PollPause(50_000);
+    const reader = new Reader(scene).start(pause);
+    await scene.pause(5000);
+    const answer = Promise.withResolvers<void>();
+    const read = reader.target.read.bind(reader.target);
+    vi.spyOn(reader.target, "read").mockImplementationOnce(async function* (name, options) {
+      try {
+        yield* read(name, options);
+      } finally {
+        await answer.promise;
+      }
+    });
+    await scene.pause(50_000);
+
+    const version = await scene.database.commit({ fence: "yes" });
+    await writer.flush();
+    await new BackupTail(scene.environment, { ...scene.reading, pause }).look();
+    answer.resolve();
+    await scene.pause(100);
+
     expect(reader.store!.publishedTs).toBe(version);
     await reader.stop();
   }));

@@ -10,6 +10,8 @@ const PROMOTE_MS = 90_000;
 /** Time for one node to tell its status. */
 const NODE_MS = 2000;
 const POLL_MS = 100;
+/** Between two promotions that wait for the fence. Each makes several requests to the backup target. */
+const FENCE_POLL_MS = 500;
 /** Between two reports of a catch-up. */
 const PROGRESS_MS = 2000;
 
@@ -58,10 +60,11 @@ export async function promote(invocation: Invocation, flags: PromoteFlags): Prom
     options: { ...options, timeout: Math.max(options.timeout, PROMOTE_MS) },
   };
   const before = await ask(invocation, (cluster) => cluster.standbyStatus());
-  if (flags.primary !== undefined && before.role !== "primary") {
-    await fencePrimary(patient, flags.primary, before);
-  }
-  const result = await promoteWithProgress(patient, flags.force === true);
+  const force = flags.force === true;
+  const result =
+    flags.primary !== undefined && before.role !== "primary"
+      ? await promoteAtFence(patient, await fencePrimary(patient, flags.primary, before), force)
+      : await promoteWithProgress(patient, force);
   await until(
     invocation,
     "the promotion is decided, and its nodes have no leader yet",
@@ -152,25 +155,43 @@ async function reportCatchUps(
   return hasSeen;
 }
 
-async function fencePrimary(
+/** @returns The version of the fence. */
+function fencePrimary(
   invocation: Invocation,
   url: string,
   standby: StandbyStatus,
-): Promise<void> {
+): Promise<number> {
   const { history, disks, state } = standby;
   if (disks === undefined || state !== "following") {
     throw new CommandFailure(`--primary is for a standby that follows, and this site is ${state}`);
   }
-  const version = await ask(at(invocation, url), (cluster) =>
+  return ask(at(invocation, url), (cluster) =>
     cluster.fence({ timeline: history.at(-1)?.id ?? "", disks }),
   );
-  await until(
-    invocation,
-    "the primary is fenced, and the fence has not reached the standby",
-    async (cluster) => {
-      return (await cluster.standbyStatus()).version >= version;
-    },
-  );
+}
+
+/**
+ * Repeats a promotion that the standby refuses until the fence has reached it. Waiting for the fence first could take a whole
+ * `standby.poll_interval`, while no site takes writes, because only a promotion makes the standby read its target at once.
+ */
+async function promoteAtFence(
+  invocation: Invocation,
+  fenceVersion: number,
+  force: boolean,
+): Promise<PromotionResult> {
+  const endMs = performance.now() + invocation.options.timeout;
+  for (;;) {
+    const found = await ask(invocation, (cluster) => cluster.standbyStatus()).catch(unlessKvsError);
+    const hasFence = found !== undefined && found.version >= fenceVersion;
+    try {
+      if (found !== undefined) return await promoteWithProgress(invocation, force && hasFence);
+    } catch (error) {
+      if (hasFence || !isKvsError(error, "PROMOTION_REFUSED")) throw error;
+    }
+    if (performance.now() > endMs)
+      throw timedOut("the primary is fenced, and the fence has not reached the standby");
+    await sleep(FENCE_POLL_MS);
+  }
 }
 
 async function statusOfNodes(invocation: Invocation): Promise<{
@@ -197,11 +218,13 @@ async function until(
 ): Promise<void> {
   const endMs = performance.now() + invocation.options.timeout;
   while ((await ask(invocation, isReached).catch(unlessKvsError)) !== true) {
-    if (performance.now() > endMs) {
-      throw new CommandFailure(`${otherwise}; see kvsctl standby status, and repeat the command`);
-    }
+    if (performance.now() > endMs) throw timedOut(otherwise);
     await sleep(POLL_MS);
   }
+}
+
+function timedOut(what: string): CommandFailure {
+  return new CommandFailure(`${what}; see kvsctl standby status, and repeat the command`);
 }
 
 function ask<T>(invocation: Invocation, body: (cluster: Cluster) => Promise<T>): Promise<T> {
