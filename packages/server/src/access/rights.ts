@@ -90,12 +90,7 @@ export const BUILT_IN_ROLES: ReadonlyMap<string, readonly Grant[]> = new Map<str
   ["admin", [{ access: "admin" }]],
   [
     "backup",
-    [
-      {
-        access: "admin",
-        operations: ["copy", "checkpoint", "follow", "standbyStatus", "backups", "takeBackup"],
-      },
-    ],
+    [{ access: "admin", operations: ["copy", "checkpoint", "follow", "standbyStatus", "backups"] }],
   ],
   [
     "monitor",
