@@ -54,6 +54,8 @@ export interface BackupJobsDependencies extends Pick<
   readonly report: (error: unknown, before: KvsError | undefined) => KvsError;
   /** Told that the newest commit cannot be restored until the full backup that follows. */
   readonly onDamage: (damage: KvsError) => void;
+  /** Told that the timeline began with a gap, which its writer has reported, and has no full backup yet. */
+  readonly onOpenGap: () => void;
 }
 
 /** What the newest timeline has. It is read from the target, so that schedules outlive restarts and changes of leader. */
@@ -143,14 +145,19 @@ export class BackupJobs extends ManyFields {
   }
 
   /**
-   * Checks that the target still has all that a restore of the newest commit needs, unless the allowance is spent. It does not
-   * wait for other work.
+   * Checks that the target still has all that a restore of the newest commit needs. If the allowance is spent, it looks only
+   * for the end of the log. It does not wait for other work.
    *
+   * @param trustMs As for `LogShipper.confirmHead`.
    * @returns False if the log or a full backup has to mend something first.
    */
-  check(): Promise<boolean> {
-    if (this.#checking === undefined && this.#untilAllowedMs > 0) return Promise.resolve(true);
-    return this.#joinCheck();
+  async check(trustMs?: number): Promise<boolean> {
+    // A check that is under way may have listed an object before it was lost. The callers that wait here share the next one.
+    if ((await this.#checking) === false) return false;
+    const isAllowed = this.#untilAllowedMs <= 0;
+    return this.#joinCheck(() =>
+      isAllowed ? this.#check() : this.#deps.shipper.confirmHead(trustMs),
+    );
   }
 
   /**
@@ -189,7 +196,7 @@ export class BackupJobs extends ManyFields {
   }
 
   async #checkOnSchedule(): Promise<void> {
-    if (!(await this.#joinCheck())) await this.#confirmOwnership();
+    if (!(await this.#joinCheck(() => this.#check()))) await this.#confirmOwnership();
   }
 
   #verifyMs(nowMs: number): number {
@@ -212,11 +219,11 @@ export class BackupJobs extends ManyFields {
   }
 
   /** @returns As `runNext`. */
-  async #readState({ timelineId }: LogHead): Promise<number> {
+  async #readState({ timeline, timelineId }: LogHead): Promise<number> {
     const findings = await this.#inspect(undefined);
     if (findings.type === "moved") return this.#confirmOwnership().then(() => MOVED_MS);
     const proof = await lastOf(this.#target.list("proofs/"));
-    const { full, hashedTs, damage } = findings;
+    const { full, hashedTs, damage, reason } = findings;
     this.#timeline = {
       timelineId,
       full,
@@ -224,12 +231,15 @@ export class BackupJobs extends ManyFields {
       isComplete: full !== undefined && hashedTs >= 0,
     };
     if (proof !== undefined) this.lastProofMs = numberOf(proof);
+    // A takeover that no administrator has asked for is that of a promoted standby.
+    const isPromoted = reason === "takeover" && this.#deps.options.takeOver !== timeline - 1;
     if (damage !== undefined) this.#deps.onDamage(damage);
+    else if (full === undefined && (reason === "gap" || isPromoted)) this.#deps.onOpenGap();
     return 0;
   }
 
-  #joinCheck(): Promise<boolean> {
-    return (this.#checking ??= this.#check().finally(() => (this.#checking = undefined)));
+  #joinCheck(begin: () => Promise<boolean>): Promise<boolean> {
+    return (this.#checking ??= begin().finally(() => (this.#checking = undefined)));
   }
 
   async #check(): Promise<boolean> {
@@ -240,7 +250,8 @@ export class BackupJobs extends ManyFields {
     const findings = await this.#inspect(full.name);
     if (findings.type === "moved") return false;
     if (findings.full !== undefined) return true;
-    if (state!.full !== full) return true; // a newer full backup has been uploaded meanwhile
+    // A newer full backup has been uploaded meanwhile. The hole may lie before or behind it.
+    if (state!.full !== full) return this.#check();
     [state!.full, state!.isComplete] = [undefined, false];
     if (findings.damage !== undefined) this.#deps.onDamage(findings.damage);
     return false;

@@ -178,6 +178,7 @@ export class BackupWriter extends ManyFields {
       untilArchived: (timestamp) => this.#untilArchived(timestamp, true),
       report: (error, before) => this.#report(error, before),
       onDamage: (damage) => this.#noteDamage(damage),
+      onOpenGap: () => void (this.#lastGapMs ??= environment.clock.wallMs()),
     });
     this.#unreadSinceMs = environment.clock.monotonicMs();
     this.#loops = Promise.all([this.#shipLog(), this.#runJobs()]);
@@ -209,9 +210,17 @@ export class BackupWriter extends ManyFields {
     };
   }
 
+  /** Whether every commit so far can be restored, as far as this writer knows without asking the target. */
+  get isCaughtUp(): boolean {
+    const head = this.#shipper.trustedHead;
+    if (head === undefined || head.lastTs < this.#options.source.lastTs()) return false;
+    return this.#jobs.isComplete(head);
+  }
+
   /**
    * Waits until every commit so far can be restored from the target. In a new timeline that includes its first full backup, and
-   * so it does if a check shows that the target has lost an object. Frequent calls share their checks.
+   * so it does if a check shows that the target has lost an object. After frequent calls, or with a long log, the check looks
+   * only for the timeline's record and the newest segment, and at most every 30 seconds.
    *
    * @throws {KvsError} The first failure that it meets; the writer goes on trying. `ARCHIVE_STOPPED`.
    */
@@ -237,7 +246,7 @@ export class BackupWriter extends ManyFields {
   async catchUp(timeoutMs: number): Promise<KvsError | undefined> {
     const { clock } = this.#environment;
     const endMs = clock.monotonicMs() + timeoutMs;
-    for (let failure: KvsError | undefined; ;) {
+    for (let failure: KvsError | undefined; !this.isCaughtUp;) {
       const leftMs = endMs - clock.monotonicMs();
       try {
         const isDone = await within(
@@ -253,26 +262,39 @@ export class BackupWriter extends ManyFields {
       }
       await sleep(clock, CLOSING_RETRY_MS);
     }
+    return undefined;
   }
 
   /**
-   * Uploads what is left for at most `timeoutMs`, and stops. The next writer continues with what could not be uploaded.
+   * Does all the work of `finish`, and goes on running. A database that still serves others calls it first, and then needs
+   * only a short `finish`.
    *
-   * @throws {KvsError} `ARCHIVE_INCOMPLETE`, whose `cause` is the last failure, unless every commit can be restored.
+   * @returns As `catchUp`.
    */
-  async finish(timeoutMs: number = 10_000): Promise<void> {
+  async settle(timeoutMs: number): Promise<KvsError | undefined> {
     const { clock } = this.#environment;
     const endMs = clock.monotonicMs() + timeoutMs;
     let cause = await this.catchUp(timeoutMs);
     const jobsEndMs = Math.min(endMs, clock.monotonicMs() + CLOSING_JOBS_MS);
     if (cause === undefined) {
       // Every commit has been uploaded, so a target that does not answer the check leaves nothing behind.
-      const checking = this.#jobs.check().catch(unlessBug);
+      const checking = this.#jobs.check(0).catch(unlessBug);
       const isIntact = await within(clock, jobsEndMs - clock.monotonicMs(), checking);
       if (isIntact === false) cause = await this.catchUp(endMs - clock.monotonicMs());
     }
     if (cause === undefined) await this.#jobsRest.wait(jobsEndMs - clock.monotonicMs(), true);
-    else if (cause.code === "ARCHIVE_TOO_SLOW") this.#report(cause, this.#jobError);
+    return cause;
+  }
+
+  /**
+   * Uploads what is left for at most `timeoutMs`, and stops. The next writer continues with what could not be uploaded.
+   *
+   * @throws {KvsError} `ARCHIVE_INCOMPLETE`, whose `cause` is the last failure, unless every commit can be restored. That
+   *   includes a writer that has never reached the target, since it cannot know what is there.
+   */
+  async finish(timeoutMs: number = 10_000): Promise<void> {
+    const cause = await this.settle(timeoutMs);
+    if (cause?.code === "ARCHIVE_TOO_SLOW") this.#report(cause, this.#jobError);
     await this.stop();
     if (cause === undefined) return;
     const message =
@@ -347,8 +369,10 @@ export class BackupWriter extends ManyFields {
       startMs = clock.monotonicMs();
       const startBytes = this.#options.source.loggedBytes?.() ?? 0;
       this.#logAlarm.reset();
+      let hasMoved: boolean;
       try {
         const { outcome, bytes } = await this.#shipOnce(startMs);
+        hasMoved = outcome === "moved";
         retryMs = RETRY_MS.first;
         if (outcome === "full") continue;
         const fittingMs = ((startMs - previousMs + 1) * gatheredBytes) / bytes;
@@ -361,12 +385,17 @@ export class BackupWriter extends ManyFields {
       }
       // A program that ends without closing its database stays for this pause, and so uploads its last commits.
       if (await this.#logAlarm.wait(startMs + intervalMs - clock.monotonicMs(), true)) continue;
-      this.#isLogIdle = (this.#unreadSinceMs ?? this.#unshippedSinceMs) === undefined;
-      if (this.#isLogIdle) await this.#logAlarm.wait(Infinity, false);
-      this.#isLogIdle = false;
-      if (intervalMs === SHIP_INTERVAL_MS) await this.#gather(startMs, startBytes);
+      await this.#untilLogHasWork();
+      // After `moved`, the commits that have waited for their interval are still not uploaded.
+      if (intervalMs === SHIP_INTERVAL_MS && !hasMoved) await this.#gather(startMs, startBytes);
     }
     unsubscribe();
+  }
+
+  async #untilLogHasWork(): Promise<void> {
+    this.#isLogIdle = (this.#unreadSinceMs ?? this.#unshippedSinceMs) === undefined;
+    if (this.#isLogIdle) await this.#logAlarm.wait(Infinity, false);
+    this.#isLogIdle = false;
   }
 
   /** Waits for the rest of a longer interval between uploads, unless somebody needs the log or a burst of writes has come. */

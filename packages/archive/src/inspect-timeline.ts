@@ -1,7 +1,7 @@
 import { type KvsError, isKvsError } from "@kvs/env";
 import { type Timestamp } from "@kvs/txn";
 import { damagedObject } from "./archive-error.ts";
-import { type Manifest, nameOf, numberOf } from "./layout.ts";
+import { type Manifest, type TimelineReason, nameOf, numberOf } from "./layout.ts";
 import { type LogHead } from "./log-shipper.ts";
 import { type TargetClient, lastOf, unlessLost } from "./target-client.ts";
 
@@ -17,6 +17,8 @@ export type TimelineFindings =
   | { readonly type: "moved" }
   | {
       readonly type: "found";
+      /** Why the timeline has begun. */
+      readonly reason: TimelineReason;
       /** The full backup from which the newest commit can be restored, if there is one. */
       readonly full: NamedManifest | undefined;
       /** Why there is none. It is absent if none was taken yet, or if its master key is retired. */
@@ -29,7 +31,7 @@ export type TimelineFindings =
 
 /**
  * Finds out whether the target has every object that a restore of the newest commit needs: a full backup with its parts,
- * and the log behind it. It lists them, so it finds missing objects and not damaged ones.
+ * and the log behind it. It lists them, so it finds objects that are missing or in an archive tier, and not damaged ones.
  *
  * Cost: six requests, and one more for every 1,000 segments since the full backup.
  *
@@ -50,7 +52,15 @@ export async function inspectTimeline(
   // A hash is written after its manifest, so it is listed before.
   const hash = await lastOf(target.list(nameOf("hashes", timeline, "")));
   const hashedTs = hash === undefined ? -1 : numberOf(hash);
-  const none = { type: "found", full: undefined, damage: undefined, hashedTs, pages: 1 } as const;
+  const { reason } = record;
+  const none = {
+    type: "found",
+    reason,
+    full: undefined,
+    damage: undefined,
+    hashedTs,
+    pages: 1,
+  } as const;
   for (let name = await findManifest(); name !== undefined;) {
     try {
       const full = await requireFullBackup(target, name, timeline);
@@ -78,7 +88,12 @@ async function requireFullBackup(
   const manifest = await target.readRecord<Manifest>(name);
   if (manifest === undefined) throw damagedObject(name, "is missing");
   const id = name.split("/")[2]!;
-  const present = await target.countParts(timeline, id);
+  let present = 0;
+  for await (const part of target.listObjects(nameOf("parts", timeline, id, ""))) {
+    if (numberOf(part.name) !== present) break;
+    if (part.isArchived) throw inArchiveTier(part.name);
+    present++;
+  }
   if (present < manifest.parts)
     throw damagedObject(nameOf("parts", timeline, id, present), "is missing");
   return { ...manifest, name };
@@ -94,8 +109,9 @@ async function requireLog(
   const from = Math.max(0, Math.min(firstSegment, newest));
   const after = from === 0 ? undefined : nameOf("log", timeline, from - 1);
   let [next, last, hasNewest] = [from, -1, newest < 0];
-  for await (const name of target.list(nameOf("log", timeline, ""), after)) {
+  for await (const { name, isArchived } of target.listObjects(nameOf("log", timeline, ""), after)) {
     last = numberOf(name);
+    if (isArchived && last >= firstSegment) throw inArchiveTier(name);
     if (last === next) next++;
     hasNewest ||= last === newest;
   }
@@ -105,4 +121,12 @@ async function requireLog(
   if (next <= Math.max(newest, lastSegment))
     throw damagedObject(nameOf("log", timeline, next), "is missing");
   return next - from;
+}
+
+/** Readers do not judge by the listing, because S3 still lists such an object as archived while a restored copy can be read. */
+function inArchiveTier(name: string): KvsError {
+  return damagedObject(
+    name,
+    "lies in an archive tier (exclude the target from that lifecycle rule)",
+  );
 }

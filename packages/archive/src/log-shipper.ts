@@ -40,7 +40,7 @@ import { type TargetClient, belongsTo, lastOf, unlessLost } from "./target-clien
 
 /** Ids of earlier writers that the source keeps. The id in the newest segment is kept in any case. */
 const WRITERS_MAX = 32;
-/** Before an upload, a writer checks this often that its timeline and its newest segment still exist. */
+/** Before an upload and at a flush, a writer checks this often that its timeline and its newest segment still exist. */
 const TRUST_MS = 30_000;
 /** Damaged segments at the end of the log that are passed over to find the last writer. */
 const DAMAGED_SEGMENTS_MAX = 16;
@@ -144,6 +144,8 @@ export class LogShipper {
   #isConnected = false;
   /** Whether the next connection lists the log, although its end seems to be where it was left. */
   #searchesLog = false;
+  /** Whether the target was seen to differ from the head, since the last connection that succeeded. */
+  #isInDoubt = false;
   #checkedMs = 0;
   #series: OpenSeries = new Map();
   /** The segment that follows the head, if it was packed during the last upload. */
@@ -157,6 +159,11 @@ export class LogShipper {
   /** The end of the log when it was last seen, with this writer's id. All of it is this database's history. */
   get head(): LogHead | undefined {
     return this.#head;
+  }
+
+  /** The head, unless there is a sign that the target has lost it. A target that does not answer is no such sign. */
+  get trustedHead(): LogHead | undefined {
+    return this.#isInDoubt ? undefined : this.#head;
   }
 
   /**
@@ -175,13 +182,14 @@ export class LogShipper {
         // It is set first, so that a `reconnect` during any of the waits below holds for the next call.
         this.#isConnected = true;
         await this.#connect();
+        this.#isInDoubt &&= !this.#isConnected;
         this.#checkedMs = environment.clock.monotonicMs();
       }
       const newestTs = source.lastTs();
       const segment = packed ?? (await this.#pack(this.#head!, this.#series, neededTs));
       if (segment === "none") return { outcome: "done", bytes: 0 };
       if (segment === "moved" || !(await this.#append(segment, neededTs))) {
-        this.reconnect();
+        this.#doubt();
         return { outcome: "moved", bytes: 0 };
       }
       const outcome = segment.head.lastTs < newestTs ? "full" : "done";
@@ -195,11 +203,31 @@ export class LogShipper {
   /**
    * Makes the next `ship` read the end of the log again.
    *
-   * @param searchesLog Also looks for segments far behind that end.
+   * @param searchesLog The caller has found that end elsewhere, so this also looks for segments far behind it.
    */
   reconnect(searchesLog = false): void {
     this.#isConnected = false;
     this.#searchesLog ||= searchesLog;
+    this.#isInDoubt ||= searchesLog;
+  }
+
+  /**
+   * Rule 6: whether the timeline's record and the newest segment still exist. If not, the next `ship` reads the end of the log.
+   *
+   * @param trustMs An answer of this age is good enough, and costs no request. Otherwise there are two reads.
+   */
+  async confirmHead(trustMs: number = TRUST_MS): Promise<boolean> {
+    const startMs = this.#deps.environment.clock.monotonicMs();
+    if (startMs - this.#checkedMs < trustMs) return true;
+    const isThere = await this.#isInTarget(this.#head!);
+    if (isThere) this.#checkedMs = startMs;
+    else this.#doubt();
+    return isThere;
+  }
+
+  #doubt(): void {
+    this.#isInDoubt = true;
+    this.reconnect();
   }
 
   /** Reads and packs the segment that follows `head`. */
@@ -231,12 +259,8 @@ export class LogShipper {
 
   /** @returns False if the log is not where it was left. */
   async #append(segment: PackedSegment, neededTs: Timestamp): Promise<boolean> {
-    const { environment, segmentBytes } = this.#deps;
-    if (environment.clock.monotonicMs() - this.#checkedMs > TRUST_MS) {
-      if (!(await this.#isInTarget(this.#head!))) return false;
-      this.#checkedMs = environment.clock.monotonicMs();
-    }
-    const isBehind = segment.batchBytes >= segmentBytes;
+    if (!(await this.confirmHead())) return false;
+    const isBehind = segment.batchBytes >= this.#deps.segmentBytes;
     const [uploaded, next] = await Promise.allSettled([
       this.#upload(segment),
       isBehind ? this.#pack(segment.head, segment.series, neededTs) : "none",
@@ -286,6 +310,7 @@ export class LogShipper {
     const found = await this.#findLog(timeline, manifest);
     const { head } = found;
     const stream = await this.#streamAfter(head);
+    this.#isInDoubt ||= stream !== "commits" || found.ending !== undefined;
     if (takeOver !== timeline) this.#checkWritable(found, stream === "foreign");
     if (stream === "foreign") {
       if (takeOver !== timeline) onGap(head.lastTs, { type: "promoted" });
@@ -314,6 +339,7 @@ export class LogShipper {
   async #beginInEmptyTarget(): Promise<void> {
     const { target, onGap } = this.#deps;
     const lost = this.#head;
+    this.#isInDoubt = true;
     const { writers, isUnused } = await this.#savedState();
     const isEmptied = lost !== undefined || (writers.length > 0 && isUnused !== true);
     if (isEmptied) onGap(lost?.lastTs ?? 0, { type: "emptied" });
@@ -321,6 +347,8 @@ export class LogShipper {
     // Rule 6: segments that arrived after the target was emptied keep the number of their timeline.
     let last = lost?.timeline ?? 0;
     for await (const name of target.list("log/")) last = Math.max(last, timelineOf(name));
+    // Or they belong to a writer that has got the target meanwhile. Without segments, both choose the number 1, and one wins it.
+    if (last > 0 && (await this.#newestTimeline()).timeline !== undefined) throw overtaken();
     await this.#beginTimeline(last + 1, lost, isEmptied ? "gap" : "first");
     await this.#register(undefined);
   }

@@ -55,6 +55,8 @@ export interface ListOptions extends TargetCallOptions {
 export interface ListedObject {
   readonly name: string;
   readonly bytes: number;
+  /** Present if the service lists the object in a tier from which it has to be brought back before a read. */
+  readonly isArchived?: true;
 }
 
 /**

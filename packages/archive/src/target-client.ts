@@ -26,7 +26,7 @@ import {
   type StoredObject,
   parseObject,
 } from "./object-format.ts";
-import { type ObjectStore, isArchived } from "./object-store.ts";
+import { type ListedObject, type ObjectStore, isArchived } from "./object-store.ts";
 
 /** A request is made this often while the target does not answer. The pauses double, and add up to six seconds. */
 const TRIES_DEFAULT = 6;
@@ -184,14 +184,19 @@ export class TargetClient {
       ObjectOrigin;
   }
 
-  /** The names of this package's objects with a prefix, in ascending order. A listing that breaks off continues. */
+  /** The names of `listObjects`. */
   async *list(prefix: string, from?: string): AsyncGenerator<string, void, undefined> {
+    for await (const { name } of this.listObjects(prefix, from)) yield name;
+  }
+
+  /** This package's objects with a prefix, in ascending order of their names. A listing that breaks off continues. */
+  async *listObjects(prefix: string, from?: string): AsyncGenerator<ListedObject, void, undefined> {
     let after = from;
     for (let tries = 1; ; tries++) {
       try {
-        for await (const { name } of this.#store.list(prefix, { after, signal: this.signal })) {
-          [after, tries] = [name, 1];
-          if (isOwnName(name)) yield name;
+        for await (const object of this.#store.list(prefix, { after, signal: this.signal })) {
+          [after, tries] = [object.name, 1];
+          if (isOwnName(object.name)) yield object;
         }
         return;
       } catch (error) {

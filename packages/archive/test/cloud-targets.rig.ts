@@ -139,6 +139,21 @@ test("Azurite accepts a SAS token", async () => {
   expect(await namesIn(store, "")).toEqual(["a/b"]);
 });
 
+test("Azurite's listing marks a blob that was moved to the archive tier", async () => {
+  const service = await startService("Azurite");
+  onTestFinished(() => service.stop());
+  const store = open(service.urlOf("backups"));
+  for (const name of ["archived", "hot"]) await store.create(name, BYTES);
+  const { BlobClient, StorageSharedKeyCredential } = requireSdk("@azure/storage-blob");
+  const key = new StorageSharedKeyCredential("test", CREDENTIALS.AZURE_STORAGE_KEY);
+
+  await new BlobClient(`${service.endpoint}/test/backups/archived`, key).setAccessTier("Archive");
+
+  const marks: unknown[] = [];
+  for await (const { isArchived } of store.list("")) marks.push(isArchived);
+  expect(marks).toEqual([true, undefined]);
+});
+
 describe.each([
   ["S3", s3Url],
   ["Azure", azureUrl],

@@ -1,5 +1,6 @@
 const WRITER = "packages/archive/test/backup-writer.test.ts";
 const RESTORE = "packages/archive/test/restore.test.ts";
+const TRUE_STATE = "packages/archive/test/true-state.test.ts";
 
 /** Deliberate bugs of continuous backups, and the tests that notice them. */
 export const mutants = [
@@ -26,6 +27,38 @@ export const mutants = [
     find: "await this.#saveWriters(() => []);",
     replace: "",
     tests: { [WRITER]: "a copy of a running database is refused" },
+  },
+  {
+    id: "archive.overlooks-hole",
+    breaks: "a flush resolves although a segment behind the full backup is missing",
+    file: "packages/archive/src/inspect-timeline.ts",
+    find: "if (last === next) next++;",
+    replace: "next = last + 1;",
+    tests: { [TRUE_STATE]: "a writer at work finds a hole within ten minutes" },
+  },
+  {
+    id: "archive.close-gives-up",
+    breaks: "one failed request ends a close, and leaves the last commits out of the backup",
+    file: "packages/archive/src/backup-writer.ts",
+    find: "if (!error.retryable || endMs - clock.monotonicMs() <= CLOSING_RETRY_MS) return error;",
+    replace: "return error;",
+    tests: { [TRUE_STATE]: "outlasts a target that fails for" },
+  },
+  {
+    id: "archive.emptied-looks-new",
+    breaks: "a target that was emptied during a restart is taken for a new one",
+    file: "packages/archive/src/log-shipper.ts",
+    find: "lost !== undefined || (writers.length > 0 && isUnused !== true);",
+    replace: "lost !== undefined;",
+    tests: { [TRUE_STATE]: "segments that were uploaded into an emptied target" },
+  },
+  {
+    id: "archive.spent-check-asks-nothing",
+    breaks: "frequent flushes succeed on an emptied target",
+    file: "packages/archive/src/backup-jobs.ts",
+    find: "this.#deps.shipper.confirmHead(trustMs)",
+    replace: "Promise.resolve(true)",
+    tests: { [TRUE_STATE]: "notices an emptied target although" },
   },
   {
     id: "archive.retention-trusts-manifests",

@@ -92,6 +92,37 @@ test("Azure's archived and immutable blobs are named as such, and not as a busy 
   await expect(store.create("a", Uint8Array.of(1))).rejects.toThrow("TARGET_OBJECT_EXISTS");
 });
 
+test("listings of S3 and Azure mark the objects in an archive tier", async () => {
+  const folder = await installed("@aws-sdk/client-s3", "@azure/storage-blob");
+  const load = createRequire(join(folder, "package.json"));
+  const classes = ["DEEP_ARCHIVE", "GLACIER", "GLACIER_IR", "STANDARD"];
+  const Contents = classes.map((each) => ({ Key: each.toLowerCase(), StorageClass: each }));
+  Object.assign(load("@aws-sdk/client-s3"), {
+    ListObjectsV2Command: Object,
+    S3Client: class {
+      send = () => Promise.resolve({ Contents, IsTruncated: false });
+    },
+  });
+  const blobItems = ["Archive", "Cold", "Hot"].map((accessTier) => ({
+    name: accessTier.toLowerCase(),
+    properties: { accessTier },
+  }));
+  const listBlobsFlat = (): object => ({ byPage: () => [{ segment: { blobItems } }] });
+  load("@azure/storage-blob").BlobServiceClient.fromConnectionString = () => ({
+    url: "",
+    getContainerClient: () => ({ listBlobsFlat }),
+  });
+  vi.stubEnv("AZURE_STORAGE_CONNECTION_STRING", "one");
+
+  const archived: string[] = [];
+  for (const scheme of ["s3", "azblob"]) {
+    for await (const object of openTarget(`${scheme}://shop?sdk_dir=${folder}`).list(""))
+      if (object.isArchived) archived.push(object.name);
+  }
+
+  expect(archived).toEqual(["deep_archive", "glacier", "archive"]);
+});
+
 const ONE = "https://one.blob.core.windows.net";
 
 test.each([

@@ -4,7 +4,7 @@ import { type BackupWriter, verifyBackup } from "../src/index.ts";
 import { nameOf, numberOf } from "../src/layout.ts";
 import { archivedObject, lockedObject } from "../src/object-store.ts";
 import { TargetClient } from "../src/target-client.ts";
-import { HOUR_MS, SMALL, type Scene, codeIs, withScene } from "./fixture.ts";
+import { HOUR_MS, ModelDatabase, SMALL, type Scene, codeIs, withScene } from "./fixture.ts";
 
 /** A writer whose full backup is followed by several segments. */
 async function startWithLog(scene: Scene): Promise<BackupWriter> {
@@ -25,6 +25,28 @@ function remove(scene: Scene, names: readonly string[]): void {
 
 function requestsOf({ target }: Scene): number {
   return Object.values(target.requests).reduce((sum, count) => sum + count);
+}
+
+/** Holds back the next listing with a prefix, either before or after the target has answered it. */
+function holdListing(
+  { target }: Scene,
+  prefix: string,
+  when: "before" | "after",
+): { readonly begun: Promise<void>; readonly release: () => void } {
+  const [begun, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const list = target.list.bind(target);
+  const spy = vi.spyOn(target, "list").mockImplementation(async function* (asked, options) {
+    if (asked !== prefix) {
+      yield* list(asked, options);
+      return;
+    }
+    spy.mockRestore();
+    if (when === "after") yield* list(asked, options);
+    begun.resolve();
+    await released.promise;
+    if (when === "before") yield* list(asked, options);
+  });
+  return { begun: begun.promise, release: released.resolve };
 }
 
 async function expectRestorable(scene: Scene, writer: BackupWriter): Promise<void> {
@@ -192,6 +214,126 @@ describe("checks of the target", () => {
       await expectRestorable(scene, writer);
     }));
 
+  test.each([
+    ["parts/", "ARCHIVE_DAMAGED"],
+    ["log/", "ARCHIVE_GAP"],
+  ])(
+    "an object of %s that the listing shows in an archive tier counts as missing",
+    (folder, code) =>
+      withScene(async (scene) => {
+        const writer = await startWithLog(scene);
+        const archived = scene.names(folder).at(folder === "log/" ? -3 : 0)!;
+        const list = scene.target.list.bind(scene.target);
+        vi.spyOn(scene.target, "list").mockImplementation(async function* (prefix, options) {
+          for await (const object of list(prefix, options))
+            yield object.name === archived ? { ...object, isArchived: true } : object;
+        });
+
+        await writer.flush();
+        await scene.pause(3 * HOUR_MS);
+
+        expect(scene.errors).toEqual([codeIs(code)]);
+        expect(scene.errors[0]!.message).toContain(`${archived} lies in an archive tier`);
+        expect(scene.names("manifests/")).toHaveLength(2);
+        scene.target.objects.delete(archived);
+        await expectRestorable(scene, writer);
+      }),
+  );
+
+  test("of two databases that find the target empty, the slower one is refused", () =>
+    withScene(async (scene) => {
+      const other = await ModelDatabase.open(scene.environment, "other");
+      const listing = holdListing(scene, "log/", "before");
+      const slow = scene.start();
+      await listing.begun;
+      const quick = scene.start({ source: other.source() });
+      await quick.flush();
+      await scene.work(2, 0, other);
+      await quick.flush();
+
+      listing.release();
+      await scene.pause(5000);
+
+      expect(slow.status().error).toEqual(codeIs("ARCHIVE_TARGET_IN_USE"));
+      expect(scene.names("timelines/")).toHaveLength(1);
+      expect(await scene.restore()).toEqual(other.contentAt());
+    }));
+
+  test("a hole behind a full backup that is completed during the check is noticed", () =>
+    withScene(async (scene) => {
+      const writer = await startWithLog(scene);
+      const listing = holdListing(scene, nameOf("log", 1, ""), "before");
+      const flushing = writer.flush();
+      await listing.begun;
+      remove(scene, scene.names("log/").slice(-3, -2));
+      await writer.takeFullBackup();
+      await scene.work(1, 0);
+      await scene.pause(1000);
+      await scene.work(1, 0);
+      await scene.pause(1000);
+
+      remove(scene, scene.names("log/").slice(-2, -1));
+      listing.release();
+      await flushing;
+
+      expect(scene.errors).toEqual([codeIs("ARCHIVE_GAP")]);
+      await expectRestorable(scene, writer);
+    }));
+
+  test("a flush does not rely on a check that began before it", () =>
+    withScene(async (scene) => {
+      const writer = await startWithLog(scene);
+      const listing = holdListing(scene, nameOf("log", 1, ""), "after");
+      const earlier = writer.flush();
+      await listing.begun;
+      remove(scene, scene.names("log/").slice(-3, -2));
+
+      const later = writer.flush();
+      await scene.pause(100);
+      listing.release();
+      await Promise.all([earlier, later]);
+
+      expect(scene.errors).toEqual([codeIs("ARCHIVE_GAP")]);
+      await expectRestorable(scene, writer);
+    }));
+
+  test.each(["flush", "finish"] as const)(
+    "%s notices an emptied target although the next listing has to wait",
+    (call) =>
+      withScene(async (scene) => {
+        const writer = await startWithLog(scene);
+        await scene.pause(100_000);
+        await scene.work(1, 0);
+        await scene.pause(20_000);
+        for (let count = 0; count < 25; count++) await writer.flush().then(() => scene.pause(1));
+        // A flush trusts the last upload for 30 seconds.
+        if (call === "flush") await scene.pause(15_000);
+        scene.target.objects.clear();
+
+        await writer[call]();
+
+        expect(scene.errors).toEqual([codeIs("ARCHIVE_GAP")]);
+        expect(await scene.restore()).toEqual(scene.database.contentAt());
+      }),
+  );
+
+  test("a writer that starts in a gap knows of it until the full backup is complete", () =>
+    withScene(async (scene) => {
+      await (await startWithLog(scene)).close();
+      remove(scene, scene.names("timelines/"));
+      const source = { ...scene.database.source(), copy: () => expect.unreachable() };
+      await scene.start({ source }).close(1000);
+      scene.errors.length = 0;
+      scene.target.faults = { delayMs: 100 };
+
+      const writer = scene.start();
+      while (scene.names("parts/000002").length === 0) await scene.pause(10);
+
+      expect(writer.status()).toMatchObject({ state: "starting", lastGapMs: expect.any(Number) });
+      await writer.flush();
+      expect(scene.errors).toEqual([]);
+    }));
+
   test("an idle database makes six requests an hour, and changes nothing", () =>
     withScene(async (scene) => {
       await startWithLog(scene);
@@ -245,6 +387,30 @@ describe("close", () => {
       await expect(writer.finish()).rejects.toThrow(
         /^ARCHIVE_INCOMPLETE: .*refuses the credentials/,
       );
+    }));
+
+  test("succeeds without commits left while a scheduled full backup waits for the target", () =>
+    withScene(async (scene) => {
+      const writer = scene.start({ fullSchedule: HOUR_MS });
+      await scene.work(2, 0);
+      await writer.flush();
+      await scene.pause(5000);
+      scene.target.faults = { isDown: true };
+      await scene.pause(HOUR_MS);
+
+      expect(writer.status().state).toBe("failing");
+      expect(await writer.close()).toBe(true);
+    }));
+
+  test("fails without commits left if the target was emptied and takes no new timeline", () =>
+    withScene(async (scene) => {
+      const writer = await startWithLog(scene);
+      scene.target.objects.clear();
+      scene.target.faults = { capacityBytes: 0 };
+      await expect(writer.flush()).rejects.toEqual(codeIs("TARGET_FULL"));
+      scene.target.faults = { isDown: true };
+
+      expect(await writer.close()).toBe(false);
     }));
 });
 
@@ -349,6 +515,20 @@ describe("a longer upload interval", () => {
       expect(lagMs).toBeLessThanOrEqual(30_000);
       expect(scene.environment.clock.monotonicMs() - startMs).toBeLessThan(1000);
       expect(writer.status().archivedVersion).toBe(last);
+    }));
+
+  test("is not waited for a second time if the upload finds the target emptied", () =>
+    withScene(async (scene) => {
+      const writer = scene.start({ uploadIntervalMs: 300_000, segmentBytes: 1 << 20 });
+      await writer.flush();
+      await scene.pause(5000);
+      await scene.work(1, 0);
+      scene.target.objects.clear();
+
+      await scene.pause(305_000);
+
+      expect(scene.errors).toEqual([codeIs("ARCHIVE_GAP")]);
+      await expectRestorable(scene, writer);
     }));
 
   test("ends early when the waiting commits near the limit of what the source keeps", () =>

@@ -48,8 +48,12 @@ interface Container {
 
 interface BlobItem {
   readonly name: string;
-  /** Accounts with a hierarchical namespace list their directories too. */
-  readonly properties: { readonly contentLength: number; readonly ResourceType?: string };
+  readonly properties: {
+    readonly contentLength: number;
+    readonly accessTier?: string;
+    /** Accounts with a hierarchical namespace list their directories too. */
+    readonly ResourceType?: string;
+  };
 }
 
 /** A repeated upload would hide that the first attempt may have succeeded. */
@@ -116,6 +120,7 @@ export class AzureService implements Service {
         .map(({ name, properties }) => ({
           name: name.slice(this.#prefix.length),
           bytes: properties.contentLength,
+          ...(properties.accessTier === "Archive" && { isArchived: true }),
         }));
     }
   }

@@ -45,13 +45,19 @@ interface Command {
 
 interface Answer {
   readonly Body: Readable;
-  readonly Contents?: readonly { readonly Key: string; readonly Size: number }[];
+  readonly Contents?: readonly {
+    readonly Key: string;
+    readonly Size: number;
+    readonly StorageClass?: string;
+  }[];
   readonly IsTruncated?: boolean;
   readonly NextContinuationToken?: string;
 }
 
 /** After a refusal, the credentials are looked for again at most this often, since that may run a program or ask a service. */
 const RENEW_MS = 2000;
+/** Objects of these storage classes have to be restored before a read. Those of `GLACIER_IR` can be read at once. */
+const ARCHIVE_CLASSES: ReadonlySet<string | undefined> = new Set(["GLACIER", "DEEP_ARCHIVE"]);
 
 export class S3Service implements Service {
   readonly mayOverwrite: boolean = true;
@@ -114,7 +120,11 @@ export class S3Service implements Service {
         });
       }
       const listed = Contents.filter(({ Key }) => Key.startsWith(root + prefix));
-      yield listed.map(({ Key, Size }) => ({ name: Key.slice(root.length), bytes: Size }));
+      yield listed.map(({ Key, Size, StorageClass }) => ({
+        name: Key.slice(root.length),
+        bytes: Size,
+        ...(ARCHIVE_CLASSES.has(StorageClass) && { isArchived: true }),
+      }));
       if (!IsTruncated) return;
       position = { ContinuationToken: NextContinuationToken };
     }
