@@ -61,7 +61,8 @@ export function planBackup(
       status: () => writer.status(),
       flush: () => writer.flush(),
       take: () => writer.takeFullBackup(),
-      close: () => writer.finish().finally(() => target.close()),
+      settle: async (timeoutMs) => (await writer.settle(timeoutMs)) === undefined,
+      close: (timeoutMs) => writer.finish(timeoutMs).finally(() => target.close()),
     };
   };
   return { holdBytes, start };

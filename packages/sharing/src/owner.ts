@@ -33,6 +33,12 @@ const LIMITS: Partial<ServerLimits> = {
   closeGraceMs: 250,
 };
 
+/**
+ * The time for the backup of an owner that leaves. It waits for the target while it still serves the others, because nobody can
+ * write during the last upload, which has what they have written meanwhile.
+ */
+const BACKUP_MS = { serving: 8000, last: 2000, lastAfterFailure: 500 } as const;
+
 /** The process that has the store of a shared folder open, and serves the others. */
 export class Owner {
   readonly opened: OpenedStore;
@@ -101,8 +107,9 @@ export class Owner {
   async #close(): Promise<void> {
     const { server, opened, lock } = this.#parts;
     try {
+      const isUploaded = opened.backup && (await opened.backup.settle(BACKUP_MS.serving));
       await server.close();
-      await opened.close();
+      await opened.close(isUploaded === true ? BACKUP_MS.last : BACKUP_MS.lastAfterFailure);
     } finally {
       await lock.release();
     }

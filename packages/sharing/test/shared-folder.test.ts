@@ -136,9 +136,38 @@ const IDLE_BACKUP: ReturnType<NonNullable<FolderRequest["backup"]>["plan"]> = {
     status: () => ({ state: "ok" }) as never,
     flush: () => Promise.resolve(),
     take: () => expect.unreachable(),
+    settle: () => Promise.resolve(true),
     close: () => Promise.resolve(),
   }),
 };
+
+test("an owner that leaves serves the others while it waits for a failing backup target", async () => {
+  const machine = new Machine();
+  const { clock } = machine.a.environment;
+  const failing: typeof IDLE_BACKUP = {
+    ...IDLE_BACKUP,
+    start: async (store) => ({
+      ...(await IDLE_BACKUP.start(store)),
+      settle: (timeoutMs) => sleep(clock, timeoutMs).then(() => false),
+      close: (timeoutMs = 10_000) => sleep(clock, timeoutMs),
+    }),
+  };
+  const owner = await machine.open(machine.a, { backup: { url: "away", plan: () => failing } });
+  const joined = await machine.open(machine.b, {
+    backup: { url: "away", plan: () => IDLE_BACKUP },
+  });
+
+  const [closing, endMs] = [owner.close(), machine.nowMs + 11_000];
+  let longestMs = 0;
+  for (let startMs = machine.nowMs; startMs < endMs; startMs = machine.nowMs) {
+    await machine.until(joined.kv.put("key", startMs));
+    longestMs = Math.max(longestMs, machine.nowMs - startMs);
+    await machine.until(sleep(machine.b.environment.clock, 200));
+  }
+  await machine.until(closing);
+
+  expect(longestMs).toBeLessThan(1500);
+});
 
 /** The options that all processes must agree on, each with values that are close to each other. */
 const COMMON_OPTIONS: Readonly<Record<string, readonly Partial<FolderRequest>[]>> = {

@@ -58,7 +58,7 @@ export interface ContinuousBackup {
   status(): BackupStatus;
   /**
    * Waits until every write so far can be restored from the target. That includes a full backup if the target is new, or has
-   * lost an object.
+   * lost an object. After frequent calls, or with a long log, it looks only for the end of the log, at most every 30 seconds.
    *
    * @throws {KvsError} The first failure that it meets. The backup goes on trying.
    */
@@ -69,8 +69,15 @@ export interface ContinuousBackup {
 
 /** A backup that the closing of its store ends. */
 export interface RunningBackup extends ContinuousBackup {
-  /** Uploads what is left, for a bounded time, and stops. @throws {KvsError} `ARCHIVE_INCOMPLETE` if that was not all. */
-  close(): Promise<void>;
+  /** Does the work of `close`, and goes on running. It does not throw. @returns Whether every write so far can be restored. */
+  settle(timeoutMs: number): Promise<boolean>;
+  /**
+   * Uploads what is left, and stops.
+   *
+   * @param timeoutMs Default: ten seconds.
+   * @throws {KvsError} `ARCHIVE_INCOMPLETE` if that was not all.
+   */
+  close(timeoutMs?: number): Promise<void>;
 }
 
 const BACKUP_OPTIONS: KnownOptions<BackupOptions> = new KnownOptions("backup", {

@@ -177,8 +177,11 @@ export interface OpenedStore {
   readonly store: Store;
   readonly engine: DatabaseEngine;
   readonly backup?: RunningBackup | undefined;
-  /** @throws {KvsError} `ARCHIVE_INCOMPLETE`, after the store has closed, if the backup lacks commits. */
-  close(): Promise<void>;
+  /**
+   * @param backupMs The time for the backup's last uploads, as for `RunningBackup.close`.
+   * @throws {KvsError} `ARCHIVE_INCOMPLETE`, after the store has closed, if the backup lacks commits.
+   */
+  close(backupMs?: number): Promise<void>;
 }
 
 type LogWrapper = (log: LocalCommitLog) => LocalCommitLog;
@@ -225,10 +228,10 @@ export async function openEngine(
     store,
     engine,
     backup,
-    async close() {
+    async close(backupMs) {
       await engine.close();
       try {
-        await backup?.close();
+        await backup?.close(backupMs);
       } finally {
         await store.close();
       }
