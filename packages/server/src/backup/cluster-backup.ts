@@ -12,6 +12,8 @@
  *    to cause the next one, so an idle cluster comes to rest.
  * 3. The cluster's id is the owner's identity. A restored or recovered cluster has a new one, and is refused by the old target.
  *    A promoted standby has a new one, too, and takes over the target of the primary that it replaces.
+ * 4. The last leader of a cluster that stops has usually lost its majority, and its writer with it, before it closes. So a node
+ *    remembers that its term has left commits out of the backup, until the log shows a later leader.
  */
 import {
   type BackupSource,
@@ -21,7 +23,7 @@ import {
   storeContents,
 } from "@kvs/archive/core";
 import { CLUSTER_BACKUPS } from "@kvs/codec";
-import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { KvsError, isKvsError, withoutCode } from "@kvs/env";
 import {
   type BackupOverview,
   type HostedDatabase,
@@ -29,7 +31,7 @@ import {
   notLeader,
 } from "@kvs/protocol";
 import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine";
-import { type LogIndex } from "@kvs/raft";
+import { type LogIndex, type Term } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { historyIn } from "../follow/archive-source.ts";
 import { ignoreFailure } from "../follow/ignore.ts";
@@ -63,7 +65,7 @@ const LAG_MS_MAX = 2000;
 export interface ClusterBackupOptions extends Omit<BackupWriterOptions, "source"> {
   /** The most log that a node keeps for a target that is behind. Default: 1 GiB. */
   readonly holdBytes?: number | undefined;
-  /** Told with `ARCHIVE_INCOMPLETE` that the node has closed as the leader, and left commits out of the backup. */
+  /** Told with `ARCHIVE_INCOMPLETE` that the node has closed as the last leader, and left commits out of the backup. */
   readonly onIncomplete?: ((error: KvsError) => void) | undefined;
 }
 
@@ -82,6 +84,7 @@ export function clusterBackup(options: ClusterBackupOptions): StartBackup {
 }
 
 interface Leading {
+  readonly term: Term;
   readonly engine: DatabaseEngine;
   readonly source: TermSource;
   readonly writer: BackupWriter;
@@ -95,6 +98,8 @@ class ClusterBackup implements NodeBackup {
   readonly #window: WindowCache;
   readonly #unsubscribe: () => void;
   #leading: Leading | undefined;
+  /** Rule 4: the last term that this node has led, if it has ended with commits left, and why. */
+  #leftBehind: { readonly term: Term; readonly cause: string } | undefined;
   /** Resolves when the writers of earlier terms have stopped. */
   #stopped: Promise<unknown> = Promise.resolve();
   #isClosed = false;
@@ -163,36 +168,57 @@ class ClusterBackup implements NodeBackup {
 
   async catchUp(): Promise<void> {
     const failure = await this.#leading?.writer.catchUp(CATCH_UP_MS);
-    if (failure !== undefined) this.#warnOfLeftCommits(failure);
+    if (failure !== undefined) this.#logLeftCommits(failure);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    const leading = this.#leading;
-    try {
-      await leading?.writer.finish(CLOSE_MS);
-    } catch (error) {
-      if (!isKvsError(error, "ARCHIVE_INCOMPLETE")) throw error;
-      this.#warnOfLeftCommits(error);
-      // The commits of a node that has lost its leadership are its successor's to upload.
-      const isDeposed = this.#leading !== leading || error.details["cause"] === "NOT_LEADER";
-      if (!isDeposed) this.#options.onIncomplete?.(error);
-    }
+    const failure = (await this.#finish()) ?? this.#leftWithoutSuccessor();
+    if (failure !== undefined) this.#options.onIncomplete?.(failure);
     this.#unsubscribe();
     this.#hold.close();
     await this.#window.close();
     await this.#stopped;
   }
 
-  #warnOfLeftCommits({ code, message: error }: KvsError): void {
+  /** @returns `ARCHIVE_INCOMPLETE` if this node leads, and has not uploaded all commits. */
+  async #finish(): Promise<KvsError | undefined> {
+    const leading = this.#leading;
+    try {
+      await leading?.writer.finish(CLOSE_MS);
+      return undefined;
+    } catch (error) {
+      if (!isKvsError(error, "ARCHIVE_INCOMPLETE")) throw error;
+      this.#logLeftCommits(error.cause as KvsError);
+      // The commits of a node that has lost its leadership are its successor's to upload, if it has one.
+      const isDeposed = this.#leading !== leading || error.details["cause"] === "NOT_LEADER";
+      return isDeposed ? undefined : error;
+    }
+  }
+
+  /** Rule 4. Each leader begins its term with an entry. */
+  #leftWithoutSuccessor(): KvsError | undefined {
+    const left = this.#leftBehind;
+    if (left === undefined || this.#deps.node.core.state.log.lastTerm > left.term) return undefined;
+    return incomplete(left.cause);
+  }
+
+  /** The node cannot know whether another leader will get to them, since all nodes may be stopping. */
+  #logLeftCommits(cause: KvsError): void {
+    const { code, message: error } = incomplete(withoutCode(cause));
+    const level = isKvsError(cause, "ARCHIVE_STOPPED", "NOT_LEADER") ? "warn" : "error";
     const message = "the newest commits are not in the backup; the next leader uploads them";
-    this.#deps.environment.trace.event("warn", "server.backup", message, { code, error });
+    this.#deps.environment.trace.event(level, "server.backup", message, { code, error });
   }
 
   #followLeadership(): void {
-    const { environment, replica } = this.#deps;
+    const { environment, replica, node } = this.#deps;
     const { engine } = replica.leadership;
     if (engine === this.#leading?.engine) return;
+    if (this.#leading !== undefined) {
+      const cause = whyBehind(this.#leading.writer);
+      this.#leftBehind = cause === undefined ? undefined : { term: this.#leading.term, cause };
+    }
     this.#stopped = Promise.all([this.#stopped, this.#leading?.writer.stop()]).then(
       () => undefined,
     );
@@ -200,11 +226,28 @@ class ClusterBackup implements NodeBackup {
     if (engine === undefined || this.#isClosed) return;
     const source = new TermSource(this.#deps, engine, this.#hold, this.#limits);
     this.#leading = {
+      term: node.core.term,
       engine,
       source,
       writer: BackupWriter.start(environment, { ...this.#options, source: source.source() }),
     };
   }
+}
+
+/** `undefined` if the writer keeps up. It may then still lack the bookkeeping that a change of leader commits. */
+function whyBehind(writer: BackupWriter): string | undefined {
+  const { error, lagMs } = writer.status();
+  if (writer.isCaughtUp) return undefined;
+  if (error !== undefined && /^(?:TARGET|ARCHIVE)_/.test(error.code)) return withoutCode(error);
+  if (lagMs <= LAG_MS_MAX) return undefined;
+  return `they had waited ${Math.round(lagMs / 1000)} s for their upload when this node stopped leading`;
+}
+
+function incomplete(cause: string): KvsError {
+  const message =
+    `the newest commits are safe in the cluster, but may be missing from its backup: ${cause}; ` +
+    "keep the data directories until a leader has uploaded them";
+  return new KvsError("ARCHIVE_INCOMPLETE", message, { outcome: "none" });
 }
 
 interface Limits {

@@ -55,7 +55,7 @@ export interface NodeBackupStatus {
   readonly archivedVersion?: number | undefined;
   /** How long the oldest commit that is not in the target has waited; 0 if there is none. */
   readonly lagMs?: number | undefined;
-  /** A lag of this length is intended. Absent with the default interval. */
+  /** A lag of this length is intended: the option `uploadIntervalMs`, if it was given. */
   readonly uploadIntervalMs?: number | undefined;
   readonly lastFullBackupMs?: number | undefined;
   readonly lastProofMs?: number | undefined;

@@ -367,6 +367,45 @@ test("a node that closes outlasts a short failure of the target, and reports the
 });
 
 test.each([
+  ["one after the other", "is down", 1],
+  ["the leader last", "is down", 1],
+  ["the leader alone", "is down", 0],
+  ["one after the other", "works", 0],
+  ["the leader last", "works", 0],
+])(
+  "nodes that stop, %s, while the target %s, report left commits %i times",
+  async (order, state, count) => {
+    const left: string[] = [];
+    const writer = { onIncomplete: ({ message }: Error) => void left.push(message) };
+    await withBackups({ writer }, async (backups, { node, leader, sleep }) => {
+      await backups.untilArchived();
+      backups.faults = { isDown: state === "is down" };
+      await backups.write(1, { pauseMs: 0 });
+      const first = await leader();
+      const stop = async (name: string): Promise<void> => {
+        await node(name).handOver();
+        await sleep(3000);
+        await node(name).close();
+      };
+
+      const others = NAMES.filter((name) => name !== first);
+      if (order === "the leader last") await Promise.all(others.map((name) => node(name).close()));
+      await stop(first);
+      if (order === "one after the other") {
+        const second = await leader(first);
+        await stop(second);
+        await sleep(5000);
+        await stop(others.find((name) => name !== second)!);
+      }
+
+      expect(left).toHaveLength(count);
+      for (const message of left)
+        expect(message).toMatch(/^ARCHIVE_INCOMPLETE: .*cannot be reached/);
+    });
+  },
+);
+
+test.each([
   [
     "has lost a segment",
     (names: string[]) => names.filter((name) => name.startsWith("log/")).slice(-3, -2),
