@@ -203,8 +203,8 @@ export class OrderedWrite {
 
 /** @throws {KvsError} `BAD_OPTION` unless each of so many documents has a number. */
 export function checkSequences(sequences: readonly number[], count: number): void {
-  const isValid = (number: number): boolean => Number.isSafeInteger(number) && number >= 1;
-  if (sequences.length === count && sequences.every(isValid)) return;
+  const areValid = sequences.every((number) => Number.isSafeInteger(number) && number >= 1);
+  if (sequences.length === count && areValid) return;
   const message = "an insert with sequence numbers needs a positive integer for each document";
   throw protocolError("BAD_OPTION", message);
 }

@@ -1,5 +1,5 @@
 import { ByteWriter, ObjectId } from "@kvs/codec";
-import { type HostedDatabase, hostedExecutor } from "@kvs/protocol";
+import { hostedExecutor } from "@kvs/protocol";
 import { encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { checkIndexes } from "../../../src/engine/check-indexes.ts";
@@ -44,7 +44,7 @@ test("a copy takes its places from its original, also where that has counted bey
     const documents = [1, 0, 2, 3].map((n) => ({ _id: -n, n }));
     const sequences = [2 ** 47, 5, 2 ** 47 + 1, 2 ** 47 + 9];
 
-    await hostedExecutor(database as HostedDatabase).execute(
+    await hostedExecutor(database).execute(
       { type: "insert", collection: "things", documents, sequences },
       {},
     );
