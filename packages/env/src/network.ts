@@ -106,8 +106,9 @@ export interface ListenOptions {
   readonly idleTimeoutMs?: number;
   /**
    * Decides about each socket by the address of its peer, before anything is read from it. It returns a function that
-   * is called once when the socket has closed, or `undefined` to refuse it: the peer then sees `NET_REFUSED`. In a
-   * simulation, the socket of an HTTP request closes at once. Default: all are admitted.
+   * is called once when the socket has closed, or `undefined` to refuse it: the peer then sees `NET_REFUSED`. A
+   * socket of HTTP that has been idle for half of `handshakeTimeoutMs` may count as closed, and is then decided about again at its
+   * next request. In a simulation, the socket of an HTTP request closes at once. Default: all are admitted.
    */
   readonly admitSocket?: (host: string) => (() => void) | undefined;
   /** Whether a connection may be opened at this path. Default: every path. */
@@ -134,6 +135,11 @@ export interface ListenOptions {
   readonly connection: (connection: Connection) => void;
   /** Answers plain HTTP requests; without it they get status 404. */
   readonly http?: HttpHandler;
+  /**
+   * Whether `http` decides about each body of more than `LONG_FRAME_BYTES` before it is read: see `UnreadBody`. A simulated
+   * network has whole bodies, and does not ask. Default: false.
+   */
+  readonly asksAboutBodies?: boolean;
 }
 
 /** A client whose connection comes through a reverse proxy. */
@@ -318,6 +324,8 @@ export interface HttpRequest {
   readonly headers: ReadonlyMap<string, string>;
   /** At most `HTTP_BODY_MAX_BYTES`; a longer one is answered with status 413. */
   readonly body: Uint8Array;
+  /** Set only with `asksAboutBodies`. `body` is empty then, and the request must not be executed. */
+  readonly unreadBody?: UnreadBody;
   readonly remote: { readonly host: string; readonly port: number };
   readonly identity: PeerIdentity | undefined;
   /** Whether it came over TLS. Missing counts as false. */
@@ -329,6 +337,24 @@ export interface HttpRequest {
   readonly proxy?: { readonly prefix: string; readonly identity?: PeerIdentity | undefined };
 }
 
+/**
+ * Why a handler gets a request without its long body.
+ *
+ * - `arriving`: an answer with `bodyAllowance` has the body read, and the handler then gets the request again. Any other
+ *   answer is that of the request.
+ * - `too-long`, `no-room`: the body was beyond its allowance, and was dropped. The handler words the refusal.
+ */
+export type UnreadBody =
+  | { readonly type: "arriving" }
+  | { readonly type: "too-long"; readonly length: number }
+  | { readonly type: "no-room"; readonly reason: string };
+
+export interface BodyAllowance {
+  /** Whose share of the bodies it uses, as `MemoryBudget` takes it. */
+  readonly owner: string | undefined;
+  readonly bytesMax: number;
+}
+
 export interface HttpResponse {
   /** 100 to 599. */
   readonly status: number;
@@ -336,6 +362,8 @@ export interface HttpResponse {
   readonly body?: Uint8Array;
   /** A handler may give this in place of `body`. `Network.request` reads it whole, and gives it as `body`. */
   readonly stream?: HttpBodyStream;
+  /** Lets an `arriving` body be read. The status is 100 then, and is not sent. */
+  readonly bodyAllowance?: BodyAllowance;
   /** Of an answer that came over TLS: the server that gave it. */
   readonly identity?: PeerIdentity;
 }

@@ -3,15 +3,17 @@
  * answer is therefore refused, and never skips a page without knowing.
  */
 import { type DocumentValue, type ExtendedJson, decodeExact, decodeExactInto } from "@kvs/codec";
-import { type Environment } from "@kvs/env";
+import { type Environment, MemoryBudget } from "@kvs/env";
 import {
   type Batches,
   CURSORS_MAX,
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_DEFAULT,
   CURSOR_BATCH_MAX,
+  type CursorCharge,
   FOUND_LIMITS,
   type FoundDocument,
+  type GatewayCursorContext,
   type GatewayUse,
   type HttpCaller,
   OpenBatches,
@@ -56,6 +58,7 @@ interface OpenCursor {
   readonly caller: HttpCaller;
   readonly use: GatewayUse;
   readonly batches: Batches<unknown>;
+  readonly charge: CursorCharge | undefined;
   readonly show: Show<never>;
   readonly form: ExtendedJson;
   readonly pageSize: number;
@@ -68,6 +71,8 @@ interface WaitingCursor extends Held {
 
 export class Cursors {
   readonly #environment: Environment;
+  /** Each cursor that waits takes 1 of it. */
+  readonly #places = new MemoryBudget(NODE_CURSORS_MAX);
   readonly held: Holdings<WaitingCursor>;
 
   constructor(environment: Environment) {
@@ -78,22 +83,24 @@ export class Cursors {
   /** Answers with the first page of what `open` gives. */
   async first<T>(
     call: Call,
-    open: () => Batches<T> | Promise<Batches<T>>,
+    open: (context: GatewayCursorContext) => Batches<T> | Promise<Batches<T>>,
     show: Show<T>,
   ): Promise<Reply> {
-    const { caller, query } = call.asked;
+    const { caller, query, exchange } = call.asked;
     const pageSize = (query["pageSize"] ??
       call.body()["pageSize"] ??
       CURSOR_BATCH_DEFAULT) as number;
     const use = await caller.open(call.databaseName);
+    const charge = exchange.newCursorCharge?.();
     let batches: Batches<T>;
     try {
-      batches = new OpenBatches(open());
+      batches = new OpenBatches(open({ onCursorClosed: () => charge?.release() }));
     } catch (error) {
       use.release();
       throw error;
     }
-    return this.#page(call.asked, { caller, use, batches, show, form: call.form, pageSize }, true);
+    const cursor = { caller, use, batches, charge, show, form: call.form, pageSize };
+    return this.#page(call.asked, cursor, true);
   }
 
   /** @throws {KvsError} `CURSOR_EXPIRED`. */
@@ -119,8 +126,9 @@ export class Cursors {
         if (batch.isEnd) break;
         const isLate = clock.monotonicMs() + LAST_STEP_MS >= exchange.deadlineMs;
         if (items.length < pageSize && leftBytes > 0 && !isLate) continue;
-        if (isNew) this.#makeRoom(cursor.caller);
-        id = this.held.add(this.#waiting(cursor, batch.heldBytes ?? 0), exchange.nodeName);
+        await this.#hold(cursor, batch.heldBytes ?? 0);
+        if (isNew) this.#makeRoom(cursor.caller, exchange.shareOwner);
+        id = this.held.add(this.#waiting(cursor, exchange.shareOwner), exchange.nodeName);
         break;
       }
     } finally {
@@ -130,22 +138,36 @@ export class Cursors {
   }
 
   /** Many callers read a first page and never close its cursor. Refusing them would stop all their queries for minutes. */
-  #makeRoom(caller: HttpCaller): void {
+  #makeRoom(caller: HttpCaller, owner: string | undefined): void {
     const ids = this.held.idsOf(caller);
-    if (ids.length < CURSORS_MAX && this.held.count < NODE_CURSORS_MAX) return;
+    if (ids.length < CURSORS_MAX && this.#places.fits(1, owner)) return;
     if (ids.length === 0) {
-      const message = `this node has ${NODE_CURSORS_MAX} open cursors of the HTTP API; try again later`;
-      throw protocolError("TOO_MANY_CURSORS", message);
+      const problem = this.#places.fits(1)
+        ? `${owner!} has its share of ${this.#places.shareOf(owner!)}`
+        : `this node has ${NODE_CURSORS_MAX}`;
+      throw protocolError(
+        "TOO_MANY_CURSORS",
+        `${problem} open cursors of the HTTP API; try again later`,
+      );
     }
     void this.held.take(caller, ids[0]!)!.release();
   }
 
-  #waiting(cursor: OpenCursor, heldBytes: number): WaitingCursor {
-    const { clock, memory } = this.#environment;
-    const untilMs = clock.monotonicMs() + IDLE_MS;
-    memory?.charge(heldBytes);
+  /** Counts what a cursor keeps. Beyond the share, the caller's oldest give way. @throws {KvsError} `MEMORY_LIMIT`. */
+  async #hold({ caller, charge }: OpenCursor, heldBytes: number): Promise<void> {
+    charge?.hold(heldBytes);
+    for (let refusal; (refusal = charge?.refusal()) !== undefined;) {
+      const [oldest] = this.held.idsOf(caller);
+      if (oldest === undefined) throw refusal;
+      await this.held.take(caller, oldest)!.release();
+    }
+  }
+
+  #waiting(cursor: OpenCursor, owner: string | undefined): WaitingCursor {
+    const untilMs = this.#environment.clock.monotonicMs() + IDLE_MS;
+    this.#places.charge(1, owner);
     const resume = (): OpenCursor => {
-      memory?.give(heldBytes);
+      this.#places.give(1, owner);
       return cursor;
     };
     const isOver = (nowMs: number): boolean => nowMs >= untilMs;
@@ -153,14 +175,15 @@ export class Cursors {
   }
 }
 
-async function close({ batches, use }: OpenCursor): Promise<void> {
+async function close({ batches, use, charge }: OpenCursor): Promise<void> {
+  charge?.release();
   await batches.close().catch(() => undefined); // what cannot be closed has ended with its store
   use.release();
 }
 
 export function cursorGone(): Error {
   const message =
-    "the caller has no such cursor: it was used already, was idle for 5 minutes, gave way to 100 newer ones, " +
+    "the caller has no such cursor: it was used already, was idle for 5 minutes, gave way to newer ones, " +
     "or its node has stopped; run the query again";
   return protocolError("CURSOR_EXPIRED", message);
 }

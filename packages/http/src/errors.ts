@@ -8,7 +8,7 @@ import { KvsError } from "@kvs/env";
  * - `HTTP_BAD_METHOD`: the route has no such method; the header `Allow` lists those that it has.
  * - `HTTP_TOO_LARGE`: the body is longer than 4 MiB; split it, or use a client.
  * - `HTTP_KEY_REUSED`: the caller has used this `Idempotency-Key` for another request; make a new key for each write.
- * - `HTTP_TOO_MANY_STREAMS` (retryable): the caller has 100 streams of events on this node, or the node has 1000; close some.
+ * - `HTTP_TOO_MANY_STREAMS` (retryable): the caller has 100 streams of events on this node, or its share of the node's 1000; close some.
  */
 export type HttpErrorCode =
   | "HTTP_BAD_REQUEST"

@@ -13,6 +13,7 @@ import {
   type HttpBodyStream,
   type HttpRequest,
   type KvsError,
+  MemoryBudget,
   isKvsError,
   sleep,
 } from "@kvs/env";
@@ -50,18 +51,25 @@ export interface Events {
 
 export class EventStreams {
   readonly #open = new Set<EventStream>();
+  /** Each open stream takes 1 of it. */
+  readonly #places = new MemoryBudget(STREAMS_MAX);
 
   /** Reads the first step before it answers, so that a missing right or a lost token gets its status. */
   async open(call: Call, events: Events): Promise<Reply> {
-    const { caller } = call.asked;
+    const { caller, exchange } = call.asked;
+    const { shareOwner } = exchange;
     const use = await caller.open(call.databaseName);
     const ownCount = [...this.#open].filter(({ owner }) => owner === caller.owner).length;
-    const stream: EventStream = new EventStream(call.asked, use, events, () =>
-      this.#open.delete(stream),
-    );
+    const stream: EventStream = new EventStream(call.asked, use, events, () => {
+      if (this.#open.delete(stream)) this.#places.give(1, shareOwner);
+    });
     try {
-      if (ownCount >= OWN_STREAMS_MAX || this.#open.size >= STREAMS_MAX) {
+      if (ownCount >= OWN_STREAMS_MAX || !this.#places.fits(1)) {
         const message = `a caller may have ${OWN_STREAMS_MAX} streams on a node, and a node ${STREAMS_MAX}; close some`;
+        throw httpError("HTTP_TOO_MANY_STREAMS", message);
+      }
+      if (!this.#places.tryTake(1, shareOwner)) {
+        const message = `${shareOwner!} has its share of ${this.#places.shareOf(shareOwner!)} streams on this node; close some`;
         throw httpError("HTTP_TOO_MANY_STREAMS", message);
       }
       this.#open.add(stream);

@@ -31,7 +31,7 @@ import { nodeOf } from "./holdings.ts";
 import { writeOnce } from "./idempotency.ts";
 import { openApiDocument } from "./open-api.ts";
 import { type Reply, committed, failure, responseOf } from "./reply.ts";
-import { type Members, readBody, readQuery } from "./request-input.ts";
+import { BODY_LIMIT, type Members, readBody, readQuery } from "./request-input.ts";
 import type { CompleteRoute, Route } from "./route.ts";
 import { Router } from "./router.ts";
 import { ROUTES } from "./routes/routes.ts";
@@ -68,6 +68,7 @@ interface Routed {
 }
 
 class Gateway implements HttpGateway {
+  readonly bodyLimit = BODY_LIMIT;
   readonly #services: Services;
   readonly #router = new Router(ROUTES);
   #document: object | undefined;

@@ -8,6 +8,7 @@ import {
   isUtf8,
 } from "@kvs/codec";
 import { type HttpRequest, isKvsError, withoutCode } from "@kvs/env";
+import { type HttpGateway } from "@kvs/protocol";
 import { badRequest, httpError } from "./errors.ts";
 import type { CompleteRoute } from "./route.ts";
 import { percentDecoded } from "./router.ts";
@@ -15,6 +16,14 @@ import { type Fields, checked, unknownName } from "./schema.ts";
 
 /** A body is parsed in one turn of the event loop, which must stay well below the timeout of an election. */
 const BODY_BYTES_MAX: number = 4 << 20;
+
+export const BODY_LIMIT: NonNullable<HttpGateway["bodyLimit"]> = {
+  bytesMax: BODY_BYTES_MAX,
+  errorFor(length) {
+    const message = `the body has ${length} bytes, and may have ${BODY_BYTES_MAX}; split it, or use a client`;
+    return httpError("HTTP_TOO_LARGE", message);
+  },
+};
 
 export type Members = Readonly<Record<string, unknown>>;
 
@@ -43,10 +52,7 @@ export function readBody({ body: bytes }: HttpRequest, { body: schema }: Complet
     if (schema === undefined || schema.required?.length === 0) return {};
     throw badRequest("this request needs a body of JSON");
   }
-  if (bytes.length > BODY_BYTES_MAX) {
-    const message = `the body has ${bytes.length} bytes, and may have ${BODY_BYTES_MAX}; split it, or use a client`;
-    throw httpError("HTTP_TOO_LARGE", message);
-  }
+  if (bytes.length > BODY_BYTES_MAX) throw BODY_LIMIT.errorFor(bytes.length);
   if (!isUtf8(bytes)) throw badRequest("the body is not UTF-8");
   return checked(schema ?? NO_MEMBERS, parseJson(decodeUtf8(bytes), "the body"), "body");
 }

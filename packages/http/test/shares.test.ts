@@ -1,14 +1,19 @@
 /** In each test a loud account meets its share of a pool, and a quiet one is served. */
 import { MemoryBudget } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import { once } from "node:events";
 import { type Socket, connect } from "node:net";
+import { text as readText } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { type Call } from "../src/call.ts";
+import { Cursors } from "../src/cursors.ts";
 import { type Headers, ROOT, WITH_ROOT, type World, outcomeOf, startWorld } from "./world.ts";
 
 const SHOP = "/databases/shop";
 const LOUD = 'the unread answers of the API key "loud"';
 
-async function keyFor(world: World, name: string): Promise<Headers> {
-  const { body } = await world.ask(`PUT /apiKeys/${name}`, { roles: ["write"] }, ROOT);
+async function keyFor(world: World, name: string, tenant?: string): Promise<Headers> {
+  const { body } = await world.ask(`PUT /apiKeys/${name}`, { roles: ["write"], tenant }, ROOT);
   return { authorization: `Bearer ${body.key}` };
 }
 
@@ -64,4 +69,105 @@ test("the requests of an account that wait take only its share of the places", a
     async () => (await world.ask(`GET ${SHOP}/keys/k`, undefined, loud)).body === 1,
     120_000,
   );
+});
+
+test("the uploads of an account hold only its share of the bodies, and those of strangers nothing", async () => {
+  await using world = await startWorld({ ...WITH_ROOT, limits: { handshakeTimeoutMs: 600_000 } });
+  const loud = await keyFor(world, "loud");
+  const bytes = Buffer.alloc(16 << 20, " ");
+  /** Sends all but the last byte of a body. The result sends that byte, and gives the answer. */
+  const upload = async (who: Headers, length: number): Promise<() => Promise<string>> => {
+    const headers = { ...who, "content-length": String(length), connection: "close" };
+    const socket = send(world, headOf(`PUT ${SHOP}/none`, headers));
+    await new Promise((sent) => socket.write(bytes.subarray(0, length - 1), sent));
+    return () => (socket.write("1"), readText(socket));
+  };
+  const uploads = (count: number, who: Headers, length: number) =>
+    Promise.all(Array.from({ length: count }, () => upload(who, length)));
+  const ofStrangers = await uploads(4, {}, 16 << 20);
+  const tooLong = await upload(loud, 16 << 20);
+  const ofLoud = await uploads(20, loud, 4 << 20);
+
+  const put = await world.ask(`PUT ${SHOP}/keys/picture`, `"${"x".repeat(1 << 20)}"`, ROOT);
+
+  expect(outcomeOf(put)).toBe("200");
+  expect(await Promise.all(ofLoud.map((end) => end()))).toContainEqual(
+    expect.stringMatching(/ 503 .*OVERLOADED.*the API key \\"loud\\" need more than its share/s),
+  );
+  expect(await tooLong()).toMatch(/ 413 .*HTTP_TOO_LARGE.*the body has 16777216 bytes/s);
+  expect(await ofStrangers[0]!()).toMatch(/ 401 .*UNAUTHENTICATED/s);
+});
+
+test("the accounts of a tenant have only its share of the streams", async () => {
+  await using world = await startWorld(WITH_ROOT);
+  await world.ask("PUT /tenants/shop", { password: "the tenant's password" }, ROOT);
+  const open = async (who: Headers): Promise<[Socket, string]> => {
+    const socket = send(world, headOf(`GET ${SHOP}/collections/c/live`, who));
+    return [socket, String(await once(socket.resume(), "data"))];
+  };
+  const sockets: Socket[] = [];
+  for (let account = 0; account < 5; account++) {
+    const key = await keyFor(world, `key${account}`, "shop");
+    for (const [socket] of await Promise.all(Array.from({ length: 100 }, () => open(key))))
+      sockets.push(socket);
+  }
+  const last = await keyFor(world, "last", "shop");
+
+  const [[, refused], [, served]] = [await open(last), await open(ROOT)];
+
+  expect(refused).toMatch(/ 429 .*the tenant \\"shop\\" has its share of 500 streams/s);
+  expect(served).toMatch(/^HTTP\/1\.1 200 /);
+  for (const socket of sockets) socket.resetAndDestroy();
+  await vi.waitUntil(async () => (await open(last))[1].startsWith("HTTP/1.1 200 "), 120_000);
+});
+
+test("the idle cursors of an account hold only its share of the memory, and killed ones nothing", async () => {
+  const memory = new MemoryBudget(4 << 20);
+  await using world = await startWorld(WITH_ROOT, { memory });
+  const loud = await keyFor(world, "loud");
+  const files = `${SHOP}/collections/files`;
+  for (const id of ["a", "b", "c"])
+    await world.ask(`PUT ${files}/documents/${id}`, { text: "x".repeat(200_000) }, ROOT);
+  const open = async (who: Headers): Promise<string> =>
+    (await world.ask(`POST ${files}/find`, { pageSize: 1, projection: { _id: 1 } }, who)).body
+      .cursor;
+  const next = async (cursor: string, who: Headers): Promise<string> =>
+    outcomeOf(await world.ask(`POST /cursors/${cursor}`, undefined, who));
+  const ofQuiet = await open(ROOT);
+
+  const ofLoud: string[] = [];
+  while (ofLoud.length < 15) ofLoud.push(await open(loud));
+
+  await until(() => memory.usedBytes <= 2 << 20); // long values count for some turns after they were read
+  expect(memory.usedBytes).toBeGreaterThan(1 << 20);
+  expect(await next(ofLoud[0]!, loud)).toBe("410 CURSOR_EXPIRED");
+  expect([await next(ofLoud[14]!, loud), await next(ofQuiet, ROOT)]).toEqual(["200", "200"]);
+  const { body } = await world.ask("GET /operations", undefined, ROOT);
+  for (const { id, type } of body.operations)
+    if (type === "cursor") await world.ask(`DELETE /operations/${id}`, undefined, ROOT);
+  await until(() => memory.usedBytes === 0);
+});
+
+test("the accounts of a tenant have only its share of the number of cursors", async () => {
+  const cursors = new Cursors(createNodeEnvironment());
+  const batches = {
+    next: async () => ({ items: [1], isEnd: false }),
+    close: async () => undefined,
+  };
+  const open = (shareOwner: string, owner: string): Promise<unknown> => {
+    const caller = { owner, principal: {}, open: () => ({ release: () => undefined }) };
+    const asked = { caller, query: { pageSize: 1 }, exchange: { shareOwner, nodeName: "n1" } };
+    return cursors.first(
+      { asked } as unknown as Call,
+      () => batches,
+      (item) => item,
+    );
+  };
+
+  for (let count = 0; count < 5000; count++) await open("the loud", `account ${count % 100}`);
+
+  await expect(open("the loud", "another")).rejects.toThrow("the loud has its share of 5000 open");
+  await open("the loud", "account 0");
+  await open("the quiet", "its account");
+  expect(cursors.held.count).toBe(5001);
 });

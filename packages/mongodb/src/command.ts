@@ -17,7 +17,12 @@ export interface Command {
   readonly owner: string;
   /** What the account may do beyond databases, whose executors check rights themselves. */
   readonly caller: Pick<GatewayClient, "forward" | "isAdministrator" | "mayReadStats"> &
-    Partial<Pick<GatewayClient, "mayFindIn" | "principal" | "remote" | "appName" | "shareOwner">>;
+    Partial<
+      Pick<
+        GatewayClient,
+        "mayFindIn" | "principal" | "remote" | "appName" | "shareOwner" | "newCursorCharge"
+      >
+    >;
   /** Set when the connection has closed, or the command is killed. */
   readonly signal: CancelSignal;
   /** As `RequestContext.kill`. Absent for a command that reaches no data. */

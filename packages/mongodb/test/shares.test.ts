@@ -51,3 +51,37 @@ test("the answers that an account does not read hold up only that account", asyn
   memory.give(40 << 20, 'the unread answers of the user "loud"');
   expect((await waiting)["cursor"].firstBatch).toHaveLength(1);
 });
+
+test("a cursor whose query has ended gives back what it has read ahead when its account is removed", async () => {
+  const memory = new MemoryBudget(256 << 20);
+  await using world = await startWithAccounts({ environment: { ...memoryEnvironment(), memory } });
+  await world.addUser("ann", ["read"]);
+  const [root, ann] = [await RawClient.at(world, "root"), await RawClient.at(world, "ann")];
+  for (const length of [16_500_000, 500_000])
+    await root.ask({
+      insert: "files",
+      documents: [{ _id: -length, text: "x".repeat(length) }],
+      ...SHOP,
+    });
+  const { firstBatch } = (await ann.ask({ find: "files", ...SHOP }))["cursor"];
+  expect([firstBatch.length, memory.usedBytes > 500_000]).toEqual([1, true]);
+
+  await world.change({ action: "removeUser", name: "ann" });
+
+  await until(() => memory.usedBytes < 20_000);
+});
+
+test("the idle cursors of an account hold only its share of the memory", async () => {
+  const memory = new MemoryBudget(24 << 20);
+  await using world = await startWithAccounts({ environment: { ...memoryEnvironment(), memory } });
+  await world.addUser("loud", ["read"]);
+  const [root, loud] = [await RawClient.at(world, "root"), await RawClient.at(world, "loud")];
+  await root.ask({ insert: "files", documents: [{ text: "x".repeat(4_300_000) }], ...SHOP });
+  const find = { find: "files", batchSize: 0, ...SHOP };
+
+  const [first, second, third] = [await loud.ask(find), await loud.ask(find), await loud.ask(find)];
+
+  expect([first["ok"], second["ok"], third["codeName"]]).toEqual([1, 1, "ExceededMemoryLimit"]);
+  expect(third["errmsg"]).toContain('the open cursors of the user "loud" need more than its share');
+  expect(await root.ask(find)).toMatchObject({ ok: 1 });
+});

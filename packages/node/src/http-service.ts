@@ -6,6 +6,7 @@
  */
 import {
   AssertionFailure,
+  type BodyAllowance,
   HTTP_BODY_MAX_BYTES,
   type HttpBodyStream,
   type HttpHandler,
@@ -13,30 +14,29 @@ import {
   type HttpResponse,
   KvsError,
   type Trace,
-  assert,
+  type UnreadBody,
 } from "@kvs/env";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Untimed } from "./socket-bounds.ts";
-import { headerMap, joinBytes, splitTarget } from "./http-message.ts";
+import { headerMap, splitTarget } from "./http-message.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
 import { type Answer, type Refusal } from "./port-gate.ts";
 import { setImmediate } from "./real-timers.ts";
+import { NO_BODY, type ReadBody, RequestBodies } from "./request-bodies.ts";
 import { printable } from "./tls-problem.ts";
 
-/** Requests being read or handled at once; the next is answered with status 503. */
+/** Requests being handled at once; the next is answered with status 503. One does not count while its body is read. */
 const REQUESTS_MAX = 1024;
-/** Bytes of all bodies held at once: four of the longest. */
-const BODIES_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
-/** How much of a body that is too long is read and dropped, so that its sender hears of the 413. */
-const DROPPED_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
+/** The same for a request behind another on its socket. Otherwise one socket could take all places, and before any login. */
+const PIPELINED_REQUESTS_MAX = 768;
 
 /** A full batch starts at once. Otherwise a thousand callers with short requests would exceed the bounds on running ones. */
 const BATCH_REQUESTS_MAX = 64;
 
 const JOINED_BYTES_MAX = 1024;
 
-/** Stands for a status when nobody is left to be told one. */
-const HUNG_UP = 0;
+const ANY_BODY: BodyAllowance = { owner: undefined, bytesMax: HTTP_BODY_MAX_BYTES };
+
 const STATUS_NO_CONTENT = 204;
 const STATUS_NOT_MODIFIED = 304;
 const STATUS_FORBIDDEN = 403;
@@ -47,7 +47,11 @@ const STATUS_BUSY = 503;
 
 /** What the service needs of its port. */
 interface ServedPort {
-  readonly refusalOf: (message: IncomingMessage) => Answer<Refusal | undefined>;
+  readonly asksAboutBodies: boolean;
+  readonly refusalOf: (
+    message: IncomingMessage,
+    response: ServerResponse,
+  ) => Answer<Refusal | undefined>;
   readonly untimed: Untimed;
 }
 
@@ -57,8 +61,8 @@ export class HttpService {
   readonly #trace: Trace;
   readonly #port: ServedPort;
   readonly #batch = new RequestBatch();
+  readonly #bodies = new RequestBodies();
   #requestCount = 0;
-  #bodyBytes = 0;
 
   constructor(handler: HttpHandler | undefined, trace: Trace, port: ServedPort) {
     this.#handler = handler;
@@ -70,57 +74,75 @@ export class HttpService {
   async serve(message: IncomingMessage, response: ServerResponse): Promise<void> {
     message.on("error", () => undefined); // the peer hung up: `response` notices as well
     response.on("error", () => undefined);
-    if (this.#requestCount >= REQUESTS_MAX) return refuse(response, STATUS_BUSY);
+    const handler = this.#handler;
+    const requestsMax = response.socket === null ? PIPELINED_REQUESTS_MAX : REQUESTS_MAX;
+    if (this.#requestCount >= requestsMax) return refuse(response, STATUS_BUSY);
     this.#requestCount++;
-    const body: Body = { chunks: [], heldBytes: 0 };
     try {
       // Both waits are counted, for one socket can bring any number of requests.
-      const asked = this.#port.refusalOf(message);
+      const asked = this.#port.refusalOf(message, response);
       const refusal = asked instanceof Promise ? await asked : asked;
       if (refusal !== undefined) return forbid(response, refusal);
-      if (this.#handler === undefined) return refuse(response, STATUS_NOT_FOUND);
+      if (handler === undefined) return refuse(response, STATUS_NOT_FOUND);
       await this.#batch.join();
-      const status = hasBody(message) ? await this.#read(message, body) : undefined;
-      if (status === HUNG_UP || message.socket.destroyed) response.destroy();
-      else if (status !== undefined) refuse(response, status);
-      else await this.#answer(this.#handler, requestOf(message, body), response);
+      if (message.socket.destroyed) return void response.destroy();
+      if (!hasBody(message))
+        return await this.#answer(handler, requestOf(message, NO_BODY), response);
     } finally {
-      this.#release(body);
       this.#requestCount--;
-      assert(this.#requestCount >= 0 && this.#bodyBytes >= 0, "what is released was held");
+    }
+    return this.#serveWithBody(handler, message, response);
+  }
+
+  async #serveWithBody(
+    handler: HttpHandler,
+    message: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
+    const body = await this.#bodies.read(message, () => this.#allow(handler, message));
+    const isBusy = this.#requestCount >= REQUESTS_MAX;
+    this.#requestCount++;
+    try {
+      if (body.type === "hung-up" || message.socket.destroyed) response.destroy();
+      else if (body.type === "evicted" || isBusy) refuse(response, STATUS_BUSY);
+      else if (body.type === "whole")
+        await this.#answer(handler, requestOf(message, body.bytes), response);
+      else await this.#refuseBody(handler, body, response);
+    } finally {
+      this.#requestCount--;
+      if (body.type === "whole") body.release?.();
     }
   }
 
-  /** Reads the body; returns the status of a refusal if it breaks a bound, or `HUNG_UP`. */
-  #read(message: IncomingMessage, body: Body): Promise<number | undefined> {
-    if (message.destroyed) return Promise.resolve(HUNG_UP);
-    return new Promise((resolve) => {
-      let status: number | undefined;
-      let seenBytes = 0;
-      message.on("data", (chunk: Uint8Array) => {
-        seenBytes += chunk.length;
-        if (seenBytes > DROPPED_MAX_BYTES) message.destroy(); // ends in `close`
-        if (status !== undefined) return;
-        if (seenBytes > HTTP_BODY_MAX_BYTES) status = STATUS_TOO_LARGE;
-        else if (this.#bodyBytes + chunk.length > BODIES_MAX_BYTES) status = STATUS_BUSY;
-        else this.#hold(body, chunk);
-        if (status !== undefined) this.#release(body);
-      });
-      message.on("end", () => resolve(status));
-      message.on("close", () => resolve(HUNG_UP)); // after `end` it changes nothing
-    });
+  /** Asks the handler whether a long body is read. */
+  async #allow(
+    handler: HttpHandler,
+    message: IncomingMessage,
+  ): Promise<BodyAllowance | HttpResponse> {
+    if (!this.#port.asksAboutBodies) return ANY_BODY;
+    if (this.#requestCount >= REQUESTS_MAX) return { status: STATUS_BUSY };
+    const request = withoutBody(message, { type: "arriving" });
+    this.#requestCount++;
+    try {
+      const answer = await handler(request);
+      return answer.bodyAllowance ?? answer;
+    } catch (error) {
+      return failedAnswer(this.#trace, request, error);
+    } finally {
+      this.#requestCount--;
+    }
   }
 
-  #hold(body: Body, chunk: Uint8Array): void {
-    body.chunks.push(chunk);
-    body.heldBytes += chunk.length;
-    this.#bodyBytes += chunk.length;
-  }
-
-  #release(body: Body): void {
-    this.#bodyBytes -= body.heldBytes;
-    body.heldBytes = 0;
-    body.chunks = [];
+  async #refuseBody(
+    handler: HttpHandler,
+    body: Extract<ReadBody, { readonly type: "refused" | UnreadBody["type"] }>,
+    to: ServerResponse,
+  ): Promise<void> {
+    if (!this.#port.asksAboutBodies)
+      return refuse(to, body.type === "too-long" ? STATUS_TOO_LARGE : STATUS_BUSY);
+    if (body.type === "refused")
+      return this.#answer(() => body.answer, requestOf(to.req, NO_BODY), to);
+    return this.#answer(handler, withoutBody(to.req, body), to);
   }
 
   async #answer(handler: HttpHandler, request: HttpRequest, to: ServerResponse): Promise<void> {
@@ -212,18 +234,12 @@ export function failedAnswer(
   return { status: STATUS_FAILED };
 }
 
-/** A request's body while it is read. */
-interface Body {
-  chunks: Uint8Array[];
-  heldBytes: number;
-}
-
 /** RFC 9112, 6.3. Waiting for the end of an empty body would take each GET through the machinery of streams. */
 function hasBody({ headers }: IncomingMessage): boolean {
   return headers["content-length"] !== undefined || headers["transfer-encoding"] !== undefined;
 }
 
-function requestOf(message: IncomingMessage, body: Body): HttpRequest {
+function requestOf(message: IncomingMessage, body: Uint8Array): HttpRequest {
   const { socket } = message;
   const { path, query } = splitTarget(message.url ?? "/");
   return {
@@ -231,11 +247,15 @@ function requestOf(message: IncomingMessage, body: Body): HttpRequest {
     query,
     method: message.method ?? "GET",
     headers: headerMap(message.headers),
-    body: joinBytes(body.chunks, body.heldBytes),
+    body,
     remote: { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 },
     identity: identityOf(socket),
     isEncrypted: isTlsSocket(socket),
   };
+}
+
+function withoutBody(message: IncomingMessage, unreadBody: UnreadBody): HttpRequest {
+  return { ...requestOf(message, NO_BODY), unreadBody };
 }
 
 function write(to: ServerResponse, response: HttpResponse): void {

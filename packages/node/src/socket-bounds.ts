@@ -1,35 +1,8 @@
 /** Bounds on the sockets of a port that the servers of Node.js lack. */
 import { SEND_BUFFER_BYTES } from "@kvs/env";
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from "node:http";
-import { type Server, type Socket } from "node:net";
+import { type Socket } from "node:net";
 import { type WebSocket } from "ws";
-import { type PortGate, whenAnswered } from "./port-gate.ts";
-
-/**
- * Asks the gate about each socket before the listeners that the server has now see it. A listener that is only
- * added in front would not do: the others would still set up TLS and a parser for a refused socket.
- */
-export function admitSockets(server: Server, { admit, isRemote }: PortGate): void {
-  if (admit === undefined) return;
-  const listeners = server.listeners("connection") as ((socket: Socket) => void)[];
-  const serve = (socket: Socket, release: (() => void) | undefined): void => {
-    if (release === undefined || socket.destroyed || !server.listening) {
-      socket.destroy();
-      release?.();
-      return;
-    }
-    socket.once("close", release);
-    if (isRemote) socket.resume();
-    for (const listener of listeners) listener.call(server, socket);
-  };
-  // Nothing is read while the answer is on its way. A server of HTTP has this member, but not the option for it.
-  Object.assign(server, { pauseOnConnect: isRemote });
-  server.removeAllListeners("connection");
-  server.on("connection", (socket) => {
-    const host = socket.remoteAddress; // absent if the peer has already hung up
-    whenAnswered(host === undefined ? undefined : admit(host), (release) => serve(socket, release));
-  });
-}
 
 /** The time for a whole request of HTTP and its answer: three times that for its head. */
 export function exchangeTimeoutMs(handshakeTimeoutMs: number): number {

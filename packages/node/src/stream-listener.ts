@@ -4,12 +4,11 @@ import {
   CONNECTIONS_MAX,
   HANDSHAKE_TIMEOUT_MS,
   type ListenerContext,
-  PLAIN_SOCKETS_MAX,
   SOCKET_OPTIONS,
   openPort,
   withTls,
 } from "./open-port.ts";
-import { admitSockets } from "./socket-bounds.ts";
+import { PortSockets } from "./port-sockets.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { TlsPort } from "./tls-port.ts";
 
@@ -20,6 +19,7 @@ export class StreamListener implements Listener {
   readonly #server: Server;
   readonly #options: StreamListenOptions;
   readonly #tlsPort: TlsPort | undefined;
+  readonly #sockets: PortSockets;
   readonly #streams = new Set<SocketStream>();
   readonly #streamsMax: number;
   #closing: Promise<void> | undefined;
@@ -36,12 +36,11 @@ export class StreamListener implements Listener {
     this.#streamsMax = options.connectionsMax ?? CONNECTIONS_MAX;
     const server = createServer(SOCKET_OPTIONS, (socket) => this.#serve(socket, nextId()));
     this.#server = server;
-    server.maxConnections = this.#streamsMax + PLAIN_SOCKETS_MAX;
     const { tls, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
     const timedOut = (): void => void this.silentCount++;
     this.#tlsPort =
       tls && withTls(options, () => new TlsPort(server, { tls, handshakeTimeoutMs, timedOut }));
-    admitSockets(server, gate);
+    this.#sockets = new PortSockets(server, gate, this.#streamsMax);
   }
 
   renewTls(tls: ServerTls): void {
@@ -68,6 +67,7 @@ export class StreamListener implements Listener {
       socket.destroy();
       return;
     }
+    this.#sockets.keep(socket);
     const stream = new SocketStream(id, socket);
     this.#streams.add(stream);
     void stream.whenClosed.then(() => this.#streams.delete(stream));

@@ -71,6 +71,7 @@ export const SETTING_NAMES = [
   "connectionsMax",
   "handshakeTimeoutMs",
   "idleTimeoutMs",
+  "asksAboutBodies",
 ] as const;
 
 export type Peer = Pick<Connection, "remote" | "path" | "identity" | "isProxied"> &

@@ -123,6 +123,6 @@ function hasRecordVersion(first: Buffer): boolean {
 }
 
 /** The same for a TLS socket and for the socket below it, which Node.js does not give out. */
-function addressOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+export function addressOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }

@@ -3,8 +3,8 @@
  *
  * What a hostile peer can hold: a socket until its request's headers are complete
  * (`HANDSHAKE_TIMEOUT_MS`), its request is answered (`exchangeTimeoutMs`) or it was idle between requests
- * (`idleTimeoutMs`); a socket in a TLS handshake (`HANDSHAKE_TIMEOUT_MS`, too); and of all these at most
- * `PLAIN_SOCKETS_MAX`. A connection, once open, is in the hands of its protocol.
+ * (`idleTimeoutMs`); a socket in a TLS handshake (`HANDSHAKE_TIMEOUT_MS`, too); and of all these as many as
+ * `PortSockets` leaves it. A connection, once open, is in the hands of its protocol.
  */
 import {
   type ListenOptions,
@@ -27,14 +27,14 @@ import {
   CONNECTIONS_MAX,
   HANDSHAKE_TIMEOUT_MS,
   type ListenerContext,
-  PLAIN_SOCKETS_MAX,
   SOCKET_OPTIONS,
   openPort,
   withTls,
 } from "./open-port.ts";
-import { admitSockets, answerPings, boundExchanges, exchangeTimeoutMs } from "./socket-bounds.ts";
+import { answerPings, boundExchanges, exchangeTimeoutMs } from "./socket-bounds.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
-import { type Refusal, whenAnswered } from "./port-gate.ts";
+import { type Answer, type Refusal, whenAnswered } from "./port-gate.ts";
+import { PortSockets } from "./port-sockets.ts";
 import { TlsPort } from "./tls-port.ts";
 import { REASON_HEADER, certificateProblemOf, printable } from "./tls-problem.ts";
 import { WsConnection, frameLimit } from "./ws-connection.ts";
@@ -105,6 +105,7 @@ class WsListener implements Listener {
   readonly #context: ListenerContext;
   readonly #webSockets: WebSocketServer;
   readonly #tlsPort: TlsPort | undefined;
+  readonly #sockets: PortSockets;
   readonly #connections = new Set<WsConnection>();
   #freed: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
@@ -121,9 +122,6 @@ class WsListener implements Listener {
       perMessageDeflate: false,
       skipUTF8Validation: true, // a text message is refused whatever it holds
     });
-    server.maxConnections = this.#connectionsMax + PLAIN_SOCKETS_MAX;
-    // Idle sockets may stay for minutes, and must not keep clients and other nodes out of a full port for that long.
-    server.on("drop", () => server.closeIdleConnections());
     server.on("connection", (socket: Socket) => {
       socket.on("error", (error) => {
         if ("code" in error && error.code === "ERR_HTTP_REQUEST_TIMEOUT") this.silentCount++;
@@ -133,16 +131,22 @@ class WsListener implements Listener {
     const timedOut = (): void => void this.silentCount++;
     const settings = { handshakeTimeoutMs, timedOut, isHttp: true };
     this.#tlsPort = tls && withTls(options, () => new TlsPort(server, { tls, ...settings }));
-    admitSockets(server, context.gate);
+    this.#sockets = new PortSockets(server, context.gate, this.#connectionsMax);
+    this.#sockets.releaseIdle(server, handshakeTimeoutMs / 2);
     const service = new HttpService(options.http, context.trace, {
-      refusalOf: (message) =>
-        context.gate.checksRequests
-          ? context.gate.refusalOf(arrivalOf("request", message))
-          : undefined,
+      asksAboutBodies: options.asksAboutBodies === true,
+      refusalOf: (message, response) => {
+        const admitting = this.#sockets.use(message.socket, response);
+        return admitting
+          ? admitting.then(() => this.#refusalOf(message))
+          : this.#refusalOf(message);
+      },
       untimed: boundExchanges(server, exchangeTimeoutMs(handshakeTimeoutMs), options.idleTimeoutMs),
     });
     server.on("request", (message, response) => void service.serve(message, response));
-    server.on("upgrade", (message, socket, head) => this.#upgrade(message, socket, head));
+    server.on("upgrade", (message, socket, head) => {
+      whenAnswered(this.#sockets.use(message.socket), () => this.#upgrade(message, socket, head));
+    });
   }
 
   renewTls(tls: ServerTls): void {
@@ -178,6 +182,11 @@ class WsListener implements Listener {
     return this.#options.connectionsMax ?? CONNECTIONS_MAX;
   }
 
+  #refusalOf(message: http.IncomingMessage): Answer<Refusal | undefined> {
+    const { gate } = this.#context;
+    return gate.checksRequests ? gate.refusalOf(arrivalOf("request", message)) : undefined;
+  }
+
   #upgrade(message: http.IncomingMessage, socket: Duplex, head: Buffer): void {
     const arrival = arrivalOf("connection", message);
     whenAnswered(this.#context.gate.handshake(arrival, headerMap(message.headers)), (verdict) => {
@@ -207,6 +216,7 @@ class WsListener implements Listener {
       client,
       maxFirstFrameBytes: this.#options.maxFirstFrameBytes,
     });
+    this.#sockets.keep(socket);
     answerPings(webSocket);
     this.#connections.add(connection);
     void connection.whenClosed.then(() => this.#forget(connection));

@@ -9,7 +9,7 @@ import { type AddressInfo, connect as connectTcp, createServer } from "node:net"
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type WsNetwork } from "../src/ws-network.ts";
-import { connectTo, loopback, testedNetwork } from "./loopback.ts";
+import { connectTo, loopback, socketTo, testedNetwork } from "./loopback.ts";
 
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
 
@@ -270,4 +270,20 @@ test("requests that arrive together are all answered, in their order, however ma
   const answers = await exchange(port, requests.join(""));
 
   expect(answers.match(/(?<=<)[^>]*/g)).toEqual(paths);
+});
+
+test("the requests of one socket leave places to those of others", async () => {
+  const held = Promise.withResolvers<void>();
+  let heldCount = 0;
+  const { network, url, port } = await serve(async ({ path }) => {
+    if (path === "/held") await (heldCount++, held.promise);
+    return { status: 200 };
+  });
+
+  (await socketTo(port)).write("GET /held HTTP/1.1\r\nHost: h\r\n\r\n".repeat(1100));
+  await vi.waitUntil(() => heldCount >= 768, 120_000);
+
+  const { status } = await network.request(url, { timeoutMs: 120_000 });
+  held.resolve();
+  expect([status, heldCount]).toEqual([200, 768]);
 });

@@ -7,6 +7,8 @@ import {
   type Trace,
   noTrace,
 } from "@kvs/env";
+import { once } from "node:events";
+import { type Socket, connect } from "node:net";
 import { afterAll, beforeAll, onTestFinished } from "vitest";
 import { WsNetwork } from "../src/ws-network.ts";
 
@@ -138,6 +140,25 @@ export async function connectTo(
   onTestFinished(() => recorder.connection.close("discard"));
   if (isRecorded) await accepted(at);
   return recorder;
+}
+
+/** A socket that is open until the test ends. */
+export async function socketTo(port: number): Promise<Socket> {
+  const socket = connect(port, "127.0.0.1").on("error", () => undefined);
+  onTestFinished(() => void socket.destroy());
+  await once(socket, "connect");
+  return socket;
+}
+
+/** Opens sockets one after another, and sends a text on each. */
+export async function socketsTo(port: number, count: number, text: string): Promise<Socket[]> {
+  const sockets: Socket[] = [];
+  while (sockets.length < count) {
+    const socket = await socketTo(port);
+    await new Promise((sent) => socket.write(text, sent));
+    sockets.push(socket);
+  }
+  return sockets;
 }
 
 /** Bytes that name themselves: `0 1 2 …` from a number. */

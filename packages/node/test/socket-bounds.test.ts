@@ -1,17 +1,10 @@
 import { once } from "node:events";
-import { type Socket, connect } from "node:net";
+import { connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
-import { loopback, testedNetwork } from "./loopback.ts";
+import { loopback, socketTo, testedNetwork } from "./loopback.ts";
 
 const GET = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n";
-
-async function socketTo(port: number): Promise<Socket> {
-  const socket = connect(port, "127.0.0.1").on("error", () => undefined);
-  onTestFinished(() => void socket.destroy());
-  await once(socket, "connect");
-  return socket;
-}
 
 test("a socket that says nothing is asked about, and released when it closes", async () => {
   const hosts: string[] = [];

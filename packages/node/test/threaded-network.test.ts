@@ -38,7 +38,9 @@ const OTHER_FILES = [
   "stream-listener",
   "tls",
   "http-service",
+  "request-bodies",
   "socket-bounds",
+  "port-sockets",
 ];
 
 let worker: Worker;

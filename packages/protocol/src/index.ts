@@ -101,6 +101,7 @@ export {
   type Batch,
   type Batches,
   type BeginOptions,
+  type CursorCharge,
   type DatabaseExecutor,
   type Executor,
   OpenBatches,
@@ -108,10 +109,12 @@ export {
   type ObservedQuery,
   type MemoryLimits,
   type MemoryQuota,
+  type OwnedQuota,
   type QueryObserver,
   type RequestContext,
   type RequestMethods,
   type RowWitness,
+  type ShareOwned,
   type TransactionExecutor,
   type WitnessedRow,
 } from "./executors/executor.ts";
@@ -226,7 +229,6 @@ export {
 } from "./wire/handshake.ts";
 export { afterParts, cutsAfter, modifyInParts } from "./api/in-parts.ts";
 export { type HttpCaller, type HttpExchange, type HttpGateway } from "./executors/http-gateway.ts";
-export type { OwnedQuota, ShareOwned } from "./executors/shares.ts";
 export { hostedExecutor } from "./executors/hosted-executor.ts";
 export { PassedTransaction } from "./executors/passed-transaction.ts";
 export {

@@ -54,9 +54,10 @@ import { CURSOR_PAUSE_MS, DRAIN_POLL_MS, shuttingDown } from "./connection/excha
 import { AnswerFlusher } from "./connection/outbox.ts";
 import { ClientConnection, type ConnectionHost } from "./connection/client-connection.ts";
 import { type GatewayDependencies, Gateways } from "./gateway/gateways.ts";
-import { HttpApi, isApiRequest } from "./gateway/http-api.ts";
+import { HttpApi, answerToUnread, isApiRequest } from "./gateway/http-api.ts";
 import { isForwarded } from "./gateway/http-forwarding.ts";
 import { drainClients } from "./replicas/drain.ts";
+import { nodeNameOf } from "./tls/node-identity.ts";
 import { amongNodes } from "./tls/node-network.ts";
 import { TlsListener } from "./tls/tls-listener.ts";
 import { AddressGate } from "./limits/address-gate.ts";
@@ -168,12 +169,11 @@ export class Server extends ManyFields implements AsyncDisposable {
     const operations = new OperationRegistry(environment.clock, nodeId, options.databases);
     this.#tenants = accounts && this.#makeTenants(options, accounts, operations);
     const owners = new Owners(accounts, this.#admission, environment.memory);
-    const meters = this.#tenants?.meters;
-    const counted = { ...options, accounts, tenants: accounts, meters, owners };
-    this.#limiter = new Limiter(environment.clock, this.#metrics.registry, counted);
+    this.#limiter = this.#makeLimiter(options, accounts, owners);
     this.#host = {
       operations,
       limiter: this.#limiter,
+      idleCursors: owners.idleCursors,
       logins: this.#logins,
       environment,
       nodeId,
@@ -204,6 +204,13 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#console = options.consoleFiles && new ConsoleSite(environment, options.consoleFiles);
     this.#addMetrics(options);
     this.#monitor = this.#makeMonitor(options);
+  }
+
+  #makeLimiter(options: ServerOptions, accounts: Accounts | undefined, owners: Owners): Limiter {
+    const meters = this.#tenants?.meters;
+    const { connectionsMax } = this.#settings.limits;
+    const counted = { ...options, accounts, tenants: accounts, meters, owners, connectionsMax };
+    return new Limiter(this.#environment.clock, this.#metrics.registry, counted);
   }
 
   #makeMonitor({ diagnostics, resourceUsage, httpGateway, version }: ServerOptions): NodeMonitor {
@@ -497,6 +504,7 @@ export class Server extends ManyFields implements AsyncDisposable {
         tls?.watch(client.connectionId, { connection, end: (error) => client.end(error) });
       },
       http: (request) => this.#routeHttp(request),
+      asksAboutBodies: true,
     });
     tls?.open(this.#listener);
     this.#scheduleSweep();
@@ -518,9 +526,13 @@ export class Server extends ManyFields implements AsyncDisposable {
   #routeHttp(arrived: HttpRequest): HttpResponse | Promise<HttpResponse> {
     const request = this.#gate.requestOfClient(arrived, isForwarded(arrived));
     if (request === undefined) return refuseAddress();
-    return this.#makeHttpApi && isApiRequest(request) && this.#origins.mayAsk(request)
-      ? (this.#httpApi ??= this.#makeHttpApi()).answer(request)
-      : this.#limiter.answerHttp(request, () => this.#answerHttp(request));
+    if (this.#makeHttpApi && isApiRequest(request) && this.#origins.mayAsk(request))
+      return (this.#httpApi ??= this.#makeHttpApi()).answer(request);
+    if (request.unreadBody === undefined)
+      return this.#limiter.answerHttp(request, () => this.#answerHttp(request));
+    // Outside the API only nodes send long bodies. Without TLS they cannot prove who they are, so all others have one share.
+    const isStranger = this.#logins.isNeeded && nodeNameOf(request.identity) === undefined;
+    return answerToUnread(request.unreadBody, isStranger ? "callers without a login" : undefined);
   }
 
   /** Answers what another node asks. Nodes do not come through a proxy, and its clients must not pass for them. */

@@ -50,8 +50,51 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "requests of the HTTP API under way",
-    at: ["server/src/gateway/http-api.ts EXCHANGES_MAX MemoryBudget"],
-    tests: ["http/test/shares.test.ts only its share of the places"],
+    at: [
+      "server/src/gateway/http-api.ts EXCHANGES_MAX ALL_EXCHANGES_MAX MemoryBudget",
+      "node/src/http-service.ts REQUESTS_MAX PIPELINED_REQUESTS_MAX",
+    ],
+    tests: [
+      "http/test/shares.test.ts only its share of the places",
+      "node/test/http-service.test.ts the requests of one socket leave places",
+    ],
+  },
+  {
+    what: "the bodies of HTTP requests",
+    at: ["node/src/request-bodies.ts BODIES_MAX_BYTES UNOWNED_MAX_BYTES MemoryBudget"],
+    tests: [
+      "http/test/shares.test.ts only its share of the bodies",
+      "node/test/request-bodies.test.ts short bodies that never end",
+    ],
+  },
+  {
+    what: "streams of events",
+    at: ["http/src/event-streams.ts STREAMS_MAX MemoryBudget"],
+    tests: ["http/test/shares.test.ts only its share of the streams"],
+  },
+  {
+    what: "connections",
+    at: ["node/src/open-port.ts CONNECTIONS_MAX", "server/src/limits/limiter.ts MemoryBudget"],
+    tests: [`${OF_CLIENT} only its share of the connections`],
+  },
+  {
+    what: "other sockets, of which the address with the most loses one",
+    at: ["node/src/open-port.ts PLAIN_SOCKETS_MAX"],
+    tests: ["node/test/port-sockets.test.ts more sockets than a port has"],
+  },
+  {
+    what: "the memory of idle cursors",
+    at: ["server/src/limits/idle-cursors.ts MemoryBudget"],
+    tests: [
+      `${OF_CLIENT} the idle cursors of a tenant`,
+      "http/test/shares.test.ts the idle cursors of an account",
+      "mongodb/test/shares.test.ts the idle cursors of an account",
+    ],
+  },
+  {
+    what: "the cursors of the HTTP API",
+    at: ["http/src/cursors.ts NODE_CURSORS_MAX MemoryBudget"],
+    tests: ["http/test/shares.test.ts only its share of the number of cursors"],
   },
   {
     what: "the writes of open transactions",
@@ -110,17 +153,6 @@ const SHARED: readonly SharedPool[] = [
 
 /** Pools that one owner can fill, or in which it can make others wait, each with what happens then. */
 const WITHOUT_SHARE: Readonly<Record<Place, string>> = {
-  "http/src/event-streams.ts STREAMS_MAX": "ten accounts can hold all streams of events",
-  "node/src/http-service.ts BODIES_MAX_BYTES": "bodies are collected before the login; then 503",
-  "node/src/http-service.ts REQUESTS_MAX":
-    "requests with a slow short body count before the login; then 503",
-  "node/src/open-port.ts CONNECTIONS_MAX PLAIN_SOCKETS_MAX":
-    "only quotas and the limits of addresses bound one caller's sockets",
-  "http/src/cursors.ts NODE_CURSORS_MAX":
-    "what the pages of idle cursors hold is request memory without an owner",
-  "server/src/connection/cursor-table.ts CursorTable": "what idle cursors hold is not counted",
-  "mongodb/src/commands/cursor-limits.ts #chargedBytes":
-    "with its sorts, the idle cursors of one owner can overdraw the memory of requests",
   "txn/src/store-reads.ts ValueMemory":
     "reads of long values wait for memory in the order of arrival",
   "txn/src/transactions/rewrite-memory.ts MemoryBudget":
@@ -152,8 +184,6 @@ const WITHOUT_SHARE: Readonly<Record<Place, string>> = {
     "the cached plans are bounded for each collection, and not together",
   "server/src/tenants/turn-sharing.ts TurnSharing":
     "long work takes turns by tenant, but not by account",
-  "mongodb/src/commands/profiler.ts DATABASES_MAX":
-    "the databases that are profiled; tenants cannot profile",
 };
 
 /** Bounds that need no share, each with the reason. */
@@ -164,6 +194,8 @@ const NO_POOL: Readonly<Record<Place, string>> = {
   "mongodb/src/sessions/transaction-parts.ts DATABASES_MAX": "of one transaction",
   "mongodb/src/sessions/transactions.ts SESSIONS_MAX":
     "it forgets only what the store can tell again",
+  "mongodb/src/commands/profiler.ts DATABASES_MAX":
+    "only an administrator of the whole server has a database profiled",
   "mongodb/src/commit-delay.ts WAITING_MAX": "beyond it, writes go on at once",
   "node/src/http-service.ts BATCH_REQUESTS_MAX": "beyond it, requests begin at once",
   "query/src/engine/database-engine.ts MemoryBudget":

@@ -23,6 +23,7 @@ export interface AccessOptions {
   /** After so many entries the cluster's log is truncated. Default: never. */
   readonly logEntries?: number;
   readonly requestsMax?: number;
+  readonly connectionsMax?: number;
   /** Of the requests of n1. */
   readonly memory?: MemoryBudget;
   /** A node that knows the formats only up to this one. */
@@ -183,7 +184,14 @@ export class AccessWorld {
   }
 
   async #serve(given: Environment, name: string, join?: JoinOptions): Promise<void> {
-    const { isEncrypted = false, logEntries, requestsMax, older, memory } = this.#options;
+    const {
+      isEncrypted = false,
+      logEntries,
+      requestsMax,
+      connectionsMax,
+      older,
+      memory,
+    } = this.#options;
     const own = memory !== undefined && name === "n1" ? { ...given, memory } : given;
     const environment = older?.[0] === name ? knowingFormat(own, older[1]) : own;
     const credentials = simulatedCredentials(nodeCertificate(name));
@@ -202,7 +210,10 @@ export class AccessWorld {
       },
     });
     const parts = { databases: node, clusterControl: node, peers: node, nodeId: name };
-    const limits = requestsMax === undefined ? {} : { requestsMax };
+    const limits = {
+      ...(requestsMax && { requestsMax }),
+      ...(connectionsMax && { connectionsMax }),
+    };
     await Server.start(environment, { ...parts, tls, host: name, insecure: true, limits });
     this.#nodes.set(name, node);
   }

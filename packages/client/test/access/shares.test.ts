@@ -4,7 +4,7 @@ import { MemoryBudget } from "@kvs/env";
 import { FrameWriter, RequestCode } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { type ConnectedDatabase } from "../../src/connect-with.ts";
-import { type AccessWorld, codeOf, helloOf, withAccess } from "./access-world.ts";
+import { type AccessWorld, ROOT, codeOf, helloOf, withAccess } from "./access-world.ts";
 
 interface Neighbours {
   readonly world: AccessWorld;
@@ -260,4 +260,39 @@ test("the live queries of a tenant that run for long leave places for those of a
     memory.give(memory.limitBytes);
     await Promise.all(results);
     for (const reader of readers) await reader.return?.();
+  }));
+
+test("the idle cursors of a tenant hold only its share of the memory, until they are killed or abandoned", () =>
+  withTenants(16 << 20, async ({ world, loud, quiet, memory }) => {
+    const files = Array.from({ length: 12 }, () => ({ text: TEXT.repeat(4) }));
+    for (const db of [loud, quiet]) await db.collection("files").insertMany(files);
+    const query = (db: ConnectedDatabase) => db.collection("files").find();
+    const open = (db: ConnectedDatabase) => query(db)[Symbol.asyncIterator]().next();
+
+    const [, refusal] = await untilRefused(() => open(loud));
+
+    expect(refusal).toMatch(/MEMORY_LIMIT.*the open cursors of the tenant "loud" need more than/);
+    expect(memory.usedBytes).toBeGreaterThan(6 << 20);
+    expect(memory.usedBytes).toBeLessThanOrEqual(8 << 20);
+    expect(await query(quiet).toArray()).toHaveLength(12);
+    await world.sleep(61_000);
+    expect(await codeOf(open(loud))).toBe("ok");
+    const operations = world.root.operations();
+    for (const { id, type } of (await operations.list()).operations)
+      if (type === "cursor") await operations.kill(id);
+    expect(memory.usedBytes).toBe(0);
+  }));
+
+test("an account has only its share of the connections, and all of them while it is the only one", () =>
+  withAccess({ connectionsMax: 16 }, async (world) => {
+    const apiKey = await world.users.createApiKey("loud", { roles: ["read"] });
+    const connectRoot = () => world.connect({ ...ROOT, connections: 1, timeoutMs: 3000 });
+
+    const [count, refusal] = await untilRefused(() => world.loggedIn("n1", apiKey));
+
+    expect([count, refusal]).toEqual([8, expect.stringContaining("RATE_LIMITED")]);
+    expect(await codeOf(connectRoot())).toBe("ok");
+    await world.users.revokeApiKey("loud");
+    await world.sleep(1000);
+    expect(await untilRefused(connectRoot)).toEqual([14, expect.any(String)]);
   }));

@@ -124,7 +124,7 @@ export const KEY_ROUTES: readonly Route[] = [
       };
       return services.cursors.first(
         call,
-        () => call.execute({ type: "scan", range }, {}),
+        (context) => call.execute({ type: "scan", range }, context),
         ({ key, value, version }, form) => ({
           key: decodeKey(key),
           value: value && new Data(decodeExact(value), form),

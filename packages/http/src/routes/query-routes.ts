@@ -173,7 +173,7 @@ export const QUERY_ROUTES: readonly Route[] = [
       const request = { type: "distinct", field, ...queryOf(call, call.body()) } as const;
       return call.asked.services.cursors.first(
         call,
-        () => call.execute(request, {}),
+        (context) => call.execute(request, context),
         (found, form) => new Data(memberOf(exactDocument(found) as never, "v"), form),
       );
     },
@@ -268,7 +268,7 @@ function documents(
 ): Promise<Reply> {
   return call.asked.services.cursors.first(
     call,
-    () => call.execute(request, {}),
+    (context) => call.execute(request, context),
     (found, form) => new Data(exactDocument(found), form),
   );
 }

@@ -9,13 +9,15 @@
  *    than there is room for would end each other's cursors, and none would finish.
  * 3. Until then a small newcomer waits. A large one is refused, since it would wait with memory that the readers need. For a
  *    large one the time is `LARGE_ABANDONED_MS`: few fit, and their readers take seconds for each document.
- * 4. What cursors hold counts as request memory, and takes at most half of it.
+ * 4. Cursors hold at most half as much as the memory of requests. The server counts that, with the cursors of its other protocols,
+ *    in the share of their owner. An owner beyond its share loses its own cursors, by rules 2 and 3.
  * 5. An account that stays within an equal share of the limits is never refused. The cursors of the account that holds
  *    the most may all be busy, as those are that wait by rule 3, and would otherwise lock the others out.
  * 6. All accounts of a tenant count as one.
  */
 import { DOCUMENT_MAX_BYTES } from "@kvs/codec";
 import { type Environment, FreshMap, type KvsError, sleep } from "@kvs/env";
+import type { CursorCharge } from "@kvs/protocol";
 import type { OpenCursor } from "./cursor-lifetimes.ts";
 import { mongoError } from "./errors.ts";
 
@@ -38,12 +40,19 @@ export interface BoundedCursor extends OpenCursor {
   readonly isEnded: boolean;
   /** Of the documents that it holds for its next batch. */
   readonly aheadBytes: number;
+  readonly charge: CursorCharge | undefined;
 }
 
 /** The cursors of one account, the longest idle first. */
 interface Holdings {
   bytes: number;
   readonly cursors: Map<BoundedCursor, { readonly bytes: number; readonly idleSinceMs: number }>;
+}
+
+/** A cursor to end, and from when on. */
+interface Victim {
+  readonly cursor: BoundedCursor;
+  readonly dueMs: number;
 }
 
 export class CursorLimits {
@@ -53,7 +62,6 @@ export class CursorLimits {
   readonly #byOwner = new FreshMap<string, Holdings>();
   #count = 0;
   #bytes = 0;
-  #chargedBytes = 0;
 
   constructor(environment: Environment) {
     const { memory } = environment;
@@ -71,17 +79,30 @@ export class CursorLimits {
     if (!this.note(cursor)) return;
     const mayWait = cursor.aheadBytes <= WAITING_BYTES_MAX;
     const deadlineMs = clock.monotonicMs() + (mayWait ? ABANDONED_MS : 0);
-    while (!cursor.isEnded && (this.#count > CURSORS_MAX || this.#bytes > this.#bytesMax)) {
-      const victim = this.#victimFor(cursor, mayWait ? ABANDONED_MS : LARGE_ABANDONED_MS);
-      if (victim === undefined && this.#isWithinShare(cursor)) return;
-      const nowMs = clock.monotonicMs();
-      if (victim === undefined || victim.dueMs > Math.max(nowMs, deadlineMs)) throw this.#refusal();
-      if (victim.dueMs > nowMs) await sleep(clock, Math.ceil(victim.dueMs - nowMs));
+    const abandonedMs = mayWait ? ABANDONED_MS : LARGE_ABANDONED_MS;
+    while (!cursor.isEnded) {
+      const victim = this.#nextVictim(cursor, abandonedMs, deadlineMs);
+      if (victim === undefined) return;
+      const waitMs = victim.dueMs - clock.monotonicMs();
+      if (waitMs > 0) await sleep(clock, Math.ceil(waitMs));
       else {
         this.evictedCount++;
         await victim.cursor.end();
       }
     }
+  }
+
+  /** The cursor that has to go for a newcomer; `undefined` if none has to. @throws {KvsError} if none may go by the deadline. */
+  #nextVictim(cursor: BoundedCursor, abandonedMs: number, deadlineMs: number): Victim | undefined {
+    const refusal = cursor.charge?.refusal();
+    const isFull = this.#count > CURSORS_MAX || this.#bytes > this.#bytesMax;
+    if (refusal === undefined && !isFull) return undefined;
+    const victim = this.#victimFor(cursor, abandonedMs, refusal !== undefined);
+    const lastMs = Math.max(this.#environment.clock.monotonicMs(), deadlineMs);
+    if (victim !== undefined && victim.dueMs <= lastMs) return victim;
+    if (refusal !== undefined) throw refusal;
+    if (victim === undefined && this.#isWithinShare(cursor)) return undefined;
+    throw this.#refusal();
   }
 
   /** Notes what a cursor holds, and that it is idle from now on. Returns whether that is more than before. */
@@ -93,10 +114,12 @@ export class CursorLimits {
     holdings.cursors.set(cursor, { bytes, idleSinceMs: this.#environment.clock.monotonicMs() });
     this.#byOwner.set(cursor.holder, holdings);
     this.#add(holdings, addedBytes);
+    cursor.charge?.hold(cursor.aheadBytes);
     return addedBytes > 0;
   }
 
   remove(cursor: BoundedCursor): void {
+    cursor.charge?.release();
     const holdings = this.#byOwner.get(cursor.holder);
     const held = holdings?.cursors.get(cursor);
     if (holdings === undefined || held === undefined) return;
@@ -106,28 +129,22 @@ export class CursorLimits {
     this.#add(holdings, -held.bytes);
   }
 
-  /** Rule 4. A budget that stayed exceeded would make every command wait. */
   #add(holdings: Holdings, bytes: number): void {
     holdings.bytes += bytes;
     this.#bytes += bytes;
-    const { memory } = this.#environment;
-    if (memory === undefined) return;
-    const before = this.#chargedBytes;
-    this.#chargedBytes = Math.min(this.#bytes, Math.floor(memory.limitBytes / 2));
-    if (this.#chargedBytes > before) memory.charge(this.#chargedBytes - before);
-    else if (this.#chargedBytes < before) memory.give(before - this.#chargedBytes);
   }
 
-  /** The cursor to end by rules 1 and 2, and from when on. The newcomer is busy, so it is never chosen. */
+  /** Rules 1, 2 and 4. The newcomer is busy, so it is never chosen. */
   #victimFor(
     { holder }: BoundedCursor,
     abandonedMs: number,
-  ): { cursor: BoundedCursor; dueMs: number } | undefined {
+    isOwnOnly: boolean,
+  ): Victim | undefined {
     const isForCount = this.#count > CURSORS_MAX;
     const weightOf = ({ bytes, cursors }: Holdings): number => (isForCount ? cursors.size : bytes);
     const own = this.#byOwner.get(holder)!;
     let largest = own;
-    for (const holdings of this.#byOwner.values()) {
+    for (const holdings of isOwnOnly ? [] : this.#byOwner.values()) {
       if (weightOf(holdings) > weightOf(largest)) largest = holdings;
     }
     for (const [cursor, { idleSinceMs }] of largest.cursors) {

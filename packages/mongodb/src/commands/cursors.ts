@@ -17,6 +17,7 @@ import {
   type Batches,
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_DEFAULT,
+  type CursorCharge,
   type FoundDocument,
   type GatewayCursorContext,
   type RequestContext,
@@ -35,6 +36,8 @@ import { membersOf } from "./members.ts";
 const FIRST_BATCH_DOCUMENTS = 101;
 /** What an element of an array takes beside its value: its type and its index. */
 const ELEMENT_BYTES = 10;
+/** A cursor whose last step is longer stays among the server's operations while it has that step, so that it can be killed. */
+const UNLISTED_BYTES_MAX: number = 16 << 10;
 
 export interface CursorOptions {
   /** `database.collection`. */
@@ -100,12 +103,20 @@ export class Cursors {
       onCursorClosed: (killedFor) => {
         if (options.stream === undefined) void this.#open.get(id)?.lose(killedFor ?? killed());
       },
+      keepsLastStep: ({ items }, end) => {
+        const open = options.stream === undefined ? this.#open.get(id) : undefined;
+        if (open === undefined || bytesOf(items as FoundDocument[]) <= UNLISTED_BYTES_MAX)
+          return false;
+        open.endWith(end);
+        return true;
+      },
     };
     const batches = await begin(context);
     const cursor: Cursor = new Cursor(this.#environment, batches, {
       ...options,
       owner: command.owner,
       shareOwner: command.caller.shareOwner,
+      charge: command.caller.newCursorCharge?.(),
       database: command.database,
       transactionEnd: scope.transactionEnd,
       limits: this.#limits,
@@ -249,6 +260,10 @@ function contextOfCursor({ context }: Scope): RequestContext {
   return { ...context, deadlineMs: undefined, signal: undefined };
 }
 
+function bytesOf(documents: readonly FoundDocument[]): number {
+  return documents.reduce((bytes, { data }) => bytes + data.length, 0);
+}
+
 function notFound(id: bigint): Error {
   const reasons = "it has ended, was idle for too long, or has made room for newer cursors";
   return mongoError("CursorNotFound", `cursor id ${id} not found: ${reasons}; begin again`);
@@ -266,6 +281,7 @@ function cursorId(value: unknown): bigint {
 interface CursorFacts extends CursorOptions {
   readonly owner: string;
   readonly shareOwner: string | undefined;
+  readonly charge: CursorCharge | undefined;
   readonly database: string;
   readonly transactionEnd: CancelSignal | undefined;
   readonly limits: CursorLimits;
@@ -291,6 +307,8 @@ class Cursor implements BoundedCursor {
   #stepBytes = 0;
   /** Why its next batch fails, once it has lost its query. */
   #lostFor: KvsError | undefined;
+  /** Takes its query off the list of operations, once that has given its last step. */
+  #unlist: (() => void) | undefined;
 
   constructor(environment: Environment, batches: Batches<FoundDocument>, facts: CursorFacts) {
     this.#environment = environment;
@@ -305,6 +323,16 @@ class Cursor implements BoundedCursor {
 
   get holder(): string {
     return this.facts.shareOwner ?? this.facts.owner;
+  }
+
+  get charge(): CursorCharge | undefined {
+    return this.facts.charge;
+  }
+
+  /** Has `unlist` called when it ends. */
+  endWith(unlist: () => void): void {
+    this.#unlist?.(); // that of an earlier query of the same cursor
+    this.#unlist = unlist;
   }
 
   /** Whether all its documents were given out. */
@@ -347,6 +375,7 @@ class Cursor implements BoundedCursor {
     this.facts.limits.remove(this);
     this.facts.transactionEnd?.removeEventListener("abort", this.#stop);
     this.facts.onEnd();
+    this.#unlist?.();
     await this.#batches.close();
     this.release?.();
   }
@@ -442,8 +471,7 @@ class Cursor implements BoundedCursor {
   #keepUnused(): void {
     const { items, heldBytes = 0 } = this.#step;
     [this.#step, this.#used] = [{ ...this.#step, items: items.slice(this.#used) }, 0];
-    const ownBytes = this.#step.items.reduce((bytes, { data }) => bytes + data.length, 0);
-    this.aheadBytes = Math.max(ownBytes, heldBytes);
+    this.aheadBytes = Math.max(bytesOf(this.#step.items), heldBytes);
   }
 
   /** @throws {KvsError} for a single batch that others are in the way of: its rest would be lost. */

@@ -1,6 +1,6 @@
 import { type DocumentValue, encodeDocument } from "@kvs/codec";
 import { CancelSource, type Environment, MemoryBudget, createRandom } from "@kvs/env";
-import type { Batches, FoundDocument } from "@kvs/protocol";
+import type { Batches, CursorCharge, FoundDocument } from "@kvs/protocol";
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { Command, Reply, Scope } from "../../src/command.ts";
@@ -57,7 +57,11 @@ class Fixture {
     };
     this.held++;
     const reply = await this.cursors.start(
-      { ...command({ find: "c" }), ...given },
+      {
+        ...command({ find: "c" }),
+        caller: { newCursorCharge: () => this.#charge() } as never,
+        ...given,
+      },
       this.#scope(given),
       options,
       () => ({ ...batches, close }),
@@ -70,6 +74,16 @@ class Fixture {
     return this.cursors
       .getMore({ ...command({ getMore: id, collection }), ...given }, this.#scope(given))
       .then(({ cursor }) => cursor as Page, nameOf);
+  }
+
+  /** As a server's, for a caller without a share. */
+  #charge(): CursorCharge {
+    let heldBytes = 0;
+    const hold = (bytes: number): void => {
+      this.memory.give(heldBytes);
+      this.memory.charge((heldBytes = bytes));
+    };
+    return { hold, refusal: () => undefined, release: () => hold(0) };
   }
 
   #scope({ transactionEnd }: Partial<Scope>): Scope {

@@ -1,5 +1,5 @@
 import type { PlanDescription } from "../api/explanation.ts";
-import type { CancelSignal, Span } from "@kvs/env";
+import type { CancelSignal, KvsError, Span } from "@kvs/env";
 import type { NumberedWrite, RetryableWrite } from "../requests/numbered-write.ts";
 import type { Principal } from "../security/principal.ts";
 import type { ReadOptions } from "../api/read-options.ts";
@@ -104,6 +104,27 @@ export interface MemoryQuota {
   require(bytes: number): void;
   /** Counts bytes whether they fit or not. A negative number gives them back. */
   add(bytes: number): void;
+}
+
+/** What a server adds to options, quotas and exchanges, so that the pools behind it can give each caller a share. It has no form on the wire. */
+export interface ShareOwned {
+  /** The tenant or account whose shares are used, as `MemoryBudget` takes it. Absent on a server with one account or none. */
+  readonly shareOwner?: string | undefined;
+}
+
+export interface OwnedQuota extends MemoryQuota, ShareOwned {
+  /** Whether the bound is only the owner's share, and no quota that an administrator has set. */
+  readonly isShareOnly?: boolean;
+}
+
+/** Counts what one cursor holds between its steps, in the memory of its server and in the share of its owner. */
+export interface CursorCharge {
+  /** The cursor holds so many bytes of documents from now on. They count whether they fit or not. */
+  hold(documentBytes: number): void;
+  /** `MEMORY_LIMIT` while the latest `hold` has its owner beyond the share. The caller then ends this cursor, or an older one. */
+  refusal(): KvsError | undefined;
+  /** Gives all back. Later calls of the charge have no effect. */
+  release(): void;
 }
 
 /** The members of a context that bound the memory of a query. */

@@ -11,9 +11,14 @@ import type { DocumentObject } from "@kvs/codec";
 import type { CancelSignal, KvsError } from "@kvs/env";
 import type { AggregateIntoRequest } from "../requests/aggregate.ts";
 import type { MemberRole, NodeLocation } from "../wire/cluster-status.ts";
-import type { DatabaseExecutor, RequestContext } from "./executor.ts";
+import type {
+  Batch,
+  CursorCharge,
+  DatabaseExecutor,
+  RequestContext,
+  ShareOwned,
+} from "./executor.ts";
 import type { LocalReplica } from "./hosted-database.ts";
-import type { ShareOwned } from "./shares.ts";
 import type { Principal } from "../security/principal.ts";
 
 export interface GatewayHost {
@@ -154,6 +159,8 @@ export interface GatewayClient extends ShareOwned {
   track(command: GatewayCommand): GatewayOperation;
   /** @throws {KvsError} `BAD_DATABASE_NAME`, `FORBIDDEN`, `UNAUTHENTICATED`, `TOO_MANY_DATABASES`; as `DatabaseProvider.open`. */
   open(database: string): GatewayUse | Promise<GatewayUse>;
+  /** For a new cursor of the client. */
+  newCursorCharge?(): CursorCharge | undefined;
   /**
    * Has the leader execute, for this client, a pipeline that this node has refused with `NOT_LEADER`.
    *
@@ -219,6 +226,11 @@ export interface GatewayUse {
 export interface GatewayCursorContext extends RequestContext {
   /** Called if the cursor is closed before its end, also by a kill. The gateway then drops what it has read ahead. */
   readonly onCursorClosed?: ((killedFor: KvsError | undefined) => void) | undefined;
+  /**
+   * Called with the last step. If it returns true, the gateway may keep items of that step for later. The cursor can then
+   * still be killed, until the gateway calls `end` or closes it.
+   */
+  readonly keepsLastStep?: ((step: Batch<unknown>, end: () => void) => boolean) | undefined;
 }
 
 /** @deprecated Use `GatewayHost`. */

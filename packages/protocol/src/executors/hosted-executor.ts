@@ -16,9 +16,9 @@ import type {
   Executor,
   RequestContext,
   RequestMethods,
+  ShareOwned,
   TransactionExecutor,
 } from "./executor.ts";
-import type { ShareOwned } from "./shares.ts";
 import type { AnswerTo, DataRequest, RequestType } from "../requests/requests.ts";
 import { ExecutorDatabase } from "../api/database.ts";
 import { Encoded, FOUND_LIMITS, type FoundDocument, keyBytes } from "../requests/encoded.ts";

@@ -8,9 +8,12 @@
  */
 import type { CancelSignal, HttpRequest, HttpResponse, KvsError, Span } from "@kvs/env";
 import type { Principal } from "../security/principal.ts";
+import type { CursorCharge, ShareOwned } from "./executor.ts";
 import type { GatewayCommandKind, GatewayUse } from "./gateway-host.ts";
 
 export interface HttpGateway {
+  /** The longest body that it takes, and its error for a longer one, which the server then does not keep. Default: any. */
+  readonly bodyLimit?: { readonly bytesMax: number; errorFor(length: number): KvsError };
   /** Gives every `KvsError` as an answer. A rejection is a bug. */
   answer(exchange: HttpExchange): Promise<HttpResponse>;
   /** The answer to a request that the server refuses. */
@@ -22,7 +25,7 @@ export interface HttpGateway {
 }
 
 /** One request and its answer. */
-export interface HttpExchange {
+export interface HttpExchange extends ShareOwned {
   readonly request: HttpRequest;
   /** Of the node that serves it. */
   readonly nodeName: string;
@@ -41,6 +44,8 @@ export interface HttpExchange {
    * @throws {KvsError} as `GatewayClient.begin`; `NOT_LEADER` on a witness.
    */
   begin(kind: Exclude<GatewayCommandKind, "greeting">, name: string): Promise<HttpCaller>;
+  /** For a new cursor of the caller, after `begin`. */
+  newCursorCharge?(): CursorCharge | undefined;
   /**
    * Has another member answer a request for the caller. A request that was forwarded is not forwarded again.
    *

@@ -52,6 +52,7 @@ import { type Access } from "../access/access.ts";
 import { type ClusterControl, withCluster } from "../cluster-control.ts";
 import { ConnectionLogin } from "../login/connection-login.ts";
 import { type Logins } from "../login/logins.ts";
+import { type IdleCursors } from "../limits/idle-cursors.ts";
 import { type Limiter } from "../limits/limiter.ts";
 import { type Throttle } from "../limits/throttle.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
@@ -83,6 +84,8 @@ export interface ConnectionHost {
   readonly admission: Admission;
   /** Absent where callers have no limits. */
   readonly limiter?: Limiter;
+  /** Absent where what cursors hold is not counted. */
+  readonly idleCursors?: IdleCursors;
   readonly operations: OperationRegistry;
   readonly metrics: ServerMetrics;
   readonly flusher: AnswerFlusher;
@@ -524,6 +527,7 @@ export class ClientConnection extends ManyFields {
       hooks: environment.hooks,
       outbox: this.#outbox,
       throttle,
+      idleCursors: this.#host.idleCursors,
       traces: takesTraces ? new CallerTraces(hello.isTraced === true) : undefined,
       isClosing: this.#host.isClosing,
       renew: (bytes) => this.#renew(bytes),

@@ -1,10 +1,16 @@
 import { type Clock, FreshMap, assert } from "@kvs/env";
-import { type Batch, type Batches, type ItemWriter, protocolError } from "@kvs/protocol";
+import {
+  type Batch,
+  type Batches,
+  type CursorCharge,
+  type ItemWriter,
+  protocolError,
+} from "@kvs/protocol";
 import { MESSAGE_BYTES, STEPS_AHEAD } from "../follow/feed-messages.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 
 /**
- * A cursor that is idle for this long may have been abandoned. It is closed if its connection needs its place, so that
+ * A cursor that is idle for this long may have been abandoned. It is closed if its connection needs its place or its memory, so that
  * abandoned cursors do not lock the connection out for their whole lifetime.
  */
 const ABANDONED_MS = 60_000;
@@ -21,6 +27,7 @@ export interface CursorSource {
   readonly holdsLog?: boolean;
   /** Whether it feeds a follower, which asks for its steps ahead. */
   readonly isFeed?: boolean;
+  readonly charge?: CursorCharge | undefined;
 }
 
 export interface CursorStep extends Batch<never> {
@@ -43,6 +50,7 @@ export interface CursorTableOptions {
   /** Counted from the end of the last step. */
   readonly idleMs: number;
   readonly clock: Pick<Clock, "monotonicMs">;
+  readonly newCharge?: () => CursorCharge | undefined;
 }
 
 /**
@@ -78,10 +86,7 @@ export class CursorTable {
   makeRoom(nowMs: number): void {
     const { cursorsMax } = this.#options;
     if (this.#cursors.size < cursorsMax) return;
-    const [oldest] = [...this.#cursors]
-      .filter(([, { isBusy, lastUsedMs }]) => !isBusy && nowMs - lastUsedMs >= ABANDONED_MS)
-      .toSorted(([, left], [, right]) => left.lastUsedMs - right.lastUsedMs);
-    if (oldest !== undefined) return this.close(oldest[0]);
+    if (this.#closeAbandoned(nowMs)) return;
     const isBurst =
       nowMs - this.#lastOpenedMs < BURST_MS ||
       [...this.#cursors.values()].some(({ hasBegun }) => !hasBegun);
@@ -91,6 +96,28 @@ export class CursorTable {
         "read them to their end, or leave their loops",
       { details: { cursorsMax, isBurst } },
     );
+  }
+
+  /** Closes the cursor that was abandoned first. Returns whether there was one. */
+  #closeAbandoned(nowMs: number): boolean {
+    const [oldest] = [...this.#cursors]
+      .filter(([, { isBusy, lastUsedMs }]) => !isBusy && nowMs - lastUsedMs >= ABANDONED_MS)
+      .toSorted(([, left], [, right]) => left.lastUsedMs - right.lastUsedMs);
+    if (oldest !== undefined) this.close(oldest[0]);
+    return oldest !== undefined;
+  }
+
+  /** For the source of a new cursor. It holds nothing before the first step. */
+  newCharge(): CursorCharge | undefined {
+    return this.#options.newCharge?.();
+  }
+
+  /** Counts what a cursor keeps for its next step. @throws {KvsError} `MEMORY_LIMIT` unless abandoned cursors make room. */
+  #hold(charge: CursorCharge, heldBytes: number): void {
+    charge.hold(heldBytes);
+    for (let refusal; (refusal = charge.refusal()) !== undefined;) {
+      if (!this.#closeAbandoned(this.#options.clock.monotonicMs())) throw refusal;
+    }
   }
 
   /** Adds a cursor and returns its id. */
@@ -105,7 +132,7 @@ export class CursorTable {
   /**
    * Makes a step of a cursor, and closes it after the last one or a failure.
    *
-   * @throws {KvsError} `CURSOR_EXPIRED`; `PROTOCOL_BAD_REQUEST` if a step of it is under way.
+   * @throws {KvsError} `CURSOR_EXPIRED`; `MEMORY_LIMIT` beyond the share of its owner; `PROTOCOL_BAD_REQUEST` if a step of it is under way.
    */
   async step(id: number, bounds: StepBounds): Promise<CursorStep> {
     const cursor = this.#cursors.get(id);
@@ -116,14 +143,15 @@ export class CursorTable {
     }
     cursor.isBusy = true;
     try {
-      const { batches, format, transaction } = cursor.source;
+      const { batches, format, transaction, charge } = cursor.source;
       const waiting = bounds.pace?.(transaction);
       if (waiting !== undefined) {
         await waiting;
         if (!this.#cursors.has(id)) throw expired(id);
       }
-      const { items, isEnd } = await batches.next(bounds.itemsMax, bounds.bytesMax);
+      const { items, isEnd, heldBytes = 0 } = await batches.next(bounds.itemsMax, bounds.bytesMax);
       if (isEnd) this.close(id);
+      else if (charge !== undefined) this.#hold(charge, heldBytes);
       return { items, isEnd, format };
     } catch (error) {
       this.close(id);
@@ -156,6 +184,7 @@ export class CursorTable {
     const cursor = this.#cursors.get(id);
     if (cursor === undefined) return;
     this.#cursors.delete(id);
+    cursor.source.charge?.release();
     cursor.source.batches.close().catch(() => undefined); // a step under way reports its own failure
   }
 

@@ -35,6 +35,7 @@ import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type ServerLimits } from "../server-options.ts";
 import { type Admission } from "./admission.ts";
 import { type CallerTraces } from "./caller-traces.ts";
+import { type IdleCursors } from "../limits/idle-cursors.ts";
 import { CursorTable } from "./cursor-table.ts";
 import { type FrameReservation } from "./frame-reservation.ts";
 import { type Outbox } from "./outbox.ts";
@@ -132,6 +133,7 @@ export interface ExchangeDependencies {
   readonly outbox: Outbox;
   /** Absent where no limit of a caller or an address can apply. */
   readonly throttle?: Throttle | undefined;
+  readonly idleCursors?: IdleCursors | undefined;
   /** Absent unless the server traces. */
   readonly traces?: CallerTraces | undefined;
   /** Whether the server refuses new requests. */
@@ -208,6 +210,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       cursorsMax: limits.cursorsMax,
       idleMs: limits.cursorIdleMs,
       clock: deps.clock,
+      newCharge: () => deps.idleCursors?.newCharge(deps.throttle?.owner?.name),
     });
     this.transactions = new TransactionTable({
       transactionsMax: limits.transactionsMax,

@@ -10,6 +10,7 @@ import {
   type FrameReader,
   type FrameWriter,
   type HostedReplica,
+  type GatewayCursorContext,
   type ItemWriter,
   NOTHING,
   NUMBER,
@@ -153,11 +154,14 @@ interface CursorRequest {
 function openCursor(handled: HandledRequest, { request, format, itemsMax }: CursorRequest): void {
   const { cursors, target, context, nowMs, transaction } = handled;
   cursors.makeRoom(nowMs);
-  const batches = target.execute(request, context) as Batches<never> | Promise<Batches<never>>;
   const isFeed = request.type === "follow";
   const holdsLog = isFeed || request.type === "copy";
+  // A share must not end a backup, a follower or other work of an administrator.
+  const charge = REQUEST_FORMATS[request.type].scope === "data" ? cursors.newCharge() : undefined;
+  const own: GatewayCursorContext = { ...context, onCursorClosed: () => charge?.release() };
+  const batches = target.execute(request, own) as Batches<never> | Promise<Batches<never>>;
   const id = cursors.open(
-    { batches: new OpenBatches(batches), format, transaction, holdsLog, isFeed },
+    { batches: new OpenBatches(batches), format, transaction, holdsLog, isFeed, charge },
     nowMs,
   );
   handled.later(stepOf(handled, id, itemsMax), STEP, () => cursors.close(id));

@@ -14,6 +14,7 @@ import {
 } from "@kvs/env";
 import {
   type AggregateIntoRequest,
+  type CursorCharge,
   type GatewayClient,
   type GatewayCommand,
   type GatewayCommandKind,
@@ -205,6 +206,10 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     this.#admittedBytes = this.stream.hasLongMessage ? 0 : this.stream.takenBytes;
     this.#admission = admission;
     admission.enter(this.#admittedBytes);
+  }
+
+  newCursorCharge(): CursorCharge | undefined {
+    return this.#host.idleCursors?.newCharge(this.shareOwner);
   }
 
   async forward(

@@ -6,11 +6,13 @@
  * 1. The credentials of every request are checked anew. Remembering a header would answer a guesser who is being throttled.
  * 2. A long answer is sent as a stream, so that its memory stays charged until its reader has taken it.
  * 3. The gateway's code is loaded at the first request.
+ * 4. A long body is read only after a login, so that strangers hold none. Its request then takes all steps, the login too.
  */
 import {
   AssertionFailure,
   type CancelSignal,
   CancelSource,
+  HTTP_BODY_MAX_BYTES,
   type HttpBodyStream,
   type HttpRequest,
   type HttpResponse,
@@ -19,15 +21,16 @@ import {
   ManyFields,
   MemoryBudget,
   type Span,
+  type UnreadBody,
   endWith,
   isKvsError,
 } from "@kvs/env";
 import {
+  type CursorCharge,
   type HttpCaller,
   type HttpExchange,
   type HttpGateway,
   REQUEST_TIMEOUT_MS,
-  type ShareOwned,
   protocolError,
 } from "@kvs/protocol";
 import { type Admission } from "../connection/admission.ts";
@@ -46,8 +49,10 @@ import { type GatewayDependencies } from "./gateways.ts";
 import { HttpCallers, type SharedCaller } from "./http-callers.ts";
 import { forwardRequest, isForwarded } from "./http-forwarding.ts";
 
-/** The network serves 1024 requests at once. The rest are for probes, and for the other nodes. */
+/** The network serves 1024 requests at once. The rest are for logins, for probes, and for the other nodes. */
 const EXCHANGES_MAX = 768;
+/** With those that have not logged in yet, and those that end a transaction or a cursor. */
+const ALL_EXCHANGES_MAX = 896;
 /** The network hangs up after three times the time of a handshake. The error of a deadline has to leave before that. */
 const DEADLINE_HANDSHAKES = 2.5;
 /** The text of a body and the values that are parsed from it take about so many times the memory of a frame. */
@@ -64,6 +69,16 @@ export interface HttpApiDependencies extends GatewayDependencies {
 /** Whether a request is one for the HTTP API. */
 export function isApiRequest({ path }: HttpRequest): boolean {
   return path.startsWith("/v1/") || path === "/v1";
+}
+
+/** Has an arriving body read within the share of this owner, and gives only a status for one that was dropped. */
+export function answerToUnread(
+  { type }: UnreadBody,
+  owner?: string,
+  bytesMax: number = HTTP_BODY_MAX_BYTES,
+): HttpResponse {
+  if (type === "arriving") return { status: 100, bodyAllowance: { owner, bytesMax } };
+  return { status: type === "too-long" ? 413 : 503 };
 }
 
 export class HttpApi {
@@ -84,15 +99,12 @@ export class HttpApi {
 
   /** Answers a request that `WebOrigins.mayAsk` has allowed. */
   async answer(request: HttpRequest): Promise<HttpResponse> {
-    const { origins, limiter } = this.#host;
+    const { origins } = this.#host;
     const gateway = this.#gateway ?? (await (this.#loading ??= this.#load()));
     const problem = origins.problemOfApiRequest(request);
-    const ask = (): Promise<HttpResponse> => this.#exchange(gateway, request);
-    // These need no login, so only their address can pay for them.
-    const isPublic = request.method === "OPTIONS" || request.path === "/v1/openapi.json";
     const response =
       problem === undefined
-        ? await (isPublic ? limiter.answerHttp(request, ask) : ask())
+        ? await this.#route(gateway, request)
         : gateway.refuse(request, protocolError("FORBIDDEN", problem));
     const forPage = origins.headersFor(request.headers);
     // The prefix is added here, since the answer may be the leader's, or the stored one of an idempotency key.
@@ -128,11 +140,40 @@ export class HttpApi {
     return (this.#gateway = await this.#host.load());
   }
 
-  async #exchange(gateway: HttpGateway, request: HttpRequest): Promise<HttpResponse> {
-    if (this.#running.size >= EXCHANGES_MAX) {
-      const message = `this node serves ${EXCHANGES_MAX} HTTP requests at once; try again`;
-      return gateway.refuse(request, protocolError("OVERLOADED", message));
+  #route(gateway: HttpGateway, request: HttpRequest): Promise<HttpResponse> {
+    const { method, path, unreadBody } = request;
+    if (unreadBody !== undefined) return this.#judgeBody(gateway, request, unreadBody);
+    const ask = (): Promise<HttpResponse> => this.#exchange(gateway, request);
+    // These need no login, so only their address can pay for them.
+    const isPublic = method === "OPTIONS" || path === "/v1/openapi.json";
+    return isPublic ? this.#host.limiter.answerHttp(request, ask) : ask();
+  }
+
+  /** Rule 4. */
+  async #judgeBody(
+    gateway: HttpGateway,
+    request: HttpRequest,
+    body: UnreadBody,
+  ): Promise<HttpResponse> {
+    const { bodyLimit } = gateway;
+    if (body.type === "no-room")
+      return gateway.refuse(request, protocolError("OVERLOADED", `${body.reason}; try again`));
+    if (body.type === "too-long")
+      return bodyLimit
+        ? gateway.refuse(request, bodyLimit.errorFor(body.length))
+        : answerToUnread(body);
+    try {
+      const caller = await this.#callers.enter(request);
+      caller.release();
+      return answerToUnread(body, caller.throttle?.owner?.name, bodyLimit?.bytesMax);
+    } catch (error) {
+      if (!isKvsError(error)) throw error;
+      return gateway.refuse(request, error);
     }
+  }
+
+  async #exchange(gateway: HttpGateway, request: HttpRequest): Promise<HttpResponse> {
+    if (this.#running.size >= ALL_EXCHANGES_MAX) return gateway.refuse(request, noPlace());
     const exchange = new Exchange(this.#host, this.#callers, this.#places, request);
     this.#running.add(exchange);
     let response: HttpResponse;
@@ -163,7 +204,7 @@ export class HttpApi {
 
 type Kind = Parameters<HttpExchange["begin"]>[0];
 
-class Exchange extends ManyFields implements HttpExchange, ShareOwned {
+class Exchange extends ManyFields implements HttpExchange {
   readonly request: HttpRequest;
   readonly deadlineMs: number;
   span: Span | undefined;
@@ -238,9 +279,10 @@ class Exchange extends ManyFields implements HttpExchange, ShareOwned {
   #takePlace(throttle: Throttle | undefined, isLimited: boolean): void {
     const owner = throttle?.owner?.name;
     this.shareOwner = owner;
-    if (owner === undefined || !isLimited) return;
+    if (!isLimited) return;
     this.#hasPlace = this.#places.tryTake(1, owner);
     if (this.#hasPlace) return;
+    if (owner === undefined) throw noPlace();
     const message = `${owner} has its share of ${this.#places.shareOf(owner)} HTTP requests under way; try again`;
     throw protocolError("OVERLOADED", message);
   }
@@ -286,6 +328,10 @@ class Exchange extends ManyFields implements HttpExchange, ShareOwned {
       () => void (this.#reservedBytes = bytes),
       () => Promise.reject(noMemory(memory, owner)),
     );
+  }
+
+  newCursorCharge(): CursorCharge | undefined {
+    return this.#host.idleCursors?.newCharge(this.shareOwner);
   }
 
   forward(
@@ -411,6 +457,11 @@ function metered(
 function requireRoom(memory: MemoryBudget, { throttle }: SharedCaller): void {
   const owner = throttle?.owner;
   if (!memory.fits(0) || isBeyondShare(memory, owner)) throw noMemory(memory, owner?.answersName);
+}
+
+function noPlace(): KvsError {
+  const message = `this node serves ${EXCHANGES_MAX} HTTP requests at once; try again`;
+  return protocolError("OVERLOADED", message);
 }
 
 function noMemory(memory: MemoryBudget, owner: string | undefined): KvsError {

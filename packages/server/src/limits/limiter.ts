@@ -1,5 +1,5 @@
 import { encodeUtf8 } from "@kvs/codec";
-import { type Clock, type HttpRequest, type HttpResponse } from "@kvs/env";
+import { type Clock, type HttpRequest, type HttpResponse, MemoryBudget } from "@kvs/env";
 import {
   CALLER_LIMIT_NAMES,
   type CallerLimits,
@@ -28,6 +28,8 @@ export interface LimiterOptions {
   readonly tenants?: Pick<Accounts, "tenantOf" | "revision"> | undefined;
   readonly meters?: Meters | undefined;
   readonly owners?: Owners | undefined;
+  /** Of each protocol. An owner may have a share of them. Default: no limit. */
+  readonly connectionsMax?: number;
 }
 
 const NO_LIMITS: Required<CallerLimits> = {
@@ -64,6 +66,9 @@ export class Limiter {
   readonly #tenants: LimiterOptions["tenants"];
   readonly #meters: Meters | undefined;
   readonly #owners: Owners | undefined;
+  readonly #connectionsMax: number;
+  /** By protocol. Each connection with a throttle takes 1. The ports keep the limit itself. */
+  readonly #connections = new Map<string | undefined, MemoryBudget>();
   /** Oldest first. */
   readonly #entered = new Set<Entered>();
 
@@ -74,6 +79,7 @@ export class Limiter {
     this.#tenants = options.tenants;
     this.#meters = options.meters;
     this.#owners = options.owners;
+    this.#connectionsMax = options.connectionsMax ?? Number.MAX_SAFE_INTEGER;
     this.#defaults = { ...NO_LIMITS, ...checkCallerLimits(options.callerLimits ?? {}) };
     const ofAddress = { ...NO_LIMITS, ...checkCallerLimits(options.addressLimits ?? {}) };
     this.#ofAddress = Object.values(ofAddress).some((max) => max > 0) ? ofAddress : undefined;
@@ -83,7 +89,8 @@ export class Limiter {
   /**
    * Counts a connection until it is over. Returns its throttle; `undefined` if no limit can ever apply to it.
    *
-   * @throws {KvsError} `RATE_LIMITED` if its caller, its address or its tenant has all the connections that it may.
+   * @throws {KvsError} `RATE_LIMITED` if its caller, its address or its tenant has all the connections that it may, by a
+   *   limit or by its share.
    */
   enter(caller: Caller, repeatsInOrder: boolean): Throttle | undefined {
     const { principal } = caller;
@@ -104,16 +111,33 @@ export class Limiter {
       ...this.#joinTenant(caller, ofAccount),
       owner: this.#owners?.hold(caller),
     });
-    for (const share of shares) {
-      const excess = tooMany(share, share.usage.holders);
-      if (excess !== undefined) throw this.#refusals.refuse(excess);
-    }
+    this.#takePlace(caller, throttle.owner?.name, shares);
     for (const share of shares.filter(({ scope }) => scope !== "address")) {
       const entered = { caller, share, throttle };
       this.#entered.add(entered);
       caller.onEnd(() => this.#entered.delete(entered));
     }
     return throttle;
+  }
+
+  /** @throws {KvsError} `RATE_LIMITED` beyond a limit of connections, or beyond the owner's share of them. */
+  #takePlace(caller: Caller, owner: string | undefined, shares: readonly Share[]): void {
+    for (const share of shares) {
+      const excess = tooMany(share, share.usage.holders);
+      if (excess !== undefined) throw this.#refusals.refuse(excess);
+    }
+    const protocol = caller.origin?.protocol;
+    const places = this.#connections.get(protocol) ?? new MemoryBudget(this.#connectionsMax);
+    this.#connections.set(protocol, places);
+    if (owner !== undefined && !places.fits(1, owner)) {
+      const scope = shares.some((share) => share.scope === "tenant") ? "tenant" : "caller";
+      const max = places.shareOf(owner);
+      const excess = { scope, limit: "connections", max, waitMs: CONNECTION_RETRY_MS } as const;
+      const advice = "that is its share of limits.connections, so close some, or try again";
+      throw this.#refusals.refuse(excess, advice);
+    }
+    places.charge(1, owner);
+    caller.onEnd(() => places.give(1, owner));
   }
 
   /** Ends the newest connections of accounts and tenants whose limit was lowered. Called a few times a second. */

@@ -19,6 +19,7 @@ import {
 import { type Accounts } from "../access/account-view.ts";
 import { type Admission } from "../connection/admission.ts";
 import { type Caller, type Guard } from "../connection/guard.ts";
+import { IdleCursors } from "./idle-cursors.ts";
 
 /** The parts of the requests, and of their bytes, that a server accepts at once. Tenants are many, and accounts often two. */
 const ADMITTED_SHARE = { ofTenant: 1 / 8, ofAccount: 1 / 2 } as const;
@@ -33,6 +34,7 @@ const NOUNS = { user: "the user", key: "the API key", jwt: "the JWT subject" } a
 
 /** The owners that have a caller on this node. */
 export class Owners {
+  readonly idleCursors: IdleCursors;
   readonly #accounts: Accounts | undefined;
   readonly #admission: Admission;
   /** Counts by owner what queries hold of the memory of requests. */
@@ -47,6 +49,7 @@ export class Owners {
     this.#accounts = accounts;
     this.#admission = admission;
     this.#queries = new MemoryBudget(memory?.limitBytes ?? Number.MAX_SAFE_INTEGER, QUERIES_SHARE);
+    this.idleCursors = new IdleCursors(memory, this.#queries);
   }
 
   /** The owner of a caller, which stays for as long as the caller does. Nodes and anonymous callers have none. */
@@ -105,7 +108,7 @@ export class Owners {
         return hasShares() ? ofAnswers : undefined;
       },
       admission: this.#admission.part(share, name),
-      quota: new QueryQuota(this.#queries, label, quotaBytes),
+      quota: new QueryQuota(this.#queries, this.idleCursors, label, quotaBytes),
       holders: 0,
     };
   }
@@ -124,15 +127,22 @@ export interface Owner {
   holders: number;
 }
 
-/** Holds the queries of one owner to its share, and those of a tenant to its quota too. */
+/** Holds the queries of one owner to what its idle cursors leave of its share, and those of a tenant to its quota too. */
 class QueryQuota implements OwnedQuota {
   readonly shareOwner: string;
   readonly #queries: MemoryBudget;
+  readonly #idleCursors: IdleCursors;
   readonly #quotaBytes: () => number | undefined;
 
-  constructor(queries: MemoryBudget, owner: string, quotaBytes: () => number | undefined) {
+  constructor(
+    queries: MemoryBudget,
+    idleCursors: IdleCursors,
+    owner: string,
+    quotaBytes: () => number | undefined,
+  ) {
     this.shareOwner = owner;
     this.#queries = queries;
+    this.#idleCursors = idleCursors;
     this.#quotaBytes = quotaBytes;
   }
 
@@ -166,7 +176,8 @@ class QueryQuota implements OwnedQuota {
   get #limitBytes(): number {
     const queries = this.#queries;
     const leastBytes = Math.floor(queries.limitBytes * QUERIES_SHARE_MIN);
-    const shareBytes = Math.max(queries.shareOf(this.shareOwner), leastBytes);
+    const leftBytes = queries.shareOf(this.shareOwner) - this.#idleCursors.heldBy(this.shareOwner);
+    const shareBytes = Math.max(leftBytes, leastBytes);
     return Math.min(shareBytes, this.#quotaBytes() ?? Infinity);
   }
 }

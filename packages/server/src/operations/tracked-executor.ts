@@ -196,6 +196,7 @@ export class TrackedExecutor implements DatabaseExecutor {
       kind: usageKindOf(request),
       count,
       onClosed: context.onCursorClosed,
+      keepsLastStep: context.keepsLastStep,
     });
   }
 
@@ -213,6 +214,7 @@ interface CursorParts {
   readonly kind: UsageKind;
   readonly count: (kind: UsageKind, beganMs: number) => void;
   readonly onClosed: GatewayCursorContext["onCursorClosed"];
+  readonly keepsLastStep: GatewayCursorContext["keepsLastStep"];
 }
 
 /** A cursor that is killed gives its snapshot and memory back at once, and its client learns of it at the next step. */
@@ -220,6 +222,7 @@ class TrackedCursor implements Batches<unknown> {
   readonly #registry: OperationRegistry;
   readonly #parts: CursorParts;
   #kind: UsageKind;
+  #isRead = false;
 
   constructor(registry: OperationRegistry, parts: CursorParts) {
     this.#registry = registry;
@@ -230,7 +233,7 @@ class TrackedCursor implements Batches<unknown> {
   }
 
   async next(itemsMax: number, bytesMax: number): Promise<Batch<unknown>> {
-    const { batches, cursor, count } = this.#parts;
+    const { batches, cursor, count, keepsLastStep } = this.#parts;
     const { clock } = this.#registry;
     throwIfCanceled(cursor);
     const beganMs = clock.monotonicMs();
@@ -238,7 +241,8 @@ class TrackedCursor implements Batches<unknown> {
     try {
       const batch = await batches.next(itemsMax, bytesMax);
       throwIfCanceled(cursor); // a closed cursor says that it is at its end
-      if (batch.isEnd) cursor.end();
+      this.#isRead = batch.isEnd;
+      if (batch.isEnd && keepsLastStep?.(batch, () => cursor.end()) !== true) cursor.end();
       else this.#rest();
       return batch;
     } catch (error) {
@@ -252,7 +256,7 @@ class TrackedCursor implements Batches<unknown> {
 
   close(): Promise<void> {
     const { cursor, batches, onClosed } = this.#parts;
-    const wasOpen = !cursor.hasEnded;
+    const wasOpen = !cursor.hasEnded && (!this.#isRead || cursor.aborted);
     cursor.end();
     if (wasOpen) onClosed?.(cursor.reason);
     return batches.close();

@@ -1,0 +1,194 @@
+/**
+ * The bodies of the HTTP requests of one port, while they arrive and while their requests are handled.
+ *
+ *   short ──its end──────────────────────────────────────────────▶ whole
+ *     ├──beyond 64 KB──▶ asking ──allowed──▶ long ──its end───────▲
+ *     │                    │ └──refused──▶ dropped ◀──too long, or beyond its owner's share
+ *     └────────────────────┴──to make room──▶ evicted
+ *
+ * 1. Nobody is asked whose a short body is, because that would cost as much as its request. Of those that are still arriving,
+ *    the oldest makes room for a new one. Refusing the newest would let a stranger keep everybody out with bodies that never end.
+ * 2. A long body is read only once the port's handler has allowed it, and within the share of the owner that it names.
+ * 3. A dropped body is read to its end, so that its sender hears the answer. It holds no memory.
+ */
+import {
+  type BodyAllowance,
+  HTTP_BODY_MAX_BYTES,
+  type HttpResponse,
+  LONG_FRAME_BYTES,
+  MemoryBudget,
+  type UnreadBody,
+} from "@kvs/env";
+import type { IncomingMessage } from "node:http";
+
+/** Bytes of all long bodies held at once: four of the longest. */
+const BODIES_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
+/** Bytes of the short bodies that are still arriving. */
+const UNOWNED_MAX_BYTES = HTTP_BODY_MAX_BYTES;
+/** Each of those counts as at least the longest head of a request, so there are at most 1,024. */
+const UNOWNED_MIN_BYTES: number = 16 << 10;
+/** How much of a dropped body is read before its sender is hung up on. */
+const DROPPED_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
+
+export const NO_BODY: Uint8Array = new Uint8Array(0);
+
+export type ReadBody =
+  /** `release` is called once, when the request is answered. */
+  | { readonly type: "whole"; readonly bytes: Uint8Array; readonly release?: () => void }
+  | { readonly type: "refused"; readonly answer: HttpResponse }
+  | { readonly type: "hung-up" }
+  | { readonly type: "evicted" }
+  | Exclude<UnreadBody, { readonly type: "arriving" }>;
+
+export class RequestBodies {
+  readonly #long = new MemoryBudget(BODIES_MAX_BYTES);
+  /** What each counts as, the oldest first. */
+  readonly #unowned = new Map<BodyReader, number>();
+  #unownedBytes = 0;
+
+  /** @param allow Gives the allowance of a long body, or the answer that refuses it. It never fails. */
+  async read(
+    message: IncomingMessage,
+    allow: () => Promise<BodyAllowance | HttpResponse>,
+  ): Promise<ReadBody> {
+    const reader = new BodyReader(message);
+    const note = (): void => {
+      if (!message.complete) this.#noteUnowned(reader);
+    };
+    note();
+    await reader.readWhile((chunk) => {
+      reader.keep(chunk);
+      note();
+      return reader.seenBytes <= LONG_FRAME_BYTES;
+    });
+    const isLong = reader.loss === undefined && reader.seenBytes > LONG_FRAME_BYTES;
+    const verdict = isLong ? await allow() : undefined;
+    this.#forgetUnowned(reader);
+    if (reader.loss !== undefined) return { type: reader.loss };
+    if (verdict === undefined) return { type: "whole", bytes: reader.takeBytes() };
+    if (!("status" in verdict)) return this.#readLong(reader, verdict);
+    await reader.dropRest();
+    return { type: "refused", answer: verdict };
+  }
+
+  async #readLong(reader: BodyReader, allowance: BodyAllowance): Promise<ReadBody> {
+    const { owner } = allowance;
+    const bytesMax = Math.min(allowance.bytesMax, HTTP_BODY_MAX_BYTES);
+    let heldBytes = 0;
+    const holdAll = (): boolean => {
+      const { seenBytes } = reader;
+      if (seenBytes > bytesMax || !this.#long.tryTake(seenBytes - heldBytes, owner)) return false;
+      heldBytes = seenBytes;
+      return true;
+    };
+    const release = (): void => this.#long.give(heldBytes, owner);
+    if (holdAll()) {
+      await reader.readWhile((chunk) => {
+        const isHeld = holdAll();
+        if (isHeld) reader.keep(chunk);
+        return isHeld;
+      });
+    }
+    if (reader.loss === undefined && heldBytes === reader.seenBytes)
+      return { type: "whole", bytes: reader.takeBytes(), release };
+    const reason =
+      owner === undefined
+        ? `the bodies of all HTTP requests under way may have ${BODIES_MAX_BYTES} bytes`
+        : `the bodies of the HTTP requests of ${owner} need more than its share of ${this.#long.shareOf(owner)} bytes`;
+    release();
+    await reader.dropRest();
+    const length = reader.seenBytes;
+    return length > bytesMax ? { type: "too-long", length } : { type: "no-room", reason };
+  }
+
+  /** Rule 1. */
+  #noteUnowned(reader: BodyReader): void {
+    const bytes = Math.max(reader.seenBytes, UNOWNED_MIN_BYTES);
+    this.#unownedBytes += bytes - (this.#unowned.get(reader) ?? 0);
+    this.#unowned.set(reader, bytes);
+    for (const oldest of this.#unowned.keys()) {
+      if (this.#unownedBytes <= UNOWNED_MAX_BYTES) break;
+      this.#forgetUnowned(oldest);
+      oldest.lose("evicted");
+    }
+  }
+
+  #forgetUnowned(reader: BodyReader): void {
+    this.#unownedBytes -= this.#unowned.get(reader) ?? 0;
+    this.#unowned.delete(reader);
+  }
+}
+
+/** Reads one body, in stages. Between them its socket is not read. */
+class BodyReader {
+  /** Of all chunks so far, kept or not. */
+  seenBytes = 0;
+  /** Why the rest will never come. */
+  loss: "hung-up" | "evicted" | undefined;
+  readonly #message: IncomingMessage;
+  #bytes = NO_BODY;
+  #keptBytes = 0;
+  #hasEnded = false;
+  #goesOn: ((chunk: Uint8Array) => boolean) | undefined;
+  #wake: (() => void) | undefined;
+
+  /** Call `readWhile` in the same tick. */
+  constructor(message: IncomingMessage) {
+    this.#message = message;
+    this.loss = message.destroyed ? "hung-up" : undefined;
+    message.on("data", (chunk: Uint8Array) => {
+      this.seenBytes += chunk.length;
+      if (this.loss !== undefined || this.#goesOn!(chunk)) return;
+      message.pause();
+      this.#wake!();
+    });
+    message.on("end", () => {
+      this.#hasEnded = true;
+      this.#wake?.();
+    });
+    message.on("close", () => {
+      if (!this.#hasEnded) this.lose("hung-up");
+    });
+  }
+
+  /** Gives the chunks to `goesOn` until it says no, or the body has ended or is lost. */
+  readWhile(goesOn: (chunk: Uint8Array) => boolean): Promise<void> | undefined {
+    if (this.#hasEnded || this.loss !== undefined) return undefined;
+    this.#goesOn = goesOn;
+    this.#message.resume();
+    return new Promise((resolve) => void (this.#wake = resolve));
+  }
+
+  /** Copies a chunk. A list of them would take a hundred times their length if the sender made each one byte long. */
+  keep(chunk: Uint8Array): void {
+    const length = this.#keptBytes + chunk.length;
+    if (length > this.#bytes.length) {
+      const declaredBytes = Number(this.#message.headers["content-length"] ?? Infinity);
+      const grown = new Uint8Array(Math.max(length, Math.min(2 * this.#keptBytes, declaredBytes)));
+      grown.set(this.#bytes);
+      this.#bytes = grown;
+    }
+    this.#bytes.set(chunk, this.#keptBytes);
+    this.#keptBytes = length;
+  }
+
+  /** All that was kept, in a buffer of that length. */
+  takeBytes(): Uint8Array {
+    const bytes = this.#bytes;
+    this.#bytes = NO_BODY;
+    return bytes.length === this.#keptBytes ? bytes : bytes.slice(0, this.#keptBytes);
+  }
+
+  /** Rule 3. */
+  async dropRest(): Promise<void> {
+    this.#bytes = NO_BODY;
+    await this.readWhile(() => this.seenBytes <= DROPPED_MAX_BYTES);
+    if (!this.#hasEnded) this.#message.destroy();
+  }
+
+  lose(loss: "hung-up" | "evicted"): void {
+    this.loss ??= loss;
+    this.#bytes = NO_BODY;
+    this.#wake?.();
+  }
+}

@@ -1,0 +1,61 @@
+import { type HttpHandler } from "@kvs/env";
+import { text as readText } from "node:stream/consumers";
+import { expect, test } from "vitest";
+import { loopback, socketTo, socketsTo } from "./loopback.ts";
+
+const HEAD = "POST / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n";
+
+/** Allows bodies of 100,000 bytes at `/`, and answers with the length of what it gets. */
+const handler: HttpHandler = ({ path, body, unreadBody }) => {
+  if (unreadBody?.type !== "arriving")
+    return { status: 200, body: Buffer.from(JSON.stringify(unreadBody ?? body.length)) };
+  if (path !== "/") return { status: 401 };
+  return { status: 100, bodyAllowance: { owner: undefined, bytesMax: 100_000 } };
+};
+
+test("the handler decides about a long body before it is read, and words its refusal", async () => {
+  const { network, listener } = await loopback({ http: handler, asksAboutBodies: true });
+  const post = async (path: string, length: number): Promise<string> => {
+    const options = { method: "POST", body: new Uint8Array(length), timeoutMs: 120_000 };
+    const { status, body } = await network.request(
+      `http://127.0.0.1:${listener.port}${path}`,
+      options,
+    );
+    return `${status} ${Buffer.from(body ?? []).toString()}`;
+  };
+
+  expect([await post("/other", 65_536), await post("/other", 65_537)]).toEqual([
+    "200 65536",
+    "401 ",
+  ]);
+  expect([await post("/", 100_000), await post("/", 900_000)]).toEqual([
+    "200 100000",
+    '200 {"type":"too-long","length":900000}',
+  ]);
+});
+
+test("a body that comes in chunks of one byte arrives as it was sent", async () => {
+  const { listener } = await loopback({ http: ({ body }) => ({ status: 200, body }) });
+  const text = Array.from({ length: 300 }, (_, at) => at).join();
+  const socket = await socketTo(listener.port);
+
+  socket.write(
+    `${HEAD}Transfer-Encoding: chunked\r\n\r\n${text.replaceAll(/./g, "1\r\n$&\r\n")}0\r\n\r\n`,
+  );
+
+  expect((await readText(socket)).split("\r\n\r\n")[1]).toBe(text);
+});
+
+test("short bodies that never end take no place of a request, and the oldest makes room", async () => {
+  const { listener } = await loopback({ http: handler, handshakeTimeoutMs: 600_000 });
+  const unfinished = `${HEAD}Content-Length: 2\r\n\r\nx`;
+
+  const sockets = await socketsTo(listener.port, 1030, unfinished);
+  const quiet = await socketTo(listener.port);
+  quiet.write(`${unfinished}y`);
+
+  expect(await readText(quiet)).toMatch(/^HTTP\/1\.1 200 .*2$/s);
+  expect(await readText(sockets[0]!)).toMatch(/^HTTP\/1\.1 503 /);
+  sockets.at(-1)!.write("y");
+  expect(await readText(sockets.at(-1)!)).toMatch(/^HTTP\/1\.1 200 /);
+});

@@ -1,0 +1,84 @@
+/**
+ * Counts what the cursors of all protocols hold between their steps.
+ *
+ * 1. The cursors of an owner may hold half of what those of the others leave of the memory of requests. They also count in the
+ *    owner's share of the memory of queries, so both together leave a quarter of it. A tenant's quota does not count them:
+ *    applications abandon cursors all the time, and one cursor of a long document would exceed a small quota.
+ * 2. An owner's only cursor is never refused, so that every result can be read. Nor is one that holds no more than before.
+ * 3. Cursors stay for minutes, and a budget that they had overdrawn would stop all requests for that long. So the memory of
+ *    requests is charged with them only up to half of it, and only while that leaves some of it free.
+ */
+import { KvsError, MemoryBudget } from "@kvs/env";
+import { type CursorCharge } from "@kvs/protocol";
+
+/** What an open cursor takes beside its documents: a short query, its scan, and the guards of its database. */
+const CURSOR_BYTES: number = 16 << 10;
+/** The part of the memory that the cursors of an owner may hold however little the others leave. */
+const SHARE_MIN = 1 / 64;
+/** The two parts of rule 3. */
+const CHARGED_SHARE = 1 / 2;
+const FREE_SHARE = 1 / 8;
+
+export class IdleCursors {
+  readonly #requests: MemoryBudget | undefined;
+  readonly #queries: MemoryBudget;
+  readonly #cursors: MemoryBudget;
+  #chargedBytes = 0;
+
+  /** @param queries Counts by owner what queries hold. It has the size of `requests`. */
+  constructor(requests: MemoryBudget | undefined, queries: MemoryBudget) {
+    this.#requests = requests;
+    this.#queries = queries;
+    this.#cursors = new MemoryBudget(queries.limitBytes);
+  }
+
+  heldBy(owner: string): number {
+    return this.#cursors.heldBy(owner);
+  }
+
+  /** The charge of one new cursor. @param owner As `Owner.name`. */
+  newCharge(owner: string | undefined): CursorCharge {
+    let [heldBytes, hasGrown, isReleased] = [0, false, false];
+    const set = (bytes: number): void => {
+      hasGrown = bytes > heldBytes;
+      if (bytes !== heldBytes) this.#add(bytes - heldBytes, owner);
+      heldBytes = bytes;
+    };
+    return {
+      hold: (documentBytes) => set(isReleased ? 0 : CURSOR_BYTES + documentBytes),
+      refusal: () =>
+        hasGrown && owner !== undefined ? this.#refusal(owner, heldBytes) : undefined,
+      release: () => {
+        isReleased = true;
+        set(0);
+      },
+    };
+  }
+
+  #add(bytes: number, owner: string | undefined): void {
+    if (bytes > 0) this.#cursors.charge(bytes, owner);
+    else this.#cursors.give(-bytes, owner);
+    const requests = this.#requests;
+    if (requests === undefined) return;
+    const { limitBytes, usedBytes } = requests;
+    const before = this.#chargedBytes;
+    const roomBytes = Math.max(0, limitBytes * (1 - FREE_SHARE) - usedBytes);
+    const bytesMax = Math.floor(Math.min(limitBytes * CHARGED_SHARE, before + roomBytes));
+    this.#chargedBytes = Math.min(this.#cursors.usedBytes, bytesMax);
+    if (this.#chargedBytes > before) requests.charge(this.#chargedBytes - before);
+    else if (this.#chargedBytes < before) requests.give(before - this.#chargedBytes);
+  }
+
+  #refusal(owner: string, cursorBytes: number): KvsError | undefined {
+    const [cursors, queries] = [this.#cursors, this.#queries];
+    const leftBytes = queries.limitOf(owner) - queries.heldBy(owner);
+    const leastBytes = Math.floor(cursors.limitBytes * SHARE_MIN);
+    const limitBytes = Math.max(Math.min(cursors.shareOf(owner), leftBytes), leastBytes);
+    if (cursors.heldBy(owner) <= Math.max(limitBytes, cursorBytes)) return undefined;
+    const message =
+      `the open cursors of ${owner} need more than its share of ${limitBytes} bytes of memory; ` +
+      "read some to their end, close them, or give the server more memory";
+    const details = { limitBytes, mongoCode: 146 };
+    return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details });
+  }
+}
