@@ -24,6 +24,7 @@ import { type Answer, type Refusal } from "./port-gate.ts";
 import { setImmediate } from "./real-timers.ts";
 import { NO_BODY, type ReadBody, RequestBodies } from "./request-bodies.ts";
 import { printable } from "./tls-problem.ts";
+import { UnreadAnswers } from "./unread-answers.ts";
 
 /** Requests being handled at once; the next is answered with status 503. One does not count while its body is read. */
 const REQUESTS_MAX = 1024;
@@ -62,6 +63,7 @@ export class HttpService {
   readonly #port: ServedPort;
   readonly #batch = new RequestBatch();
   readonly #bodies = new RequestBodies();
+  readonly #unread = new UnreadAnswers();
   #requestCount = 0;
 
   constructor(handler: HttpHandler | undefined, trace: Trace, port: ServedPort) {
@@ -149,8 +151,10 @@ export class HttpService {
     try {
       const response = await handler(request);
       // A stream may last for days, so it does not count among the requests. Its handler bounds how many there are.
-      if (response.stream === undefined) write(to, response);
-      else void this.#stream(request, response, response.stream, to);
+      if (response.stream !== undefined)
+        return void this.#stream(request, response, response.stream, to);
+      write(to, response);
+      this.#unread.note(to);
     } catch (error) {
       const answer = failedAnswer(this.#trace, request, error);
       if (to.headersSent) to.destroy();

@@ -68,6 +68,11 @@ const SHARED: readonly SharedPool[] = [
     ],
   },
   {
+    what: "short answers over HTTP that are not read, of which the oldest reader loses its socket",
+    at: ["node/src/unread-answers.ts UNREAD_MAX_BYTES"],
+    tests: ["node/test/unread-answers.test.ts more answers than it may leave unread"],
+  },
+  {
     what: "streams of events",
     at: ["http/src/event-streams.ts STREAMS_MAX MemoryBudget"],
     tests: ["http/test/shares.test.ts only its share of the streams"],
