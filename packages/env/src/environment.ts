@@ -3,6 +3,7 @@ import { type Clock } from "./clock.ts";
 import { type Compressors } from "./compressors.ts";
 import { type Disk } from "./disk.ts";
 import { type Hashes } from "./hashes.ts";
+import { type IndexCaches } from "./index-caches.ts";
 import { type MemoryBudget } from "./memory-budget.ts";
 import { type Network } from "./network.ts";
 import { type Random } from "./random.ts";
@@ -46,6 +47,8 @@ export interface Environment {
   readonly memory?: MemoryBudget;
   /** What sorts may hold together where requests share no memory. Absent: each engine has a budget of its own. */
   readonly sortMemory?: MemoryBudget;
+  /** The caches of indexes in this process. Absent: each engine has its own, of the default size. */
+  readonly indexCaches?: IndexCaches;
   /** The memory of this process, for reports. Absent in simulations. */
   readonly processMemory?: () => ProcessMemory;
   /** A query that takes at least this long is noted in `trace`. Absent: none is. */

@@ -62,7 +62,9 @@ export {
   withoutCode,
 } from "./kvs-error.ts";
 export { ManyFields } from "./many-fields.ts";
-export { MemoryBudget } from "./memory-budget.ts";
+export { type CacheEntry, FairCache, fairLevel } from "./fair-cache.ts";
+export { INDEX_CACHES_BYTES, IndexCaches } from "./index-caches.ts";
+export { MemoryBudget, type QueueName } from "./memory-budget.ts";
 export { FlushingDisk } from "./flushing-disk.ts";
 export { MemoryDisk } from "./memory-disk.ts";
 export { Mutex } from "./mutex.ts";

@@ -7,7 +7,19 @@ import { KvsError } from "./kvs-error.ts";
 interface Waiting {
   readonly bytes: number;
   readonly owner: string | undefined;
+  readonly queue: QueueName;
   readonly admitted: () => void;
+}
+
+/** Names those who wait one behind the other: an owner, or the `TurnBudget.owner` of their work. */
+export type QueueName = string | object | undefined;
+
+interface Patience {
+  readonly clock: Clock;
+  readonly lookMs: number;
+  readonly isVain: () => boolean;
+  /** As of `takeInTurn`. */
+  readonly queue?: QueueName;
 }
 
 /** The part of a budget that an owner may hold of what the other owners leave, unless the budget names another. */
@@ -29,6 +41,7 @@ const SHARE = 1 / 2;
  *    holds nothing and does not wait.
  * 5. What exists already, or frees memory, is noted with `charge`: it may exceed the limit and the share, and then
  *    others wait for longer.
+ * 6. Room that is held only for a step of work needs turns, but no share: see `takeInTurn`.
  *
  * Refusing requests while resident memory is high would not work: it falls only when garbage is collected, and does not show
  * what admitted requests will still need. Callers estimate their need from a request's length, so a layer that adds a copy
@@ -41,7 +54,7 @@ export class MemoryBudget {
   readonly #share: number;
   readonly #heldBytes = new Map<string, number>();
   /** By owner, in the order of their turns. No queue is empty. */
-  readonly #queues = new Map<string | undefined, Set<Waiting>>();
+  readonly #queues = new Map<QueueName, Set<Waiting>>();
   #waitingCount = 0;
   /** Whether a waiter has its turn, and lacks room. */
   #isBlocked = false;
@@ -117,7 +130,21 @@ export class MemoryBudget {
    * @throws {KvsError} `MEMORY_LIMIT` if there can never be so much; the signal's reason if the
    *   caller gives up. Nothing is taken then.
    */
-  async take(bytes: number, signal?: CancelSignal, owner?: string): Promise<void> {
+  take(bytes: number, signal?: CancelSignal, owner?: string): Promise<void> {
+    return this.#take(bytes, signal, owner, owner);
+  }
+
+  /** As `take` without an owner, but waits in a queue of its own. The queues take turns. Give the room back without an owner. */
+  takeInTurn(bytes: number, queue: QueueName): Promise<void> {
+    return this.#take(bytes, undefined, undefined, queue);
+  }
+
+  async #take(
+    bytes: number,
+    signal: CancelSignal | undefined,
+    owner: string | undefined,
+    queue: QueueName,
+  ): Promise<void> {
     throwIfCanceled(signal);
     if (bytes > this.limitBytes) throw memoryLimit(bytes, this.limitBytes);
     if (this.tryTake(bytes, owner)) return;
@@ -131,8 +158,8 @@ export class MemoryBudget {
         signal?.removeEventListener("abort", canceled);
         resolve();
       };
-      const waiting: Waiting = { bytes, owner, admitted };
-      this.#queues.set(owner, (this.#queues.get(owner) ?? new Set<Waiting>()).add(waiting));
+      const waiting: Waiting = { bytes, owner, queue, admitted };
+      this.#queues.set(queue, (this.#queues.get(queue) ?? new Set<Waiting>()).add(waiting));
       this.#waitingCount++;
       signal?.addEventListener("abort", canceled);
       if (!this.#isBlocked) this.#admit();
@@ -143,14 +170,7 @@ export class MemoryBudget {
    * Takes room as soon as there is some, or without any once `isVain` says that waiting does not help: it is asked at
    * once, and then every `lookMs`.
    */
-  async takeUnlessVain(
-    bytes: number,
-    {
-      clock,
-      lookMs,
-      isVain,
-    }: { readonly clock: Clock; readonly lookMs: number; readonly isVain: () => boolean },
-  ): Promise<void> {
+  async takeUnlessVain(bytes: number, { clock, lookMs, isVain, queue }: Patience): Promise<void> {
     const patience = new CancelSource();
     let timer: Timer | undefined;
     const look = (): void => {
@@ -159,7 +179,7 @@ export class MemoryBudget {
     };
     look();
     try {
-      await this.take(bytes, patience.signal);
+      await this.#take(bytes, patience.signal, undefined, queue);
     } catch {
       assert(patience.signal.aborted, "what is longer than the budget asks for all of it");
       this.charge(bytes);
@@ -196,8 +216,9 @@ export class MemoryBudget {
 
   /** Rule 2. Cost: it passes the owners that wait for themselves, which are few because each holds much. */
   #nextInTurn(): Waiting | undefined {
-    for (const [owner, queue] of this.#queues) {
+    for (const queue of this.#queues.values()) {
       const waiting = queue.values().next().value!;
+      const { owner } = waiting;
       if (owner === undefined) return waiting;
       const heldBytes = this.heldBy(owner);
       const isBelowShare = heldBytes + Math.min(waiting.bytes, 1) <= this.shareOf(owner);
@@ -210,17 +231,17 @@ export class MemoryBudget {
   /** The owner's next waiter comes after those of all other owners. */
   #enter(waiting: Waiting): void {
     const { bytes, owner } = waiting;
-    const queue = this.#queues.get(owner)!;
+    const queue = this.#queues.get(waiting.queue)!;
     this.#dequeue(waiting);
-    if (this.#queues.delete(owner)) this.#queues.set(owner, queue);
+    if (this.#queues.delete(waiting.queue)) this.#queues.set(waiting.queue, queue);
     this.#add(bytes, owner);
     waiting.admitted();
   }
 
   #dequeue(waiting: Waiting): void {
-    const queue = this.#queues.get(waiting.owner)!;
+    const queue = this.#queues.get(waiting.queue)!;
     queue.delete(waiting);
-    if (queue.size === 0) this.#queues.delete(waiting.owner);
+    if (queue.size === 0) this.#queues.delete(waiting.queue);
     this.#waitingCount--;
   }
 

@@ -150,3 +150,19 @@ test("a waiter loses its turn when its owner is charged beyond its share", async
   await expect(loud).rejects.toThrow("gone");
   expect([budget.usedBytes, budget.waitingCount]).toEqual([80, 0]);
 });
+
+test("queues without a share take turns, and each may use all of the room", async () => {
+  const budget = new MemoryBudget(100);
+  const order: string[] = [];
+  budget.charge(100);
+
+  const steps = ["loud", "loud", "loud", "quiet"].map(async (queue) => {
+    await budget.takeInTurn(100, queue);
+    order.push(queue);
+    budget.give(100);
+  });
+  budget.give(100);
+  await Promise.all(steps);
+
+  expect([order, budget.usedBytes]).toEqual([["loud", "quiet", "loud", "loud"], 0]);
+});
