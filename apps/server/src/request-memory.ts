@@ -1,6 +1,6 @@
 import { availableParallelism, totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
-import { MemoryBudget, type Trace } from "@kvs/env";
+import { INDEX_CACHES_BYTES, MemoryBudget, type Trace } from "@kvs/env";
 import { groupMemoryBytes } from "@kvs/node/control-group";
 import { watchedBudget } from "./garbage-watch.ts";
 import { SETTINGS, type ServerConfig } from "./settings.ts";
@@ -21,6 +21,8 @@ const SYSTEM_BYTES: number = 128 << 20;
 const SMALL_PROCESS_BYTES: number = 512 << 20;
 /** Of the pager. */
 const CACHE_BYTES_MAX: number = 2 ** 34;
+/** Of the memory for caches. The page cache has the rest. */
+const INDEX_CACHES_SHARE = 1 / 3;
 const MIB: number = 1 << 20;
 /** Decoded documents lie on V8's heap; the rest of it is for everything else. */
 const HEAP_SHARE = 3 / 4;
@@ -46,14 +48,16 @@ type MemorySettings = Pick<
 
 export interface MemorySplit {
   readonly totalBytes: number;
+  /** Of the page cache. */
   readonly cacheBytes: number;
+  readonly indexCachesBytes: number;
   readonly requestBytes: number;
   /** What the process takes for itself. */
   readonly ownBytes: number;
   readonly hasNetworkThread: boolean;
 }
 
-/** Splits what the process may have between page cache and requests, as far as the settings leave that open. */
+/** Splits what the process may have between caches and requests, as far as the settings leave that open. */
 export function splitMemory(
   settings: MemorySettings,
   limits: ProcessLimits = readLimits(),
@@ -73,15 +77,31 @@ export function splitMemory(
   const threadsBytes = THREAD_BYTES + (isCompressing ? COMPRESSION_THREAD_BYTES : 0);
   const ownBytes = OWN_BYTES + (hasNetworkThread ? threadsBytes : 0);
   const restBytes = totalBytes - ownBytes;
-  const shareBytes = Math.min(
-    (restBytes * cachePercent) / 100,
-    restBytes - requestMemory,
-    CACHE_BYTES_MAX,
-  );
-  const cacheBytes = memory || Math.max(BYTES_MIN, Math.floor(shareBytes / MIB) * MIB);
-  const leftBytes = Math.floor(Math.min(restBytes - cacheBytes, heapBytes * HEAP_SHARE));
+  const shareBytes = Math.min((restBytes * cachePercent) / 100, restBytes - requestMemory);
+  const { cacheBytes, indexCachesBytes, takenBytes } = splitCaches(shareBytes, memory);
+  const leftBytes = Math.floor(Math.min(restBytes - takenBytes, heapBytes * HEAP_SHARE));
   const requestBytes = requestMemory || Math.max(BYTES_MIN, leftBytes);
-  return { totalBytes, cacheBytes, requestBytes, ownBytes, hasNetworkThread };
+  return { totalBytes, cacheBytes, indexCachesBytes, requestBytes, ownBytes, hasNetworkThread };
+}
+
+/**
+ * @param pageCacheBytes As a setting gives it, or 0. Such a page cache is not cut, so the caches of indexes come on top of it.
+ * @returns The sizes, and how much less memory is left for requests.
+ */
+function splitCaches(
+  shareBytes: number,
+  pageCacheBytes: number,
+): Pick<MemorySplit, "cacheBytes" | "indexCachesBytes"> & { readonly takenBytes: number } {
+  const allBytes = Math.max(BYTES_MIN, wholeMibs(shareBytes));
+  const indexCachesBytes = Math.min(INDEX_CACHES_BYTES, wholeMibs(allBytes * INDEX_CACHES_SHARE));
+  const cacheBytes =
+    pageCacheBytes || Math.min(Math.max(BYTES_MIN, allBytes - indexCachesBytes), CACHE_BYTES_MAX);
+  const takenBytes = pageCacheBytes || Math.min(allBytes, cacheBytes + indexCachesBytes);
+  return { cacheBytes, indexCachesBytes, takenBytes };
+}
+
+function wholeMibs(bytes: number): number {
+  return Math.floor(bytes / MIB) * MIB;
 }
 
 function wantsThread(
@@ -96,12 +116,11 @@ function wantsThread(
 /** The budget of memory that all requests share. The log is told how the memory is split. */
 export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudget {
   const limits = readLimits();
-  const { totalBytes, cacheBytes, requestBytes, ownBytes, hasNetworkThread } = splitMemory(
-    config,
-    limits,
-  );
+  const { totalBytes, cacheBytes, indexCachesBytes, requestBytes, ownBytes, hasNetworkThread } =
+    splitMemory(config, limits);
   trace.event("info", "server.memory", "memory for the page cache and for requests", {
     page_cache_bytes: cacheBytes,
+    index_caches_bytes: indexCachesBytes,
     request_bytes: requestBytes,
     total_bytes: totalBytes,
     group_bytes: limits.groupBytes,
@@ -109,7 +128,7 @@ export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudg
     heap_bytes: limits.heapBytes,
     network_thread: hasNetworkThread,
   });
-  const neededBytes = ownBytes + cacheBytes + requestBytes;
+  const neededBytes = ownBytes + cacheBytes + indexCachesBytes + requestBytes;
   const hasBytes = limits.groupBytes ?? limits.machineBytes;
   if (neededBytes > hasBytes) {
     const message =

@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import {
   type Compressors,
   type Environment,
+  IndexCaches,
   type Network,
   type Trace,
   type TraceFields,
@@ -58,7 +59,7 @@ export async function serve(
     reload: config.networkEncryption === "none" ? undefined : () => void server?.reload?.(),
   });
   const memory = makeMemoryBudget(config, log);
-  const { hasNetworkThread, totalBytes } = splitMemory(config);
+  const { hasNetworkThread, totalBytes, indexCachesBytes } = splitMemory(config);
   const network = hasNetworkThread ? createThreadedNetwork(log) : undefined;
   const compressors = hasNetworkThread ? createThreadedCompressors(log) : undefined;
   const environment = createEnvironment(log, network, compressors);
@@ -69,7 +70,8 @@ export async function serve(
     version,
     instanceId: instanceIdOf(config),
   });
-  const world = { ...environment, memory, tracer: telemetry?.tracer };
+  const indexCaches = new IndexCaches(indexCachesBytes);
+  const world = { ...environment, memory, indexCaches, tracer: telemetry?.tracer };
   server = await start(world, config, () => void (isServing = true));
   started.resolve(server);
   telemetry?.observe(server.collectMetrics.bind(server));

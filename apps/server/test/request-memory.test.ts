@@ -3,7 +3,7 @@ import { splitMemory } from "../src/request-memory.ts";
 
 const MIB = 1 << 20;
 
-/** Sizes in MiB. Returns those of the page cache and of the requests. */
+/** Sizes in MiB. Returns those of the page cache, the caches of indexes and the requests. */
 function split(sizes: {
   readonly group?: number;
   readonly machine?: number;
@@ -22,7 +22,7 @@ function split(sizes: {
     cache = 0,
     requests = 0,
   } = sizes;
-  const { cacheBytes, requestBytes } = splitMemory(
+  const { cacheBytes, indexCachesBytes, requestBytes } = splitMemory(
     {
       totalMemory: total * MIB,
       cachePercent: percent,
@@ -36,30 +36,30 @@ function split(sizes: {
       cores: 2,
     },
   );
-  return [cacheBytes / MIB, requestBytes / MIB];
+  return [cacheBytes / MIB, indexCachesBytes / MIB, requestBytes / MIB];
 }
 
 test.each([
-  [{ group: 128 }, 16, 16],
-  [{ group: 256 }, 34, 52],
-  [{ group: 512, heap: 256 }, 136, 192],
-  [{ group: 4096 }, 1570, 2356],
-  [{ machine: 512 }, 85, 129],
-  [{ machine: 1024 }, 136, 206],
-  [{ machine: 16_384 }, 3208, 3072],
-  [{ machine: 262_144 }, 16_384, 3072],
-])("without settings the memory fits %j", (sizes, cache, requests) => {
-  expect(split(sizes)).toEqual([cache, requests]);
+  [{ group: 128 }, 16, 5, 16],
+  [{ group: 256 }, 23, 11, 52],
+  [{ group: 512, heap: 256 }, 91, 45, 192],
+  [{ group: 4096 }, 1410, 160, 2356],
+  [{ machine: 512 }, 57, 28, 129],
+  [{ machine: 1024 }, 91, 45, 206],
+  [{ machine: 16_384 }, 3048, 160, 3072],
+  [{ machine: 262_144 }, 16_384, 160, 3072],
+])("without settings the memory fits %j", (sizes, ...parts) => {
+  expect(split(sizes)).toEqual(parts);
 });
 
 test.each([
-  [{ total: 1170, percent: 90 }, 900, 100],
-  [{ total: 4096, group: 512 }, 136, 206],
-  [{ group: 512, cache: 256 }, 256, 86],
-  [{ group: 512, requests: 300 }, 42, 300],
-  [{ group: 512, cache: 1024, requests: 1024 }, 1024, 1024],
-])("settings split it, and what they leave open gets the rest: %j", (sizes, cache, requests) => {
-  expect(split(sizes)).toEqual([cache, requests]);
+  [{ total: 1170, percent: 90 }, 740, 160, 100],
+  [{ total: 4096, group: 512 }, 91, 45, 206],
+  [{ group: 512, cache: 256 }, 256, 45, 86],
+  [{ group: 512, requests: 300 }, 28, 14, 300],
+  [{ group: 512, cache: 1024, requests: 1024 }, 1024, 5, 1024],
+])("settings split it, and what they leave open gets the rest: %j", (sizes, ...parts) => {
+  expect(split(sizes)).toEqual(parts);
 });
 
 test.each([
@@ -75,7 +75,8 @@ test.each([
   const settings = { memory: 0, requestMemory: 0, networkThread };
   const found = splitMemory(settings, limits);
 
-  expect(found).toMatchObject({ hasNetworkThread: runs, cacheBytes: cache * MIB });
+  expect(found.hasNetworkThread).toBe(runs);
+  expect(found.cacheBytes + found.indexCachesBytes).toBe(cache * MIB);
   const compressing = splitMemory({ ...settings, networkCompression: "fast" }, limits);
   expect(compressing.ownBytes - found.ownBytes).toBe(runs ? 60 * MIB : 0);
 });

@@ -168,7 +168,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     );
     const operations = new OperationRegistry(environment.clock, nodeId, options.databases);
     this.#tenants = accounts && this.#makeTenants(options, accounts, operations);
-    const owners = new Owners(accounts, this.#admission, environment.memory);
+    const owners = new Owners(accounts, this.#admission, environment);
     this.#limiter = this.#makeLimiter(options, accounts, owners);
     this.#host = {
       operations,

@@ -3,11 +3,14 @@ import { expect, test } from "vitest";
 import { OpenDatabases } from "../src/open-databases.ts";
 import { DEFAULT_LIMITS } from "../src/server-options.ts";
 
-function fixture(): { databases: OpenDatabases; closed: string[] } {
+function fixture(limit = DEFAULT_LIMITS.databasesMax): {
+  databases: OpenDatabases;
+  closed: string[];
+} {
   const closed: string[] = [];
   const open: DatabaseProvider["open"] = async (name) =>
     ({ close: async () => void closed.push(name) }) as unknown as HostedDatabase;
-  return { databases: new OpenDatabases({ open }, DEFAULT_LIMITS.databasesMax), closed };
+  return { databases: new OpenDatabases({ open }, limit), closed };
 }
 
 test("by default more than 10,000 databases can be in use at once", async () => {
@@ -28,4 +31,19 @@ test("of the unused databases, the thousand that were used last stay open", asyn
   for (const name of ["new", "newer"]) await use(name);
 
   expect([databases.count, closed]).toEqual([1001, ["test1", "test2"]]);
+});
+
+test("an owner has only its share of the databases in use, and may join those of others", async () => {
+  const { databases } = fixture(4);
+  const [first] = [await databases.acquire("a", "loud"), await databases.acquire("b", "loud")];
+
+  await expect(databases.acquire("c", "loud")).rejects.toThrow(
+    "loud uses its share of 2 databases",
+  );
+  const quiet = await databases.acquire("q", "quiet");
+  (await databases.acquire("q", "loud")).release();
+
+  quiet.release();
+  first.release();
+  await databases.acquire("c", "loud");
 });

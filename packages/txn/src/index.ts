@@ -84,7 +84,7 @@ export {
 export { type TemporaryFile } from "./temporary-file.ts";
 export { HybridClock, type Timestamp, timestampFromMs, timestampToMs } from "./timestamp.ts";
 export { type LockWait, type Requester } from "./transactions/lock-wait.ts";
-export { type DeadlockStep, type LockErrorCode } from "./transactions/lock-table.ts";
+export { type DeadlockStep, type LockErrorCode } from "./transactions/lock-error.ts";
 export { type PreparedRow, decodePreparedRow } from "./transactions/prepared-format.ts";
 export {
   type InDoubt,

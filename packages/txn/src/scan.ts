@@ -154,24 +154,28 @@ export class Scan extends ManyFields {
    */
   async next(isLent: boolean): Promise<EntryBatch> {
     const found = this.#found;
+    const { owner } = this.#budget;
     while (found.count === 0 && !this.#isDone && this.#left > 0) {
       await this.#pager.attempt(() => this.#gather());
       if (found.count === 0 && !this.#isDone) await this.#budget.wait();
     }
     this.#entryCount += found.count;
     this.#batchEntries = Math.min(2 * this.#batchEntries, BATCH_ENTRIES_MAX);
-    return found.take(found.long.length === 0 ? NO_LONG_VALUES : await this.#readLong(), isLent);
+    return found.take(
+      found.long.length === 0 ? NO_LONG_VALUES : await this.#readLong(owner),
+      isLent,
+    );
   }
 
   /** The long values of the entries found, by their index. */
-  async #readLong(): Promise<ReadonlyMap<number, Uint8Array>> {
+  async #readLong(owner: object | undefined): Promise<ReadonlyMap<number, Uint8Array>> {
     const found = this.#found;
     const values = new Map<number, Uint8Array>();
     let longBytes = 0;
     for (const { overflow } of found.long) {
       longBytes += Math.max(overflow.length, overflow.plainLength);
     }
-    await this.#memory?.take(longBytes);
+    await this.#memory?.take(longBytes, owner);
     try {
       for (const { index, overflow } of found.long) {
         const [key, version] = [found.keyAt(index), found.versionAt(index)];

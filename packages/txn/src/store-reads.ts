@@ -65,7 +65,8 @@ export interface ReadOptions {
 export interface ReaderMemory {
   /** Takes it, unless the reader has to wait. */
   tryTake(valueBytes: number): boolean;
-  take(valueBytes: number): Promise<void>;
+  /** @param owner The `TurnBudget.owner` of the read, as it was before the read waited for anything. */
+  take(valueBytes: number, owner?: object): Promise<void>;
   /** The value was handed over, or could not be read. */
   give(valueBytes: number): void;
 }
@@ -241,9 +242,10 @@ export class StoreReads {
     options: ReadOptions,
   ): Promise<VersionedValue | undefined> {
     const snapshot = this.#hold(options);
+    const { owner } = this.#budget;
     try {
       const timestamp = options.isNewest === true ? TIMESTAMP_MAX : snapshot.timestamp;
-      return await this.#reader.read(tree, key, timestamp, options).catch(tellClosed);
+      return await this.#reader.read(tree, key, timestamp, options, owner).catch(tellClosed);
     } finally {
       snapshot.close();
     }
@@ -387,6 +389,7 @@ class RowReader {
     key: Uint8Array,
     timestamp: Timestamp,
     options: ReadOptions,
+    owner: object | undefined,
   ): Promise<VersionedValue | undefined> {
     const spare = this.#spareDescents.pop();
     const descent = spare?.tree === tree ? spare : new Descent(tree, this.#pager);
@@ -398,7 +401,7 @@ class RowReader {
     if (!(found instanceof LongValue)) return found;
     const memory = this.#memoryFor(key, found, options);
     const { version, overflow } = found;
-    await memory?.take(found.length);
+    await memory?.take(found.length, owner);
     try {
       const row = { tree, key: ownKey, version, overflow, moveCount };
       const reader = new MovableValue(this.#pager, row, this.#packing);
@@ -485,6 +488,7 @@ const OVERDRAFT = 1.25;
  * 3. A reader may hold some itself, as a sort does, and others who hold some may wait for it. None of them would
  *    ever go on: so one that waits while nothing is given back goes on without any.
  * 4. Each value is read in a turn of its own: sixty of 10 MB take a second.
+ * 5. The readers of different owners take turns. They have no shares: rule 2 gives their memory back by itself.
  */
 export class ValueMemory implements ReaderMemory {
   /** For a reader that others may wait for: it does not wait for memory that they may hold. */
@@ -518,14 +522,15 @@ export class ValueMemory implements ReaderMemory {
   }
 
   /** Takes memory as soon as there is some, and returns in a turn with time left. */
-  async take(valueBytes: number): Promise<void> {
+  async take(valueBytes: number, owner: object | undefined = this.#turns.owner): Promise<void> {
     const bytes = this.#bytesFor(valueBytes);
     if (bytes === 0) return;
-    await this.#take(bytes);
+    await this.#take(bytes, owner);
+    this.#turns.owner = owner;
     await this.#turns.wait();
   }
 
-  async #take(bytes: number): Promise<void> {
+  async #take(bytes: number, queue: object | undefined): Promise<void> {
     const memory = this.#memory;
     if (memory.tryTake(bytes)) return;
     let givenBytes: number | undefined;
@@ -534,7 +539,7 @@ export class ValueMemory implements ReaderMemory {
       givenBytes = memory.givenBytes;
       return isStill && !this.#willGive() && this.#tryOverdraw(bytes);
     };
-    await memory.takeUnlessVain(bytes, { clock: this.#clock, lookMs: PATIENCE_MS, isVain });
+    await memory.takeUnlessVain(bytes, { clock: this.#clock, lookMs: PATIENCE_MS, isVain, queue });
   }
 
   /** Those who hold the memory may only be slow: if all who wait went on at once, that would end the process. */

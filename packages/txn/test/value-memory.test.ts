@@ -1,4 +1,4 @@
-import { type Environment, MemoryBudget, sleep as pause } from "@kvs/env";
+import { type Environment, MemoryBudget, TurnBudget, sleep as pause } from "@kvs/env";
 import { expect, test } from "vitest";
 import { Store } from "../src/index.ts";
 import { ValueMemory } from "../src/store-reads.ts";
@@ -10,7 +10,12 @@ const VALUE_BYTES = 100_000;
 
 /** Opens a store that has long values, and whose readers share a budget. */
 async function withBudget(
-  body: (store: Store, budget: MemoryBudget, sleep: (ms: number) => Promise<void>) => Promise<void>,
+  body: (
+    store: Store,
+    budget: MemoryBudget,
+    sleep: (ms: number) => Promise<void>,
+    turns: TurnBudget,
+  ) => Promise<void>,
 ): Promise<void> {
   const budget = new MemoryBudget(BUDGET_BYTES);
   await withStore(newStorage(), async (first, environment) => {
@@ -20,7 +25,7 @@ async function withBudget(
     const store = await Store.open(withMemory, SMALL);
     const sleep = (ms: number): Promise<void> =>
       new Promise((resolve) => environment.clock.schedule(ms, resolve));
-    await body(store, budget, sleep);
+    await body(store, budget, sleep, TurnBudget.of(environment.clock));
     await sleep(10);
     expect([budget.usedBytes, budget.waitingCount]).toEqual([0, 0]);
     await store.close();
@@ -76,4 +81,22 @@ test("readers that have waited in vain go on one by one", () =>
 
     expect(budget.waitingCount).toBe(2);
     await taking;
+  }));
+
+test("the readers of different owners take turns", () =>
+  withBudget(async (store, budget, sleep, turns) => {
+    const [loud, quiet] = [{ name: "loud" }, { name: "quiet" }];
+    const order: string[] = [];
+    budget.charge(BUDGET_BYTES);
+
+    const reads = [loud, loud, loud, loud, quiet].map(async (owner) => {
+      turns.owner = owner;
+      await store.get(bytes("a"));
+      order.push(owner.name);
+    });
+    await sleep(500);
+    budget.give(BUDGET_BYTES);
+    await Promise.all(reads);
+
+    expect(order.slice(0, 2).toSorted()).toEqual(["loud", "quiet"]);
   }));

@@ -1,13 +1,17 @@
+import { type CacheEntry, FairCache } from "@kvs/env";
+
 /**
  * Keeps byte strings under keys in a fixed piece of memory.
  *
- * The memory is a ring: a new block goes behind the newest one and evicts the oldest ones that are in its way. A ring cannot
- * fragment, and a hit costs no bookkeeping. The price is that even a much-used block is evicted once in each round.
+ * A `FairCache` decides which blocks stay. The memory is a ring: a new block goes behind the newest one, and a block in its way
+ * that stays is moved there first. So the ring cannot fragment, and a hit costs no bookkeeping. The price is that even a
+ * much-used block is evicted when it is the oldest of an owner that has to make room.
  */
 export class BlockCache {
   readonly #ring: Uint8Array;
-  readonly #blocks = new Map<string, Uint8Array>();
-  /** What was written in the previous round and is still there, the oldest last. */
+  readonly #room: FairCache;
+  readonly #blocks = new Map<string, Entry>();
+  /** What was written in the previous round and is not overwritten yet, the oldest last. */
   #older: Entry[] = [];
   /** What was written in this round, the oldest first. */
   #newer: Entry[] = [];
@@ -16,51 +20,70 @@ export class BlockCache {
   /** @internal */
   constructor(ring: Uint8Array) {
     this.#ring = ring;
+    this.#room = new FairCache(ring.length);
+  }
+
+  get limitBytes(): number {
+    return this.#ring.length;
   }
 
   /** The block under that key. It is valid until the next `set`, so do not hold it across an `await`. */
   get(key: string): Uint8Array | undefined {
-    return this.#blocks.get(key);
+    return this.#blocks.get(key)?.copy;
   }
 
   /**
-   * Copies a block into the cache, in place of any other under that key.
+   * Copies a block from outside the cache into it, in place of any other under that key.
    *
-   * @returns The copy, valid until the next `set`; or the block itself, if it is larger than the cache.
+   * @param owner As `CacheEntry.owner`.
+   * @returns The copy, valid until the next `set`; or the block itself, if its owner has no room for it.
    */
-  set(key: string, block: Uint8Array): Uint8Array {
+  set(key: string, block: Uint8Array, owner?: string): Uint8Array {
+    const earlier = this.#blocks.get(key);
+    if (earlier !== undefined) this.#room.remove(earlier);
     this.#blocks.delete(key);
-    const roomBytes = Math.max(block.length, ROOM_BYTES_MIN);
-    if (roomBytes > this.#ring.length) return block;
-    if (this.#end + roomBytes > this.#ring.length) {
-      this.#evictBefore(this.#ring.length);
-      this.#older = this.#newer.toReversed();
-      this.#newer = [];
-      this.#end = 0;
-    }
-    const start = this.#end;
-    this.#end += roomBytes;
-    this.#evictBefore(this.#end);
-    const copy = this.#ring.subarray(start, start + block.length);
-    copy.set(block);
-    this.#newer.push({ key, start, copy });
-    this.#blocks.set(key, copy);
-    return copy;
+    const bytes = Math.max(block.length, ROOM_BYTES_MIN);
+    if (bytes > this.#ring.length) return block;
+    const evict = (): void => void this.#blocks.delete(key);
+    const entry: Entry = { key, bytes, owner, evict, start: 0, copy: block };
+    this.#blocks.set(key, entry);
+    this.#room.add(entry);
+    if (!this.#blocks.has(key)) return block;
+    this.#freeAtEnd(bytes);
+    this.#ring.set(block, this.#end);
+    this.#append(entry);
+    return entry.copy;
   }
 
-  #evictBefore(end: number): void {
-    while (this.#older.length > 0 && this.#older.at(-1)!.start < end) {
-      const { key, copy } = this.#older.pop()!;
-      if (this.#blocks.get(key) === copy) this.#blocks.delete(key);
+  /** All blocks that stay fit the ring together with the new one, so this ends within the next round. */
+  #freeAtEnd(bytes: number): void {
+    while (this.#end + bytes > (this.#older.at(-1)?.start ?? this.#ring.length)) {
+      const next = this.#older.pop();
+      if (next === undefined) {
+        this.#older = this.#newer.toReversed();
+        this.#newer = [];
+        this.#end = 0;
+      } else if (this.#blocks.get(next.key) === next) {
+        this.#ring.copyWithin(this.#end, next.start, next.start + next.copy.length);
+        this.#append(next);
+      }
     }
+  }
+
+  /** Notes that the block of an entry now lies at the end. */
+  #append(entry: Entry): void {
+    entry.start = this.#end;
+    entry.copy = this.#ring.subarray(entry.start, entry.start + entry.copy.length);
+    this.#end += entry.bytes;
+    this.#newer.push(entry);
   }
 }
 
-interface Entry {
+interface Entry extends CacheEntry {
   readonly key: string;
-  readonly start: number;
-  readonly copy: Uint8Array;
+  start: number;
+  copy: Uint8Array;
 }
 
-/** An entry takes some 250 bytes of the heap. With this much room for each, the size of the ring bounds the heap too. */
+/** An entry takes some 300 bytes of the heap. With this much room for each, the size of the ring bounds the heap too. */
 const ROOM_BYTES_MIN = 1024;

@@ -29,3 +29,19 @@ test("a block that is larger than the cache is handed back, and its key is forgo
   expect(cache.set("a", block)).toBe(block);
   expect(cache.get("a")).toBeUndefined();
 });
+
+test("the blocks of one owner stay whole while another writes many rounds of the ring", () => {
+  const { cache } = new VectorMemory({ cacheBytes: 40_000 });
+  const random = createRandom(1);
+  const quiet = Array.from({ length: 5 }, () => random.fill(new Uint8Array(3000)));
+
+  for (let round = 0; round < 200; round++) {
+    const block = random.fill(new Uint8Array(random.below(9000)));
+    expect(Buffer.compare(cache.set(`loud ${round}`, block, "loud"), block)).toBe(0);
+    if (round < quiet.length) cache.set(`quiet ${round}`, quiet[round]!, "quiet");
+  }
+
+  const kept = quiet.map((block, at) => Buffer.from(cache.get(`quiet ${at}`) ?? []).equals(block));
+  expect(kept).toEqual([true, true, true, true, true]);
+  expect(cache.get("loud 100")).toBeUndefined();
+});

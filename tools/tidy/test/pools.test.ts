@@ -8,15 +8,15 @@ import { expect, test } from "vitest";
 
 const PACKAGES = join(import.meta.dirname, "..", "..", "..", "packages");
 
-/** What marks a pool in a source file: a budget, or a constant that bounds one of these things. */
+/** What marks a pool in a source file: a budget, a cache, or a constant that bounds one of these things. */
 const THINGS =
   "CURSORS|STREAMS|SESSIONS|TRANSACTIONS|CONNECTIONS|SOCKETS|REQUESTS|EXCHANGES|DATABASES|OPEN|WAITING|WAITS|REMEMBERED|PREPARED|UNPROVEN|CHECKS";
 const MARK = new RegExp(
-  `new (MemoryBudget)\\(|const (\\w*(?:(?:${THINGS})_MAX|CACHE_BYTES))\\b`,
+  `new (MemoryBudget|FairCache)\\(|const (\\w*(?:(?:${THINGS})_MAX|CACHE_BYTES))\\b`,
   "g",
 );
 /** The packages that serve callers. */
-const SOURCES = "{http,mongodb,node,protocol,query,search,server,sharing,txn}/src/**/*.ts";
+const SOURCES = "{http,mongodb,node,protocol,query,search,server,sharing,txn,vector}/src/**/*.ts";
 
 /** A file below `packages`, and marks or other words that it has. */
 type Place = `${string}.ts ${string}`;
@@ -29,6 +29,7 @@ interface SharedPool {
 }
 
 const OF_CLIENT = "client/test/access/shares.test.ts";
+const OF_ENGINE = "client/test/access/engine-shares.test.ts";
 
 const SHARED: readonly SharedPool[] = [
   {
@@ -135,6 +136,100 @@ const SHARED: readonly SharedPool[] = [
     tests: [`${OF_CLIENT} the open sorts of a tenant without a quota`],
   },
   {
+    what: "the transaction of a single request",
+    at: ["query/src/rows/implicit-transactions.ts shareOwner"],
+    tests: [`${OF_ENGINE} the transaction of a single request`],
+  },
+  {
+    what: "waits for locks",
+    at: ["txn/src/transactions/lock-table.ts LOCK_WAITS_MAX MemoryBudget"],
+    tests: ["txn/test/transactions/autocommit-waits.test.ts only its share of the waits"],
+  },
+  {
+    what: "prepared transactions",
+    at: ["txn/src/transactions/prepared-transactions.ts PREPARED_MAX MemoryBudget"],
+    tests: ["txn/test/transactions/prepared.test.ts only its share of the prepared"],
+  },
+  {
+    what: "the conflict window, of which the database with the most keys loses its oldest",
+    at: [
+      "txn/src/transactions/conflict-window.ts WINDOW_KEYS_MAX",
+      "txn/src/transactions/forgotten-writes.ts GROUPS_MAX",
+    ],
+    tests: ["txn/test/transactions/conflict-window.test.ts the database with most"],
+  },
+  {
+    what: "the sessions of writes, of which the account with the most loses one",
+    at: ["server/src/replication/session-table.ts SESSIONS_MAX"],
+    tests: ["server/test/replication/session-table.test.ts opens too many sessions"],
+  },
+  {
+    what: "databases in use",
+    at: ["server/src/open-databases.ts MemoryBudget"],
+    tests: ["server/test/open-databases.test.ts only its share of the databases"],
+  },
+  {
+    what: "what searches derive from the writes of their transactions",
+    at: ["query/src/indexes/packed/pending-documents.ts MemoryBudget"],
+    tests: [`${OF_ENGINE} the searches in the transactions`],
+  },
+  {
+    what: "the time of long work, in turns",
+    at: ["server/src/tenants/turn-sharing.ts TurnSharing", "server/src/limits/owners.ts takeTurn"],
+    tests: [
+      "env/test/turn-budget.test.ts owners take turns",
+      `${OF_ENGINE} the reads of two accounts`,
+    ],
+  },
+  {
+    what: "the memory of long values, in turns",
+    at: ["txn/src/store-reads.ts ValueMemory"],
+    tests: ["txn/test/value-memory.test.ts different owners take turns"],
+  },
+  {
+    what: "the memory of updates of long documents, in turns",
+    at: ["txn/src/transactions/rewrite-memory.ts MemoryBudget"],
+    tests: ["txn/test/transactions/rewrite-memory.test.ts different owners take turns"],
+  },
+  {
+    what: "the decoding of long documents, in turns",
+    at: ["query/src/language/decoding-memory.ts MemoryBudget"],
+    tests: ["query/test/language/decoding-memory.test.ts wait to decode take turns"],
+  },
+  {
+    what: "the steps of packers, in turns",
+    at: ["query/src/engine/packing-memory.ts MemoryBudget"],
+    tests: ["query/test/engine/packing-memory.test.ts different databases take turns"],
+  },
+  {
+    what: "the caches of small and of large sets of pending documents",
+    at: ["query/src/indexes/packed/pending-documents.ts FairCache FairCache"],
+    tests: ["query/test/indexes/packed/pending-documents.test.ts do not push out"],
+  },
+  {
+    what: "the cache of the pages of search indexes",
+    at: [
+      "query/src/indexes/search/search-index.ts FairCache",
+      "search/src/postings/page-cache.ts FairCache",
+    ],
+    tests: ["search/test/postings/page-cache.test.ts do not push out"],
+  },
+  {
+    what: "the cache of vectors",
+    at: ["vector/src/block-cache.ts FairCache"],
+    tests: ["vector/test/block-cache.test.ts the blocks of one owner stay"],
+  },
+  {
+    what: "the cache of plans",
+    at: ["query/src/plans/choice-cache.ts SHAPES_MAX FairCache"],
+    tests: ["query/test/plans/choice-cache.test.ts bounded together"],
+  },
+  {
+    what: "the points that were packed while transactions were open",
+    at: ["query/src/indexes/series/recently-packed.ts FairCache"],
+    tests: ["query/test/indexes/series/recently-packed.test.ts do not push out"],
+  },
+  {
     what: "compiled filters",
     at: ["query/src/language/filter-memory.ts MemoryBudget"],
     tests: [`${OF_CLIENT} the filters of a tenant's open`],
@@ -156,41 +251,6 @@ const SHARED: readonly SharedPool[] = [
   },
 ];
 
-/** Pools that one owner can fill, or in which it can make others wait, each with what happens then. */
-const WITHOUT_SHARE: Readonly<Record<Place, string>> = {
-  "txn/src/store-reads.ts ValueMemory":
-    "reads of long values wait for memory in the order of arrival",
-  "txn/src/transactions/rewrite-memory.ts MemoryBudget":
-    "updates of long documents wait in the order of arrival",
-  "query/src/language/decoding-memory.ts DecodingMemory":
-    "long documents are decoded one at a time, in the order of arrival",
-  "query/src/rows/implicit-transactions.ts rows.transactions.begin":
-    "the transaction of a single request names no owner",
-  "txn/src/transactions/lock-table.ts LOCK_WAITS_MAX":
-    "only the share of the requests under way bounds one owner's waits",
-  "txn/src/transactions/conflict-window.ts WINDOW_KEYS_MAX":
-    "one owner's writes can make the old transactions of others fail",
-  "txn/src/transactions/prepared-transactions.ts PREPARED_MAX":
-    "tenants cannot prepare, but one account can take all",
-  "server/src/replication/session-table.ts SESSIONS_MAX":
-    "the sessions of writes are part of the replicated state",
-  "server/src/open-databases.ts OpenDatabases":
-    "a tenant has one database, but one account can open all",
-  "query/src/indexes/packed/pending-documents.ts MemoryBudget":
-    "large transactions of one owner can fail the searches in those of another",
-  "query/src/indexes/packed/pending-documents.ts PendingCache":
-    "the index that was changed last stays; it is not request memory",
-  "query/src/indexes/vector/inverted-lists.ts CACHE_BYTES":
-    "one cache of vectors for all; it is not request memory",
-  "search/src/analysis/word-cache.ts WORDS_MAX": "one cache of analyzed words for all",
-  "query/src/engine/index-packer.ts MemoryBudget":
-    "packers take turns by index, not by owner; it is not request memory",
-  "query/src/plans/choice-cache.ts SHAPES_MAX":
-    "the cached plans are bounded for each collection, and not together",
-  "server/src/tenants/turn-sharing.ts TurnSharing":
-    "long work takes turns by tenant, but not by account",
-};
-
 /** Bounds that need no share, each with the reason. */
 const NO_POOL: Readonly<Record<Place, string>> = {
   "protocol/src/wire/limits.ts CURSORS_MAX TRANSACTIONS_MAX": "of one connection",
@@ -207,6 +267,8 @@ const NO_POOL: Readonly<Record<Place, string>> = {
     "the sorts of an embedded database, which has no accounts",
   "query/src/indexes/search/search-index.ts CHECK_CACHE_BYTES": "of one check of an index",
   "query/src/indexes/series/bucket-writer.ts OPEN_MAX": "of one step of a packer",
+  "search/src/analysis/word-cache.ts WORDS_MAX":
+    "a word belongs to no owner, and one that is forgotten is only analyzed again",
   "server/src/access/access.ts REMEMBERED_MAX": "rights that are forgotten are worked out again",
   "server/src/login/connection-login.ts UNPROVEN_MAX": "before the login there is no owner",
   "server/src/login/jwt-verifier.ts CHECKS_MAX": "before the login there is no owner",
@@ -215,10 +277,7 @@ const NO_POOL: Readonly<Record<Place, string>> = {
   "server/src/operations/operation-requests.ts CONNECTIONS_MAX": "of one answer",
 };
 
-const PLACES = [
-  ...SHARED.flatMap(({ at }) => at),
-  ...Object.keys({ ...WITHOUT_SHARE, ...NO_POOL }),
-];
+const PLACES = [...SHARED.flatMap(({ at }) => at), ...Object.keys(NO_POOL)];
 /** Each as `file word`. */
 const LISTED = PLACES.flatMap((place) => {
   const [file, ...words] = place.split(" ");

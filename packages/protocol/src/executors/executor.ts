@@ -97,7 +97,7 @@ export interface WitnessedRow {
 }
 
 /** Bounds what some queries hold together. Nobody waits for room, since a query that asks holds some already. */
-export interface MemoryQuota {
+export interface MemoryQuota extends ShareOwned {
   /** Whether so many more bytes fit, with a part left over for the queries that cannot go on in a file. */
   hasSpare(bytes: number): boolean;
   /** @throws {KvsError} `MEMORY_LIMIT` unless so many more bytes fit. */
@@ -112,7 +112,7 @@ export interface ShareOwned {
   readonly shareOwner?: string | undefined;
 }
 
-export interface OwnedQuota extends MemoryQuota, ShareOwned {
+export interface OwnedQuota extends MemoryQuota {
   /** Whether the bound is only the owner's share, and no quota that an administrator has set. */
   readonly isShareOnly?: boolean;
 }

@@ -1,5 +1,13 @@
 import { type Feature } from "@kvs/codec";
-import { type Environment, type KvsError, ManyFields, MemoryBudget, shortcutsOf } from "@kvs/env";
+import {
+  type Environment,
+  type KvsError,
+  IndexCaches,
+  ManyFields,
+  MemoryBudget,
+  TurnBudget,
+  shortcutsOf,
+} from "@kvs/env";
 import {
   type AcrossParty,
   type CompactionResult,
@@ -28,6 +36,7 @@ import { LiveQueries } from "./live/live-queries.ts";
 import { LocalDatabase } from "./local-database.ts";
 import { Past } from "./past.ts";
 import { type RowSource, RowStore } from "../rows/row-store.ts";
+import { groupBytesOf } from "../rows/rows.ts";
 import { SpaceList } from "../indexes/space-list.ts";
 import { storageBytesOf } from "./storage-bytes.ts";
 import { type StoreTimeline } from "./store-timeline.ts";
@@ -105,7 +114,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     this.#transactions = transactions;
     const { sortMemory = new MemoryBudget(MEMORY_BYTES), whenLost } = environment;
     const { memory = sortMemory } = environment;
-    const decoding = environment.memory && new DecodingMemory(environment.memory);
+    const decoding =
+      environment.memory && new DecodingMemory(environment.memory, TurnBudget.of(clock));
     const filters = environment.memory && new FilterMemory(environment.memory);
     const sortSpace = { memory, decoding, filters, temporaryFile: deps.temporaryFile, whenLost };
     const enable = (feature: Feature): Promise<void> => this.enable(feature);
@@ -119,6 +129,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       rows,
       transactions,
       sortSpace,
+      indexCaches: environment.indexCaches ?? new IndexCaches(),
       slowQueries,
       shortcuts: shortcutsOf(environment),
       thresholds: thresholdsOf(environment.hooks),
@@ -183,6 +194,11 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       ...(log.appliesBeforeSync && { callSite: userCallSite }), // a server runs no code of users
       readsNewest: true,
       describeKey: (row, tree) => (engine === undefined ? undefined : engine.#describe(row, tree)),
+      keySpaces: {
+        ownerOf: (space) =>
+          engine === undefined ? undefined : engine.#spaces.databaseOfSpace(space),
+        groupBytesOf,
+      },
       ...prepared,
     });
     engine = new DatabaseEngine(environment, deps, transactions, { log, changes });

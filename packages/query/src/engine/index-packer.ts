@@ -1,5 +1,5 @@
 import type { Turns } from "@kvs/codec";
-import { KvsError, MemoryBudget, type TestHooks, assert } from "@kvs/env";
+import { KvsError, type TestHooks, assert } from "@kvs/env";
 import { type Evaluation, type Mutation, UNORDERED } from "@kvs/txn";
 import { type Catalog, type Catalogs, withState } from "../indexes/catalog.ts";
 import { progressKey } from "../indexes/index-rows.ts";
@@ -13,6 +13,7 @@ import { BackgroundTask } from "../rows/background-task.ts";
 import type { RowStore } from "../rows/row-store.ts";
 import { rowKey } from "../rows/rows.ts";
 import { failBuild, fitting } from "./index-builder.ts";
+import type { PackingMemory } from "./packing-memory.ts";
 
 /** A few pending documents wait so long for others: each packing costs a commit, and leaves work for `maintain`. */
 const GATHER_MS = 200;
@@ -27,36 +28,11 @@ const MAINTAIN_SHARE = 2;
 /** In simulations, so that a small collection takes many steps, and writers have to wait. */
 const TINY = { documents: 4, gatherMs: 20 };
 
-/** About the most that a step holds: a slice of documents, and what a kind makes of them. */
-const STEP_BYTES: number = 48 << 20;
-/** With two, one step computes while another waits for its commit. More would share the same thread. */
-const STEPS_AT_ONCE = 2;
-
-/**
- * What the packers of one engine share, so that their memory does not grow with the number of indexes. It comes on top of the
- * memory of requests, so a server on which two steps would be more than half as much again has one.
- */
-export function newPackingMemory(requestBytes: number = Infinity): MemoryBudget {
-  const isSmall = requestBytes < 2 * STEPS_AT_ONCE * STEP_BYTES;
-  return new MemoryBudget((isSmall ? 1 : STEPS_AT_ONCE) * STEP_BYTES);
-}
-
-/** Runs a step of a packer once that memory has room for it. */
-export async function inPackingMemory<T>(memory: MemoryBudget, step: () => Promise<T>): Promise<T> {
-  if (!memory.tryTake(STEP_BYTES)) await memory.take(STEP_BYTES);
-  try {
-    return await step();
-  } finally {
-    memory.give(STEP_BYTES);
-  }
-}
-
 export interface IndexPackerDependencies {
   readonly rows: RowStore;
   readonly catalogs: Catalogs;
   readonly hooks: TestHooks;
-  /** From `newPackingMemory`. Only packers take from it, so they never wait for a writer. */
-  readonly memory: MemoryBudget;
+  readonly memory: PackingMemory;
   /** That of the collection. */
   readonly space: number;
   /** Called when the index is no longer maintained, and the packer has ended. */
@@ -137,7 +113,8 @@ export class IndexPacker {
 
   /** The wait comes before the catalog is read: the rows of an index that is dropped meanwhile are no longer whole. */
   async #stepInMemory(): Promise<number | undefined> {
-    const next = await inPackingMemory(this.#deps.memory, () => this.#step());
+    const { memory, space } = this.#deps;
+    const next = await memory.run(space, () => this.#step());
     return next === "ready" ? this.#makeReady() : next;
   }
 
@@ -254,7 +231,7 @@ export class IndexPacker {
         hasTinyLimits: this.#hasTinyLimits,
         collection: new CollectionView(space, view, catalogs),
         isBuilding: index.state === "building" && !this.#isWalked,
-        shared: catalogs.pending.shared,
+        shared: catalogs.sharedFor(space),
       };
       return await body({ snapshot, context });
     } finally {

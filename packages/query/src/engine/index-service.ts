@@ -8,7 +8,7 @@ import {
   isEncodedObject,
   toPlain,
 } from "@kvs/codec";
-import { KvsError, type MemoryBudget, type TestHooks, isKvsError, sleep } from "@kvs/env";
+import { KvsError, type TestHooks, isKvsError, sleep } from "@kvs/env";
 import {
   type Answers,
   type CollectionChanges,
@@ -33,7 +33,8 @@ import {
 } from "../indexes/catalog.ts";
 import { IndexBuilder } from "./index-builder.ts";
 import { requestMemoryOf } from "../language/sort/external-sorter.ts";
-import { IndexPacker, newPackingMemory } from "./index-packer.ts";
+import { IndexPacker } from "./index-packer.ts";
+import { PackingMemory } from "./packing-memory.ts";
 import { SeriesPacker } from "./series-packer.ts";
 import { checkSeriesIndex } from "../indexes/series/series-options.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../indexes/index-definition.ts";
@@ -64,7 +65,7 @@ export class IndexService {
     number,
     { readonly space: number; readonly packer: IndexPacker | SeriesPacker }
   >();
-  readonly #packingMemory: MemoryBudget;
+  readonly #packingMemory: PackingMemory;
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
   /** The accounts that have begun the latest builds, by the space of the index. */
@@ -74,7 +75,9 @@ export class IndexService {
 
   constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks) {
     this.#hooks = hooks;
-    this.#packingMemory = newPackingMemory(requestMemoryOf(rows.sortSpace)?.limitBytes);
+    this.#packingMemory = new PackingMemory(requestMemoryOf(rows.sortSpace), (space) =>
+      spaces.databaseOfSpace(space),
+    );
     this.#rows = rows;
     this.#spaces = spaces;
     this.#catalogs = spaces.catalogs;

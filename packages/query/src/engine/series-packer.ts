@@ -20,7 +20,7 @@ import {
 } from "../indexes/series/series-rows.ts";
 import { BackgroundTask } from "../rows/background-task.ts";
 import { KEYS_AT_ONCE_MAX, type RowView } from "../rows/row-access.ts";
-import { type IndexPackerDependencies, inPackingMemory, stopped } from "./index-packer.ts";
+import { type IndexPackerDependencies, stopped } from "./index-packer.ts";
 
 interface Limits {
   /** Of one commit. Half of it is packed at once, and writers wait at twice as much. */
@@ -98,7 +98,7 @@ export class SeriesPacker {
       },
     };
     this.task = new BackgroundTask(rows.clock, () =>
-      this.#backlog.during(inPackingMemory(deps.memory, () => this.#step())),
+      this.#backlog.during(deps.memory.run(space, () => this.#step())),
     );
     this.#backlog = new Backlog(rows.clock, undefined, this.#limits.slice, () => this.#onGrowth());
     catalogs.backlogs.add(space, this.#backlog);
@@ -172,8 +172,9 @@ export class SeriesPacker {
     const { rows, taken, rest, hasLocked } = await this.#slice(view, series);
     const groups = new Map<number, Map<number, Point[]>>();
     const recent = this.#recentlyPacked();
+    const shared = this.#deps.catalogs.sharedFor(series.space);
     for (const row of rows) {
-      recent?.add(row.key, row.value);
+      recent?.add(row.key, row.value, shared);
       addPoints(groups, series, row.value);
       writer.consume(row);
       const pause = this.#turns.wait();

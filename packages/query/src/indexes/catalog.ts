@@ -29,6 +29,7 @@ import { type OrderIndex, Sequences, isOrderDefinition } from "./natural/order-i
 import { capOf } from "./natural/order-options.ts";
 import { Backlogs } from "./packed/backlog.ts";
 import type { PackedIndex } from "./packed/packed-view.ts";
+import type { Shared } from "./packed/packing.ts";
 import { requestMemoryOf } from "../language/sort/external-sorter.ts";
 import { PendingCache } from "./packed/pending-documents.ts";
 import { RecentlyPacked } from "./series/recently-packed.ts";
@@ -149,6 +150,9 @@ export function entryOf(row: VersionedValue | undefined): CatalogEntry {
   return decodeExact(row.value, ENTRY_LIMITS) as unknown as CatalogEntry;
 }
 
+/** The database of a collection by its space, if that is known. */
+type DatabaseOf = (space: number) => string | undefined;
+
 /** A validator may nest deeper than a document. */
 const ENTRY_LIMITS = { depthMax: QUERY_LIMITS.depthMax! + 2 };
 
@@ -176,6 +180,8 @@ export class Catalogs {
   readonly sequences: Sequences;
   readonly recentlyPacked: RecentlyPacked = new RecentlyPacked();
   readonly #rows: RowStore;
+  readonly #databaseOf: DatabaseOf;
+  #cacheUser: number | undefined;
   readonly #current = new Map<number, Catalog>();
   /** What queries have seen last. */
   readonly #seen = new Map<number, Catalog>();
@@ -187,8 +193,9 @@ export class Catalogs {
   /** Called after a change of a collection's entry, also if nobody knows whether it took effect. */
   onChanged: ((space: number) => void) | undefined;
 
-  constructor(rows: RowStore) {
+  constructor(rows: RowStore, databaseOf: DatabaseOf = () => undefined) {
     this.#rows = rows;
+    this.#databaseOf = databaseOf;
     this.reads = new IndexReads(() => rows.clock.wallMs());
     this.pending = new PendingCache(rows.clock, requestMemoryOf(rows.sortSpace));
     this.backlogs = new Backlogs(rows);
@@ -198,6 +205,12 @@ export class Catalogs {
   /** Gets the warnings of schemas. */
   get trace(): Trace {
     return this.#rows.trace;
+  }
+
+  /** How the indexes of a collection use the caches. A tenant has one database, so that stands for their owner. */
+  sharedFor(space: number): Shared {
+    const caches = this.#rows.indexCaches;
+    return { caches, owner: this.#databaseOf(space), user: (this.#cacheUser ??= caches.newUser()) };
   }
 
   /** The catalog for a write that is evaluated now. It may be out of date again when a promise of it resolves. */

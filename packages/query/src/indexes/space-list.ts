@@ -106,7 +106,7 @@ export class SpaceList {
   constructor(rows: RowStore, isFollowing = false) {
     this.#rows = rows;
     this.#isFollowing = isFollowing;
-    this.catalogs = new Catalogs(rows);
+    this.catalogs = new Catalogs(rows, (space) => this.databaseOfSpace(space));
   }
 
   get isLogging(): boolean {
@@ -378,7 +378,12 @@ export class SpaceList {
 
   /** The database of a key or document; `undefined` for other rows, and in a space that nobody has asked for. */
   databaseOf(row: Uint8Array): string | undefined {
-    return this.#bySpace.get(spaceOfRow(row))?.database;
+    return this.databaseOfSpace(spaceOfRow(row));
+  }
+
+  /** The same, by the space of the row. */
+  databaseOfSpace(space: number): string | undefined {
+    return this.#bySpace.get(space)?.database;
   }
 
   /** A row for people, such as `key "a" of database app`; `undefined` for what is not theirs. */

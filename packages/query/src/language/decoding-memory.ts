@@ -1,4 +1,4 @@
-import { KvsError, Mutex } from "@kvs/env";
+import { KvsError, MemoryBudget, type TurnBudget } from "@kvs/env";
 import { type MemoryQuota } from "@kvs/protocol";
 import { CountedMemory, type QueryMemory } from "./query-memory.ts";
 
@@ -11,35 +11,45 @@ const FREE_GROWTH_BYTES: number = 16 << 10;
 /** A computed result exists so often on its way to a socket or a log, with the garbage that computing it leaves. */
 const RESULT_COPIES = 8;
 
+/** What one query has of the memory for decoding. */
+interface Part {
+  readonly maxBytes: number;
+  readonly quota?: MemoryQuota | undefined;
+  readonly place: MemoryBudget;
+}
+
 /**
  * Bounds the memory that queries take to decode members of long documents: a list of 8 million empty objects has
  * 8 MB encoded, and 500 MB decoded.
  *
  * A query holds memory already, for its document or its sort, so two that waited for the budget could wait for each
- * other. They decode one at a time instead, and charge the budget meanwhile, which makes new requests wait.
+ * other. They decode one at a time instead, and charge the budget meanwhile, which makes new requests wait. Their owners take turns.
  */
 export class DecodingMemory {
   /** What one decoding may take. */
   readonly maxBytes: number;
   readonly #memory: QueryMemory;
-  readonly #mutex: Mutex;
+  /** It has room for one decoding. */
+  readonly #place: MemoryBudget;
+  readonly #turns: TurnBudget | undefined;
   readonly #quota: MemoryQuota | undefined;
 
+  /** @param turns Names the owner of work that has no quota, such as the keys of indexes that a write computes. */
   constructor(
     memory: QueryMemory,
-    maxBytes: number = Infinity,
-    mutex: Mutex = new Mutex(),
-    quota?: MemoryQuota,
+    turns?: TurnBudget,
+    { maxBytes, quota, place }: Part = { maxBytes: Infinity, place: new MemoryBudget(1) },
   ) {
     this.#memory = quota === undefined ? memory : new CountedMemory(memory, quota);
     this.#quota = quota;
-    this.#mutex = mutex;
+    this.#place = place;
+    this.#turns = turns;
     this.maxBytes = Math.min(maxBytes, Math.floor(memory.limitBytes * SHARE));
   }
 
   /** The same memory, for a query that may take only so much of it. */
   within(maxBytes: number, quota?: MemoryQuota): DecodingMemory {
-    return new DecodingMemory(this.#memory, maxBytes, this.#mutex, quota);
+    return new DecodingMemory(this.#memory, this.#turns, { maxBytes, quota, place: this.#place });
   }
 
   /**
@@ -50,7 +60,7 @@ export class DecodingMemory {
   async run<T>(bytes: number, body: () => Promise<T>): Promise<T> {
     if (bytes <= FREE_BYTES) return body();
     if (bytes > this.maxBytes) throw tooLarge(bytes, this.maxBytes);
-    return this.#mutex.run(async () => {
+    return this.#inTurn(async () => {
       this.#quota?.require(bytes);
       this.#memory.charge(bytes);
       try {
@@ -63,9 +73,21 @@ export class DecodingMemory {
 
   /** Runs `body`, which may hold values of unknown size while it waits for turns. Only one at a time may wait so. */
   alone<T>(body: () => T | Promise<T>): T | Promise<T> {
-    if (this.#mutex.isHeld) return this.#mutex.run(body);
+    if (!this.#place.fits(1)) return this.#inTurn(body);
     const result = body();
-    return result instanceof Promise ? this.#mutex.run(() => result) : result;
+    return result instanceof Promise ? this.#inTurn(() => result) : result;
+  }
+
+  async #inTurn<T>(body: () => T | Promise<T>): Promise<T> {
+    const turns = this.#turns;
+    const owner = turns?.owner;
+    await this.#place.takeInTurn(1, this.#quota?.shareOwner ?? owner);
+    if (turns !== undefined) turns.owner = owner;
+    try {
+      return await body();
+    } finally {
+      this.#place.give(1);
+    }
   }
 
   /**

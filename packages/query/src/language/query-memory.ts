@@ -4,7 +4,7 @@ import { type MemoryQuota } from "@kvs/protocol";
 /** What a query uses of the budget of its process. */
 export type QueryMemory = Pick<
   MemoryBudget,
-  "limitBytes" | "usedBytes" | "tryTake" | "charge" | "give"
+  "limitBytes" | "usedBytes" | "waitingCount" | "tryTake" | "charge" | "give"
 >;
 
 /** The same memory, of which a quota counts all that is taken and given back. */
@@ -23,6 +23,10 @@ export class CountedMemory implements QueryMemory {
 
   get usedBytes(): number {
     return this.#memory.usedBytes;
+  }
+
+  get waitingCount(): number {
+    return this.#memory.waitingCount;
   }
 
   tryTake(bytes: number): boolean {

@@ -296,7 +296,8 @@ export class Planner {
     const { plans, rows, intersection, fallback } = await this.#best();
     const isKept =
       plans.length === 1 && !intersection && this.#worstCost(plans[0]!, rows) <= CHEAP_COST;
-    if (isKept) choices.set(shape, plans[0]!.index.id, rows);
+    const { catalogs, space } = this.#view;
+    if (isKept) choices.set(shape, plans[0]!.index.id, rows, catalogs.sharedFor(space));
     else choices.delete(shape);
     return { plans, intersection, fallback, isCached: false };
   }

@@ -166,6 +166,7 @@ export class ImplicitTransactions {
       timeoutMs: Infinity, // a pipeline may compute for minutes between two writes
       retryOf,
       database: NO_DATABASE,
+      shareOwner: context.memoryQuota?.shareOwner,
     });
     request.lastTry = transaction.id;
     transaction.isAutocommit = true;

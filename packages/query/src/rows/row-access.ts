@@ -144,7 +144,10 @@ export interface RowAccess {
 }
 
 /** What a write takes of the context of its request. */
-export type WriteOrigin = Pick<RequestContext, "write" | "kill" | "principal" | "span" | "witness">;
+export type WriteOrigin = Pick<
+  RequestContext,
+  "write" | "kill" | "principal" | "span" | "witness" | "memoryQuota"
+>;
 
 /** What a request writes within `RowAccess.atomically`. */
 export interface WriteScope {

@@ -2,6 +2,7 @@ import { ByteSlabs, COMMIT_STREAM, FIRST_FORMAT, type Feature } from "@kvs/codec
 import {
   type CancelSignal,
   type Clock,
+  IndexCaches,
   ManyFields,
   type Random,
   type Shortcuts,
@@ -59,6 +60,8 @@ export interface RowStoreDependencies {
   readonly rows: RowSource;
   readonly transactions: Transactions;
   readonly sortSpace: SortSpace;
+  /** Default: caches of its own. */
+  readonly indexCaches?: IndexCaches;
   readonly slowQueries?: SlowQueryTable | undefined;
   readonly shortcuts: Shortcuts;
   /** Default: those of production. */
@@ -83,6 +86,7 @@ export class RowStore extends ManyFields implements RowAccess {
   /** What evaluation may take of one turn. */
   readonly budget: TurnBudget;
   readonly sortSpace: SortSpace;
+  readonly indexCaches: IndexCaches;
   readonly slowQueries: SlowQueryTable | undefined;
   readonly shortcuts: Shortcuts;
   readonly thresholds: Thresholds;
@@ -106,6 +110,7 @@ export class RowStore extends ManyFields implements RowAccess {
     this.timeZones = deps.timeZones;
     this.budget = TurnBudget.of(deps.clock);
     this.sortSpace = deps.sortSpace;
+    this.indexCaches = deps.indexCaches ?? new IndexCaches();
     this.slowQueries = deps.slowQueries;
     this.shortcuts = deps.shortcuts;
     this.thresholds = deps.thresholds ?? thresholdsOf();

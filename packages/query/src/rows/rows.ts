@@ -62,6 +62,16 @@ export function spaceAt(bytes: Uint8Array, from: number): number {
   return space;
 }
 
+/**
+ * As `KeySpaces.groupBytesOf`. All databases write into some of the store's own spaces, so there a group is one session, or one
+ * row. A row of expiry is written only with the row that it names.
+ */
+export function groupBytesOf(space: number): number | undefined {
+  if (space >= FIRST_SPACE) return SPACE_BYTES;
+  if (space === SPACE_EXPIRY) return undefined;
+  return space === SPACE_ANSWERS ? SPACE_BYTES + 8 : KEY_BYTES_MAX;
+}
+
 /** The row key of a key in a space. */
 export function rowKey(space: number, key: Uint8Array): Uint8Array {
   const row = new Uint8Array(SPACE_BYTES + key.length);

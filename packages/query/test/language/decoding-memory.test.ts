@@ -44,3 +44,16 @@ test("a query is refused only if what it looks into is too large decoded", () =>
     });
     expect(await things.find({ sort: { n: 1 }, limit: 1 }).toArray()).toMatchObject([{ n: 1 }]);
   }));
+
+test("the owners that wait to decode take turns", async () => {
+  const decoding = new DecodingMemory(new MemoryBudget(8 * MIB));
+  const order: string[] = [];
+  const decode = (shareOwner: string): Promise<unknown> => {
+    const quota = { shareOwner, hasSpare: () => true, require: () => {}, add: () => {} };
+    return decoding.within(Infinity, quota).run(2 * MIB, async () => order.push(shareOwner));
+  };
+
+  await Promise.all(["loud", "loud", "loud", "loud", "quiet"].map(decode));
+
+  expect(order).toEqual(["loud", "loud", "quiet", "loud", "loud"]);
+});

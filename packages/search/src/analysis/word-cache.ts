@@ -1,8 +1,8 @@
 import { TermTable } from "../term-table.ts";
 
-/** A cache with so many words begins anew. A large English corpus has about as many that are not rare. */
-const WORDS_MAX = 100_000;
-/** Longer words are rare. With this bound, a full cache holds about 10 MB. */
+/** Of all caches of a process together. A large English corpus has about 100,000 words that are not rare. */
+const WORDS_MAX = 120_000;
+/** Longer words are rare. With this bound, the full caches hold about 12 MB. */
 const WORD_CHARACTERS_MAX = 24;
 /** From this length on, V8 lets a slice point into its text, which a cache would then keep alive. */
 const SHARED_SLICE_CHARACTERS = 13;
@@ -10,8 +10,15 @@ const SHARED_SLICE_CHARACTERS = 13;
 /** A word's term, and what `TokenSink` calls `unstemmed`. */
 export type Reduced = readonly [term: string, unstemmed?: string | undefined];
 
-/** Remembers the terms of words. A word is looked up where it stands in its text, so a hit allocates nothing. */
+/**
+ * Remembers the terms of words. A word is looked up where it stands in its text, so a hit allocates nothing.
+ *
+ * Each analyzer and stemmer has a cache, and one caller may use all of them. So they are bounded together, and the largest
+ * begins anew when they are full.
+ */
 export class WordCache {
+  static readonly #filled = new Set<WordCache>();
+  static #wordCount = 0;
   /** Of the word that `termOf` was last asked for. */
   unstemmed: string | undefined;
   readonly #compute: (word: string) => Reduced;
@@ -40,14 +47,24 @@ export class WordCache {
   }
 
   #add(entry: number, word: string): string {
+    const table = this.#table;
     const term = this.#reduce(
       word.length < SHARED_SLICE_CHARACTERS ? word : word.split("").join(""),
     );
-    this.#table.words[entry] = this.#results.push(term, this.unstemmed);
-    if (this.#results.length >= 2 * WORDS_MAX) {
-      this.#table = new TermTable();
-      this.#results = [];
-    }
+    if (table !== this.#table) return term; // `compute` has used another cache, for which this one has made room
+    table.words[entry] = this.#results.push(term, this.unstemmed);
+    if (this.#results.length === 2) WordCache.#filled.add(this);
+    if (++WordCache.#wordCount >= WORDS_MAX) WordCache.#emptyLargest();
     return term;
+  }
+
+  static #emptyLargest(): void {
+    const largest = [...WordCache.#filled].reduce((most, each) =>
+      each.#results.length > most.#results.length ? each : most,
+    );
+    WordCache.#filled.delete(largest);
+    WordCache.#wordCount -= largest.#results.length / 2;
+    largest.#table = new TermTable();
+    largest.#results = [];
   }
 }

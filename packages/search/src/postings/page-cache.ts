@@ -1,3 +1,5 @@
+import { FairCache } from "@kvs/env";
+
 /** What the objects around a cached page take. */
 const OVERHEAD_BYTES = 256;
 
@@ -15,48 +17,33 @@ export interface CachedPage {
  * last look gets a second chance, so one pass of a merge does not push out what queries need.
  */
 export class PageCache {
-  readonly #capacityBytes: number;
-  /** The oldest first, from `#first` on. */
-  #queue: Resident[] = [];
-  #first = 0;
-  #bytes = 0;
+  readonly #room: FairCache;
+  readonly #owner: string | undefined;
 
-  constructor(capacityBytes: number = 32 << 20) {
-    this.#capacityBytes = capacityBytes;
+  /**
+   * @param room A number of bytes, or the room that it shares with the caches of other owners.
+   * @param owner As `CacheEntry.owner`.
+   */
+  constructor(room: number | FairCache = 32 << 20, owner?: string) {
+    this.#room = typeof room === "number" ? new FairCache(room) : room;
+    this.#owner = owner;
   }
 
+  /** Of all owners. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#room.usedBytes;
   }
 
   /** Puts a page into a segment's map, which must not have that slot yet. */
   add(pages: Map<number, CachedPage>, slot: number, value: unknown, bytes: number): void {
-    const page = { value, bytes: bytes + OVERHEAD_BYTES, isUsed: false, pages, slot };
+    const page = {
+      value,
+      bytes: bytes + OVERHEAD_BYTES,
+      isUsed: false,
+      owner: this.#owner,
+      evict: () => void pages.delete(slot),
+    };
     pages.set(slot, page);
-    this.#queue.push(page);
-    this.#bytes += page.bytes;
-    while (this.#bytes > this.#capacityBytes) this.#evictOrSpare();
-    if (this.#first > this.#queue.length / 2) {
-      this.#queue = this.#queue.slice(this.#first);
-      this.#first = 0;
-    }
+    this.#room.add(page);
   }
-
-  #evictOrSpare(): void {
-    const page = this.#queue[this.#first++]!;
-    if (page.isUsed) {
-      page.isUsed = false;
-      this.#queue.push(page);
-    } else {
-      page.pages.delete(page.slot);
-      page.value = undefined; // the queue keeps the entry for a while
-      this.#bytes -= page.bytes;
-    }
-  }
-}
-
-interface Resident extends CachedPage {
-  value: unknown;
-  readonly pages: Map<number, CachedPage>;
-  readonly slot: number;
 }

@@ -503,7 +503,7 @@ export class ClientConnection extends ManyFields {
     const throttle = this.#enterLimits(caller, hello);
     const admitted = this.#host.access?.admit(caller);
     if (admitted !== undefined) await admitted;
-    const lease = await databases.acquire(name);
+    const lease = await databases.acquire(name, this.#outbox.owner?.name);
     if (this.#state !== "opening") {
       lease.release();
       return;

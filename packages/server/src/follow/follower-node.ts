@@ -119,7 +119,7 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
       clock,
       random,
       replica,
-      executorOf: (local) => replica.executorOf(local),
+      executorOf: (local, turns) => replica.executorOf(local, turns),
     });
   }
 

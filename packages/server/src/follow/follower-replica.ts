@@ -1,4 +1,4 @@
-import { KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { KvsError, type TurnBudget, isKvsError, withoutCode } from "@kvs/env";
 import {
   type DatabaseExecutor,
   type DataRequest,
@@ -143,11 +143,11 @@ export class FollowerReplica implements Replica, LocalReplica {
    * Answers the requests to one database. Only the primary can turn the change log on and keep it on, so the follower's
    * questions tell it of readers here. A read that names the level `linearizable` gets it, whatever the default is.
    */
-  executorOf(local: () => DatabaseExecutor): DatabaseExecutor {
+  executorOf(local: () => DatabaseExecutor, turns?: TurnBudget): DatabaseExecutor {
     const { watch } = this.#follower;
-    const inner = new ReplicatedExecutor(this, local);
+    const inner = new ReplicatedExecutor(this, local, turns);
     const strictReplica = new FollowerReplica(this.#follower, { leader: this.#leader });
-    const strict = new ReplicatedExecutor(strictReplica, local);
+    const strict = new ReplicatedExecutor(strictReplica, local, turns);
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       const { type } = request;
       if (type === "watch" || type === "watchAll") {

@@ -238,7 +238,8 @@ export class ForwardedWrites {
       const origin = { protocol: order.client.split(" ")[0]! }; // a gateway puts its name first
       login = new GatewayLogin(this.#host, { ...order, origin, end: () => cancel.cancel() });
       await login.admit(database);
-      const use = login.open(database, await this.#host.databases.acquire(database));
+      const lease = await this.#host.databases.acquire(database, login.throttle?.owner?.name);
+      const use = login.open(database, lease);
       try {
         const context = { signal: cancel.signal, kill, insertionOrder };
         return { hasWritten: await use.executor.execute(request, context) };

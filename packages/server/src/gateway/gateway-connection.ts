@@ -253,11 +253,11 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
   async #acquire(database: string): Promise<DatabaseLease> {
     const { databases } = this.#host;
     try {
-      return await databases.acquire(database);
+      return await databases.acquire(database, this.shareOwner);
     } catch (error) {
       if (!isKvsError(error, "TOO_MANY_DATABASES")) throw error;
       this.#port.releaseDatabases();
-      return databases.acquire(database);
+      return databases.acquire(database, this.shareOwner);
     }
   }
 

@@ -190,7 +190,8 @@ export class SharedCaller implements HttpCaller {
       if (isKvsError(error)) this.#host.logins.log.accepted(origin, this.principal, error.code);
       throw error;
     }
-    return this.#holding(this.#login.open(database, await this.#host.databases.acquire(database)));
+    const lease = await this.#host.databases.acquire(database, this.#login.throttle?.owner?.name);
+    return this.#holding(this.#login.open(database, lease));
   }
 
   #holding(use: GatewayUse): GatewayUse {

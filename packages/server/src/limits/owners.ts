@@ -5,20 +5,27 @@
  *    reads `Owner.name` once, and gives the room back under that name.
  * 2. A tenant and the subject of a JWT always have shares, because the server cannot know how many subjects there are.
  * 3. The pools count by name, so what outlasts an owner's last connection, such as a live query, still counts when it is back.
+ * 4. The long work of accounts takes turns, as that of tenants does behind their `TenantGuard`. Only tenants also make the turns
+ *    shorter: that costs throughput, and a second account is often just a monitor.
  */
-import { KvsError, MemoryBudget } from "@kvs/env";
+import { type Environment, KvsError, MemoryBudget, TurnBudget } from "@kvs/env";
 import {
+  type Batches,
   type BeginOptions,
+  type DataRequest,
   type DatabaseExecutor,
   type Executor,
   type OwnedQuota,
   PassedTransaction,
   type Principal,
+  REQUEST_FORMATS,
+  type RequestContext,
   type ShareOwned,
 } from "@kvs/protocol";
 import { type Accounts } from "../access/account-view.ts";
 import { type Admission } from "../connection/admission.ts";
 import { type Caller, type Guard } from "../connection/guard.ts";
+import { inTurns } from "../tenants/turn-sharing.ts";
 import { IdleCursors } from "./idle-cursors.ts";
 
 /** The parts of the requests, and of their bytes, that a server accepts at once. Tenants are many, and accounts often two. */
@@ -39,13 +46,15 @@ export class Owners {
   readonly #admission: Admission;
   /** Counts by owner what queries hold of the memory of requests. */
   readonly #queries: MemoryBudget;
+  readonly #turns: TurnBudget;
   readonly #owners = new Map<string, Owner>();
 
   constructor(
     accounts: Accounts | undefined,
     admission: Admission,
-    memory: MemoryBudget | undefined,
+    { memory, clock }: Pick<Environment, "memory" | "clock">,
   ) {
+    this.#turns = TurnBudget.of(clock);
     this.#accounts = accounts;
     this.#admission = admission;
     this.#queries = new MemoryBudget(memory?.limitBytes ?? Number.MAX_SAFE_INTEGER, QUERIES_SHARE);
@@ -71,16 +80,23 @@ export class Owners {
   readonly guard: Guard = (inner, caller) => {
     const owner = this.hold(caller);
     if (owner === undefined) return inner;
+    const hasTenant = this.#accounts?.tenantOf(caller.principal) !== undefined;
+    const takeTurn = (): void => void (this.#turns.owner = owner);
+    const pass = (executor: Executor, request: DataRequest, context: RequestContext): unknown => {
+      if (owner.name === undefined) return executor.execute(request, context);
+      if (!hasTenant) takeTurn();
+      if (request.type === "get" || request.type === "put")
+        return executor.execute(request, context);
+      const memoryQuota = owner.quota;
+      if (hasTenant) return executor.execute(request, { ...context, memoryQuota });
+      const answer = executor.execute(request, { ...context, memoryQuota, onResume: takeTurn });
+      const isCursor = REQUEST_FORMATS[request.type].answer.type === "batches";
+      return isCursor ? inTurns(answer as Batches<unknown>, takeTurn) : answer;
+    };
     const passTo =
       (executor: Executor): Executor["execute"] =>
-      (request, context) => {
-        const isPlain =
-          request.type === "get" || request.type === "put" || owner.name === undefined;
-        return executor.execute(
-          request,
-          isPlain ? context : { ...context, memoryQuota: owner.quota },
-        );
-      };
+      (request, context) =>
+        pass(executor, request, context) as never;
     const begin: DatabaseExecutor["begin"] = async (options) => {
       const owned: BeginOptions & ShareOwned = { ...options, shareOwner: owner.name };
       const transaction = await inner.begin(owned);

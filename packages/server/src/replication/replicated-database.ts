@@ -1,4 +1,4 @@
-import { type Clock, type Random } from "@kvs/env";
+import { type Clock, type Random, TurnBudget } from "@kvs/env";
 import {
   type DatabaseExecutor,
   ExecutorDatabase,
@@ -18,7 +18,7 @@ export interface ReplicatedDatabaseDependencies {
   readonly random: Random;
   readonly replica: Replica;
   /** Makes the executor, from the database in the node's current engine. Default: a `ReplicatedExecutor`. */
-  readonly executorOf?: (local: () => DatabaseExecutor) => DatabaseExecutor;
+  readonly executorOf?: (local: () => DatabaseExecutor, turns: TurnBudget) => DatabaseExecutor;
 }
 
 /** A database of a cluster, on one of its nodes. */
@@ -38,10 +38,11 @@ export class ReplicatedDatabase extends ExecutorDatabase implements HostedReplic
       }
       return inEngine!;
     };
+    const turns = TurnBudget.of(clock);
     super(name, {
       clock,
       random,
-      executor: executorOf?.(local) ?? new ReplicatedExecutor(replica, local),
+      executor: executorOf?.(local, turns) ?? new ReplicatedExecutor(replica, local, turns),
       close: () => Promise.resolve(), // the replica serves others, too
     });
     this.#replica = replica;

@@ -6,6 +6,7 @@ import {
   SHORT_LIVED_SLAB_BYTES,
   toExact,
 } from "@kvs/codec";
+import { type TurnBudget } from "@kvs/env";
 import { KvsError, isKvsError, withoutCode } from "@kvs/env";
 import {
   type AnswerTo,
@@ -48,9 +49,18 @@ import { toClientError } from "./replication-error.ts";
 export class ReplicatedExecutor implements DatabaseExecutor {
   readonly #replica: Replica;
   readonly #local: () => DatabaseExecutor;
+  readonly #turns: Pick<TurnBudget, "owner">;
 
-  /** @param local The database in this node's engine, as it is now. */
-  constructor(replica: Replica, local: () => DatabaseExecutor) {
+  /**
+   * @param local The database in this node's engine, as it is now.
+   * @param turns A get keeps its owner there while it waits for the cluster. Other reads have `onResume` for that.
+   */
+  constructor(
+    replica: Replica,
+    local: () => DatabaseExecutor,
+    turns: Pick<TurnBudget, "owner"> = { owner: undefined },
+  ) {
+    this.#turns = turns;
     this.#replica = replica;
     this.#local = local;
   }
@@ -140,7 +150,9 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   }
 
   #getLater(request: RequestOf<"get">, context: RequestContext): Promise<RawEntry | undefined> {
+    const { owner } = this.#turns;
     return this.#replica.get(freshnessOf(context.consistency), () => {
+      this.#turns.owner = owner;
       const found = this.#local().execute(request, context);
       return found instanceof Promise ? found.then(copyOf) : copyOf(found);
     });

@@ -1,4 +1,5 @@
 import { type TurnBudget } from "@kvs/env";
+import { type Batches } from "@kvs/protocol";
 
 /** After this long with the requests of only one tenant, turns get their usual length again. */
 const SHARED_MS = 5000;
@@ -32,4 +33,22 @@ export class TurnSharing {
     this.#sharedUntilMs = undefined;
     this.#budget.isShared = false;
   }
+}
+
+/** The same results. Each step first calls `takeTurn`, which names the owner of its work. */
+export function inTurns<T>(
+  batches: Batches<T> | Promise<Batches<T>>,
+  takeTurn: () => void,
+): Batches<T> | Promise<Batches<T>> {
+  if (batches instanceof Promise) return batches.then((opened) => inTurns(opened, takeTurn));
+  return {
+    get isRepeatable() {
+      return batches.isRepeatable === true;
+    },
+    next: (itemsMax, bytesMax) => {
+      takeTurn();
+      return batches.next(itemsMax, bytesMax);
+    },
+    close: () => batches.close(),
+  };
 }

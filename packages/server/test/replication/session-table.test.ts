@@ -85,3 +85,15 @@ test("of too many sessions the one goes that was idle for longest", () => {
   expect(table.get(ids[0]!)).toBeDefined();
   expect(table.get(ids[1]!)).toBeUndefined();
 });
+
+test("an account that opens too many sessions loses its own, although those of another are idler", () => {
+  const table = new SessionTable();
+  const ids = Array.from({ length: 10_000 }, (_, at) => timestampFromMs(BEGIN_MS + at));
+  table.restore(encodedWith(ids));
+  const [quiet, loud] = [1, 2];
+  for (const [at, id] of ids.entries()) table.get(id)!.owner = at < 10 ? quiet : loud;
+
+  for (const atMs of [10_001, 10_002]) table.apply(command(atMs, { session: loud }, false));
+
+  expect(ids.filter((id) => table.get(id) === undefined)).toEqual([ids[10], ids[11]]);
+});

@@ -115,6 +115,10 @@ export class AutocommitWrite
     return this.requester?.span;
   }
 
+  get shareOwner(): string | undefined {
+    return this.requester?.memoryQuota?.shareOwner;
+  }
+
   /** Following takes an entry for each key. A large write waits for the disk instead. */
   get mayFollow(): boolean {
     return this.#deps.readsNewest && this.lockKeySet === undefined;

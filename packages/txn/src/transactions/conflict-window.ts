@@ -1,13 +1,16 @@
-import { FreshMap, assert } from "@kvs/env";
+import { FreshMap, assert, fairLevel } from "@kvs/env";
 import { type Timestamp } from "../timestamp.ts";
-import { type LockKeyRange, type LockKeySet, isInRange } from "./lock-key.ts";
+import { ForgottenWrites, type KeySpaces, NO_SPACES } from "./forgotten-writes.ts";
+import { type LockKeyRange, type LockKeySet, isInRange, spaceOfLockKey } from "./lock-key.ts";
 import { type ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
 
-/** Keys that the window holds at most: some 100 bytes each. Readers from before are too old then. */
+/** Keys that the window holds at most: some 100 bytes each. Beyond it, only the groups of some keys are remembered. */
 const WINDOW_KEYS_MAX = 200_000;
 /** Keys that wait to be indexed at most: the first look-up takes a few milliseconds for them. */
 const UNINDEXED_KEYS_MAX = 8192;
+/** A batch may begin with rows of the store itself, so its owner is looked for among so many keys. */
+const OWNER_KEYS_MAX = 4;
 
 /** The keys of one batch, and when it took effect. */
 export interface WindowEntry {
@@ -24,12 +27,19 @@ export interface WindowEntry {
  * What was written since the oldest open transaction began: against it a commit is validated. Batches
  * that are under way are in it, so that two commits that overlap in time cannot miss each other.
  *
+ * A full window forgets the oldest batches of the owners that have written most, and keeps only the groups of their keys. Every
+ * key of such a group counts as written. So the writes of one owner do not fail the transactions of another, which uses other groups.
+ *
  * Cost: a look-up for each key that was read; for each range the keys written since.
  * Source: Kung & Robinson, "On Optimistic Methods for Concurrency Control" (1981), backward
  * validation; with the ranges it also covers phantoms.
  */
 export class ConflictWindow {
   readonly #keysMax: number;
+  readonly #spaces: KeySpaces;
+  readonly #forgotten: ForgottenWrites;
+  /** It shrinks beyond so many keys. Batches that are under way can keep it above `#keysMax`, and it must not try at each write then. */
+  #shrinksAbove: number;
   /** In the order in which the batches were proposed, which is that of their timestamps. */
   #entries: WindowEntry[] = [];
   /** The latest batch that wrote a key. Call `#index` before a look-up. */
@@ -51,8 +61,11 @@ export class ConflictWindow {
   /** Whoever reads below it cannot be validated any more. */
   #floor: Timestamp = 0;
 
-  constructor(keysMax: number = WINDOW_KEYS_MAX) {
+  constructor(keysMax: number = WINDOW_KEYS_MAX, spaces: KeySpaces = NO_SPACES) {
     this.#keysMax = keysMax;
+    this.#shrinksAbove = keysMax;
+    this.#spaces = spaces;
+    this.#forgotten = new ForgottenWrites(spaces);
   }
 
   /** Keys in the window. */
@@ -62,7 +75,12 @@ export class ConflictWindow {
 
   /** The lowest read timestamp that can be validated. */
   get floor(): Timestamp {
-    return this.#floor;
+    return Math.max(this.#floor, this.#forgotten.floor);
+  }
+
+  /** The writes of which only the groups are known. `nextEntry` does not give their batches. */
+  get forgotten(): Pick<ForgottenWrites, "latestTs" | "covers" | "keyInRange"> {
+    return this.#forgotten;
   }
 
   /**
@@ -82,7 +100,7 @@ export class ConflictWindow {
     else this.#sets.set(entry, lockKeySet);
     if (this.#unindexedKeys > UNINDEXED_KEYS_MAX) this.#index();
     this.#keyCount += lockKeys.length;
-    if (this.#keyCount > this.#keysMax) this.#shrink();
+    if (this.#keyCount > this.#shrinksAbove) this.#shrink();
     return entry;
   }
 
@@ -131,6 +149,7 @@ export class ConflictWindow {
   /** Whether the key was written after this timestamp, or is being written. */
   isWrittenAfter(lockKey: string, timestamp: Timestamp): boolean {
     if (this.#pinned.size > 0 && this.#pinned.has(lockKey)) return true;
+    if (this.#forgotten.covers(lockKey, timestamp)) return true;
     if (this.#sets.size + this.#pinnedSets.size > 0) {
       for (const lockKeys of this.#pinnedSets) if (lockKeys.has(lockKey)) return true;
       for (const [large, lockKeys] of this.#sets) {
@@ -149,11 +168,11 @@ export class ConflictWindow {
     }
     for (let at = this.#entries.length - 1; at >= 0; at--) {
       const entry = this.#entries[at]!;
-      if (entry.timestamp <= timestamp) return undefined; // so are all before it
+      if (entry.timestamp <= timestamp) break; // so are all before it
       const found = entry.lockKeys.find((lockKey) => isInRange(lockKey, range));
       if (found !== undefined) return found;
     }
-    return undefined;
+    return this.#forgotten.keyInRange(range, timestamp);
   }
 
   /** The first batch behind the one with this `sequence` that was written after the timestamp, or is under way. */
@@ -181,8 +200,11 @@ export class ConflictWindow {
     assert(timestamp >= this.#floor, "the oldest reader only gets newer");
     let count = 0;
     while (count < this.#entries.length && this.#entries[count]!.timestamp <= timestamp) count++;
-    this.#drop(count);
+    for (let at = 0; at < count; at++) this.#unlist(this.#entries[at]!);
+    if (count > 0) this.#entries = this.#entries.slice(count);
     this.#floor = timestamp;
+    this.#forgotten.trim(timestamp);
+    this.#shrinksAbove = Math.min(this.#shrinksAbove, this.#nextLimit);
   }
 
   #index(): void {
@@ -199,34 +221,52 @@ export class ConflictWindow {
     this.#unindexedKeys = 0;
   }
 
-  /** Forgets the older half of what is decided: whoever reads from before is too old. */
+  /** Forgets half of the keys, as far as they are decided. Each owner keeps its newest ones, up to the same number. */
   #shrink(): void {
-    let count = 0;
-    let keys = 0;
-    while (keys < this.#keyCount / 2 && this.#entries[count]!.timestamp !== Infinity) {
-      keys += this.#entries[count]!.lockKeys.length;
-      count++;
-    }
-    if (count === 0) return;
-    const { timestamp } = this.#entries[count - 1]!;
-    this.#floor = Math.max(this.#floor, timestamp);
-    this.#drop(count);
-  }
-
-  #drop(count: number): void {
-    for (let at = 0; at < count; at++) {
-      const entry = this.#entries[at]!;
-      this.#keyCount -= entry.lockKeys.length;
-      if (this.#sets.size > 0 && this.#sets.delete(entry)) continue;
-      if (entry.sequence > this.#indexedSequence) {
-        this.#unindexedKeys -= entry.lockKeys.length;
+    const entries = this.#entries;
+    const owners = entries.map((entry) => this.#ownerOf(entry));
+    const counts = new Map<string | undefined, number>();
+    for (const [at, owner] of owners.entries())
+      counts.set(owner, (counts.get(owner) ?? 0) + entries[at]!.lockKeys.length);
+    const level = fairLevel(counts.values(), this.#keyCount / 2);
+    this.#entries = [];
+    for (const [at, entry] of entries.entries()) {
+      const { lockKeys, timestamp } = entry;
+      const count = counts.get(owners[at])!;
+      if (timestamp === Infinity || (count <= level && lockKeys.length > 0)) {
+        this.#entries.push(entry);
         continue;
       }
-      for (const lockKey of entry.lockKeys) {
-        if (this.#latest.get(lockKey) === entry) this.#latest.delete(lockKey);
-      }
+      counts.set(owners[at], count - lockKeys.length);
+      this.#forgotten.add(lockKeys, timestamp);
+      this.#unlist(entry);
     }
-    if (count > 0) this.#entries = this.#entries.slice(count);
+    this.#shrinksAbove = this.#nextLimit;
+  }
+
+  get #nextLimit(): number {
+    return Math.max(this.#keysMax, this.#keyCount + this.#keysMax / 4);
+  }
+
+  #ownerOf({ lockKeys }: WindowEntry): string | undefined {
+    for (let at = 0; at < Math.min(lockKeys.length, OWNER_KEYS_MAX); at++) {
+      const owner = this.#spaces.ownerOf(spaceOfLockKey(lockKeys[at]!));
+      if (owner !== undefined) return owner;
+    }
+    return undefined;
+  }
+
+  /** Takes a batch out of everything but `#entries`. */
+  #unlist(entry: WindowEntry): void {
+    this.#keyCount -= entry.lockKeys.length;
+    if (this.#sets.size > 0 && this.#sets.delete(entry)) return;
+    if (entry.sequence > this.#indexedSequence) {
+      this.#unindexedKeys -= entry.lockKeys.length;
+      return;
+    }
+    for (const lockKey of entry.lockKeys) {
+      if (this.#latest.get(lockKey) === entry) this.#latest.delete(lockKey);
+    }
   }
 }
 

@@ -11,7 +11,7 @@
  * the part of an index that was read, and a second write may make it match without touching that index.
  *
  * What cannot be tested counts as matching: a write of a prepared transaction, a batch whose outcome is unknown, a row that
- * cannot be read, and everything beyond the limits below.
+ * cannot be read, a write that the conflict window has forgotten, and everything beyond the limits below.
  *
  * Source: Neumann, Mühlbauer & Kemper, "Fast Serializable Multi-Version Concurrency Control for Main-Memory Database
  * Systems" (2015), which validates against the writes' before and after images.
@@ -220,8 +220,12 @@ export class FilteredReads {
     try {
       for (;;) {
         if (this.#deps.isInDoubt()) return this.#anyChange(query);
-        const entry = window.nextEntry(query.testedSequence, this.#snapshot()!.timestamp);
-        if (entry === undefined) return window.writtenInRange(query.range, Infinity);
+        const { timestamp } = this.#snapshot()!;
+        const entry = window.nextEntry(query.testedSequence, timestamp);
+        if (entry === undefined) {
+          const pinned = window.writtenInRange(query.range, Infinity);
+          return pinned ?? window.forgotten.keyInRange(query.range, timestamp);
+        }
         const lockKey = yield* query.filter.deletedValue !== undefined
           ? this.#findNewMatchIn(entry, query)
           : this.#findMatchIn(entry, query);

@@ -34,6 +34,19 @@ export function treeOfLockKey(lockKey: string): number {
   return tree;
 }
 
+/** The number in the first four bytes of the key. A shorter key is padded with zeros. */
+export function spaceOfLockKey(lockKey: string): number {
+  let space = 0;
+  for (let at = TREE_CHARACTERS; at < TREE_CHARACTERS + 4; at++)
+    space = space * 0x100 + (at < lockKey.length ? lockKey.charCodeAt(at) : 0);
+  return space;
+}
+
+/** The lock key of the first bytes of the key. */
+export function prefixOfLockKey(lockKey: string, bytes: number): string {
+  return lockKey.slice(0, TREE_CHARACTERS + bytes);
+}
+
 /** The key that a lock key stands for, in bytes of its own. */
 export function keyOfLockKey(lockKey: string): Uint8Array {
   const key = new Uint8Array(lockKey.length - TREE_CHARACTERS);

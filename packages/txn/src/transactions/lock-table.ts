@@ -1,4 +1,14 @@
-import { type Clock, FreshMap, KvsError, type Timer, TurnBudget, assert, endWith } from "@kvs/env";
+import {
+  type Clock,
+  FreshMap,
+  type KvsError,
+  MemoryBudget,
+  type Timer,
+  TurnBudget,
+  assert,
+  endWith,
+} from "@kvs/env";
+import { type DeadlockStep, deadlockError, lockTimeoutError, tooManyWaits } from "./lock-error.ts";
 import { type LockKeySet, SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
 import { type CallSite, type LockParty, type LockWait } from "./lock-wait.ts";
@@ -19,6 +29,8 @@ const KEYS_PER_OTHER_SET = 1024;
 export interface LockOwner extends LockParty {
   /** When it began, as a number that grows: of a circle the one with the largest is rolled back. */
   readonly age: number;
+  /** The tenant or account whose share of the waits it uses. It must not change. */
+  readonly shareOwner?: string | undefined;
   /** The table's own: the entries that it holds, or held before one that follows it; `undefined`: none. */
   heldKeys?: string[] | undefined;
   /** Whether its locks come free whatever others do, once it has those that it waits for. */
@@ -67,6 +79,8 @@ export interface LockTableOptions {
   readonly describeKey?: (key: string) => string;
   /** Called before anybody asks for keys or guards them. It may lock keys for those who came earlier. */
   readonly beforeAsking?: () => void;
+  /** Waits at the same time. Default: 100,000. */
+  readonly waitsMax?: number | undefined;
 }
 
 /** One that waits for one key. */
@@ -142,11 +156,13 @@ export class LockTable {
   /** Owners from which no wait leads to `start`. Dropped when another owner begins to wait, or a wait ends. */
   #searched: Search | undefined;
   readonly #guards = new LockGuards();
-  #waitCount = 0;
+  /** Each wait takes 1 of it. */
+  readonly #places: MemoryBudget;
   #deadlockCount = 0;
 
   constructor(options: LockTableOptions) {
     this.#options = options;
+    this.#places = new MemoryBudget(options.waitsMax ?? LOCK_WAITS_MAX);
     this.#describeKey = options.describeKey ?? ((key) => JSON.stringify(key));
   }
 
@@ -158,7 +174,7 @@ export class LockTable {
   }
 
   get waitCount(): number {
-    return this.#waitCount;
+    return this.#places.usedBytes;
   }
 
   /** Deadlocks found since the table was made. */
@@ -240,7 +256,7 @@ export class LockTable {
 
   /** Gives the locks of an owner that can be followed now to those who wait for them and may follow it. */
   passToFollowers(owner: LockOwner): void {
-    if (this.#waitCount === 0 || owner.heldKeys === undefined) return;
+    if (this.waitCount === 0 || owner.heldKeys === undefined) return;
     for (const key of owner.heldKeys) {
       const lock = this.#locks.get(key);
       if (lock instanceof Lock && lock.holder === owner) this.#passToFollower(lock);
@@ -460,9 +476,9 @@ export class LockTable {
     const { owner } = request;
     const site = lock.queue.length < SITES_PER_KEY_MAX ? request.site : undefined;
     const kill = owner.requester?.kill;
-    if (this.#waitCount >= LOCK_WAITS_MAX || kill?.aborted === true) {
+    if (kill?.aborted === true || !this.#places.tryTake(1, owner.shareOwner)) {
       if (lock.isGuarded && lock.queue.length === 0) this.#dropGuarded(lock);
-      return Promise.reject(kill?.reason ?? tooManyWaits(owner.id, LOCK_WAITS_MAX));
+      return Promise.reject(kill?.reason ?? tooManyWaits(owner.id, this.#places, owner.shareOwner));
     }
     const span = owner.span?.child("kvs.lock_wait", { "kvs.lock.holder": lock.holder.id });
     const waiting = new Promise<void>((resolve, reject) => {
@@ -474,7 +490,6 @@ export class LockTable {
       const waits = this.#waits.get(owner);
       if (waits === undefined) this.#waits.set(owner, new Set([wait]));
       else waits.add(wait);
-      this.#waitCount++;
       this.#scheduleTimeOut(wait, request);
       this.#newWaits.push(wait);
     });
@@ -641,7 +656,7 @@ export class LockTable {
     waits.delete(wait);
     this.#searched = undefined;
     if (waits.size === 0) this.#waits.delete(wait.owner);
-    this.#waitCount--;
+    this.#places.give(1, wait.owner.shareOwner);
     if (wait.lock.isGuarded && queue.length === 0) this.#dropGuarded(wait.lock);
   }
 
@@ -737,55 +752,4 @@ function stepsTo(
     owner = step.wait.owner;
   }
   return steps.toReversed();
-}
-
-/**
- * Codes of locks.
- *
- * - `TXN_DEADLOCK` (retryable): this transaction was the youngest in a deadlock, and was rolled back; retry it.
- * - `TXN_LOCK_TIMEOUT` (retryable): another transaction held the lock for too long; retry this one.
- * - `TXN_TOO_MANY_WAITS` (retryable): too many transactions are waiting for locks; retry later.
- */
-export type LockErrorCode = "TXN_DEADLOCK" | "TXN_LOCK_TIMEOUT" | "TXN_TOO_MANY_WAITS";
-
-/** One step of a circle: who waits for which key, and for whom. */
-export interface DeadlockStep {
-  readonly transaction: string;
-  readonly key: string;
-  readonly waitsFor: string;
-  /** Where in the user's code it asked for the key, if that is known. */
-  readonly site: string | undefined;
-}
-
-/** The circle, for the one who leaves it. */
-function deadlockError(victim: string, cycle: readonly DeadlockStep[]): KvsError<LockErrorCode> {
-  const steps = cycle.map(({ transaction, key, waitsFor, site }) => {
-    const where = site === undefined ? "" : ` (asked for at ${site})`;
-    return `${transaction} waits for ${key}${where}, which ${waitsFor} has or gets first`;
-  });
-  const message =
-    `transaction ${victim} is rolled back to end a deadlock, as the youngest of ${cycle.length}: ` +
-    `${steps.join("; ")}. Begin it again`;
-  const details = { transaction: victim, cycle: cycle.map((step) => step.transaction).join(" > ") };
-  return new KvsError("TXN_DEADLOCK", message, { outcome: "none", retryable: true, details });
-}
-
-function lockTimeoutError(wait: {
-  readonly transaction: string;
-  readonly key: string;
-  readonly holder: string;
-  readonly timeoutMs: number;
-}): KvsError<LockErrorCode> {
-  const { transaction, key, holder, timeoutMs } = wait;
-  const message =
-    `transaction ${transaction} waited ${timeoutMs} ms for ${key}, which ${holder} still has; ` +
-    "begin it again, or give it more time";
-  const details = { transaction, key, holder, timeoutMs };
-  return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true, details });
-}
-
-function tooManyWaits(transaction: string, limit: number): KvsError<LockErrorCode> {
-  const message = `${limit} transactions wait for locks already; begin ${transaction} again later`;
-  const details = { transaction, limit };
-  return new KvsError("TXN_TOO_MANY_WAITS", message, { outcome: "none", retryable: true, details });
 }

@@ -6,6 +6,8 @@ export interface Requester {
   readonly kill?: CancelSignal | undefined;
   /** Absent unless the request is traced. */
   readonly span?: Span | undefined;
+  /** Names the tenant or account whose share of the waits for locks the request uses. */
+  readonly memoryQuota?: { readonly shareOwner?: string | undefined } | undefined;
   /** Whether the request goes on with other keys if this write changes nothing. */
   readonly triesOtherKeys?: boolean;
 }

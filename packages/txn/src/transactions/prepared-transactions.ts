@@ -1,5 +1,5 @@
 import { type ByteWriter, decodeUtf8, encodeUtf8, utf8Length } from "@kvs/codec";
-import { type Clock, type KvsError, Mutex, assert, isKvsError } from "@kvs/env";
+import { type Clock, type KvsError, MemoryBudget, Mutex, assert, isKvsError } from "@kvs/env";
 import { BatchReader, writeMutation } from "../batch-format.ts";
 import type { CommitPipeline } from "../commit-pipeline.ts";
 import { type LockOwner, type LockTable } from "./lock-table.ts";
@@ -19,6 +19,7 @@ import { guardedBy } from "./read-set.ts";
 import type { Transaction } from "./transaction.ts";
 import type { TransactionSource } from "./transaction-context.ts";
 import { transactionError } from "./transaction-error.ts";
+import { FREE_BYTES } from "./write-set.ts";
 
 /** Prepared transactions at most: their locks and writes are held in memory. */
 const PREPARED_MAX = 10_000;
@@ -41,6 +42,8 @@ export interface PreparedTransactionsDependencies {
   readonly tree: number;
   /** Prepared transactions at most. */
   readonly countMax: number | undefined;
+  /** The memory of the writes of open transactions, where it is counted. */
+  readonly writeMemory: MemoryBudget | undefined;
   readonly nextAge: () => number;
   readonly pipeline: CommitPipeline;
 }
@@ -67,6 +70,8 @@ interface Held extends Pinned {
   readonly owner: LockOwner;
   /** When it was prepared, in the order of all that the store did: clocks may show one time twice. */
   readonly preparedAt: Timestamp;
+  /** Whose shares it uses. The store does not keep that, so one that was taken up after a restart has none. */
+  readonly shareOwner: string | undefined;
   /** What was decided, though nobody could tell yet whether that is durable. */
   decision?: "committed" | "rolled-back";
 }
@@ -83,6 +88,7 @@ interface Held extends Pinned {
  * 3. An id that was rolled back, even before anything was prepared under it, cannot be prepared while
  *    that is remembered: for a week at least.
  * 4. Whether the transaction of an id took effect that nobody knows is never guessed.
+ * 5. It counts in its owner's shares until it is decided: in that of the places here, and in that of the memory of writes.
  *
  * Source: Gray & Reuter, "Transaction Processing" (1993), §7.5, presumed abort.
  */
@@ -94,10 +100,13 @@ export class PreparedTransactions {
   readonly #memory: DecisionMemory;
   /** Those that are on their way to `#held`. */
   readonly #preparing = new Set<Preparation>();
+  /** Each of `#held` and `#preparing` takes 1 of it. */
+  readonly #places: MemoryBudget;
 
   constructor(deps: PreparedTransactionsDependencies) {
     this.#deps = deps;
     this.#memory = new DecisionMemory(deps.source, deps.tree);
+    this.#places = new MemoryBudget(deps.countMax ?? PREPARED_MAX);
   }
 
   /** Takes up what was prepared before a restart, with its locks. Call it before anything else. */
@@ -110,7 +119,9 @@ export class PreparedTransactions {
         const globalId = decodeUtf8(batch.key(index));
         const held = this.#lockAll(globalId, lockKeysOfBatch(row.batch));
         this.#deps.locks.guard(held.owner, guardedBy(row.reads));
-        this.#held.set(globalId, { ...held, row, preparedAt: batch.version(index) });
+        const preparedAt = batch.version(index);
+        this.#held.set(globalId, { ...held, row, preparedAt, shareOwner: undefined });
+        this.#places.charge(1);
       }
     }
   }
@@ -166,8 +177,8 @@ export class PreparedTransactions {
     return this.#turns.run(globalId, async () => {
       this.#checkId(globalId);
       if ((await this.#memory.find(globalId)) !== undefined) throw existsError(globalId);
-      const countMax = this.#deps.countMax ?? PREPARED_MAX;
-      if (this.#held.size + this.#preparing.size >= countMax) throw tooManyError(countMax);
+      const { shareOwner } = transaction;
+      if (!this.#places.tryTake(1, shareOwner)) throw tooManyError(this.#places, shareOwner);
       const { tree } = this.#deps;
       const preparation = { tree, key: encodeUtf8(globalId), coordinator, pinned: undefined };
       this.#preparing.add(preparation);
@@ -175,6 +186,7 @@ export class PreparedTransactions {
         await this.#prepare(transaction, globalId, preparation);
       } finally {
         this.#preparing.delete(preparation);
+        this.#places.give(1, shareOwner);
       }
     });
   }
@@ -189,7 +201,15 @@ export class PreparedTransactions {
     const takeOver = (preparedAt: Timestamp): void => {
       const owner = this.#ownerOf(globalId);
       locks.transfer(transaction, owner);
-      this.#held.set(globalId, { ...preparation.pinned!, owner, preparedAt });
+      const held = {
+        ...preparation.pinned!,
+        owner,
+        preparedAt,
+        shareOwner: transaction.shareOwner,
+      };
+      this.#held.set(globalId, held);
+      this.#places.charge(1, held.shareOwner);
+      this.#deps.writeMemory?.charge(countedBytesOf(held), held.shareOwner);
       transaction.handOver(globalId);
     };
     const committing = transaction.beginCommit();
@@ -333,7 +353,10 @@ export class PreparedTransactions {
     };
   }
 
-  #letGo(globalId: string, { owner, keys }: Held): void {
+  #letGo(globalId: string, held: Held): void {
+    const { owner, keys, shareOwner } = held;
+    this.#places.give(1, shareOwner);
+    this.#deps.writeMemory?.give(countedBytesOf(held), shareOwner);
     this.#deps.window.unpin(keys.lockKeys, keys.lockKeySet);
     this.#held.delete(globalId);
     this.#deps.locks.releaseAll(owner);
@@ -376,8 +399,18 @@ function existsError(globalId: string): KvsError {
   return transactionError("TXN_PREPARED_EXISTS", message, { globalId });
 }
 
-function tooManyError(count: number): KvsError {
-  const message = `${count} transactions wait for a decision; decide some of them first`;
+/** Rule 5. Short writes are free, as those of an open transaction are. */
+function countedBytesOf({ row, shareOwner }: Held): number {
+  return shareOwner === undefined || row.batch.length <= FREE_BYTES ? 0 : row.batch.length;
+}
+
+function tooManyError(places: MemoryBudget, owner: string | undefined): KvsError {
+  const isShare = owner !== undefined && places.fits(1);
+  const count = isShare ? places.shareOf(owner) : places.limitBytes;
+  const problem = isShare
+    ? `${owner} has its share of ${count} transactions that wait for a decision`
+    : `${count} transactions wait for a decision`;
+  const message = `${problem}; decide some of them first`;
   return transactionError("TXN_TOO_MANY_PREPARED", message, { count });
 }
 

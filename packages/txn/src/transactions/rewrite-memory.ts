@@ -20,7 +20,8 @@ interface Held {
  *
  * 1. A write takes the memory before it reads the value, and keeps it until it ends.
  * 2. It holds locks, so it does not wait for the memory of requests, which may wait for these. It waits for
- *    other such writes. While none of these is submitted, they may wait for it: then it goes on as `ValueMemory` says.
+ *    other such writes, in turns by owner. While none of these is submitted, they may wait for it: then it goes on as
+ *    `ValueMemory` says.
  * 3. It holds memory for one value, and none while it waits: for one of more than twice the length it gives that
  *    back first. Its other long values count as those of any reader under locks.
  * 4. A write that is submitted never waits. Later ones may hold the memory, and be queued behind it in the commit pipeline.
@@ -54,8 +55,8 @@ export class RewriteMemory {
         if (isTaken) this.#hold(write, { lockKey, valueBytes });
         return isTaken;
       },
-      take: async () => {
-        await this.#share.take(valueBytes);
+      take: async (_, owner) => {
+        await this.#share.take(valueBytes, owner);
         this.#hold(write, { lockKey, valueBytes });
       },
       give: () => undefined, // rule 1

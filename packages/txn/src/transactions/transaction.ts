@@ -137,6 +137,10 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     return this.#context.nameOf(this.number);
   }
 
+  get shareOwner(): string | undefined {
+    return this.options.shareOwner;
+  }
+
   get isOpen(): boolean {
     return this.#state === "open";
   }

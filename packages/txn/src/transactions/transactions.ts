@@ -34,6 +34,7 @@ import {
   lockKeySetOf,
   treeOfLockKey,
 } from "./lock-key.ts";
+import { type KeySpaces } from "./forgotten-writes.ts";
 import { HotKeys } from "./hot-keys.ts";
 import { PreparedTransactions } from "./prepared-transactions.ts";
 import { ProposedRows } from "./proposed-rows.ts";
@@ -98,8 +99,12 @@ export interface TransactionsConfig {
   readonly preparedMax?: number;
   readonly writeBytesMax?: number;
   readonly snapshotAgeMsMax?: number;
-  /** Keys of the conflict window; beyond it the oldest transactions cannot commit. */
+  /** Keys of the conflict window; beyond it, old transactions conflict with all writes in the spaces that they use. */
   readonly windowKeysMax?: number;
+  /** Keeps a full conflict window from failing the transactions of other databases. */
+  readonly keySpaces?: KeySpaces;
+  /** Waits for locks at the same time. */
+  readonly lockWaitsMax?: number;
 }
 
 /**
@@ -151,12 +156,13 @@ export class Transactions extends ManyFields {
     const log = "pipe" in options ? commitLogOf(options.pipe, clock, source) : options.log;
     this.#environment = environment;
     this.#options = options;
-    this.#window = new ConflictWindow(options.windowKeysMax);
+    this.#window = new ConflictWindow(options.windowKeysMax, options.keySpaces);
     this.#epoch = random.nextUint32().toString(36);
     this.#locks = new LockTable({
       clock,
       describeKey: (lockKey) => this.#describe(lockKey),
       beforeAsking: () => this.#pipeline.lockBlindWrites(),
+      waitsMax: options.lockWaitsMax,
     });
     this.#retries = this.#makeRetries();
     this.#hotKeys = new HotKeys({ clock, locks: this.#locks, window: this.#window, isOn });
@@ -180,6 +186,7 @@ export class Transactions extends ManyFields {
             window: this.#window,
             tree,
             countMax: options.preparedMax,
+            writeMemory: this.#writeMemory?.held,
             nextAge: () => ++this.#lastAge,
             pipeline: this.#pipeline,
           });
@@ -573,7 +580,9 @@ export class Transactions extends ManyFields {
   #conflict(transaction: Transaction, { lockKey, isOfRead }: FoundConflict): KvsError {
     this.#conflicts++;
     this.#retries.noteConflict(transaction, lockKey);
-    if (lockKey === undefined) return tooOldToValidate(transaction.id);
+    const readTs = transaction.readTimestamp ?? Infinity;
+    if (lockKey === undefined || this.#window.forgotten.covers(lockKey, readTs))
+      return tooOldToValidate(transaction.id);
     if (isOfRead === true) this.#hotKeys.noteConflict(lockKey);
     return conflictError(transaction.id, this.#describe(lockKey), isOfRead);
   }

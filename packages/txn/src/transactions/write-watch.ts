@@ -29,7 +29,8 @@ export class WriteWatch {
 
   /** Whether there may be writes that `next` cannot tell: too many, or one whose outcome is unknown. */
   get isLost(): boolean {
-    return this.timestamp < this.#deps.window.floor || this.#deps.isInDoubt();
+    const { floor, forgotten } = this.#deps.window;
+    return this.timestamp < Math.max(floor, forgotten.latestTs) || this.#deps.isInDoubt();
   }
 
   /**

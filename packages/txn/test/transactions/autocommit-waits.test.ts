@@ -93,3 +93,27 @@ test.for([
     expect(order).toEqual(["victim", "second", "third"]);
   }),
 );
+
+test("the writes and transactions of an owner have only its share of the waits for locks", () =>
+  withStore(newStorage(), async (store, environment) => {
+    const options = { source: store, log: store.commitLog, lockWaitsMax: 8 };
+    const transactions = new Transactions(environment, options);
+    const write = (shareOwner: string, names: string): Promise<unknown> => {
+      const keys = names.split("").map((name) => ({ key: bytes(name) }));
+      const requester = { memoryQuota: { shareOwner } };
+      return transactions.write(keys, () => [put(names[0]!, "1")], undefined, undefined, requester);
+    };
+    const holder = transactions.begin();
+    for (const name of "abcdefgh") await holder.getForUpdate(bytes(name));
+
+    const loud = write("loud", "abcd");
+    const refusal = "loud has its share of 4 waits for locks";
+    await expect(write("loud", "efgh")).rejects.toThrow(refusal);
+    const locking = transactions.begin({ shareOwner: "loud" }).getForUpdate(bytes("e"));
+    await expect(locking).rejects.toThrow(refusal);
+    const quiet = write("quiet", "h");
+    await holder.rollback();
+
+    await Promise.all([loud, quiet]);
+    expect(transactions.stats().waits).toBe(0);
+  }));

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { seeds } from "../../../../vitest.config.ts";
 import { simpleCommitLog } from "../../src/index.ts";
 import { ConflictWindow, type WindowEntry } from "../../src/transactions/conflict-window.ts";
+import { lockKeyOf } from "../../src/transactions/lock-key.ts";
 import { Transactions } from "../../src/transactions/transactions.ts";
 import { txnError } from "../../src/txn-error.ts";
 import { bytes, codeIs, newStorage, put, withStore } from "../fixture.ts";
@@ -31,22 +32,23 @@ test("a full window forgets the older half of what is decided, and nothing that 
   window.settle(window.note(["a", "b"]), 10);
   window.note(["c", "d"]);
   window.note(["e"]);
-  expect([window.size, window.floor]).toEqual([3, 10]);
+  expect([window.size, window.forgotten.latestTs]).toEqual([3, 10]);
+  expect([window.isWrittenAfter("a", 9), window.isWrittenAfter("a", 10)]).toEqual([true, false]);
 
   window.note(["f", "g"]);
 
-  expect([window.size, window.floor]).toEqual([5, 10]);
+  expect([window.size, window.forgotten.latestTs]).toEqual([5, 10]);
   expect(["c", "d", "e", "f", "g"].every((name) => window.isWrittenAfter(name, 99))).toBe(true);
 });
 
 test("a window holds as many keys as its limit, and keeps the newer half beyond it", () => {
   const window = new ConflictWindow(5);
   for (let at = 1; at <= 5; at++) window.settle(window.note([`k${at}`]), at * 10);
-  expect([window.size, window.floor]).toEqual([5, 0]);
+  expect([window.size, window.forgotten.latestTs]).toEqual([5, 0]);
 
   window.note(["k6"]);
 
-  expect([window.size, window.floor]).toEqual([3, 30]);
+  expect([window.size, window.forgotten.latestTs]).toEqual([3, 30]);
 });
 
 test("a trim forgets the writes up to its timestamp, and keeps later writes of the same keys", () => {
@@ -131,4 +133,44 @@ test.each(seeds(3))("the window knows its batches however rarely it is asked, se
       all.filter((key) => entries.some(({ lockKeys }) => lockKeys.includes(key))),
     );
   }
+});
+
+test("a full window forgets the writes of the database with most, and only its transactions fail", () =>
+  withStore(newStorage(), async (store, environment) => {
+    const transactions = new Transactions(environment, {
+      source: store,
+      log: store.commitLog,
+      windowKeysMax: 20,
+      // The first letter of a key names its database.
+      keySpaces: { ownerOf: (space) => String(space >>> 24), groupBytesOf: () => 4 },
+    });
+    const write = (key: string) => transactions.write([{ key: bytes(key) }], () => [put(key, "1")]);
+    const begin = async (read: string, filter?: string) => {
+      const transaction = transactions.begin();
+      await transaction.get(bytes(read));
+      await transaction.put(bytes(`${read} was read`), bytes("1"));
+      const range = { gte: bytes(`${filter}:`), lt: bytes(`${filter};`) };
+      if (filter) transaction.readByPredicate({ range, sizeBytes: 0, matches: () => true });
+      return transaction;
+    };
+    const [quiet, outdated] = [await begin("qui:a", "qux"), await begin("qui:b")];
+    const [loud, searching] = [await begin("lou:a"), await begin("lov:a", "low")];
+
+    for (const key of ["qui:b", "low:a"]) await write(key);
+    for (let number = 0; number < 100; number++) await write(`lou:${number}`);
+
+    await quiet.commit();
+    await expect(outdated.commit()).rejects.toThrow(/TXN_CONFLICT.*qui:b/);
+    for (const transaction of [loud, searching])
+      await expect(transaction.commit()).rejects.toThrow("conflicts can no longer be detected");
+  }));
+
+test("a window that has forgotten too many groups of keys validates no transaction from before", () => {
+  const window = new ConflictWindow(4);
+  const keyOf = (space: number): string => lockKeyOf(1, Uint8Array.of(0, 0, space >> 8, space));
+
+  for (let at = 1; at <= 5000; at++) window.settle(window.note([keyOf(at)]), at);
+
+  expect(window.floor).toBe(2049);
+  expect([2050, 2051].map((at) => window.isWrittenAfter(keyOf(at), 2050))).toEqual([false, true]);
 });

@@ -1,4 +1,4 @@
-import { type Clock, type Environment, createRandom, sleep } from "@kvs/env";
+import { type Clock, type Environment, MemoryBudget, createRandom, sleep } from "@kvs/env";
 import { type DiskCall, type SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 
@@ -403,5 +403,30 @@ test("a prepare that a full disk refuses leaves nothing behind: neither locks, n
     await prepare(scene, "gid", { a: "2" });
     await transactions.prepared.commit("gid");
     expect(await contentOf(store)).toEqual({ a: "2", b: "a was absent" });
+    transactions.close();
+  }));
+
+test("an owner has only its share of the prepared transactions, and of the memory of their writes", () =>
+  withStore(newStorage(), async (store, plain) => {
+    const memory = new MemoryBudget(900_000);
+    const environment = Object.create(plain, { memory: { value: memory } }) as Environment;
+    const preparedTree = await store.openTree("prepared");
+    const options = { source: store, log: store.commitLog, preparedTree, preparedMax: 4 };
+    const transactions = await Transactions.open(environment, options);
+    const prepareAs = async (shareOwner: string, id: string, valueBytes = 1): Promise<void> => {
+      await using transaction = transactions.begin({ shareOwner });
+      await transaction.put(bytes(id), new Uint8Array(valueBytes));
+      await transactions.prepared.prepare(transaction, id, "somebody");
+    };
+    await prepareAs("loud", "a", 150_000);
+
+    await expect(prepareAs("loud", "b", 100_000)).rejects.toEqual(codeIs("TXN_OVERLOADED"));
+    await prepareAs("loud", "b");
+    await expect(prepareAs("loud", "c")).rejects.toThrow("loud has its share of 2 transactions");
+    await prepareAs("quiet", "q");
+
+    for (const id of ["a", "q"]) await transactions.prepared.commit(id);
+    expect(transactions.stats().writeBytes).toBe(0);
+    await prepareAs("loud", "c", 100_000);
     transactions.close();
   }));

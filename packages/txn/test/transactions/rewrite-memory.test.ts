@@ -1,4 +1,4 @@
-import { type Environment, MemoryBudget, sleep } from "@kvs/env";
+import { type Environment, MemoryBudget, TurnBudget, sleep } from "@kvs/env";
 import { expect, test } from "vitest";
 import { Store, Transactions, simpleCommitLog } from "../../src/index.ts";
 import { SMALL, bytes, newStorage, put, withStore } from "../fixture.ts";
@@ -11,6 +11,7 @@ const BUDGET_BYTES = 1_000_000;
 interface World {
   readonly budget: MemoryBudget;
   readonly transactions: Transactions;
+  readonly turns: TurnBudget;
   beforeCommit?: () => unknown;
   /** The keys that were read so far. */
   readonly read: string[];
@@ -46,7 +47,8 @@ function withWorld(body: (world: World) => Promise<void>, commitMs = 100): Promi
         return [put(names[0]!, "n".repeat(VALUE_BYTES))];
       });
     };
-    const world: World = { budget, transactions, read, rewrite, pause };
+    const turns = TurnBudget.of(environment.clock);
+    const world: World = { budget, transactions, turns, read, rewrite, pause };
     await body(world);
     await pause(10);
     expect([budget.usedBytes, budget.waitingCount]).toEqual([0, 0]);
@@ -143,4 +145,19 @@ test("a submitted write that reads its old value does not wait for one that is b
     ]);
 
     expect(await isFirstRead.promise).toMatchObject({ value: { length: VALUE_BYTES } });
+  }));
+
+test("the writes of different owners take turns", () =>
+  withWorld(async ({ turns, read, rewrite, pause }) => {
+    const writes = [rewrite("x")];
+    await pause(50);
+
+    turns.owner = {};
+    writes.push(rewrite("a"), rewrite("b"));
+    await pause(20);
+    turns.owner = {};
+    writes.push(rewrite("c"));
+    await Promise.all(writes);
+
+    expect(read.indexOf("c")).toBe(2);
   }));

@@ -26,6 +26,8 @@ export interface PackedView<Derived> {
 
 export interface PackedQuery {
   readonly turns: Turns;
+  /** The tenant or account whose share of memory it uses for the writes of its transaction. */
+  readonly shareOwner?: string | undefined;
   /**
    * Whether the query's answer depends on a document that the partial filter lets in. A serializable transaction is in
    * conflict with a write of such a document, as it was or as it becomes, and with nothing else: neither with packing, nor
@@ -59,12 +61,14 @@ export async function openPacked<Derived>(
   const { space } = view;
   const rows = view.rows.readByPredicate?.(predicateOf(space, index, query)) ?? view.rows;
   const moment = (): Timestamp | string | undefined => view.rows.timestamp ?? view.rows.moment?.();
-  const source = { rows, space, index, turns: query.turns, moment };
+  const { turns, shareOwner } = query;
+  const shared = view.catalogs.sharedFor(space);
+  const source = { rows, space, index, turns, moment, shared, shareOwner };
   const pending = await view.catalogs.pending.documentsAt(source);
   return {
     rows: packedRows(rows, index.space, pending.generation),
     pending,
-    shared: view.catalogs.pending.shared,
+    shared,
     documentOf: (idKey) => {
       const key = rowKey(space, idKey);
       const found = rows.read(key);

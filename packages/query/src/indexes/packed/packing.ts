@@ -16,7 +16,7 @@
  * Decision 0114 has the reasons, and docs/formats/pending-rows.md the bytes.
  */
 import type { AnyDocument, Turns } from "@kvs/codec";
-import type { Random } from "@kvs/env";
+import type { IndexCaches, Random } from "@kvs/env";
 import type { Entry, VersionedValue } from "@kvs/txn";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { CollectionView } from "../../plans/collection-view.ts";
@@ -114,8 +114,14 @@ export type PackedWrite =
   | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: "delete"; readonly key: Uint8Array };
 
-/** Gives what all indexes and queries of one engine share under a key, such as a cache. The first call makes it. */
-export type Shared = <T>(key: string, make: () => T) => T;
+/** How the indexes of one collection use the caches that all share. */
+export interface Shared {
+  readonly caches: IndexCaches;
+  /** As `CacheEntry.owner`. */
+  readonly owner: string | undefined;
+  /** From `IndexCaches.newUser`. */
+  readonly user: number;
+}
 
 /** One step of the packer. */
 export interface PackContext {

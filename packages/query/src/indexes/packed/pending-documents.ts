@@ -10,7 +10,16 @@
  *    the key of its pending row stands for one.
  */
 import type { MemberNames, Turns } from "@kvs/codec";
-import { type Clock, KvsError, MemoryBudget, Mutex, type Timer, scheduleUpkeep } from "@kvs/env";
+import {
+  type CacheEntry,
+  type Clock,
+  FairCache,
+  KvsError,
+  MemoryBudget,
+  Mutex,
+  type Timer,
+  scheduleUpkeep,
+} from "@kvs/env";
 import type { Timestamp } from "@kvs/txn";
 import type { QueryMemory } from "../../language/query-memory.ts";
 import { showValue } from "../../language/show-value.ts";
@@ -31,16 +40,18 @@ import {
 
 /** The derived forms of one query. Writers wait long before that, so only a transaction of tens of megabytes reaches it. */
 const SET_BYTES_MAX: number = 192 << 20;
-/** On a server, the part of the memory of requests that the cache may hold, and that queries may derive from their transactions' writes. */
+/** On a server, the part of the memory of requests that large sets in the cache may hold, and that queries may derive from their transactions' writes. */
 const SERVER_SHARE = 1 / 2;
 /** What a query derives from its transaction's writes without being counted, so that large transactions do not fail small ones. */
 const FREE_BYTES: number = 1 << 20;
 /**
- * The cache keeps as much for all indexes while queries need a large set, and shrinks when none has for a while. That must be longer than
- * one search of the largest set takes, or each search of such a transaction would derive all of it again.
+ * Large sets are dropped when no query has needed one for so long. That must be longer than one search of the largest set takes, or
+ * each search of such a transaction would derive all of it again.
  */
-const IDLE_BYTES_MAX: number = 32 << 20;
 const IDLE_MS = 30_000;
+/** On a server they are also dropped when requests wait for memory, or when this part of it is in use. The cache looks so often. */
+const TIGHT_PART = 3 / 4;
+const LOOK_MS = 100;
 /** What a pending id, a row or a set takes beside derived forms. */
 const OVERHEAD_BYTES = 256;
 /** Ids or rows between two looks at the clock, where nothing is derived. */
@@ -76,27 +87,32 @@ interface PendingSource<Derived> {
   readonly turns: Turns;
   /** `RowView.timestamp`, or else its `moment`. */
   readonly moment: () => Timestamp | string | undefined;
+  readonly shared: Shared;
+  /** As `PackedQuery.shareOwner`. */
+  readonly shareOwner: string | undefined;
 }
 
-/** The latest sets of the packed indexes of one engine. */
+/**
+ * The latest sets of the packed indexes of one engine. Small ones lie in the memory of the caches of indexes. One that would take
+ * more than half of that is *large*: it counts as memory of requests, and stays only while requests do not need that.
+ */
 export class PendingCache {
   readonly #clock: Clock;
-  readonly #bytesMax: number;
   readonly #memory: OwnMemory | undefined;
-  /** By the space of the index, the most recently changed last. */
+  /** By the space of the index. */
   readonly #indexes = new Map<number, CachedSets>();
-  readonly #shared = new Map<string, unknown>();
-  #bytes = 0;
+  readonly #large: FairCache;
   #timer: Timer | undefined;
-  /** Whether a query has needed a large set since the timer was set. */
-  #wasUsed = false;
+  /** When a query last needed a large set. */
+  #usedMs = 0;
 
   /** @param requests The memory of a server's requests. */
   constructor(clock: Clock, requests?: QueryMemory) {
     this.#clock = clock;
     const shareBytes = Math.ceil((requests?.limitBytes ?? Infinity) * SERVER_SHARE);
-    this.#bytesMax = Math.min(SET_BYTES_MAX, shareBytes);
-    this.#memory = requests && { requests, derived: new MemoryBudget(this.#bytesMax) };
+    const bytesMax = Math.min(SET_BYTES_MAX, shareBytes);
+    this.#large = new FairCache(bytesMax);
+    this.#memory = requests && { requests, derived: new MemoryBudget(bytesMax) };
   }
 
   /** @throws {KvsError} `MEMORY_LIMIT`; errors of reading. */
@@ -114,11 +130,11 @@ export class PendingCache {
     const make = async (): Promise<PendingSet> => {
       if (cached[slot]?.isOf(generation, pendingRows) === true) return cached[slot];
       const earlier = [cached[slot], cached[slot === "own" ? "committed" : "own"]];
-      const maker = new SetMaker(source, generation, earlier, this.shared);
+      const maker = new SetMaker(source, generation, earlier);
       const set = await maker.make(pendingRows, this.#memory);
       // A transaction with an old snapshot must not push out what all other queries need.
       const isWanted = slot === "own" || generation >= (cached.committed?.generation ?? 0);
-      if (isWanted && isSteady()) this.#keep(index.space, cached, slot, set);
+      if (isWanted && isSteady()) this.#keep(source, cached, slot, set);
       return set;
     };
     // Queries that come together would each derive the same documents.
@@ -130,14 +146,9 @@ export class PendingCache {
 
   /** Queries of small sets must not keep the large one of a transaction that has ended. */
   #use<Derived>(set: PendingSet): PendingDocuments<Derived> {
-    this.#wasUsed ||= set.bytes > IDLE_BYTES_MAX;
+    if (set.kept?.room === this.#large) this.#usedMs = this.#clock.monotonicMs();
     return set as PendingDocuments<Derived>;
   }
-
-  readonly shared: Shared = <T>(key: string, make: () => T): T => {
-    if (!this.#shared.has(key)) this.#shared.set(key, make());
-    return this.#shared.get(key) as T;
-  };
 
   #setsOf(space: number): CachedSets {
     let cached = this.#indexes.get(space);
@@ -148,38 +159,54 @@ export class PendingCache {
     return cached;
   }
 
-  #keep(space: number, cached: CachedSets, slot: "committed" | "own", set: PendingSet): void {
-    this.#forget(space);
+  #keep<Derived>(
+    { index: { space }, shared }: PendingSource<Derived>,
+    cached: CachedSets,
+    slot: "committed" | "own",
+    set: PendingSet,
+  ): void {
+    drop(cached[slot]);
+    if (cached.own !== undefined && cached.own.generation < set.generation) drop(cached.own);
+    const small = shared.caches.of("pendingDocuments", (bytes) => new FairCache(bytes));
+    const bytes = Math.ceil(set.bytes);
+    const room = bytes > small.limitBytes / 2 ? this.#large : small;
+    const requests = room === small ? undefined : this.#memory?.requests;
+    const evict = (): void => {
+      requests?.give(bytes);
+      cached[slot] = undefined;
+      const isEmpty = cached.own === undefined && cached.committed === undefined;
+      if (isEmpty && this.#indexes.get(space) === cached) this.#indexes.delete(space);
+    };
+    requests?.charge(bytes);
     cached[slot] = set;
-    if (cached.own !== undefined && cached.own.generation < set.generation) cached.own = undefined;
-    cached.bytes = (cached.committed?.bytes ?? 0) + (cached.own?.bytes ?? 0);
     this.#indexes.set(space, cached);
-    this.#bytes += cached.bytes;
-    this.#trim(Math.max(this.#bytesMax, IDLE_BYTES_MAX), space);
-    this.#trimWhenIdle();
+    set.kept = { room, entry: { bytes, owner: shared.owner, evict } };
+    room.add(set.kept.entry);
+    this.#watchLarge();
   }
 
-  #trimWhenIdle(): void {
-    if (this.#bytes <= IDLE_BYTES_MAX || this.#timer !== undefined) return;
-    this.#wasUsed = false;
-    this.#timer = scheduleUpkeep(this.#clock, IDLE_MS, () => {
+  #watchLarge(): void {
+    if (this.#large.usedBytes === 0 || this.#timer !== undefined) return;
+    const requests = this.#memory?.requests;
+    this.#timer = scheduleUpkeep(this.#clock, requests === undefined ? IDLE_MS : LOOK_MS, () => {
       this.#timer = undefined;
-      if (!this.#wasUsed) this.#trim(IDLE_BYTES_MAX, undefined);
-      this.#trimWhenIdle();
+      const isIdle = this.#clock.monotonicMs() - this.#usedMs >= IDLE_MS;
+      if (isIdle || (requests !== undefined && isTight(requests))) this.#large.clear();
+      this.#watchLarge();
     });
   }
+}
 
-  #trim(bytesMax: number, kept: number | undefined): void {
-    for (const space of this.#indexes.keys()) {
-      if (this.#bytes <= bytesMax) return;
-      if (space !== kept) this.#forget(space);
-    }
-  }
+/** Takes a set that is in its slot out of the cache. */
+function drop(set: PendingSet | undefined): void {
+  if (set === undefined) return;
+  const { room, entry } = set.kept!;
+  room.remove(entry);
+  entry.evict();
+}
 
-  #forget(space: number): void {
-    this.#bytes -= this.#indexes.get(space)?.bytes ?? 0;
-    this.#indexes.delete(space);
-  }
+function isTight({ waitingCount, usedBytes, limitBytes }: QueryMemory): boolean {
+  return waitingCount > 0 || usedBytes > TIGHT_PART * limitBytes;
 }
 
 /** Counts the forms of transactions' own writes in the sets that are being made. Unlike committed ones, no packer bounds them. */
@@ -193,8 +220,6 @@ interface CachedSets {
   committed: PendingSet | undefined;
   /** The latest set with a transaction's own rows. */
   own: PendingSet | undefined;
-  /** What the cache has counted for both. */
-  bytes?: number;
   readonly making: Mutex;
 }
 
@@ -215,6 +240,8 @@ class PendingSet implements PendingDocuments<unknown> {
   bytes = OVERHEAD_BYTES;
   /** The moment at which a query last found it. */
   seenAt: Timestamp | string | undefined;
+  /** Where it is cached, or was. */
+  kept: { readonly room: FairCache; readonly entry: CacheEntry } | undefined;
 
   constructor(generation: number) {
     this.generation = generation;
@@ -243,7 +270,6 @@ class PendingSet implements PendingDocuments<unknown> {
 /** Makes one set, with all that earlier sets can give. */
 class SetMaker<Derived> {
   readonly #source: PendingSource<Derived>;
-  readonly #shared: Shared;
   readonly #set: PendingSet;
   readonly #earlier: readonly PendingSet[];
   /** The earlier set to which rule 2 applies. */
@@ -258,9 +284,7 @@ class SetMaker<Derived> {
     source: PendingSource<Derived>,
     generation: number,
     earlier: readonly (PendingSet | undefined)[],
-    shared: Shared,
   ) {
-    this.#shared = shared;
     this.#source = source;
     this.#set = new PendingSet(generation);
     this.#earlier = earlier.filter((set) => set !== undefined);
@@ -286,7 +310,7 @@ class SetMaker<Derived> {
       }
       return set;
     } finally {
-      memory?.derived.give(takenBytes);
+      memory?.derived.give(takenBytes, this.#source.shareOwner);
       memory?.requests.give(takenBytes);
     }
   }
@@ -294,8 +318,11 @@ class SetMaker<Derived> {
   /** @returns The bytes that it has taken. @throws {KvsError} `MEMORY_LIMIT`. */
   #take({ derived, requests }: OwnMemory, id: PendingId, count: number): number {
     const bytes = Math.ceil(id.bytes);
-    if (!derived.tryTake(bytes))
-      throw tooMuchPending(this.#source.index.name, count, derived.limitBytes);
+    const { index, shareOwner: owner } = this.#source;
+    if (!derived.tryTake(bytes, owner)) {
+      const limitBytes = owner === undefined ? derived.limitBytes : derived.shareOf(owner);
+      throw tooMuchPending(index.name, count, limitBytes);
+    }
     requests.charge(bytes);
     return bytes;
   }
@@ -333,7 +360,7 @@ class SetMaker<Derived> {
   }
 
   async #read(name: string, listed: Uint8Array): Promise<PendingId> {
-    const { rows, space, index, turns } = this.#source;
+    const { rows, space, index, turns, shared } = this.#source;
     const key = rowKey(space, listed);
     const row = await rows.read(key);
     const version = row?.version === 0 ? this.#ownRows.get(name) : row?.version;
@@ -341,7 +368,7 @@ class SetMaker<Derived> {
       if (ids.get(name)?.version === version) return ids.get(name)!;
     const idKey = keyOfRow(key); // a view of the listed key would keep a whole batch of rows
     const held = row && (await heldDocument(index, this.#names, { key, value: row.value }, turns));
-    const derived = held && (await index.packed.derive(held, turns, this.#shared));
+    const derived = held && (await index.packed.derive(held, turns, shared));
     const bytes = OVERHEAD_BYTES + (derived === undefined ? 0 : index.packed.sizeOf(derived));
     return { idKey, derived, version, bytes };
   }

@@ -45,6 +45,7 @@ export async function openSearch(
   checkPaths(stage, translation);
   const packed = await openPacked(view, index, {
     turns,
+    shareOwner: context.sortSpace.quota?.shareOwner,
     matches: (members) => wouldMatch(stage, translation, members),
     filter: filter?.rowFilter,
     sizeBytes: PREDICATE_BYTES,

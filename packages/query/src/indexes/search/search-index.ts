@@ -1,5 +1,6 @@
 /** Joins the mappings of a search index, the inverted index of `@kvs/search`, and the packer. */
 import { type DocumentValue, type Turns, compareBytes, decodeValueKey } from "@kvs/codec";
+import { FairCache } from "@kvs/env";
 import {
   type AnalyzedDocument,
   type DocumentChange,
@@ -21,6 +22,7 @@ import type {
   PackContext,
   PackedDocument,
   Packing,
+  Shared,
 } from "../packed/packing.ts";
 import { type Mappings, compileMappings } from "./mappings.ts";
 import { DocumentValues, analyze } from "./search-document.ts";
@@ -30,7 +32,7 @@ import { pathsOf, weightsOf } from "./search-paths.ts";
 export interface SearchIndex extends PackedIndex<AnalyzedDocument> {
   readonly mappings: Mappings;
   readonly weights: ReadonlyMap<string, number>;
-  /** It holds only caches. All search indexes of an engine share that of the pages. */
+  /** It holds only caches. All search indexes share that of the pages. */
   inverted(engine: Pick<PackContext, "shared">): InvertedIndex;
 }
 
@@ -49,8 +51,8 @@ export function compileSearchIndex(base: IndexBase): SearchIndex {
   const { root } = mappings;
   const layout = { ...base, fields: [], isSparse: false };
   let made: InvertedIndex | undefined;
-  const inverted: SearchIndex["inverted"] = (engine) =>
-    (made ??= new InvertedIndex({ cache: engine.shared("search pages", () => new PageCache()) }));
+  const inverted: SearchIndex["inverted"] = ({ shared }) =>
+    (made ??= new InvertedIndex({ cache: pageCacheOf(shared) }));
   return {
     ...layout,
     members: root.dynamic === undefined ? new Set(root.fields!.keys()) : "all",
@@ -62,6 +64,11 @@ export function compileSearchIndex(base: IndexBase): SearchIndex {
     weights: weightsOf(weights),
     inverted,
   };
+}
+
+function pageCacheOf({ caches, owner }: Shared): PageCache {
+  const room = caches.of("searchPages", (bytes) => new FairCache(bytes));
+  return new PageCache(room, owner);
 }
 
 function packingOf(

@@ -3,7 +3,7 @@ import { concatBytes } from "@kvs/codec";
 import { Centroids, type VectorMemory } from "@kvs/vector";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { rowRange, spaceOfRow } from "../../rows/rows.ts";
-import type { PackContext, PackedDocument, PackedWrite } from "../packed/packing.ts";
+import type { PackContext, PackedDocument, PackedWrite, Shared } from "../packed/packing.ts";
 import { centroidsOf, nearestCentroids } from "./clustering.ts";
 import type { FilterValues } from "./filter-values.ts";
 import { InvertedLists, type Layout } from "./inverted-lists.ts";
@@ -39,9 +39,9 @@ export class FieldIndex {
   /** For the centroids that the packer last met. */
   #assigner: { readonly records: Uint8Array; readonly centroids: Centroids } | undefined;
 
-  constructor(memory: VectorMemory, index: IndexSettings, field: VectorField) {
+  constructor(memory: VectorMemory, index: IndexSettings, field: VectorField, shared?: Shared) {
     this.field = field;
-    this.lists = new InvertedLists(memory, index.space, field);
+    this.lists = new InvertedLists(memory, index.space, field, shared);
     this.reader = new VectorReader(field);
     this.#index = index;
   }

@@ -5,7 +5,7 @@
  * Source: Jégou, Douze and Schmid, "Product quantization for nearest neighbor search" (2011), section IV, the inverted file.
  */
 import { type VectorMemory, VectorSpace } from "@kvs/vector";
-import type { PackedRows } from "../packed/packing.ts";
+import type { PackedRows, Shared } from "../packed/packing.ts";
 import { Block, joinBlocks } from "./vector-block.ts";
 import type { VectorField } from "./vector-definition.ts";
 import {
@@ -18,9 +18,6 @@ import {
   isBlockKey,
   vectorCountOf,
 } from "./vector-rows.ts";
-
-/** The lists that all vector indexes of an engine keep in memory: 80,000 vectors of 784 dimensions. */
-export const CACHE_BYTES: number = 64 << 20;
 
 /** The lists of a field in one generation. Its users share it, and must not change it. */
 export interface Layout {
@@ -46,17 +43,27 @@ export class InvertedLists {
   readonly clusteringSpace: VectorSpace;
   readonly #memory: VectorMemory;
   readonly #cachePrefix: string;
+  readonly #owner: string | undefined;
   #latest: Layout | undefined;
 
-  /** @param indexSpace The space of the index, which tells its lists from others in the cache. */
-  constructor(memory: VectorMemory, indexSpace: number, field: VectorField) {
+  /**
+   * @param indexSpace The space of the index, which tells its lists from others in the cache.
+   * @param shared Absent if the memory is its own.
+   */
+  constructor(memory: VectorMemory, indexSpace: number, field: VectorField, shared?: Shared) {
     const { number, dimensions, similarity } = field;
     this.keys = new FieldKeys(number);
     this.space = new VectorSpace(memory, dimensions, similarity);
     this.clusteringSpace =
       similarity === "dotProduct" ? new VectorSpace(memory, dimensions, "euclidean") : this.space;
     this.#memory = memory;
-    this.#cachePrefix = `${indexSpace} ${number} `;
+    this.#cachePrefix = `${shared?.user ?? 0} ${indexSpace} ${number} `;
+    this.#owner = shared?.owner;
+  }
+
+  /** The size of the cache that it shares with all vector indexes. */
+  get cacheBytes(): number {
+    return this.#memory.cache.limitBytes;
   }
 
   layoutAt(rows: PackedRows): Layout | Promise<Layout> {
@@ -92,7 +99,7 @@ export class InvertedLists {
   cachedCentroids({ directory, centroids }: Layout): Uint8Array {
     const { cache } = this.#memory;
     const key = this.#cachePrefix + directory.centroidsGeneration;
-    return cache.get(key) ?? cache.set(key, centroids);
+    return cache.get(key) ?? cache.set(key, centroids, this.#owner);
   }
 
   /** @param at The position of a list in the directory. */
@@ -112,7 +119,7 @@ export class InvertedLists {
     const { recordBytes } = this.space;
     const { blocks, deletedSlots } = await this.read(rows, list);
     const bytes = joinBlocks(blocks, deletedSlots, recordBytes);
-    this.#memory.cache.set(this.#cacheKey(list), bytes);
+    this.#memory.cache.set(this.#cacheKey(list), bytes, this.#owner);
     return new Block(bytes, recordBytes);
   }
 

@@ -1,7 +1,7 @@
 /** The changes that one step of the packer makes to the lists of a field, and the writes that they come to. */
 import { assert } from "@kvs/env";
 import type { PackContext, PackedRows, PackedWrite } from "../packed/packing.ts";
-import { CACHE_BYTES, type InvertedLists, type Layout, type StoredList } from "./inverted-lists.ts";
+import { type InvertedLists, type Layout, type StoredList } from "./inverted-lists.ts";
 import { Block, bytesOfEntry, encodeBlock, joinBlocks } from "./vector-block.ts";
 import {
   type Directory,
@@ -24,7 +24,7 @@ const LIMITS = {
   /** Each block is a read of the disk, so this many short ones are joined. */
   shortCount: 8,
   /** Unless the whole index fits the cache, which then reads each block only once. */
-  cachedBytes: CACHE_BYTES,
+  sparesCached: true,
   stepBytes: 8 << 20,
 };
 const TINY_LIMITS: typeof LIMITS = {
@@ -32,7 +32,7 @@ const TINY_LIMITS: typeof LIMITS = {
   shortBytes: 128,
   bytesMax: 256,
   shortCount: 2,
-  cachedBytes: 0,
+  sparesCached: false,
   stepBytes: 1,
 };
 
@@ -105,7 +105,8 @@ export class ListChanges {
   async joinShortBlocks(): Promise<boolean> {
     const limits = this.#limits;
     const { recordBytes } = this.#lists.space;
-    if (vectorCountOf(this.directory) * recordBytes <= limits.cachedBytes) return false;
+    const cachedBytes = limits.sparesCached ? this.#lists.cacheBytes : 0;
+    if (vectorCountOf(this.directory) * recordBytes <= cachedBytes) return false;
     let bytes = 0;
     for (const list of this.directory.lists) {
       if (list.shortCount < limits.shortCount || bytes >= limits.stepBytes) continue;

@@ -10,7 +10,6 @@ import type { PackedWrite, Packing, Shared } from "../packed/packing.ts";
 import { checkField } from "./check-field.ts";
 import { FieldIndex, type IndexSettings } from "./field-index.ts";
 import { FilterValues } from "./filter-values.ts";
-import { CACHE_BYTES } from "./inverted-lists.ts";
 import { bytesOfEntry } from "./vector-block.ts";
 import { RECALL_DEFAULT, type VectorField, compileFields } from "./vector-definition.ts";
 import { VectorReader } from "./vector-reader.ts";
@@ -43,8 +42,8 @@ export function compileVectorIndex(base: IndexBase): VectorIndex {
   let made: readonly FieldIndex[] | undefined;
   const fieldIndexes = (shared: Shared): readonly FieldIndex[] =>
     (made ??= vectors.map((field) => {
-      const memory = shared("vector", () => new VectorMemory({ cacheBytes: CACHE_BYTES }));
-      return new FieldIndex(memory, settings, field);
+      const memory = shared.caches.of("vectors", (cacheBytes) => new VectorMemory({ cacheBytes }));
+      return new FieldIndex(memory, settings, field, shared);
     }));
   const paths = [...vectors.map(({ path }) => path), ...filters];
   const layout = { ...base, fields: [], isSparse: false };

@@ -62,6 +62,7 @@ export class VectorSearch implements RankedSearch {
     let isWithinReach: ((document: StoredDocument) => boolean) | undefined;
     const packed = await openPacked(context.view, index, {
       turns: context.turns,
+      shareOwner: context.sortSpace.quota?.shareOwner,
       filter: context.filter?.rowFilter,
       sizeBytes: 4 * dimensions,
       matches: (_members, _idKey, document) => isWithinReach?.(document) ?? true,

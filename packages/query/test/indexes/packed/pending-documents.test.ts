@@ -1,14 +1,14 @@
-import { MemoryBudget } from "@kvs/env";
+import { type Environment, IndexCaches, MemoryBudget, sleep } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { newPackingMemory } from "../../../src/engine/index-packer.ts";
+import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { openEngine } from "../../../src/engine/open-database.ts";
 import { newStorage } from "../../fixture.ts";
 import { type Things } from "../fixture.ts";
 import { search, tagged } from "./fixture.ts";
 import { useTagKind } from "./tag-kind.ts";
 
-useTagKind();
+const probe = useTagKind();
 
 test("a search derives from its transaction's writes at most half of a server's memory for requests", () =>
   new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
@@ -23,11 +23,57 @@ test("a search derives from its transaction's writes at most half of a server's 
     await things.insertMany(tagged(1, "large", 1));
 
     await expect(search(things, "large")).rejects.toThrow(`take more than ${75 << 20} bytes`);
+    await sleep(given.clock, 31_000);
     expect(memory.usedBytes).toBe(0);
   }));
 
-test("the packers of a small server make one step at a time", () => {
-  const [small, large] = [newPackingMemory(150 << 20), newPackingMemory(1 << 30)];
+test("a large set stays in the cache, as memory of requests, until a request waits for that", () =>
+  new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
+    const memory = new MemoryBudget(150 << 20);
+    const things = await writtenIn(await engineWith(given, { memory }), "default", "large");
 
-  expect([small.limitBytes >> 20, large.limitBytes >> 20]).toEqual([48, 96]);
-});
+    await search(things, "large");
+    await sleep(given.clock, 1000);
+    expect(memory.usedBytes >> 20).toBe(50);
+
+    await memory.take(memory.limitBytes);
+    memory.give(memory.limitBytes);
+    expect(await search(things, "large")).toEqual([0]);
+  }));
+
+test("the sets of one database do not push out those of another", () =>
+  new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
+    const engine = await engineWith(given, { indexCaches: new IndexCaches(20_000) });
+    const derivedBy = async (things: Things): Promise<number> => {
+      const before = probe.derived;
+      await search(things, "small");
+      return probe.derived - before;
+    };
+    const all = [await writtenIn(engine, "quiet", "small")];
+    for (let at = 0; at < 8; at++) all.push(await writtenIn(engine, "loud", "small", `c${at}`));
+
+    for (const things of all) expect(await derivedBy(things)).toBe(1);
+
+    expect([await derivedBy(all[0]!), await derivedBy(all[1]!)]).toEqual([0, 1]);
+  }));
+
+async function engineWith(
+  given: Environment,
+  parts: Partial<Environment>,
+): Promise<DatabaseEngine> {
+  return (await openEngine(Object.assign(given, parts), { path: "data" })).engine;
+}
+
+/** A collection with an index, in a transaction that has written one document. */
+async function writtenIn(
+  engine: DatabaseEngine,
+  name: string,
+  tag: string,
+  collection = "things",
+): Promise<Things> {
+  const database = engine.database(name);
+  await database.collection(collection).createIndex({ tag: 1 });
+  const things: Things = (await database.begin()).collection(collection);
+  await things.insertMany(tagged(1, tag));
+  return things;
+}

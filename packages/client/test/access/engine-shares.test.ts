@@ -1,0 +1,72 @@
+/** In each test a loud tenant or account meets its share of a pool within the engine, and a quiet one is served. */
+import { MemoryBudget } from "@kvs/env";
+import { expect, test } from "vitest";
+import { type ConnectedDatabase } from "../../src/connect-with.ts";
+import { type AccessWorld, codeOf, withAccess } from "./access-world.ts";
+
+async function tenantOf(world: AccessWorld, name: string): Promise<ConnectedDatabase> {
+  await world.root.tenants().create(name, { password: name });
+  return world.connect({ user: name, password: name }, name);
+}
+
+const TEXT = "x".repeat(50_000);
+
+test("the transaction of a single request uses the share of its tenant", () =>
+  withAccess({ memory: new MemoryBudget(6 << 20) }, async (world) => {
+    const [loud, quiet] = [await tenantOf(world, "loud"), await tenantOf(world, "quiet")];
+    const copy = (db: ConnectedDatabase): Promise<unknown> =>
+      db
+        .collection("notes")
+        .aggregate([{ $merge: "copies" }])
+        .toArray();
+    for (const db of [loud, quiet])
+      await db.collection("notes").insertMany(Array.from({ length: 5 }, () => ({ text: TEXT })));
+    const open = await loud.begin();
+    for (let at = 0; at < 26; at++) await open.put(at, TEXT);
+
+    await expect(copy(loud)).rejects.toThrow('the tenant "loud" need more than its share');
+
+    expect(await codeOf(copy(quiet))).toBe("ok");
+  }));
+
+test("the searches in the transactions of a tenant hold only its share of their memory", () =>
+  withAccess({ memory: new MemoryBudget(6 << 20) }, async (world) => {
+    const [loud, quiet] = [await tenantOf(world, "loud"), await tenantOf(world, "quiet")];
+    const searchOwn = async (db: ConnectedDatabase, count: number): Promise<unknown> => {
+      await db.collection("logs").createIndex({ text: "search" });
+      const logs = (await db.begin()).collection("logs");
+      await logs.insertMany(Array.from({ length: count }, () => ({ text: "a ".repeat(1000) })));
+      return logs.search("a");
+    };
+
+    await expect(searchOwn(loud, 100)).rejects.toThrow(`take more than ${3 << 19} bytes`);
+
+    expect(await codeOf(searchOwn(quiet, 50))).toBe("ok");
+  }));
+
+test("the reads of two accounts take turns", () => {
+  const memory = new MemoryBudget(1 << 20); // it has room for one reader of a long document
+  return withAccess({ memory }, async (world) => {
+    await world.users.create("ann", { password: "ann", roles: ["read"] });
+    const quiet = await world.connect({ user: "ann", password: "ann" });
+    await world.root.collection("notes").insertOne({ text: TEXT.repeat(4) });
+    const read = (db: ConnectedDatabase): Promise<unknown> =>
+      db
+        .collection("notes")
+        .find({ projection: { _id: 1 } })
+        .toArray();
+    memory.charge(memory.limitBytes);
+    const reads = Array.from({ length: 8 }, () => read(world.root));
+    await world.until(() => memory.waitingCount === 8);
+    reads.push(read(quiet));
+    await world.until(() => memory.waitingCount === 9);
+
+    const last = memory.take(memory.limitBytes);
+    memory.give(memory.limitBytes);
+    await last;
+
+    expect(memory.waitingCount).toBe(7); // each account has had one turn
+    memory.give(memory.limitBytes);
+    await Promise.all(reads);
+  });
+});

@@ -1,0 +1,65 @@
+import { KvsError, type MemoryBudget } from "@kvs/env";
+
+/**
+ * Codes of locks.
+ *
+ * - `TXN_DEADLOCK` (retryable): this transaction was the youngest in a deadlock, and was rolled back; retry it.
+ * - `TXN_LOCK_TIMEOUT` (retryable): another transaction held the lock for too long; retry this one.
+ * - `TXN_TOO_MANY_WAITS` (retryable): too many transactions are waiting for locks; retry later.
+ */
+export type LockErrorCode = "TXN_DEADLOCK" | "TXN_LOCK_TIMEOUT" | "TXN_TOO_MANY_WAITS";
+
+/** One step of a circle: who waits for which key, and for whom. */
+export interface DeadlockStep {
+  readonly transaction: string;
+  readonly key: string;
+  readonly waitsFor: string;
+  /** Where in the user's code it asked for the key, if that is known. */
+  readonly site: string | undefined;
+}
+
+/** The circle, for the one who leaves it. */
+export function deadlockError(
+  victim: string,
+  cycle: readonly DeadlockStep[],
+): KvsError<LockErrorCode> {
+  const steps = cycle.map(({ transaction, key, waitsFor, site }) => {
+    const where = site === undefined ? "" : ` (asked for at ${site})`;
+    return `${transaction} waits for ${key}${where}, which ${waitsFor} has or gets first`;
+  });
+  const message =
+    `transaction ${victim} is rolled back to end a deadlock, as the youngest of ${cycle.length}: ` +
+    `${steps.join("; ")}. Begin it again`;
+  const details = { transaction: victim, cycle: cycle.map((step) => step.transaction).join(" > ") };
+  return new KvsError("TXN_DEADLOCK", message, { outcome: "none", retryable: true, details });
+}
+
+export function lockTimeoutError(wait: {
+  readonly transaction: string;
+  readonly key: string;
+  readonly holder: string;
+  readonly timeoutMs: number;
+}): KvsError<LockErrorCode> {
+  const { transaction, key, holder, timeoutMs } = wait;
+  const message =
+    `transaction ${transaction} waited ${timeoutMs} ms for ${key}, which ${holder} still has; ` +
+    "begin it again, or give it more time";
+  const details = { transaction, key, holder, timeoutMs };
+  return new KvsError("TXN_LOCK_TIMEOUT", message, { outcome: "none", retryable: true, details });
+}
+
+/** @param owner The one whose share of the waits the transaction uses. */
+export function tooManyWaits(
+  transaction: string,
+  waits: MemoryBudget,
+  owner: string | undefined,
+): KvsError<LockErrorCode> {
+  const isShare = owner !== undefined && waits.fits(1);
+  const limit = isShare ? waits.shareOf(owner) : waits.limitBytes;
+  const problem = isShare
+    ? `${owner} has its share of ${limit} waits for locks`
+    : `${limit} transactions wait for locks already`;
+  const message = `${problem}; begin ${transaction} again later`;
+  const details = { transaction, limit };
+  return new KvsError("TXN_TOO_MANY_WAITS", message, { outcome: "none", retryable: true, details });
+}
