@@ -16,6 +16,7 @@ import * as fs from "node:fs/promises";
 import { basename, dirname, resolve, sep } from "node:path";
 import { diskError, errnoOf, fromSystemError } from "./disk-error.ts";
 import { type HeldLock, lockFile, lockedError } from "./file-lock.ts";
+import { lockDoubtOf } from "./lock-doubt.ts";
 import { openNodeFile } from "./node-file.ts";
 import { IS_WINDOWS, problemOfName, removeFile, renameFile, whileHeld } from "./windows-files.ts";
 import { WriteTimes } from "./write-times.ts";
@@ -51,6 +52,7 @@ export class NodeDisk implements Disk {
   readonly #locks = new Map<string, HeldLock | undefined>();
   /** Directories whose sync failed: never synced again. Bounded by what such an engine does next. */
   readonly #poisoned = new Map<string, KvsError<DiskErrorCode>>();
+  #hasWarnedOfLocks = false;
 
   constructor(root: string, trace: Trace) {
     this.#root = resolve(root);
@@ -159,11 +161,22 @@ export class NodeDisk implements Disk {
         const message = "copying the lock's file in this process may let others in: install perl";
         this.#trace.event("info", "node.disk", message, { path, keepsOut: reach });
       }
+      await this.#warnOfDoubt(place);
       return { release: () => this.#release(place, held) };
     } catch (error) {
       this.#locks.delete(place);
       throw error;
     }
+  }
+
+  /** One process alone is safe on such a mount, so it is not refused. A program that embeds KVS may have no log. */
+  async #warnOfDoubt(place: string): Promise<void> {
+    const doubt = await lockDoubtOf(place);
+    if (doubt === undefined || this.#hasWarnedOfLocks) return;
+    this.#hasWarnedOfLocks = true;
+    const message = `a second process that opens "${dirname(place)}" may not be kept out, and would damage the data: ${doubt}`;
+    this.#trace.event("warn", "node.disk", message, {});
+    process.emitWarning(message, { type: "KvsLockWarning" });
   }
 
   async #release(place: string, held: HeldLock): Promise<void> {

@@ -335,6 +335,27 @@ test("a file is guarded by the lock next to it, whichever was taken first", asyn
   }
 });
 
+/** Runs a command that sees a file in place of its table of mounts. */
+const WITH_MOUNTS = ["-rm", "sh", "-c", 'mount --bind "$0" /proc/$$/mountinfo && exec "$@"'];
+const canMount = isLinux && spawnSync("unshare", [...WITH_MOUNTS, HOLDER, "true"]).status === 0;
+
+test.skipIf(!canMount)(
+  "locks on a host folder of Docker Desktop come with one warning",
+  async () => {
+    const { path } = await lockPath();
+    await writeFile(`${path}.table`, "1 0 0:1 / / rw - fakeowner /run/host_mark/Users rw\n");
+
+    const command = [...WITH_MOUNTS, `${path}.table`, process.execPath, HOLDER, path];
+    const { stdout, stderr } = spawnSync("unshare", command, {
+      input: `${path}2\n`,
+      encoding: "utf8",
+    });
+
+    expect(stdout).toBe("locked\nlocked\n");
+    expect(stderr.match(/KvsLockWarning.*use a named volume/g)).toHaveLength(1);
+  },
+);
+
 test("the owner is found in the kernel's table by inode and byte", () => {
   const table = [
     "1: POSIX  ADVISORY  READ 11 fe:00:42 1073741826 1073742335",
