@@ -53,6 +53,9 @@ const SPACE_FAIL_SHARE = 0.01;
 /** Resident memory beyond the page cache at which health warns: code, requests, answers. */
 const MEMORY_WARN_BYTES: number = 384 << 20;
 
+/** Since version 12, macOS listens on this port of all its addresses. */
+const AIRPLAY_PORT = 5000;
+
 /** A client that has waited for the start has connected by then, and needs the processor more than a warm-up. */
 const WARM_UP_DELAY_MS = 50;
 /** Longer ones gain little. */
@@ -273,8 +276,12 @@ async function spaceStatus(path: string): Promise<CheckStatus> {
 }
 
 /** What a person is told when the server cannot start: what happened, and what to do. */
-export function explainStart(error: unknown, config: ServerConfig): string {
-  const listening = explainListening(error, config);
+export function explainStart(
+  error: unknown,
+  config: ServerConfig,
+  platform: string = process.platform,
+): string {
+  const listening = explainListening(error, config, platform);
   if (listening !== undefined) return listening;
   if (isKvsError(error, "DISK_LOCKED")) {
     const { owner } = error.details;
@@ -323,14 +330,22 @@ function ownerOf(path: string): { readonly path: string; readonly uid: number } 
 }
 
 /** Why the server cannot listen, if that is what the error says. */
-function explainListening(error: unknown, config: ServerConfig): string | undefined {
+function explainListening(
+  error: unknown,
+  config: ServerConfig,
+  platform: string,
+): string | undefined {
   if (isKvsError(error, "NET_ADDRESS_IN_USE", "NET_DENIED")) {
     const isGateway = String(error.details["target"]).endsWith(`:${config.mongodbPort}`);
     if (isGateway) return `${withoutCode(error)}; choose another --mongodb-port`;
   }
   if (isKvsError(error, "NET_ADDRESS_IN_USE")) {
     const other = config.port < 65_535 ? config.port + 1 : 5000;
-    return `port ${config.port} is in use; stop the other program, or choose another port: --port ${other}`;
+    const advice =
+      platform === "darwin" && config.port === AIRPLAY_PORT
+        ? "on macOS that is usually AirPlay Receiver; turn it off in the system's settings"
+        : "stop the other program";
+    return `port ${config.port} is in use; ${advice}, or choose another port: --port ${other}`;
   }
   if (isKvsError(error, "NET_DENIED")) {
     return `the system does not let this process listen on port ${config.port}; choose one above 1023: --port 5000`;

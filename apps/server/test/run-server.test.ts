@@ -1,4 +1,4 @@
-import { MemoryDisk } from "@kvs/env";
+import { KvsError, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
 import { loadConfig } from "../src/load-config.ts";
@@ -34,6 +34,15 @@ test("the gateway is off unless it is given a port, and a port in use is named",
 
   expect(plain.mongodbPort).toBeUndefined();
   expect(explainStart(error, configOf(taken))).toContain("choose another --mongodb-port");
+});
+
+test("AirPlay is named for the port 5000 on macOS, and for no other port or system", () => {
+  const error = new KvsError("NET_ADDRESS_IN_USE", "in use", { outcome: "none" });
+  const namesAirPlay = (port: number, platform: string): boolean =>
+    explainStart(error, configOf({ port }), platform).includes("AirPlay Receiver");
+
+  expect(namesAirPlay(5000, "darwin")).toBe(true);
+  expect([namesAirPlay(5001, "darwin"), namesAirPlay(5000, "linux")]).toEqual([false, false]);
 });
 
 test.each([
