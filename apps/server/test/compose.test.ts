@@ -1,7 +1,8 @@
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { createServer as createHttpServer } from "node:http";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -67,6 +68,27 @@ test("the servers of the Compose files take their settings", () => {
     });
   }
 });
+
+test.skipIf(process.platform === "win32")(
+  "the image's check passes while a server answers, even that its disk is full, and fails without one",
+  async () => {
+    const server = createHttpServer((_, response) => response.writeHead(503).end());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const { port } = server.address() as AddressInfo;
+    const env = { PATH: process.env["PATH"], KVS_PORT: String(port) };
+    const check = async (): Promise<unknown> =>
+      (await once(execFile("sh", ["-c", checkOfImage()], { env }), "exit"))[0];
+
+    const whileAnswering = await check();
+    await once(server.close(), "close");
+
+    expect([whileAnswering, await check()]).toEqual([0, 1]);
+  },
+);
+
+function checkOfImage(): string {
+  return /^HEALTHCHECK .*? CMD (.*)$/m.exec(readFileSync(join(ROOT, "Dockerfile"), "utf8"))![1]!;
+}
 
 /** Runs a command with names of hosts of its own, from a file. */
 const WITH_HOSTS = ["-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"'];
@@ -156,15 +178,13 @@ class ComposeCluster implements AsyncDisposable {
 
   /** @returns How the health checks end: that of the image, and that of the Compose file. */
   check(name: string): { readonly container: number | null; readonly service: number | null } {
-    const dockerfile = readFileSync(join(ROOT, "Dockerfile"), "utf8");
-    const [, ofImage = ""] = /^HEALTHCHECK .*? CMD (.*)$/m.exec(dockerfile) ?? [];
     const address = this.#names.get(name)!;
     const run = (command: string): number | null => {
       const here = command.replaceAll("127.0.0.1", address).replaceAll(":5000", `:${this.#port}`);
       const env = { PATH: process.env["PATH"], KVS_PORT: String(this.#port) };
       return spawnSync("sh", ["-c", here], { env }).status;
     };
-    return { container: run(ofImage), service: run(this.#services.get(name)!.check) };
+    return { container: run(checkOfImage()), service: run(this.#services.get(name)!.check) };
   }
 
   async logged(name: string, message: string): Promise<void> {
