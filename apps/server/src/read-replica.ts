@@ -14,7 +14,7 @@ import { type ServerConfig } from "./settings.ts";
 export async function startReadReplica(
   environment: Environment,
   { nodeId: name, nodeAddress, host, port, join, joinToken }: ServerConfig,
-  { store, location, tls, onFailure, membership }: ReplicatedNodeOptions,
+  { store, location, currentZone, tls, onFailure, membership }: ReplicatedNodeOptions,
   serve: (replica: ReadReplica) => Promise<Server>,
 ): Promise<{ close(): Promise<void> }> {
   if (port === 0 && nodeAddress === "") {
@@ -23,7 +23,7 @@ export async function startReadReplica(
   const address = nodeAddress === "" ? addressOf(host, port) : nodeAddress;
   const seeds = (): Promise<readonly string[]> => findMembers(join);
   const token = joinToken || membership?.sharedToken;
-  const options = { name, address, seeds, token, location, store, tls, onFailure };
+  const options = { name, address, seeds, token, location, currentZone, store, tls, onFailure };
   const replica = await ReadReplica.open(environment, options);
   const server = await serve(replica).catch(async (error: unknown) => {
     await replica.close().catch(() => undefined); // the first error is the one to report

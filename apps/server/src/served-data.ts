@@ -5,7 +5,6 @@ import {
   CLUSTER_VERSION,
   type Invitation,
   type JoinRequest,
-  type NodeLocation,
   badArgument,
   protocolError,
 } from "@kvs/protocol";
@@ -17,6 +16,7 @@ import {
   type StartBackup,
   addressOf,
   amongNodes,
+  isLocationName,
   parseClusterNodes,
 } from "@kvs/server";
 import { findMembers } from "./find-members.ts";
@@ -52,7 +52,7 @@ export async function nodeOptionsOf(
   return {
     cluster: clusterOf(config),
     join: await joinOf(environment, config, tls, sharedToken),
-    location: await locationOf(config),
+    ...(await locationOf(config, files)),
     foundsWithNewestFormat: true,
     tls,
     backup,
@@ -93,16 +93,30 @@ export function compressionOf({ networkCompression }: ServerConfig): Compression
   return networkCompression === "none" ? undefined : networkCompression;
 }
 
-/** @throws {KvsError} `BAD_OPTION` if there is a file of the zone, and it cannot be read. */
-async function locationOf(config: ServerConfig): Promise<NodeLocation> {
+/**
+ * The file of the zone is followed, because Kubernetes may fill it only after the start of a pod on a new machine.
+ *
+ * @throws {KvsError} `BAD_OPTION` if there is such a file, and it cannot be read or names no zone.
+ */
+async function locationOf(
+  config: ServerConfig,
+  files: SettingFiles,
+): Promise<Pick<ReplicatedNodeOptions, "location" | "currentZone">> {
   const { region = "", zone = "", zoneFile = "", preferredRegion = "" } = config;
-  if (zoneFile === "") return { region, zone, preferredRegion };
-  const inFile = await readFile(zoneFile, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+  const location = { region, zone, preferredRegion };
+  if (zoneFile === "") return { location };
+  const setting = SETTINGS.zoneFile.path;
+  const text = await readFile(zoneFile, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
     if (code === "ENOENT") return "";
-    const setting = SETTINGS.zoneFile.path;
     throw badArgument(setting, `${setting}: ${zoneFile} cannot be read (${code})`);
   });
-  return { region, zone: inFile.trim(), preferredRegion };
+  const parse = (content: string): string => {
+    const name = content.trim();
+    if (name === "" || isLocationName(name)) return name;
+    const rule = '1 to 64 letters, digits, "_", "-", "."';
+    throw badArgument(setting, `${setting}: ${zoneFile} has no name of a zone: ${rule}`);
+  };
+  return { location, currentZone: files.follow("zoneFile", { text, parse, mayComeLater: true }) };
 }
 
 /** Without a list the server is alone; data that belong to a cluster know better. */

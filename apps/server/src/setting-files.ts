@@ -1,5 +1,5 @@
 /**
- * The files with secrets that settings name. Each is read at the start, where a fault stops the server, and again when it changes.
+ * The files with secrets, or with the zone, that settings name. Each is read at the start, where a fault stops the server, and again when it changes.
  * A later content that is missing, empty or malformed is logged, and the earlier one stays in use.
  */
 import { readFile } from "node:fs/promises";
@@ -11,13 +11,14 @@ import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
 const COMPONENT = "server.files";
 
 type AuthoritySetting = "standbyAuthorityFile" | "acrossAuthorityFile";
-type SecretSetting =
+type TextSetting =
   | "standbySecretFile"
   | "acrossPeersFile"
   | "joinSecretFile"
   | "jwtKeysFile"
-  | "auditKeyFile";
-type Paths = Pick<ServerConfig, AuthoritySetting | SecretSetting>;
+  | "auditKeyFile"
+  | "zoneFile";
+type Paths = Pick<ServerConfig, AuthoritySetting | TextSetting>;
 
 /** A file's first content, and how to read the later ones. */
 interface Reading<T> {
@@ -26,6 +27,8 @@ interface Reading<T> {
   readonly parse: (text: string) => T;
   /** A further check, of later contents only. @throws {Error} */
   readonly check?: (text: string) => void | Promise<void>;
+  /** Whether the file may be missing or empty, without a warning, until its first content. */
+  readonly mayComeLater?: boolean;
 }
 
 export class SettingFiles {
@@ -55,13 +58,15 @@ export class SettingFiles {
    * @returns A function that gives the value of the last good content.
    * @throws What `parse` throws for the first content.
    */
-  follow<T>(name: SecretSetting, { text, parse, check }: Reading<T>): () => T {
+  follow<T>(name: TextSetting, { text, parse, check, mayComeLater }: Reading<T>): () => T {
     let value = parse(text);
     let taken = text;
     let isRefused = false;
     const take = async (next: string | Error, isNew: boolean): Promise<void> => {
       isRefused = false;
       if (next === taken) return;
+      const hasContent = typeof next === "string" && next.trim() !== "";
+      if (mayComeLater === true && taken.trim() === "" && !hasContent) return;
       try {
         if (typeof next !== "string") throw next;
         if (next.trim() === "") throw new Error("it is empty");

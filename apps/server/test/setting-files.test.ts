@@ -32,7 +32,7 @@ const FILES = {
   "storage.encryption.key_file": "master keys: when a data key is wrapped or opened",
   "backup.key_file": "master keys: when a data key is wrapped or opened",
   "security.first_admin_password_file": "at the start, while there is no account",
-  "node.zone_file": "no secret",
+  "node.zone_file": "when it changes",
 };
 
 const environment = createNodeEnvironment();

@@ -88,6 +88,23 @@ test("the zone comes from its file, and a missing file means none", async () => 
   expect(await zoneOf("n2", join(folder, "none"))).toBeUndefined();
 });
 
+test("a zone whose file comes after the start reaches the cluster from a leader, a follower and a replica", async () => {
+  const zoneFile = join(folder, "zone");
+  const first = await start("n1", SECRET, { zoneFile });
+  await start("n2", SECRET, { zoneFile, join: first });
+  await start("r1", SECRET, { zoneFile, join: first, readReplica: true });
+  await using database = await connect(`kvs://${first}/default`);
+  const zones = async (): Promise<unknown[]> => {
+    const { members, replicas = [] } = await database.cluster().getClusterStatus();
+    return [...members, ...replicas].map(({ zone }) => zone);
+  };
+  await expect.poll(zones, PATIENTLY).toEqual([undefined, undefined, undefined]);
+
+  await writeFile(zoneFile, "eu-1a\n");
+
+  await expect.poll(zones, PATIENTLY).toEqual(["eu-1a", "eu-1a", "eu-1a"]);
+});
+
 test("an empty directory is restored at the start, and one with data is not", async () => {
   const [backupTo, dataDir] = [join(folder, "target"), join(folder, "restored")];
   const swap = async (more: object, value: number): Promise<unknown> => {

@@ -20,7 +20,13 @@ import { FollowerNode } from "../follow/follower-node.ts";
 import { NodeSource } from "../follow/node-source.ts";
 import { type FollowerStatus, type StreamFollowerOptions } from "../follow/stream-follower.ts";
 import { type StorageFigures } from "../observe/storage-metrics.ts";
-import { checkLocation } from "../replication/location.ts";
+import {
+  type CurrentZone,
+  checkLocation,
+  locationNow,
+  locationOf,
+  withLocation,
+} from "../replication/location.ts";
 import { MEMBERS_KEY, type MemberList } from "../replication/membership-store.ts";
 import { NodeFile } from "../replication/node-file.ts";
 import { serverError } from "../server-error.ts";
@@ -54,6 +60,8 @@ export interface ReadReplicaOptions extends Pick<
   /** From `addNode`. It is needed only while the cluster does not know the replica. A function is called for each attempt. */
   readonly token?: string | (() => string) | undefined;
   readonly location?: Pick<NodeLocation, "region" | "zone"> | undefined;
+  /** Overrides the zone of `location`. The leader learns of a change with the next report. */
+  readonly currentZone?: CurrentZone | undefined;
   /** The same as the server's. Default: nothing is encrypted. */
   readonly tls?: NetworkTls | undefined;
 }
@@ -313,6 +321,8 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
 
   #report(): ReplicaReport {
     const { state, lagMs } = this.followerStatus();
+    const { currentZone } = this.#options;
+    this.#record = withLocation(this.#record, locationNow(locationOf(this.#record), currentZone));
     return {
       replica: this.#record,
       token: typeof this.#token === "function" ? this.#token() : this.#token,

@@ -28,6 +28,14 @@ export function isLocationName(name: string): boolean {
   return /^[\w.-]{1,64}$/.test(name);
 }
 
+/** Gives the zone in which a node is now, as a name that `isLocationName` accepts; the empty text for none. */
+export type CurrentZone = () => string;
+
+/** A location whose zone may have become known, or may have changed, since the start. */
+export function locationNow(atStart: NodeLocation, currentZone?: CurrentZone): NodeLocation {
+  return currentZone === undefined ? atStart : checkLocation({ ...atStart, zone: currentZone() });
+}
+
 /** The location that a node's options give. @throws {KvsError} `SERVER_BAD_CLUSTER`. */
 export function checkLocation(given: NodeLocation = {}): NodeLocation {
   const location = locationOf(given);

@@ -80,7 +80,7 @@ import { isCompressibleCommand } from "./compressible-command.ts";
 import { DiskSpace } from "./disk-space.ts";
 import { Founding, PeerGate, originOf } from "./founding.ts";
 import { type JoinOptions, hasData, identify } from "./identify.ts";
-import { checkLocation } from "./location.ts";
+import { type CurrentZone, checkLocation, locationNow } from "./location.ts";
 import { CLUSTER_DATABASE } from "./membership-store.ts";
 import { type MemberService, openMembers } from "./member-service.ts";
 import { type MembershipSettings } from "./membership-settings.ts";
@@ -113,6 +113,8 @@ export interface ReplicatedNodeOptions {
    * links of 80 ms. Default: none.
    */
   readonly location?: NodeLocation | undefined;
+  /** Overrides the zone of `location`. The cluster learns of a change within seconds. */
+  readonly currentZone?: CurrentZone | undefined;
   readonly membership?: Partial<MembershipSettings>;
   /** The same as the server's. Default: nothing is encrypted. */
   readonly tls?: NetworkTls | undefined;
@@ -537,7 +539,9 @@ async function openParts(
   const file = await NodeFile.open(environment, path);
   if (file.isFounding) await endOldFounding(environment, file, options.store);
   const { identity, members: known } = await identify(environment, { file, cluster, join, path });
-  const roster = new Roster(identity.nodeId, identity.clusterId, known, location);
+  const roster = new Roster(identity.nodeId, identity.clusterId, known, () =>
+    locationNow(location, options.currentZone),
+  );
   if (known.length > 1 && roster.node(roster.self) !== undefined) tls?.checkNode(roster.name);
   let node: RaftNode | undefined;
   const onFailure = (error: unknown): void =>

@@ -23,8 +23,7 @@ type MemberProgress = Pick<ClusterMember, "matchIndex" | "isActive">;
 export class Roster {
   readonly self: NodeId;
   readonly clusterId: number;
-  /** Where this node is, by its settings. The member list may not say so yet. */
-  readonly location: NodeLocation;
+  readonly #location: () => NodeLocation;
   #members: readonly RosterEntry[];
   /** Where this node is reached, once it knows better than the membership store. */
   #ownAddress: string | undefined;
@@ -43,12 +42,17 @@ export class Roster {
     self: NodeId,
     clusterId: number,
     members: readonly RosterEntry[],
-    location: NodeLocation = {},
+    location: () => NodeLocation = () => ({}),
   ) {
-    this.location = location;
+    this.#location = location;
     this.self = self;
     this.clusterId = clusterId;
     this.#members = members;
+  }
+
+  /** Where this node is, by its settings. The member list may not say so yet. */
+  get location(): NodeLocation {
+    return this.#location();
   }
 
   /** All nodes by id, including invited ones that have not joined yet. */
