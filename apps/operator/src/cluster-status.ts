@@ -1,6 +1,6 @@
 import { type Finding, conditionsOf } from "./conditions.ts";
 import { selectorText } from "./manifests.ts";
-import { type Step, isFilling, quorumOf } from "./next-step.ts";
+import { type Step, describeExpansion, isFilling, quorumOf } from "./next-step.ts";
 import type { Observed } from "./observed.ts";
 import type { Quorum } from "./quorum.ts";
 import type { ClusterState, KvsCluster } from "./resources.ts";
@@ -64,9 +64,7 @@ function readiness(
 }
 
 function space({ members }: Observed): Finding {
-  const full = [...members.claims].find(([ordinal, claim]) =>
-    isFilling(claim, members.pods.get(ordinal)),
-  );
+  const full = [...members.claims].find(([ordinal]) => isFilling(members.pods.get(ordinal)));
   if (full === undefined)
     return {
       type: "HasSpace",
@@ -74,7 +72,9 @@ function space({ members }: Observed): Finding {
       reason: "HasSpace",
       message: "no volume is known to be 80 % full",
     };
-  const message = `${full[1].name} is 80 % full; it can grow up to spec.storage.maxSize`;
+  const [, claim] = full;
+  const prospect = describeExpansion(claim) ?? "it can grow up to spec.storage.maxSize";
+  const message = `${claim.name} is 80 % full; ${prospect}`;
   return { type: "HasSpace", isTrue: false, reason: "VolumeFilling", message };
 }
 

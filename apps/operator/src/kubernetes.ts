@@ -1,3 +1,4 @@
+import { isIPv6 } from "node:net";
 import {
   ApiException,
   CoreV1Api,
@@ -8,12 +9,12 @@ import {
   KubernetesObjectApi,
   PatchStrategy,
   type RequestContext,
-  type V1Node,
   type V1Secret,
   makeInformer,
   setHeaderOptions,
 } from "@kubernetes/client-node";
 import type { Texts } from "./certificates.ts";
+import { MachineZones } from "./machine-zones.ts";
 import {
   DIGEST_ANNOTATION,
   MANAGER_LABEL,
@@ -24,8 +25,6 @@ import {
 import type { KeptObject } from "./observed.ts";
 import { API_VERSION, GROUP, type Resource, VERSION } from "./resources.ts";
 
-/** All clusters share one list of the machines for so long. A new machine needs longer to pull an image. */
-const ZONES_MS = 15_000;
 /** Requests share their connections for so long. The next ones use the authority that the pod has by then. */
 const POOL_MS = 60_000;
 /** The API server refuses longer messages in events. */
@@ -41,11 +40,15 @@ type AnyResource = Resource<object, object>;
 
 /** The requests that the operator makes of Kubernetes. Reads come from the API server, never from a cache that may be behind. */
 export class Kubernetes {
+  /** The Service of the API server has an address of the family that other Services get by default. */
+  readonly isIpv6: boolean = isIPv6(process.env["KUBERNETES_SERVICE_HOST"] ?? "");
+  readonly zones: MachineZones = new MachineZones((limit, token) =>
+    this.#core.listNode({ labelSelector: ZONE_LABEL, limit, ...(token && { _continue: token }) }),
+  );
   readonly #config: KubeConfig = new PodConfig();
   readonly #objects: KubernetesObjectApi;
   readonly #core: CoreV1Api;
   readonly #custom: CustomObjectsApi;
-  #zones: { readonly atMs: number; readonly byMachine: Record<string, string> } | undefined;
 
   constructor() {
     this.#config.loadFromCluster();
@@ -74,24 +77,12 @@ export class Kubernetes {
 
   async list<T extends KubernetesObject>(
     kind: string,
-    namespace?: string,
-    labels?: string,
+    namespace: string,
+    labels: string,
   ): Promise<T[]> {
     const none = undefined;
     return (await this.#objects.list<T>("v1", kind, namespace, none, none, none, none, labels))
       .items;
-  }
-
-  /** The zones of the machines that have one, in the order of the machines' names. */
-  async zones(): Promise<Record<string, string>> {
-    if (this.#zones === undefined || Date.now() - this.#zones.atMs > ZONES_MS) {
-      const machines = await this.list<V1Node>("Node", undefined, ZONE_LABEL);
-      const entries = machines.map(
-        ({ metadata }) => [metadata!.name!, metadata!.labels![ZONE_LABEL]!] as const,
-      );
-      this.#zones = { atMs: Date.now(), byMachine: Object.fromEntries(entries) };
-    }
-    return this.#zones.byMachine;
   }
 
   /** Creates or updates an object by server-side apply, which leaves the fields of other managers alone. */

@@ -1,6 +1,6 @@
 /** The objects of Kubernetes that make up a cluster. Every function here is pure. */
 import { hash } from "node:crypto";
-import type { Login, Start, StatefulSetState } from "./observed.ts";
+import type { Login, Start, StatefulSetState, VariableDigests } from "./observed.ts";
 import {
   API_VERSION,
   type ClusterSpec,
@@ -11,6 +11,8 @@ import {
 
 export const PORT = 5000;
 const MONGODB_PORT = 27017;
+/** The user and the group `node` of the image. */
+const IMAGE_ID = 1000;
 export const OPERATOR_NAME = "kvs-operator";
 
 export const MANAGER_LABEL = "app.kubernetes.io/managed-by";
@@ -19,6 +21,8 @@ const ROLE_LABEL: string = `${GROUP}/role`;
 export const DIGEST_ANNOTATION: string = `${GROUP}/digest`;
 export const TEMPLATE_ANNOTATION: string = `${GROUP}/template`;
 export const START_ANNOTATION: string = `${GROUP}/start`;
+const FIRST_VARIABLES_ANNOTATION: string = `${GROUP}/first-variables`;
+const VARIABLES_ANNOTATION: string = `${GROUP}/variables`;
 export const LEAVING_ANNOTATION: string = `${GROUP}/leaving`;
 
 const NODES_FOLDER = "/etc/kvs/nodes";
@@ -84,6 +88,7 @@ export function digestOf(value: unknown): string {
 }
 
 interface Body {
+  readonly annotations?: Readonly<Record<string, string>>;
   readonly spec?: object;
   readonly data?: Readonly<Record<string, string>>;
 }
@@ -105,6 +110,7 @@ export function apiVersionOf(kind: Kind): string {
 /** An object that Kubernetes deletes with its owner. */
 function owned(owner: Resource<object, object>, kind: Kind, name: string, body: Body): Manifest {
   const { namespace, uid, name: ownerName } = owner.metadata;
+  const { annotations, ...content } = body;
   return {
     apiVersion: apiVersionOf(kind),
     kind,
@@ -112,12 +118,12 @@ function owned(owner: Resource<object, object>, kind: Kind, name: string, body: 
       name,
       namespace,
       labels: { [MANAGER_LABEL]: OPERATOR_NAME },
-      annotations: { [DIGEST_ANNOTATION]: digestOf(body) },
+      annotations: { ...annotations, [DIGEST_ANNOTATION]: digestOf(body) },
       ownerReferences: [
         { apiVersion: API_VERSION, kind: owner.kind, name: ownerName, uid, controller: true },
       ],
     },
-    ...body,
+    ...content,
   };
 }
 
@@ -203,8 +209,11 @@ export interface SetOptions {
   readonly role: Role;
   readonly size: number;
   readonly start: Start;
-  /** Its digest. A node reads the secret at its start, so a new one must restart the pods. */
+  /** Its digest. Older servers read the secret only at their start, so a new one must restart the pods. */
   readonly joinSecret: string;
+  /** The digest of the variables from Secrets, if it is known. */
+  readonly variables: string | undefined;
+  readonly isIpv6: boolean;
   readonly existing: StatefulSetState | undefined;
 }
 
@@ -219,10 +228,16 @@ export function statefulSet(cluster: KvsCluster, options: SetOptions): Manifest 
   const matchLabels = selectorOf(cluster, role);
   const labels = { ...matchLabels, "app.kubernetes.io/name": "kvs" };
   const spec = podSpec(cluster, options);
+  const variables = nextVariables(options);
+  // These count only if they are there. The digest of every other template stays, so a new operator restarts no pod.
+  const further = [
+    ...(Object.keys(pod.labels ?? {}).length === 0 ? [] : [pod.labels]),
+    ...(variables?.last === variables?.first ? [] : [variables!.last]),
+  ];
   const annotations = {
     ...pod.annotations,
     [START_ANNOTATION]: start,
-    [TEMPLATE_ANNOTATION]: digestOf([spec, pod.annotations, joinSecret]),
+    [TEMPLATE_ANNOTATION]: digestOf([spec, pod.annotations, joinSecret, ...further]),
   };
   const claim = {
     metadata: { name: "data", labels },
@@ -234,6 +249,12 @@ export function statefulSet(cluster: KvsCluster, options: SetOptions): Manifest 
   };
   const fate = role === "member" ? "Retain" : "Delete";
   const manifest = owned(cluster, "StatefulSet", names[role], {
+    ...(variables && {
+      annotations: {
+        [FIRST_VARIABLES_ANNOTATION]: variables.first,
+        [VARIABLES_ANNOTATION]: variables.last,
+      },
+    }),
     spec: {
       replicas: size,
       serviceName: names.domain[role],
@@ -241,7 +262,7 @@ export function statefulSet(cluster: KvsCluster, options: SetOptions): Manifest 
       updateStrategy: { type: role === "member" ? "OnDelete" : "RollingUpdate" },
       persistentVolumeClaimRetentionPolicy: { whenDeleted: fate, whenScaled: fate },
       selector: { matchLabels },
-      template: { metadata: { labels, annotations }, spec },
+      template: { metadata: { labels: { ...pod.labels, ...labels }, annotations }, spec },
       volumeClaimTemplates: [claim],
     },
   });
@@ -253,8 +274,27 @@ export function statefulSet(cluster: KvsCluster, options: SetOptions): Manifest 
   };
 }
 
+/**
+ * A pod gets its variables at its start, so a change of them must change the template. The operator takes the pods to have
+ * the variables that it sees first. A missing Secret changes nothing, because no pod could start without it.
+ */
+function nextVariables({ variables, existing }: SetOptions): VariableDigests | undefined {
+  if (variables === undefined) return existing?.variables;
+  return { first: existing?.variables?.first ?? variables, last: variables };
+}
+
+/** What `statefulSet` has noted in the annotations of a StatefulSet. */
+export function variablesIn(
+  annotations: Readonly<Record<string, string>> = {},
+): VariableDigests | undefined {
+  const { [FIRST_VARIABLES_ANNOTATION]: first, [VARIABLES_ANNOTATION]: last } = annotations;
+  return first === undefined || last === undefined ? undefined : { first, last };
+}
+
 function podSpec(cluster: KvsCluster, options: SetOptions): object {
   const { image, cpu, memory, pod } = cluster.spec;
+  const ids = pod.securityContext ?? {};
+  const defaultId = ids.assignedByPlatform === true ? undefined : IMAGE_ID;
   const folders = foldersOf(cluster, options.role);
   const spread = (topologyKey: string): object => ({
     topologyKey,
@@ -295,9 +335,10 @@ function podSpec(cluster: KvsCluster, options: SetOptions): object {
     terminationGracePeriodSeconds: 60,
     securityContext: {
       runAsNonRoot: true,
-      runAsUser: 1000,
-      runAsGroup: 1000,
-      fsGroup: 1000,
+      runAsUser: ids.runAsUser ?? defaultId,
+      runAsGroup: ids.runAsGroup ?? defaultId,
+      fsGroup: ids.fsGroup ?? defaultId,
+      supplementalGroups: ids.supplementalGroups,
       fsGroupChangePolicy: "OnRootMismatch",
       seccompProfile: { type: "RuntimeDefault" },
     },
@@ -371,7 +412,7 @@ function environmentOf(cluster: KvsCluster, options: SetOptions): object[] {
   });
   const other = role === "member" ? spec.standby?.secret : undefined;
   const variables: Variables = {
-    KVS_HOST: "0.0.0.0",
+    KVS_HOST: options.isIpv6 ? "::" : "0.0.0.0",
     KVS_PORT: String(PORT),
     KVS_MONGODB_PORT: String(MONGODB_PORT),
     // The root of a volume may hold lost+found, and belongs to root.

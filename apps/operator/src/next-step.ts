@@ -61,6 +61,8 @@ export type Step = (Action | { readonly type: "wait" } | { readonly type: "none"
 
 /** A volume grows by half when less than this share of it is free. */
 const FREE_SHARE_MIN = 0.2;
+/** A kubelet that can enlarge a file system in use does so within about two minutes. Others do it when a pod starts. */
+const RESIZE_PATIENCE_MS = 300_000;
 /** The operator's own authority is replaced this long before it expires. */
 const AUTHORITY_MARGIN_MS: number = 365 * 86_400_000;
 
@@ -89,6 +91,7 @@ const RULES: readonly Rule[] = [
   keepReplicas,
   awaitHealth,
   awaitReplicas,
+  awaitExpansions,
 ];
 
 /** The next step towards the specification; or else the first reason to wait; or else that nothing is left to do. */
@@ -340,6 +343,8 @@ function* keepMembers(situation: Situation): Iterable<Step> {
     size: wanted,
     start,
     joinSecret,
+    variables: situation.variables.member,
+    isIpv6: situation.isIpv6,
     existing: members.set,
   });
   if (wanted === size) {
@@ -390,25 +395,54 @@ function* enlargeClaims({ cluster, members, replicas }: Situation): Iterable<Ste
   let bytes = bytesOf(size);
   for (const [ordinal, claim] of members.claims) {
     bytes = Math.max(bytes, Math.min(bytesMax, claim.requestedBytes));
-    if (!isFilling(claim, members.pods.get(ordinal))) continue;
+    if (!needsGrowth(claim, members.pods.get(ordinal))) continue;
     const grown = Math.ceil((claim.capacityBytes * 1.5) / 2 ** 20) * 2 ** 20;
     bytes = Math.max(bytes, Math.min(bytesMax, grown));
   }
   for (const claim of [...members.claims.values(), ...replicas.claims.values()]) {
-    const isUsed = claim.capacityBytes > 0 && !claim.isLeaving && !isDoomed(claim);
-    if (!isUsed || Math.max(claim.requestedBytes, claim.capacityBytes) >= bytes) continue;
+    if (!isUsed(claim) || Math.max(claim.requestedBytes, claim.capacityBytes) >= bytes) continue;
     const message = `enlarging ${claim.name} to ${Math.ceil(bytes / 2 ** 20)}Mi`;
     yield { type: "enlarge", claim, bytes, reason: "Enlarging", message };
   }
 }
 
-/** Whether a volume is nearly full. One that is still growing does not count, or it would grow again for the same cause. */
-export function isFilling(claim: ClaimState, pod: PodState | undefined): boolean {
+function isUsed(claim: ClaimState): boolean {
+  return claim.capacityBytes > 0 && !claim.isLeaving && !isDoomed(claim);
+}
+
+/** Whether the volume of a pod is known to be nearly full. */
+export function isFilling(pod: PodState | undefined): boolean {
   const volume = pod?.answer?.volume;
-  if (volume === undefined || claim.capacityBytes < claim.requestedBytes) return false;
+  return volume !== undefined && volume.freeBytes < FREE_SHARE_MIN * volume.sizeBytes;
+}
+
+/** A volume that is still growing does not count, or it would grow again for the same cause. */
+function needsGrowth(claim: ClaimState, pod: PodState | undefined): boolean {
+  if (!isFilling(pod) || claim.capacityBytes < claim.requestedBytes) return false;
   // A file system takes some of its volume for itself, but less than the third that the last enlargement added.
-  const hasGrown = volume.sizeBytes > 0.7 * claim.capacityBytes;
-  return hasGrown && volume.freeBytes < FREE_SHARE_MIN * volume.sizeBytes;
+  return pod!.answer!.volume!.sizeBytes > 0.7 * claim.capacityBytes;
+}
+
+/** Says what a claim waits for; `undefined` unless it is being expanded. */
+export function describeExpansion(claim: ClaimState): string | undefined {
+  if (!isUsed(claim) || claim.capacityBytes >= claim.requestedBytes) return undefined;
+  const cause = claim.expansionProblem ?? `see kubectl describe pvc ${claim.name}`;
+  return `the expansion of ${claim.name} to ${Math.ceil(claim.requestedBytes / 2 ** 20)}Mi has not ended: ${cause}`;
+}
+
+function* awaitExpansions({ members, replicas }: Situation): Iterable<Step> {
+  for (const claim of [...members.claims.values(), ...replicas.claims.values()]) {
+    const message = describeExpansion(claim);
+    if (message !== undefined) yield wait("Enlarging", message);
+  }
+}
+
+/** Whether only a new pod enlarges the file system. A pod that has started since then has had its chance, and stays. */
+function holdsUpResize({ members, nowMs }: Situation, ordinal: number, pod: PodState): boolean {
+  const sinceMs = members.claims.get(ordinal)?.resizePendingSinceMs;
+  return (
+    sinceMs !== undefined && pod.createdAtMs < sinceMs && nowMs >= sinceMs + RESIZE_PATIENCE_MS
+  );
 }
 
 function isDoomed(claim: ClaimState | undefined): boolean {
@@ -515,7 +549,7 @@ function memberName(cluster: KvsCluster, ordinal: number): string {
   return `${namesOf(cluster).member}-${ordinal}`;
 }
 
-/** Restarts the pods of an earlier template: those that are down first, and the leader last. */
+/** Restarts the pods of an earlier template or file system: those that are down first, and the leader last. */
 function* restartOutdated(situation: Situation): Iterable<Step> {
   const { members, quorum, size } = situation;
   const template = members.set?.template;
@@ -523,16 +557,18 @@ function* restartOutdated(situation: Situation): Iterable<Step> {
   const pods = [...members.pods].filter(
     ([ordinal]) => ordinal < size && members.claims.get(ordinal)?.isLeaving !== true,
   );
+  const isOutdated = (ordinal: number, pod: PodState): boolean =>
+    pod.template !== template || holdsUpResize(situation, ordinal, pod);
   const outdated = pods
-    .filter(([ordinal, pod]) => pod.template !== template && !isDoomed(members.claims.get(ordinal)))
+    .filter(([ordinal, pod]) => isOutdated(ordinal, pod) && !isDoomed(members.claims.get(ordinal)))
     .map(([, pod]) => pod);
   if (outdated.length === 0) return;
-  const reason = "Upgrading";
   // The new template may be what keeps a pod down, and then it must not reach a second one.
   const isRestarting =
     members.pods.size < size ||
     pods.some(
-      ([, pod]) => pod.isTerminating || (pod.template === template && pod.answer === undefined),
+      ([ordinal, pod]) =>
+        pod.isTerminating || (!isOutdated(ordinal, pod) && pod.answer === undefined),
     );
   const rank = ({ name }: PodState): number =>
     name === quorum.leader?.leaderName ? 2 : Number(quorum.healthy.has(name));
@@ -540,13 +576,12 @@ function* restartOutdated(situation: Situation): Iterable<Step> {
     (a, b) => rank(a) - rank(b) || Number(isDown(b)) - Number(isDown(a)),
   )[0]!;
   const isAlone = size === 1 && (pod.answer !== undefined || pod.start !== "found");
+  const [reason, purpose] =
+    pod.template === template
+      ? ["Enlarging", "so that its file system grows"]
+      : ["Upgrading", "with the new template"];
   if (!isRestarting && (isDown(pod) || isAlone || quorum.canSpare(pod.name))) {
-    yield {
-      type: "delete-pod",
-      pod,
-      reason,
-      message: `restarting ${pod.name} with the new template`,
-    };
+    yield { type: "delete-pod", pod, reason, message: `restarting ${pod.name} ${purpose}` };
   } else yield wait(reason, `${pod.name} waits for its restart; ${describeAiling(situation)}`);
 }
 
@@ -564,6 +599,8 @@ function* keepReplicas(situation: Situation): Iterable<Step> {
     size,
     start: "join",
     joinSecret,
+    variables: situation.variables.replica,
+    isIpv6: situation.isIpv6,
     existing,
   });
   const message = `changing the number of read replicas to ${size}`;

@@ -21,6 +21,7 @@ import {
   hostOf,
   namesOf,
   selectorText,
+  variablesIn,
 } from "./manifests.ts";
 import { type Gauges, NodeClient } from "./node-client.ts";
 import type {
@@ -66,10 +67,11 @@ export async function observe(
     objects.get(`StatefulSet/${names[role]}`);
   const readGiven = async (name: string | undefined): Promise<V1Secret | undefined> =>
     name === undefined ? undefined : kubernetes.secret(namespace, name);
-  const [ownAuthority, other, zones, members, replicas] = await Promise.all([
+  const [ownAuthority, other, sources, zones, members, replicas] = await Promise.all([
     readGiven(spec.tls.authoritySecret),
     readGiven(spec.standby?.secret),
-    kubernetes.zones(),
+    Promise.all(spec.pod.envFromSecrets.map(readGiven)),
+    kubernetes.zones.byMachine(),
     readGroup(kubernetes, cluster, "member"),
     readGroup(kubernetes, cluster, "replica"),
   ]);
@@ -95,6 +97,8 @@ export async function observe(
     ),
     replicas: await groupOf(setOf("replica"), replicas, () => undefined),
     zones,
+    isIpv6: kubernetes.isIpv6,
+    variables: variablesOf(sources.map(textsOf), textsOf(other), certificates),
     authority: readAuthority(authority),
     certificates: readCertificates(certificates),
     login: loginOf(secretOf(names.connection)),
@@ -102,6 +106,29 @@ export async function observe(
     newPassword: drawPassword(),
   };
   return { observed, authority, certificates, nodes };
+}
+
+/**
+ * Of the standby's Secret, only the user's name is a variable; the server follows the other keys as files. The digests go into
+ * annotations. They are salted with the secret for joins, so that a reader of a StatefulSet cannot test guesses of credentials.
+ *
+ * @param sources The Secrets of `pod.envFromSecrets`.
+ */
+export function variablesOf(
+  sources: readonly (Texts | undefined)[],
+  other: Texts | undefined,
+  certificates: Texts | undefined,
+): Observed["variables"] {
+  const salt = certificates?.["join-secret"];
+  if (salt === undefined || sources.includes(undefined))
+    return { member: undefined, replica: undefined };
+  // A later Secret overrides an earlier one.
+  const merged = new Map(sources.flatMap((texts) => Object.entries(texts!)));
+  const entries = [...merged].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return {
+    member: digestOf([salt, entries, other?.["username"]]),
+    replica: digestOf([salt, entries]),
+  };
 }
 
 export function drawPassword(): string {
@@ -205,6 +232,7 @@ function setStateOf({ metadata, spec }: V1StatefulSet): StatefulSetState {
     ...templateOf(spec!.template.metadata?.annotations),
     size: spec!.replicas ?? 1,
     claimSize: spec!.volumeClaimTemplates?.[0]?.spec?.resources?.requests?.["storage"] ?? "",
+    variables: variablesIn(metadata!.annotations),
     resourceVersion: metadata!.resourceVersion!,
   };
 }
@@ -218,6 +246,7 @@ function podOf({ metadata, spec, status = {} }: V1Pod): PodState {
     ...templateOf(metadata!.annotations),
     name: metadata!.name!,
     uid: metadata!.uid!,
+    createdAtMs: new Date(metadata!.creationTimestamp!).getTime(),
     isScheduled: spec!.nodeName !== undefined,
     isRunning: container?.state?.running !== undefined,
     isReady,
@@ -238,12 +267,22 @@ function problemOf({ state = {}, lastState = {} }: Partial<V1ContainerStatus>): 
   );
 }
 
-function claimOf({ metadata, spec, status = {} }: V1PersistentVolumeClaim): ClaimState {
+const RESIZE_PENDING = "FileSystemResizePending";
+/** The conditions of a claim that tell why its expansion has not ended, the most telling first. */
+const EXPANSION_CONDITIONS = ["ControllerResizeError", "NodeResizeError", RESIZE_PENDING];
+
+export function claimOf({ metadata, spec, status = {} }: V1PersistentVolumeClaim): ClaimState {
+  const conditionOf = (type: string) =>
+    status.conditions?.find((each) => each.type === type && each.status === "True");
+  const problem = EXPANSION_CONDITIONS.map(conditionOf).find((each) => each !== undefined);
+  const pendingSince = conditionOf(RESIZE_PENDING)?.lastTransitionTime;
   return {
     name: metadata!.name!,
     uid: metadata!.uid!,
     requestedBytes: bytesOf(spec!.resources?.requests?.["storage"]),
     capacityBytes: bytesOf(status.capacity?.["storage"]),
+    expansionProblem: problem && (problem.message?.slice(0, 600) || problem.type),
+    resizePendingSinceMs: pendingSince ? new Date(pendingSince).getTime() : undefined,
     isLost: status.phase === "Lost",
     isTerminating: metadata!.deletionTimestamp !== undefined,
     isLeaving: metadata!.annotations?.[LEAVING_ANNOTATION] !== undefined,

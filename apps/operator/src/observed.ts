@@ -10,6 +10,10 @@ export interface Observed {
   readonly replicas: Group;
   /** The zones of Kubernetes' machines, by their names. */
   readonly zones: Readonly<Record<string, string>>;
+  /** Whether Kubernetes gives Services addresses of IPv6. */
+  readonly isIpv6: boolean;
+  /** For each role, the digest of the variables that its pods take from Secrets; `undefined` while one of these is missing. */
+  readonly variables: Readonly<Record<"member" | "replica", string | undefined>>;
   readonly authority: Authority | undefined;
   readonly certificates: Certificates | undefined;
   /** From the connection Secret. */
@@ -49,7 +53,14 @@ export interface StatefulSetState {
   readonly template: string;
   /** The size in its template of claims, which Kubernetes does not let change. */
   readonly claimSize: string;
+  readonly variables: VariableDigests | undefined;
   readonly resourceVersion: string;
+}
+
+/** The digests of the variables that pods take from Secrets: as the operator has first seen them, and last. */
+export interface VariableDigests {
+  readonly first: string;
+  readonly last: string;
 }
 
 export interface PodState {
@@ -57,6 +68,7 @@ export interface PodState {
   readonly uid: string;
   readonly start: Start;
   readonly template: string;
+  readonly createdAtMs: number;
   readonly isScheduled: boolean;
   readonly isRunning: boolean;
   readonly isReady: boolean;
@@ -73,6 +85,10 @@ export interface ClaimState {
   readonly requestedBytes: number;
   /** 0 until the claim is bound. */
   readonly capacityBytes: number;
+  /** What Kubernetes says of an expansion that has not ended. */
+  readonly expansionProblem: string | undefined;
+  /** Since when the volume is larger, and waits for its machine to enlarge the file system. */
+  readonly resizePendingSinceMs: number | undefined;
   /** Whether its volume is gone. */
   readonly isLost: boolean;
   /** Kubernetes keeps a deleted claim until no pod uses it. */

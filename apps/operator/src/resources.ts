@@ -71,7 +71,15 @@ interface PodOptions {
     readonly secret?: string;
   }[];
   readonly imagePullSecrets: readonly string[];
+  readonly labels?: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
+  readonly securityContext?: {
+    readonly runAsUser?: number;
+    readonly runAsGroup?: number;
+    readonly fsGroup?: number;
+    readonly supplementalGroups?: readonly number[];
+    readonly assignedByPlatform?: boolean;
+  };
   readonly nodeSelector?: Readonly<Record<string, string>>;
   readonly tolerations?: readonly object[];
   readonly serviceAccountName?: string;
@@ -127,7 +135,7 @@ export interface DatabaseState {
 
 /** The settings that the operator gives each pod, or that would contradict those. */
 const RESERVED_SETTINGS =
-  "^KVS_(HOST|PORT|CONFIG|DATA_DIR|MODE|INSECURE|LOGIN|HTTP_API|NETWORK_ENCRYPTION|ADMIN_CERTIFICATE|READ_REPLICA|" +
+  "^KVS_(PORT|CONFIG|DATA_DIR|MODE|INSECURE|LOGIN|HTTP_API|NETWORK_ENCRYPTION|ADMIN_CERTIFICATE|READ_REPLICA|" +
   "REPLICATION_FACTOR|REMOVE_AFTER|CLUSTER_NODES|MONGODB_(PORT|ADDRESS)|TLS_(CERTIFICATE|KEY|AUTHORITY)_FILE|" +
   "BACKUP_(TO|SCHEDULE|KEEP_FOR|VERIFY_SCHEDULE)|(NODE|JOIN|ZONE|RESTORE|STANDBY).*)$";
 
@@ -208,9 +216,13 @@ const STORAGE = z
     ),
   );
 
+/** Kubernetes takes no higher id of a user or a group. */
+const ID_MAX = 2 ** 31 - 1;
+const groupId = z.int().min(0).max(ID_MAX);
+
 const POD = z.object({
   envFromSecrets: names(
-    "Secrets whose keys become variables, such as the credentials of a backup target.",
+    "Secrets whose keys become variables, such as the credentials of a backup target. A change restarts one node at a time.",
   ),
   mounts: z
     .array(
@@ -226,7 +238,34 @@ const POD = z.object({
     .default([])
     .describe("Further folders, for backups and key files."),
   imagePullSecrets: names("Secrets for the registry of the image."),
+  labels: z
+    .record(z.string(), z.string().max(63))
+    .describe("Further labels of the pods.")
+    .meta({
+      maxProperties: 64,
+      ...rules([
+        `self.all(name, !name.startsWith('${GROUP}/') && name != 'app.kubernetes.io/name')`,
+        `must leave ${GROUP}/ and app.kubernetes.io/name to the operator`,
+      ]),
+    })
+    .optional(),
   annotations: texts("Annotations of the pods.").optional(),
+  securityContext: z
+    .object({
+      runAsUser: z.int().min(1).max(ID_MAX).describe("Default: 1000."),
+      runAsGroup: groupId.describe("Default: 1000."),
+      fsGroup: groupId.describe("The group that owns the volumes. Default: 1000."),
+      supplementalGroups: z
+        .array(groupId)
+        .max(32)
+        .describe("Further groups, such as the one that may write a shared claim."),
+      assignedByPlatform: z
+        .boolean()
+        .describe("Drops these defaults, for a platform that assigns the ids, as OpenShift does."),
+    })
+    .partial()
+    .describe("The user and the groups of the pods.")
+    .optional(),
   nodeSelector: texts("As in a pod.").optional(),
   tolerations: z
     .array(
@@ -366,6 +405,10 @@ export const CLUSTER_SPEC: z.ZodType = z
           [
             `self.all(name, !name.matches('${RESERVED_SETTINGS}'))`,
             "must leave addresses, membership, TLS, login, backups and standbys to the operator",
+          ],
+          [
+            "!('KVS_HOST' in self) || self['KVS_HOST'] in ['0.0.0.0', '::']",
+            "must have a KVS_HOST of 0.0.0.0 or ::",
           ],
         ),
       }),

@@ -186,6 +186,60 @@ describe("a volume", () => {
   });
 });
 
+describe("an expansion", () => {
+  const STUCK = { requestedBytes: 1.5 * GIB, capacityBytes: GIB };
+
+  test("that fails leaves a full volume reported as full, with the cause", () => {
+    const world = settled();
+    world.claims.get(1)!.expansion = { ...STUCK, expansionProblem: "quota exceeded" };
+    const observed = answering(world, (_, at) => ({
+      volume: { sizeBytes: GIB, freeBytes: at === 1 ? 0 : GIB },
+    }));
+
+    const step = nextStep(world.cluster, observed);
+
+    const cause = "the expansion of data-shop-1 to 1536Mi has not ended: quota exceeded";
+    expect(clusterStatus(world.cluster, observed, step).conditions!.slice(1)).toMatchObject([
+      { type: "Settled", status: "False", message: cause },
+      { type: "HasSpace", status: "False", message: `data-shop-1 is 80 % full; ${cause}` },
+    ]);
+  });
+
+  test("that waits five minutes for new pods restarts each once, and the leader last", () => {
+    const world = settled();
+    const leader = world.leader!.ordinal;
+    for (const claim of world.claims.values())
+      claim.expansion = { ...STUCK, resizePendingSinceMs: 1000 };
+
+    world.nowMs = 300_000;
+    world.settle(20);
+    const early = messages(world, "delete-pod");
+    world.nowMs = 301_000;
+    world.settle(100);
+    world.nowMs = 3_000_000;
+
+    expect(world.settle(20)).toMatchObject({ type: "wait", reason: "Enlarging" });
+    expect(early).toEqual([]);
+    expect(world.steps).toHaveLength(3);
+    expect(world.steps.at(-1)!.message).toBe(
+      `restarting shop-${leader} so that its file system grows`,
+    );
+  });
+});
+
+test("variables from Secrets restart the pods when they change, and not when they are first seen or missing", () => {
+  const world = settled({ pod: { envFromSecrets: ["s3"] } });
+  function restartsFor(variables: string | undefined): number {
+    [world.variables, world.steps.length] = [variables, 0];
+    expect(world.settle().type).toBe("none");
+    return messages(world, "delete-pod").length;
+  }
+
+  const digests = ["old", undefined, "new", undefined, "new", "newer", "old"];
+
+  expect(digests.map(restartsFor)).toEqual([0, 0, 3, 0, 0, 3, 3]);
+});
+
 test("a new cluster gets its login and its other pods only once its first pod cannot found another", () => {
   const world = new World(createRandom(1));
 

@@ -8,6 +8,7 @@ import {
   type Manifest,
   START_ANNOTATION,
   TEMPLATE_ANNOTATION,
+  variablesIn,
 } from "../src/manifests.ts";
 import { type Action, type Step, nextStep, termsOf } from "../src/next-step.ts";
 import type {
@@ -18,6 +19,7 @@ import type {
   Observed,
   PodState,
   Start,
+  VariableDigests,
 } from "../src/observed.ts";
 import {
   API_VERSION,
@@ -48,11 +50,13 @@ interface Template {
 
 interface StatefulSet extends Template {
   readonly size: number;
+  readonly variables: VariableDigests | undefined;
   readonly resourceVersion: string;
 }
 
 interface Pod extends Template {
   readonly uid: string;
+  readonly createdAtMs: number;
   isRunning: boolean;
   isTerminating: boolean;
   /** Whether the operator's requests fail although the node works. */
@@ -66,6 +70,8 @@ interface Claim {
   /** `undefined` while the volume is empty. */
   data: { readonly id: number; log: number } | undefined;
   bytes: number;
+  /** An expansion that has not ended. */
+  expansion?: Partial<ClaimState>;
   isLost: boolean;
   /** Whether the machine with the volume is down, so that no pod runs there. */
   isStranded: boolean;
@@ -93,6 +99,9 @@ export class World {
   /** The newest acknowledged write. */
   committed = 0;
   hasLogin = false;
+  nowMs = 0;
+  /** The digest of the variables from Secrets. */
+  variables: string | undefined;
   /** The steps that had an effect. */
   readonly steps: Step[] = [];
   readonly #random: Random;
@@ -201,11 +210,14 @@ export class World {
         name: `data-shop-${ordinal}`,
         requestedBytes: claim.bytes,
         capacityBytes: claim.bytes,
+        expansionProblem: undefined,
+        resizePendingSinceMs: undefined,
+        ...claim.expansion,
       },
     ]);
     const hasSecret = this.#objects.has("Secret/shop-connection");
     return {
-      nowMs: 0,
+      nowMs: this.nowMs,
       record: this.record,
       objects: new Map(this.#objects),
       members: {
@@ -215,6 +227,8 @@ export class World {
       },
       replicas: { set: undefined, pods: new Map(), claims: new Map() },
       zones: {},
+      isIpv6: false,
+      variables: { member: this.variables, replica: this.variables },
       authority: this.#hasAuthority
         ? { certificate: "authority", expiresAtMs: Infinity }
         : undefined,
@@ -274,7 +288,13 @@ export class World {
       "make-authority": () => (this.#hasAuthority = true),
       issue: ({ holders: { member: holders } }) => {
         const terms = termsOf(this.cluster);
-        this.#certificates = { trusted: "authority", holders, renewAtMs: 1, terms, joinSecret: "" };
+        this.#certificates = {
+          trusted: "authority",
+          holders,
+          renewAtMs: Infinity,
+          terms,
+          joinSecret: "",
+        };
       },
       "delete-pod": ({ pod }) => (find(this.pods, pod).isTerminating = true),
       "delete-claim": ({ claim }) => {
@@ -318,6 +338,7 @@ export class World {
         start: start as Start,
         template: digest!,
         image,
+        variables: variablesIn(metadata.annotations),
         resourceVersion: String(++this.#lastId),
       };
     }
@@ -351,6 +372,7 @@ export class World {
         template,
         image,
         uid,
+        createdAtMs: this.nowMs,
         isRunning: false,
         isTerminating: false,
         isHidden: false,

@@ -6,6 +6,9 @@ imagePullSecrets: []
 # The only namespace whose resources the operator manages, and in which it has rights. Empty: all namespaces.
 watchNamespace: ""
 
+# True where the platform assigns the pod's user, as OpenShift does. Otherwise the operator runs as user 1000.
+userAssignedByPlatform: false
+
 resources:
   requests:
     cpu: 50m

@@ -87,6 +87,9 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
     expect(await shell(`helm lint --strict ${CHART} --set watchNamespace=shop`)).toContain(
       "0 chart(s) failed",
     );
+    expect(await shell(`helm template ${CHART} --set userAssignedByPlatform=true`)).not.toContain(
+      "runAsUser",
+    );
   });
 
   test.for([
@@ -99,6 +102,9 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
     ["spec.restore.at", { restore: { from: "/backups", at: "yesterday" } }],
     ["spec.standby.secret", { standby: { of: "kvss://east:5000" } }],
     ["spec.settings", { settings: { KVS_INSECURE: "true" } }],
+    ["spec.settings", { settings: { KVS_HOST: "127.0.0.1" } }],
+    ["spec.pod.labels", { pod: { labels: { "kvs.dev/role": "replica" } } }],
+    ["spec.pod.securityContext.runAsUser", { pod: { securityContext: { runAsUser: 0 } } }],
   ] as const)("refuses a wrong %s by its name", async ([field, changes]) => {
     await expect(clusterOf("wrong").apply(changes)).rejects.toThrow(field);
   });
@@ -119,6 +125,28 @@ describe.runIf(canUnshare)("the operator", { timeout: 900_000 }, () => {
       Array(3).fill(SERVER_IMAGE),
     );
     expect(await load.finish()).toEqual(UNHARMED);
+  });
+
+  test("gives pods their labels, user and host, and restarts them with renewed variables", async () => {
+    await shell("kubectl create secret generic keys --from-literal=KEY=old");
+    const cluster = await clusterOf("other").create({
+      nodes: 1,
+      settings: { KVS_HOST: "::" },
+      pod: {
+        envFromSecrets: ["keys"],
+        labels: { team: "shop" },
+        securityContext: { runAsUser: 1_000_650_000, runAsGroup: 0, fsGroup: 1_000_650_000 },
+      },
+    });
+    await cluster.kvsctl("put news early");
+
+    await shell(`kubectl patch secret keys -p '{"stringData":{"KEY":"new"}}'`);
+
+    await expect.poll(() => shell("kubectl exec other-0 -- printenv KEY"), POLL).toBe("new");
+    await cluster.settle();
+    expect(await cluster.kvsctl("get news")).toContain("early");
+    expect(await shell("kubectl exec other-0 -- id -u")).toBe("1000650000");
+    expect(await shell("kubectl get pods -l team=shop -o name")).toBe("pod/other-0");
   });
 
   // A start is slow, so these tests share a cluster. Each leaves it with three nodes, and only the last ends its service.

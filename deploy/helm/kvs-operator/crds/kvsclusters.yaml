@@ -257,8 +257,10 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(name, name.startsWith('KVS_') || name.startsWith('OTEL_') || name == 'NODE_OPTIONS')
                       message: must be named like the server's variables, such as KVS_LOG_LEVEL
-                    - rule: self.all(name, !name.matches('^KVS_(HOST|PORT|CONFIG|DATA_DIR|MODE|INSECURE|LOGIN|HTTP_API|NETWORK_ENCRYPTION|ADMIN_CERTIFICATE|READ_REPLICA|REPLICATION_FACTOR|REMOVE_AFTER|CLUSTER_NODES|MONGODB_(PORT|ADDRESS)|TLS_(CERTIFICATE|KEY|AUTHORITY)_FILE|BACKUP_(TO|SCHEDULE|KEEP_FOR|VERIFY_SCHEDULE)|(NODE|JOIN|ZONE|RESTORE|STANDBY).*)$'))
+                    - rule: self.all(name, !name.matches('^KVS_(PORT|CONFIG|DATA_DIR|MODE|INSECURE|LOGIN|HTTP_API|NETWORK_ENCRYPTION|ADMIN_CERTIFICATE|READ_REPLICA|REPLICATION_FACTOR|REMOVE_AFTER|CLUSTER_NODES|MONGODB_(PORT|ADDRESS)|TLS_(CERTIFICATE|KEY|AUTHORITY)_FILE|BACKUP_(TO|SCHEDULE|KEEP_FOR|VERIFY_SCHEDULE)|(NODE|JOIN|ZONE|RESTORE|STANDBY).*)$'))
                       message: must leave addresses, membership, TLS, login, backups and standbys to the operator
+                    - rule: "!('KVS_HOST' in self) || self['KVS_HOST'] in ['0.0.0.0', '::']"
+                      message: "must have a KVS_HOST of 0.0.0.0 or ::"
                   type: object
                   additionalProperties:
                     type: string
@@ -269,7 +271,7 @@ spec:
                   properties:
                     envFromSecrets:
                       default: []
-                      description: Secrets whose keys become variables, such as the credentials of a backup target.
+                      description: Secrets whose keys become variables, such as the credentials of a backup target. A change restarts one node at a time.
                       maxItems: 32
                       type: array
                       items:
@@ -314,11 +316,51 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 253
+                    labels:
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                      description: Further labels of the pods.
+                      maxProperties: 64
+                      x-kubernetes-validations:
+                        - rule: self.all(name, !name.startsWith('kvs.dev/') && name != 'app.kubernetes.io/name')
+                          message: must leave kvs.dev/ and app.kubernetes.io/name to the operator
                     annotations:
                       type: object
                       additionalProperties:
                         type: string
                       description: Annotations of the pods.
+                    securityContext:
+                      type: object
+                      properties:
+                        runAsUser:
+                          type: integer
+                          minimum: 1
+                          maximum: 2147483647
+                          description: "Default: 1000."
+                        runAsGroup:
+                          type: integer
+                          minimum: 0
+                          maximum: 2147483647
+                          description: "Default: 1000."
+                        fsGroup:
+                          type: integer
+                          minimum: 0
+                          maximum: 2147483647
+                          description: "The group that owns the volumes. Default: 1000."
+                        supplementalGroups:
+                          maxItems: 32
+                          type: array
+                          items:
+                            type: integer
+                            minimum: 0
+                            maximum: 2147483647
+                          description: Further groups, such as the one that may write a shared claim.
+                        assignedByPlatform:
+                          type: boolean
+                          description: Drops these defaults, for a platform that assigns the ids, as OpenShift does.
+                      description: The user and the groups of the pods.
                     nodeSelector:
                       type: object
                       additionalProperties:

@@ -28,8 +28,10 @@ spec:
       tolerations: {{ toJson .Values.tolerations }}
       securityContext:
         runAsNonRoot: true
+        {{- if not .Values.userAssignedByPlatform }}
         runAsUser: 1000
         runAsGroup: 1000
+        {{- end }}
         seccompProfile:
           type: RuntimeDefault
       containers:
