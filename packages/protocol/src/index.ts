@@ -34,6 +34,7 @@ export {
   type IndexOrder,
   type IndexState,
   type IndexSyntax,
+  vectorPartNames,
 } from "./api/index-options.ts";
 export {
   type FieldOperators,

@@ -199,6 +199,7 @@ test("the package exports these names", () => {
       "transactionAcross",
       "transactionOptionsDocument",
       "unknownTenant",
+      "vectorPartNames",
       "versionOfMoment",
       "welcomeDocument",
       "withTraceNote",

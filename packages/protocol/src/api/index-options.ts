@@ -206,3 +206,11 @@ function pairsOf(fields: IndexFields): IndexDefinition["key"] {
   if (!(Symbol.iterator in fields)) return Object.entries(fields);
   return Array.from(fields, (field) => (typeof field === "string" ? [field, 1] : field));
 }
+
+/**
+ * The names that the vector part of a search index may have, by the type of its fields in Atlas's definition. Atlas keeps such
+ * fields in the search index. The MongoDB gateway puts them into a vector index, which `$vectorSearch` finds by the search index's name.
+ */
+export function vectorPartNames(searchIndex: string): ReadonlyMap<string, string> {
+  return new Map(["knnVector", "vector"].map((type) => [type, `${searchIndex}:${type}`]));
+}

@@ -15,6 +15,7 @@
  */
 import type { AnyDocument, DocumentValue, Turns } from "@kvs/codec";
 import { quote } from "@kvs/env";
+import { vectorPartNames } from "@kvs/protocol";
 import type { RowFilter } from "@kvs/txn";
 import type { DocumentMeta } from "../language/document-meta.ts";
 import type { FilterNode } from "../language/filter/filter-node.ts";
@@ -78,6 +79,8 @@ export interface RankedContext {
   readonly metaNames: ReadonlySet<keyof DocumentMeta>;
   /** Whether `meta` will be called. It is then called before the first `next`. */
   readonly needsMeta: boolean;
+  /** Whether `collection.search` asks, and not a stage of a user's pipeline. See vector/vector-scores.ts. */
+  readonly hasNativeScores: boolean;
   readonly filter: RankedFilter | undefined;
 }
 
@@ -144,10 +147,11 @@ export function chooseIndex(indexes: readonly Index[], wanted: WantedIndex): Ind
   const { kind, search, collection, name } = wanted;
   const visible = indexes.filter((each) => each.kind === kind && each.definition.hidden !== true);
   const usable = narrowed(visible, (each) => search.canUse?.(each) !== false);
-  const named = name === undefined ? usable : visible.filter((each) => each.name === name);
+  const named = name === undefined ? usable : withName(visible, name);
   // An index that is being built, perhaps to replace one of its name, does not end the searches of those that are ready.
   const built = narrowed(named, ({ state }) => state === "ready");
-  const candidates = narrowed(built, (each) => each.name === DEFAULT_NAME);
+  const defaults = withName(built, DEFAULT_NAME);
+  const candidates = defaults.length > 0 ? defaults : built;
   const [index, other] = candidates;
   if (index === undefined) throw missingIndex(indexes, wanted);
   if (other !== undefined) {
@@ -159,6 +163,14 @@ export function chooseIndex(indexes: readonly Index[], wanted: WantedIndex): Ind
   if (index.state === "ready") return index;
   const message = `the ${kind.name} index ${quote(index.name)} is still being built; search again when it is ready`;
   throw indexError("INDEX_NOT_READY", message, { index: index.name, mongoCode: 27 });
+}
+
+/** Those that have a name, or else the vector part of the search index that has it. An update may leave two parts for a moment. */
+function withName(indexes: readonly Index[], name: string): readonly Index[] {
+  const found = [name, ...vectorPartNames(name).values()].find((each) =>
+    indexes.some((index) => index.name === each),
+  );
+  return indexes.filter((index) => index.name === found);
 }
 
 /** Those that pass a test, or all if none does. */

@@ -125,6 +125,7 @@ export class RankedStage {
       wanted,
       metaNames: within.metaNames(),
       needsMeta,
+      hasNativeScores: within.hasNativeScores === true,
       filter: filter && new StageFilter(filter, { run, source, view: view!, examined }),
     });
     return started;

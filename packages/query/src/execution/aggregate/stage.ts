@@ -102,6 +102,8 @@ export interface PipelineContext {
   readonly source?: PipelineSource | undefined;
   /** The names that `$meta` has anywhere in the outermost pipeline. */
   readonly metaNames: () => ReadonlySet<keyof DocumentMeta>;
+  /** Set for the pipelines of `collection.search`, whose scores of vectors are not those of Atlas. */
+  readonly hasNativeScores?: true;
   readonly collation: Collation | undefined;
   /** It has every variable from the start. A join changes their values for each document. */
   readonly scope: ExpressionScope & { readonly variables: Map<string, DocumentValue> };

@@ -61,6 +61,7 @@ export async function* searchResults(request: SearchRequest, run: PipelineRun): 
       ...contextOf({ pipeline: [], ...(collation && { collation }) }, run, run.firstCollation),
       source: { collection, comment },
       metaNames: () => META_NAMES,
+      hasNativeScores: true as const,
     };
     if (complete === undefined) yield* new Search(options, within).results();
     else yield* completions(completionStage(complete, options), within);

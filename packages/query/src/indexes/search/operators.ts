@@ -57,15 +57,18 @@ interface Operator {
 
 const OPERATORS: Readonly<Record<string, Operator>> = {
   autocomplete: { options: "query path fuzzy tokenOrder", translate: autocomplete },
-  compound: { options: "must should filter mustNot minimumShouldMatch", translate: compound },
-  equals: { options: "path value", translate: equals },
+  compound: {
+    options: "must should filter mustNot minimumShouldMatch doesNotAffect",
+    translate: compound,
+  },
+  equals: { options: "path value doesNotAffect", translate: equals },
   exists: { options: "path", translate: exists },
-  in: { options: "path value", translate: oneOf },
+  in: { options: "path value doesNotAffect", translate: oneOf },
   moreLikeThis: { options: "like", translate: moreLikeThis },
   near: { options: "path origin pivot", translate: near },
   phrase: { options: "query path slop", translate: phrase },
   queryString: { options: "query defaultPath defaultOperator", translate: queryString },
-  range: { options: "path gt gte lt lte", translate: range },
+  range: { options: "path gt gte lt lte doesNotAffect", translate: range },
   regex: { options: "query path allowAnalyzedField", translate: regex },
   searchBox: { options: "query path matchCriteria fuzzy prefix", translate: searchBox },
   text: { options: "query path fuzzy matchCriteria", translate: text },
@@ -79,6 +82,8 @@ export const UNSUPPORTED_OPERATORS: readonly string[] =
   );
 
 const NONE: Query = { type: "none" };
+/** Stands for an operator that `doesNotAffect` leaves out. A compound drops such a clause, and alone it matches every document. */
+const LEFT_OUT: Query = { type: "all" };
 /** Scores are 32-bit floats, which end at about 1e38. */
 const FACTOR_MAX = 1e9;
 const WEIGHT_MAX = 1e30;
@@ -101,15 +106,25 @@ export class Translation {
   /** The fields of text that it searches, by their names. */
   readonly searched: Map<string, PathField> = new Map();
   readonly nearness: Nearness[] = [];
+  /** The names in `doesNotAffect`. Each of these facets counts the matches of a translation of its own. */
+  readonly unaffectedFacets: Set<string> = new Set();
+  readonly #facet: string | undefined;
   readonly #regexps = new Map<string, (field: string) => Query>();
 
   /**
    * @param holder Has one operator, and perhaps other options. Without it, every document matches.
    * @param foundPaths Those that wildcards find in a dynamic mapping.
+   * @param facet Leaves out the operators that do not affect the facet of this name.
    * @throws {KvsError} `QUERY_…`.
    */
-  constructor(holder: Options | undefined, index: SearchIndex, foundPaths: readonly string[]) {
+  constructor(
+    holder: Options | undefined,
+    index: SearchIndex,
+    foundPaths: readonly string[],
+    facet?: string,
+  ) {
     this.index = index;
+    this.#facet = facet;
     this.paths = new SearchPaths(index, foundPaths);
     const share = { factor: 1, isRequired: true };
     this.query = holder === undefined ? { type: "all" } : this.translate(holder, share);
@@ -120,13 +135,16 @@ export class Translation {
     const operator = OPERATORS[name]!;
     const options = holder.object(name)!;
     options.only([...operator.options.split(" "), "score"], ["synonyms"]);
-    const score = options.object("score")?.only(["boost", "constant"], ["function", "embedded"]);
-    if (score !== undefined && score.names.length !== 1)
-      throw score.error(undefined, "give either boost or constant");
+    const unaffected = options.texts("doesNotAffect") ?? [];
+    this.paths.charge(unaffected.length);
+    if (unaffected.some((each) => each === this.#facet)) return LEFT_OUT;
+    for (const each of unaffected) this.unaffectedFacets.add(each);
+    const score = scoreOf(options, name === "compound");
     const [boost, constant] = [factorOf(score, "boost") ?? 1, factorOf(score, "constant")];
     const factor =
       constant === undefined ? share.factor && Math.min(share.factor * boost, WEIGHT_MAX) : 0;
     const query = operator.translate(options, this, { ...share, factor }) ?? NONE;
+    if (query === LEFT_OUT) return query;
     if (constant === undefined) return weighted(query, boost);
     return { type: "constant", query, score: constant };
   }
@@ -194,29 +212,59 @@ export function operatorOf(holder: Options): string {
   );
 }
 
+function scoreOf(options: Options, isCompound: boolean): Options | undefined {
+  const kinds = ["boost", "constant", ...(isCompound ? ["dismax"] : [])];
+  const score = options.object("score")?.only(kinds, ["function", "embedded"]);
+  if (score === undefined || score.names.length === 1) return score;
+  throw score.error(undefined, `give either ${kinds.join(" or ")}`);
+}
+
 function factorOf(score: Options | undefined, name: string): number | undefined {
   const options = score?.object(name)?.only(["value"], ["path", "undefined"]);
   return options && (options.number("value", 0, FACTOR_MAX) ?? options.missing("value"));
 }
 
 function compound(options: Options, translation: Translation, share: Share): Query {
+  const dismax = scoreOf(options, true)?.object("dismax")?.only(["tieBreakerScore"]);
   const clauses = (name: string, factor: number | undefined): Query[] =>
-    options.objects(name).map((holder) =>
-      translation.translate(holder.only(OPERATOR_NAMES, UNSUPPORTED_OPERATORS), {
-        factor,
-        isRequired: share.isRequired && name === "must",
-      }),
-    );
-  const factor = share.isRequired || share.factor === 0 ? share.factor : undefined;
+    options
+      .objects(name)
+      .map((holder) =>
+        translation.translate(holder.only(OPERATOR_NAMES, UNSUPPORTED_OPERATORS), {
+          factor,
+          isRequired: share.isRequired && name === "must",
+        }),
+      )
+      .filter((clause) => clause !== LEFT_OUT);
+  const isSummed = share.isRequired && dismax === undefined;
+  const factor = isSummed || share.factor === 0 ? share.factor : undefined;
   const [must, should] = [clauses("must", factor), clauses("should", factor)];
   const [filter, mustNot] = [clauses("filter", 0), clauses("mustNot", 0)];
-  const minimumShouldMatch = options.integer("minimumShouldMatch", 0, should.length);
+  const minimum = options.integer("minimumShouldMatch", 0, options.objects("should").length);
+  checkClauses(options, dismax);
   if (must.length + should.length + filter.length === 0) {
-    if (mustNot.length === 0)
-      throw options.error(undefined, "give a clause in must, should, filter or mustNot");
+    if (mustNot.length === 0) return LEFT_OUT;
     filter.push({ type: "all" });
   }
+  const minimumShouldMatch = minimum && Math.min(minimum, should.length);
+  if (dismax !== undefined) return bestOf(dismax, should, minimumShouldMatch);
   return { type: "boolean", must, should, filter, mustNot, minimumShouldMatch };
+}
+
+function checkClauses(options: Options, dismax: Options | undefined): void {
+  const given = ["must", "should", "filter", "mustNot"].filter(
+    (name) => options.objects(name).length > 0,
+  );
+  if (given.length === 0)
+    throw options.error(undefined, "give a clause in must, should, filter or mustNot");
+  if (dismax !== undefined && given.join() !== "should")
+    throw dismax.error(undefined, "a compound with dismax has clauses only in should");
+}
+
+/** In Atlas the clauses of a `dismax` count as one, so no document matches two. */
+function bestOf(dismax: Options, queries: readonly Query[], minimumShouldMatch = 0): Query {
+  const tieBreaker = dismax.number("tieBreakerScore", 0, 1) ?? 1;
+  return minimumShouldMatch > 1 ? NONE : { type: "disMax", queries, tieBreaker };
 }
 
 function text(options: Options, translation: Translation): Query | undefined {
@@ -412,12 +460,12 @@ function range(options: Options, translation: Translation): Query | undefined {
   if (new Set(names.map((name) => name[0])).size !== names.length || names.length === 0)
     throw options.error(undefined, "give gt or gte, lt or lte, or one of each");
   if (
-    !["number", "date", "token", "objectId"].includes(type!) ||
+    !["number", "date", "token", "objectId", "uuid"].includes(type!) ||
     others.some((each) => each !== type)
   )
     throw options.error(
       undefined,
-      "the bounds are numbers, dates, strings or ObjectIds, of one type",
+      "the bounds are numbers, dates, strings, ObjectIds or UUIDs, of one type",
     );
   const bounds: Bounds = Object.fromEntries(names.map((name, at) => [name, values[at]!]));
   return translation.eachPath(options, values, (path, mapping) =>
@@ -434,7 +482,7 @@ function near(options: Options, translation: Translation, { factor }: Share): Qu
   const pivot = options.number("pivot", 0, Number.MAX_SAFE_INTEGER) ?? options.missing("pivot");
   if (pivot === 0) throw options.wrong("pivot", "a number above 0");
   if (factor === undefined)
-    throw options.unsupported("origin", "near in a compound that stands in should");
+    throw options.unsupported("origin", "near in a compound that stands in should, or has dismax");
   return translation.eachPath(options, [origin], (path, mapping) => {
     const field = VALUE + path;
     if (factor > 0)

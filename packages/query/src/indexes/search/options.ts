@@ -7,17 +7,25 @@ import { showValue } from "../../language/show-value.ts";
 /** Makes the error for a problem at a place, such as `definition.mappings`. */
 export type Refusal = (at: string, problem: string, isUnsupported: boolean) => Error;
 
+/**
+ * What an option with the value null is. Atlas takes it for absent, and so do KVS's stages once `only` has named it as an option.
+ * Definitions refuse it, because they are stored, and an older node could not compile them.
+ */
+type Nulls = "wrong" | "absent";
+
 /** One object of options. A getter gives `undefined` for an absent option, and throws for a wrong one. */
 export class Options {
   readonly at: string;
-  readonly #members: ReadonlyMap<string, DocumentValue>;
+  readonly #members: Map<string, DocumentValue>;
   readonly #refusal: Refusal;
+  readonly #nulls: Nulls;
 
-  constructor(value: DocumentValue, at: string, refusal: Refusal) {
+  constructor(value: DocumentValue, at: string, refusal: Refusal, nulls: Nulls = "wrong") {
     if (!isDocument(value)) throw refusal(at, `expected an object, not ${showValue(value)}`, false);
     this.at = at;
     this.#members = new Map(entriesOf(value));
     this.#refusal = refusal;
+    this.#nulls = nulls;
   }
 
   get names(): string[] {
@@ -26,9 +34,13 @@ export class Options {
 
   /** Refuses every option but the `known` ones. Those that are `unsupported` exist in Atlas Search. */
   only(known: readonly string[], unsupported: readonly string[] = []): this {
-    for (const name of this.#members.keys()) {
-      if (unsupported.includes(name)) throw this.unsupported(name, name);
-      if (!known.includes(name))
+    for (const [name, value] of this.#members) {
+      // `equals` searches for a `value` of null.
+      const isAbsent = this.#nulls === "absent" && value === null && name !== "value";
+      if (isAbsent && (known.includes(name) || unsupported.includes(name)))
+        this.#members.delete(name);
+      else if (unsupported.includes(name)) throw this.unsupported(name, name);
+      else if (!known.includes(name))
         throw this.error(undefined, `${showValue(name)} is unknown; ${adviceOf(name, known)}`);
     }
     return this;
@@ -106,7 +118,7 @@ export class Options {
   }
 
   within(value: DocumentValue, name: string): Options {
-    return new Options(value, this.#place(name), this.#refusal);
+    return new Options(value, this.#place(name), this.#refusal, this.#nulls);
   }
 
   wrong(name: string, expected: string): Error {

@@ -51,19 +51,27 @@ export async function openSearch(
     sizeBytes: PREDICATE_BYTES,
   });
   const searcher = await openSearcher(index, packed, turns);
-  if (translation.paths.dependsOnDocuments)
-    translation = new Translation(stage.holder, index, await foundPathsOf(packed, searcher));
+  const { dependsOnDocuments } = translation.paths;
+  const foundPaths = dependsOnDocuments ? await foundPathsOf(packed, searcher) : [];
+  if (dependsOnDocuments) translation = new Translation(stage.holder, index, foundPaths);
   const { highlighting } = stage;
   const highlighter =
     highlighting !== undefined && context.metaNames.has("searchHighlights")
       ? new Highlighter(highlighting, translation, await searcher.termsOf(translation.query))
       : undefined;
   const clauses = filter === undefined ? [] : clausesOf(filter, index.mappings);
-  const query: Query =
-    clauses.length === 0
-      ? translation.query
-      : { type: "boolean", must: [translation.query], filter: clauses };
-  return new SearchCursor({ stage, translation, query, packed, searcher, highlighter }, context);
+  const narrowed = ({ query }: Translation): Query =>
+    clauses.length === 0 ? query : { type: "boolean", must: [query], filter: clauses };
+  const queryOfFacet = (name: string): Query =>
+    narrowed(new Translation(stage.holder, index, foundPaths, name));
+  const query = narrowed(translation);
+  const search = { stage, translation, query, queryOfFacet, packed, searcher, highlighter };
+  return new SearchCursor(search, context);
+}
+
+/** The facets that `doesNotAffect` names. They also count documents that the search does not find. */
+function widerFacetsOf({ facets = [] }: SearchStage, { unaffectedFacets }: Translation): Facet[] {
+  return facets.filter(({ name }) => unaffectedFacets.has(name));
 }
 
 function checkPaths(
@@ -81,6 +89,7 @@ function checkPaths(
 /** The predicate of a serializable search. A wildcard also finds the paths that only the written document has. */
 function wouldMatch(stage: SearchStage, translation: Translation, members: AnyDocument): boolean {
   const { index, query, paths } = translation;
+  if (widerFacetsOf(stage, translation).length > 0) return true;
   const values = new DocumentValues(index.mappings.root, members);
   if (values.characters > PREDICATE_CHARACTERS_MAX) return true;
   const document = toEnd(analyze(values));
@@ -116,6 +125,8 @@ interface OpenedSearch {
   readonly translation: Translation;
   /** That of `translation`, narrowed by the filter. */
   readonly query: Query;
+  /** The same without the operators that do not affect a facet. */
+  readonly queryOfFacet: (name: string) => Query;
   readonly packed: PackedView<AnalyzedDocument>;
   readonly searcher: Searcher;
   readonly highlighter: Highlighter | undefined;
@@ -245,7 +256,25 @@ class SearchCursor implements RankedCursor {
 
   /** It looks at every match, so its count is exact. */
   async #facets(facets: readonly Facet[]): Promise<DocumentValue> {
-    const { stage, searcher, query } = this.#search;
+    const { stage, translation, query, queryOfFacet } = this.#search;
+    const wider = widerFacetsOf(stage, translation);
+    const results = new Map<string, DocumentValue>(facets.map(({ name }) => [name, null]));
+    const others = facets.filter((facet) => !wider.includes(facet));
+    const total = await this.#countFacets(query, others, results);
+    for (const facet of wider) {
+      await this.#context.turns.wait();
+      await this.#countFacets(queryOfFacet(facet.name), [facet], results);
+    }
+    return { count: { [stage.count.type]: new Long(total) }, facet: documentOf([...results]) };
+  }
+
+  /** Puts the buckets of each facet into `results`. @returns The number of matches. */
+  async #countFacets(
+    query: Query,
+    facets: readonly Facet[],
+    results: Map<string, DocumentValue>,
+  ): Promise<number> {
+    const { searcher } = this.#search;
     const { turns } = this.#context;
     const counters = facets.map(counterOf);
     const values = facets.map(({ path }) => VALUE + path);
@@ -257,10 +286,9 @@ class SearchCursor implements RankedCursor {
         for (const match of kept) counter.add(match.values[at]!);
       await turns.wait();
     }
-    const results: [string, DocumentValue][] = [];
     for (const [at, { name }] of facets.entries())
-      results.push([name, { buckets: await counters[at]!.buckets(turns) }]);
-    return { count: { [stage.count.type]: new Long(total) }, facet: documentOf(results) };
+      results.set(name, { buckets: await counters[at]!.buckets(turns) });
+    return total;
   }
 
   /** The matches that the filter keeps. */

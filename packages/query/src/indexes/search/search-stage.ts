@@ -39,7 +39,7 @@ const refuse: Refusal = (at, problem, isUnsupported) =>
 
 /** @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_UNSUPPORTED`. */
 export function parseSearchStage(name: string, operand: AnyDocument, at: string): SearchStage {
-  const options = new Options(operand, at, refuse);
+  const options = new Options(operand, at, refuse, "absent");
   options.only(
     [...OPERATOR_NAMES, ...OPTIONS, ...(name === "$searchMeta" ? ["complete"] : [])],
     [...UNSUPPORTED_OPERATORS, "returnScope", "tracking"],

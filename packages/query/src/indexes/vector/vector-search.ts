@@ -1,8 +1,7 @@
 /** The stage `$vectorSearch`, with the names and scores of Atlas Vector Search. */
-import { type AnyDocument, encodeDocument } from "@kvs/codec";
+import { type AnyDocument, type DocumentValue, encodeDocument } from "@kvs/codec";
 import { withMeta } from "../../language/document-meta.ts";
 import { errorAt } from "../../language/expression/operator.ts";
-import { scoreOfDistance, scoreOfProduct } from "../../language/expression/vectors.ts";
 import { showValue } from "../../language/show-value.ts";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { Index } from "../index-kind.ts";
@@ -14,6 +13,7 @@ import type { Layout } from "./inverted-lists.ts";
 import { type NearestSource, NearestSearch } from "./nearest-search.ts";
 import type { VectorField } from "./vector-definition.ts";
 import type { VectorIndex } from "./vector-index.ts";
+import { type Scorer, atlasScorer, nativeScorer } from "./vector-scores.ts";
 
 /** A search holds the ids of all its results. */
 const LIMIT_MAX = 100_000;
@@ -27,6 +27,7 @@ const refuse: Refusal = (at, problem, isUnsupported) =>
 export class VectorSearch implements RankedSearch {
   readonly #options: Options;
   readonly #path: string | undefined;
+  readonly #queryVector: DocumentValue;
   readonly #encodedVector: Uint8Array;
   readonly #limit: number;
   readonly #candidateCount: number;
@@ -34,18 +35,17 @@ export class VectorSearch implements RankedSearch {
 
   /** @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_UNSUPPORTED`. */
   constructor(operand: AnyDocument, at: string) {
-    const options = new Options(operand, at, refuse);
-    if (options.value("query") !== undefined)
+    const options = new Options(operand, at, refuse, "absent");
+    if ((options.value("query") ?? null) !== null)
       throw options.unsupported("query", "automatic embeddings; give a queryVector");
     options.only(
       ["index", "filter", "path", "queryVector", "limit", "numCandidates", "exact"],
-      ["explainOptions", "searchNodePreference", "returnStoredSource", "parentFilter"],
+      ["query", "explainOptions", "searchNodePreference", "returnStoredSource", "parentFilter"],
     );
     this.#options = options;
     this.#path = options.text("path");
-    this.#encodedVector = encodeDocument(
-      options.value("queryVector") ?? options.missing("queryVector"),
-    );
+    this.#queryVector = options.value("queryVector") ?? options.missing("queryVector");
+    this.#encodedVector = encodeDocument(this.#queryVector);
     this.#limit = options.integer("limit", 1, LIMIT_MAX) ?? options.missing("limit");
     this.#candidateCount = options.integer("numCandidates", 1, CANDIDATES_MAX) ?? 0;
     this.#isExact = options.flag("exact") ?? false;
@@ -82,7 +82,10 @@ export class VectorSearch implements RankedSearch {
     const search = new NearestSearch(query, source, layout);
     await search.run();
     isWithinReach = reachOf(field, vector, search.distanceMax);
-    return cursorOf(search, source, layout);
+    const scoreOf = context.hasNativeScores
+      ? nativeScorer(field.field)
+      : atlasScorer(field.field, this.#queryVector);
+    return cursorOf(search, source, layout, scoreOf);
   }
 
   #fieldsIn({ vectors }: VectorIndex): readonly VectorField[] {
@@ -114,8 +117,9 @@ function reachOf(
 
 function cursorOf(
   search: NearestSearch,
-  { field, packed, context }: NearestSource,
+  { packed, context }: NearestSource,
   { directory }: Layout,
+  scoreOf: Scorer,
 ): RankedCursor {
   const { hits, method } = search;
   let at = 0;
@@ -130,7 +134,7 @@ function cursorOf(
         // A rollback to a savepoint may have undone its insert since.
         if (found === undefined) continue;
         const { id, data } = found;
-        batch.push(withMeta({ id, data }, { vectorSearchScore: scoreOf(field.field, distance) }));
+        batch.push(withMeta({ id, data }, { vectorSearchScore: scoreOf(distance) }));
         bytes += data.length;
       }
       await context.turns.wait();
@@ -145,10 +149,4 @@ function cursorOf(
       ...(method === "approximate" && { measuredRecall: directory.effort!.recall }),
     }),
   };
-}
-
-/** @param distance As `VectorSpace.distance` gives it. */
-function scoreOf({ similarity }: VectorField, distance: number): number {
-  if (similarity === "euclidean") return scoreOfDistance(Math.sqrt(distance));
-  return scoreOfProduct(similarity === "cosine" ? 1 - distance : -distance);
 }

@@ -1,7 +1,7 @@
 import { Long, ObjectId, UUID } from "@kvs/codec";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { SCORE, defined, ids, inEveryState, ranked, search, withIndex } from "./fixture.ts";
+import { SCORE, defined, ids, inEveryState, meta, ranked, search, withIndex } from "./fixture.ts";
 
 const OWNER = new ObjectId("65f1a2b3c4d5e6f708192a3b");
 const CODE = new UUID("1a324de2-e34b-487e-82a1-42ce37ad74ed");
@@ -131,6 +131,11 @@ const CASES: [object, number[]][] = [
   [{ range: { path: "year", lt: 1990 } }, [4]],
   [{ range: { path: "seen", gte: new Date("2024-04-01") } }, [4]],
   [{ range: { path: "genre", lt: "g" } }, [1]],
+  [{ range: { path: "code", gte: CODE } }, [2]],
+  [{ range: { path: "code", gt: CODE } }, []],
+  [{ range: { path: "code", lt: new UUID("f0000000-0000-4000-8000-000000000000") } }, [2]],
+  [{ range: { path: "year", gt: null, lt: 1990, doesNotAffect: "years" } }, [4]],
+  [{ text: { ...FOX.text, fuzzy: null, synonyms: null, score: null }, sort: null }, [1, 3]],
   [{ exists: { path: "body" } }, [1, 2, 3]],
   [{ exists: { path: "about" } }, [2, 4]],
   [{ moreLikeThis: { like: { title: "Bears of society", hidden: "fox" } } }, [2, 3]],
@@ -208,6 +213,74 @@ test("a score is Lucene's, and boost, constant and the index's weights change it
   );
 });
 
+test("dismax counts the best clause fully, and the others by its factor", async () => {
+  const should = [
+    { exists: { path: "body", score: { constant: { value: 4 } } } },
+    { exists: { path: "about", score: { constant: { value: 2 } } } },
+  ];
+
+  await inEveryState(STATIC, BOOKS, async (things) => {
+    const scores = async (dismax: object): Promise<unknown[]> => {
+      const stage = { compound: { should, score: { dismax } } };
+      const found = await search(things, stage, { $project: SCORE }, { $sort: { _id: 1 } });
+      return found.map((each) => each["score"]);
+    };
+
+    expect(await scores({ tieBreakerScore: 0.25 })).toEqual([4, 4.5, 4, 2]);
+    expect(await scores({})).toEqual([4, 6, 4, 2]);
+  });
+});
+
+test("a facet counts without the operators that do not affect it", async () => {
+  const facets = {
+    genres: { type: "string", path: "genre" },
+    years: { type: "number", path: "year", boundaries: [1900, 2000, 2050] },
+  };
+  const fables = { equals: { path: "genre", value: "fable", doesNotAffect: "genres" } };
+  const early = { range: { path: "year", lt: 2010 } };
+
+  await inEveryState(STATIC, BOOKS, async (things) => {
+    const counts = async (operator: object, more: object = {}): Promise<string> => {
+      const { count, facet } = (await meta(things, { facet: { operator, facets }, ...more })) as {
+        count: { lowerBound: number };
+        facet: Record<string, { buckets: { _id: string; count: number }[] }>;
+      };
+      const texts = Object.values(facet).map(({ buckets }) =>
+        buckets.map((each) => `${each._id}:${each.count}`).join(" "),
+      );
+      return [count.lowerBound, ...texts].join(" | ");
+    };
+
+    expect(await counts(fables)).toBe("1 | nature:2 fable:1 | 1900:1 2000:0");
+    expect(await counts(fables, { filter: { _id: { $ne: 3 } } })).toBe(
+      "1 | fable:1 nature:1 | 1900:1 2000:0",
+    );
+    expect(await counts({ compound: { filter: [fables, early] } })).toBe(
+      "1 | fable:1 nature:1 | 1900:1 2000:0",
+    );
+    expect(await counts({ compound: { mustNot: fables } })).toBe(
+      "4 | nature:2 fable:1 | 1900:0 2000:2",
+    );
+    expect(await counts({ compound: { must: [fables, early], doesNotAffect: ["years"] } })).toBe(
+      "1 | fable:1 nature:1 | 1900:1 2000:2",
+    );
+  });
+});
+
+test("a serializable search conflicts with a document that only its wider facet counts", async () => {
+  await withIndex(STATIC, BOOKS, async ({ database, things }) => {
+    const operator = { equals: { path: "genre", value: "fable", doesNotAffect: "genres" } };
+    const transaction = await database.begin({ isolation: "serializable" });
+    const own = transaction.collection("things");
+    await meta(own, { facet: { operator, facets: { genres: { type: "string", path: "genre" } } } });
+    await own.insert({ _id: 8 });
+
+    await things.insert({ _id: 9, genre: "poem" });
+
+    await expect(transaction.commit()).rejects.toMatchObject({ code: "TXN_CONFLICT" });
+  });
+});
+
 test("near scores by the distance, alone and within a compound", async () => {
   const near = { path: "year", origin: 2020, pivot: 80 };
   const closest = {
@@ -253,6 +326,10 @@ test("a bad search is refused with its place and its cause", async () => {
     [{ text: { query: "a".repeat(300_000), path: "title" } }, "too much text"],
     [{ compound: { must: [FOX, { rnge: {} }] } }, 'compound.must[1]: "rnge" is unknown'],
     [{ compound: { must: [] } }, "give a clause"],
+    [{ compound: { must: FOX, score: { dismax: {} } } }, "has clauses only in should"],
+    [{ text: { ...FOX.text, score: { dismax: {} } } }, '"dismax" is unknown'],
+    [{ text: { ...FOX.text, fuzy: null } }, 'did you mean "fuzzy"?'],
+    [{ text: null }, "an operator is required"],
     [{ autocomplete: { query: "a", path: "body" } }, "as the type autocomplete"],
     [{ equals: { path: "title", value: "a" } }, "as the type token"],
     [{ equals: { path: "year", value: [1] } }, "expected a string, number"],

@@ -48,26 +48,63 @@ test.each([
   ["cosine", "$similarityCosine", 0.8],
   ["dotProduct", "$similarityDotProduct", 3.5],
   ["euclidean", "$similarityEuclidean", 1 / (1 + Math.sqrt(17))],
-] as const)("the score for %s is that of %s", (similarity, operator, score) =>
+] as const)("the score of a search for %s is that of %s", (similarity, operator, score) =>
   withVectors(newStorage(), {}, async ({ things }) => {
     await things.createIndex({ v: "vector" }, { dimensions: 2, similarity });
     await things.insert({ _id: 1, v: [3, 4] });
 
-    const found = await things
+    const { hits } = await things.search([2, 0]);
+    const computed = await things
       .aggregate([
-        { $vectorSearch: { path: "v", queryVector: [2, 0], limit: 1, numCandidates: 10 } },
-        {
-          $project: {
-            score: { $meta: "vectorSearchScore" },
-            computed: { [operator]: { vectors: ["$v", [2, 0]], score: true } },
-          },
-        },
+        { $project: { score: { [operator]: { vectors: ["$v", [2, 0]], score: true } } } },
       ])
       .toArray();
 
-    const near = expect.closeTo(score, 9);
-    expect(found).toEqual([{ _id: 1, score: near, computed: near }]);
+    const near = [{ score: expect.closeTo(score, 9) }];
+    expect([hits, computed]).toMatchObject([near, near]);
   }),
+);
+
+type Elements = "array" | "float32" | "int8" | "bits";
+
+function vectorOf(type: Elements, numbers: readonly number[]): number[] | Binary {
+  if (type === "array") return [...numbers];
+  const bytes = {
+    float32: [0x27, 0, ...new Uint8Array(Float32Array.from(numbers).buffer)],
+    int8: [0x03, 0, ...numbers],
+    bits: [0x10, 0, Number.parseInt(numbers.join(""), 2)],
+  }[type];
+  return new Binary(Uint8Array.from(bytes), 9);
+}
+
+test.for([
+  ["cosine", "array", [3, 4], [2, 0], 0.8],
+  ["cosine", "int8", [3, 4], [-2, 0], 0.2],
+  ["dotProduct", "array", [3, 4], [2, 0], 3.5],
+  ["dotProduct", "float32", [3, 4], [-2, 0], 0],
+  ["dotProduct", "int8", [100, 0], [60, 80], 0.5 + 6000 / 65_536],
+  ["dotProduct", "int8", [-128, -128], [-128, -128], 1],
+  ["dotProduct", "int8", [100, 0], [-60, 80], 0.5 - 6000 / 65_536],
+  ["euclidean", "array", [3, 4], [0, 0], 1 / 26],
+  ["euclidean", "float32", [3, 4], [0, 0], 1 / 26],
+  ["euclidean", "int8", [3, -4], [0, 0], 1 / 26],
+  ["euclidean", "bits", [1, 1, 1, 0, 0, 0, 0, 1], [1, 0, 0, 0, 0, 0, 1, 1], 5 / 8],
+] as const)(
+  "the stage scores %s of the %s %j and %j as Atlas does",
+  ([similarity, type, stored, query, score]) =>
+    withVectors(newStorage(), {}, async ({ things }) => {
+      await things.createIndex({ v: "vector" }, { dimensions: stored.length, similarity });
+      await things.insert({ _id: 1, v: vectorOf(type, stored) });
+
+      const found = await things
+        .aggregate([
+          { $vectorSearch: { queryVector: vectorOf(type, query), limit: 1, exact: null } },
+          { $project: { score: { $meta: "vectorSearchScore" } } },
+        ])
+        .toArray();
+
+      expect(found).toEqual([{ _id: 1, score: expect.closeTo(score, 6) }]);
+    }),
 );
 
 test("documents without a vector, or outside the partial filter, are never found", () =>

@@ -87,8 +87,8 @@ function sharesOf(ranking: readonly Hit[], request: Request): Bounds[] {
       if (rank > cut) return 0;
       if (request.form === "search" || request.form === "ranks") return 1 / (RANK_OFFSET + rank);
       if (Number.isNaN(score)) return ifUnknown;
-      // It is the average of two inputs. A negative dot product counts as 0.
-      return (request.form === "sigmoid" ? 1 / (1 + Math.exp(-score)) : Math.max(0, score)) / 2;
+      // It is the average of two inputs.
+      return (request.form === "sigmoid" ? 1 / (1 + Math.exp(-score)) : score) / 2;
     };
     return {
       document,
@@ -167,7 +167,7 @@ const fusion = readKind<Request, Hit[]>({
   ask,
   judge(found, request, view) {
     const { words, filter, limit } = request;
-    const vector = rankingOf(view, request.vector, filter);
+    const vector = rankingOf(view, request.vector, filter, request.form === "search");
     const problems = rankingsOf(view, filter, (corpus) =>
       typedScorer({ words, form: "any", fields: undefined }, corpus),
     ).map((text) => judgeFused(found, fusedOf({ text, vector }, request), limit));

@@ -33,6 +33,14 @@ const SCORES: Readonly<Record<string, (one: Vector, other: Vector) => number>> =
   euclidean: (one, other) => 1 / (1 + Math.hypot(...one.map((value, at) => value - other[at]!))),
 };
 
+/** Those of `$vectorSearch`. */
+const ATLAS_SCORES: typeof SCORES = {
+  ...SCORES,
+  dotProduct: (one, other) => Math.max(0, (1 + dot(one, other)) / 2),
+  euclidean: (one, other) =>
+    1 / (1 + one.reduce((sum, value, at) => sum + (value - other[at]!) ** 2, 0)),
+};
+
 /** In clusters that drift as the collection is written. Each number is exact in 32 bits, and the last is never 0. */
 function drawVector({ random, state }: Draw): Vector {
   if (random.chance(0.2)) return EQUAL;
@@ -59,8 +67,8 @@ function indexOf({ indexes }: Setup): Index {
   return indexes.find(({ name }) => name === VECTOR_INDEX)!;
 }
 
-export function rankingOf(view: View, vector: Vector, filter: Fields): Hit[] {
-  const scoreOf = SCORES[indexOf(view.setup).options!.similarity!]!;
+export function rankingOf(view: View, vector: Vector, filter: Fields, isNative: boolean): Hit[] {
+  const scoreOf = (isNative ? SCORES : ATLAS_SCORES)[indexOf(view.setup).options!.similarity!]!;
   const placed = matchesOf(view, { filter }).filter(({ v }) => Array.isArray(v));
   return placed.map((document) => ({ document, score: scoreOf(vector, document["v"] as Vector) }));
 }
@@ -83,6 +91,7 @@ function judgeTies(
   const misplaced = found.find(
     ({ document, score }, at) =>
       at > 0 &&
+      score !== 0 && // the stage gives it to all products below -1, and orders these by their size
       score === found[at - 1]!.score &&
       compare(found[at - 1]!.document._id, document._id) > 0,
   );
@@ -135,8 +144,8 @@ const nearest = readKind<Request, Hit[]>({
       .aggregate<Hit>([{ $vectorSearch: stage }, { $replaceWith: shape }], options)
       .toArray();
   },
-  judge(found, { vector, filter, limit, exact }, view) {
-    const matching = rankingOf(view, vector, filter);
+  judge(found, { vector, filter, limit, exact, isNative }, view) {
+    const matching = rankingOf(view, vector, filter, isNative);
     const isExact = exact || indexOf(view.setup).options!.recall === 1;
     return (
       judgeRanking(found, matching, { limit, isApproximate: !isExact }) ??
