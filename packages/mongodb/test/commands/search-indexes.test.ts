@@ -236,3 +236,105 @@ test("search indexes need the rights of other indexes", async () => {
   expect(await outcomesOf("b", "write@shop")).toBe("Unauthorized ok Unauthorized Unauthorized");
   expect(await outcomesOf("c", "readWrite@shop")).toBe("ok ok ok ok");
 });
+
+const KNN = { type: "knnVector", dimensions: 2, similarity: "euclidean" };
+const VECTOR = {
+  type: "vector",
+  numDimensions: 2,
+  similarity: "dotProduct",
+  quantization: "scalar",
+};
+
+function withTaste(taste: Document, more: Document = {}): Document {
+  return { mappings: { dynamic: true, fields: { taste, ...more } } };
+}
+
+async function nearestScore(collection: Collection, path = "taste"): Promise<unknown> {
+  const $vectorSearch = { index: "default", path, queryVector: [3, 0], limit: 1, numCandidates: 9 };
+  const $project = { score: { $meta: "vectorSearchScore" } };
+  return (await collection.aggregate([{ $vectorSearch }, { $project }]).next())?.["score"];
+}
+
+test("a search index with a knnVector, as LlamaIndex creates it, is one index that serves both stages", async () => {
+  const collection = await recipes();
+  const definition = withTaste(KNN, { title: { type: "token" } });
+
+  await collection.createSearchIndex({ definition });
+  await collection.createSearchIndex({ definition });
+
+  expect(await nearestScore(collection)).toBe(0.2);
+  expect(await titlesWith(collection, "cream")).toEqual(["Apple pie"]);
+  expect(await listed(collection)).toMatchObject([
+    {
+      name: "default",
+      type: "search",
+      status: "READY",
+      queryable: true,
+      latestDefinition: definition,
+    },
+  ]);
+  const other = withTaste({ ...KNN, similarity: "cosine" }, { title: { type: "token" } });
+  await expect(collection.createSearchIndex({ definition: other })).rejects.toMatchObject({
+    codeName: "IndexAlreadyExists",
+  });
+  expect(await nearestScore(collection)).toBe(0.2);
+  await collection.dropSearchIndex("default");
+  expect(await listed(collection)).toEqual([]);
+});
+
+test("updates add, change, nest and remove the vectors of a search index", async () => {
+  const collection = await recipes();
+  await collection.insertOne({ smell: { fresh: [2, 0] } });
+  await collection.createSearchIndex({ definition: DYNAMIC });
+  const smell = { type: "document", fields: { fresh: [{ type: "number" }, VECTOR] } };
+
+  for (const [definition, path, score] of [
+    [withTaste(KNN), "taste", 0.2],
+    [withTaste({ ...KNN, similarity: "cosine" }), "taste", 1],
+    [withTaste(VECTOR, { smell }), "smell.fresh", 3.5],
+  ] as const) {
+    await collection.updateSearchIndex("default", definition);
+    expect(await nearestScore(collection, path)).toBe(score);
+    expect((await listed(collection)).map((each): unknown => each["latestDefinition"])).toEqual([
+      definition,
+    ]);
+  }
+  await collection.updateSearchIndex("default", DYNAMIC);
+
+  await expect(nearestScore(collection)).rejects.toThrow('has no vector index "default"');
+});
+
+test.for([
+  [withTaste({ ...KNN, dimensions: 3 }), "has 2 dimensions"],
+  [withTaste({ type: "knnVector", numDimensions: 2 }), "needs dimensions and similarity"],
+  [withTaste(KNN, { smell: VECTOR }), "in one search index"],
+  [withTaste(VECTOR, { title: { type: "strong" } }), '"strong" is no type'],
+] as const)(
+  "the refused definition %j leaves no index, and changes none",
+  async ([definition, cause]) => {
+    const collection = await recipes();
+
+    await expect(collection.createSearchIndex({ definition })).rejects.toThrow(cause);
+    expect(await listed(collection)).toEqual([]);
+    await collection.createSearchIndex({ definition: withTaste(KNN) });
+    await expect(collection.updateSearchIndex("default", definition)).rejects.toThrow(cause);
+
+    expect(await listed(collection)).toMatchObject([{ latestDefinition: withTaste(KNN) }]);
+    expect(await nearestScore(collection)).toBe(0.2);
+  },
+);
+
+test("the vector part that an interrupted creation has left is listed, and the next creation takes it over", async () => {
+  const collection = await recipes();
+  await collection.createSearchIndex({
+    name: "default:knnVector",
+    type: "vectorSearch",
+    definition: vectors(),
+  });
+  expect(await listed(collection)).toMatchObject([{ name: "default:knnVector" }]);
+
+  await collection.createSearchIndex({ definition: withTaste({ ...KNN, similarity: "cosine" }) });
+
+  expect(await listed(collection)).toMatchObject([{ name: "default" }]);
+  expect(await nearestScore(collection)).toBe(1);
+});
