@@ -193,10 +193,9 @@ export class AcrossDecisions {
     const decisions: AcrossDecision[] = [];
     for await (const rows of this.#rows.walk(rowRange(SPACE_DECISIONS, from, undefined))) {
       for (const { key, value } of rows) {
-        const digits = decodeUtf8(keyOfRow(key));
-        if (this.#forgotten.has(digits)) continue;
-        const participants = value.length === 0 ? [] : decodeUtf8(value).split(",");
-        decisions.push({ id: digits.slice(0, 32), secret: digits.slice(32), participants });
+        const decision = decisionOfRow(key, value);
+        if (this.#forgotten.has(decision.id + decision.secret)) continue;
+        decisions.push(decision);
         if (decisions.length === LISTED_ROWS) return decisions;
       }
     }
@@ -271,6 +270,12 @@ export class AcrossDecisions {
 
 /** No decision has this key. */
 const UNUSED_KEY = rowKey(SPACE_DECISIONS, Uint8Array.of(0));
+
+export function decisionOfRow(key: Uint8Array, value: Uint8Array): AcrossDecision {
+  const digits = decodeUtf8(keyOfRow(key));
+  const participants = value.length === 0 ? [] : decodeUtf8(value).split(",");
+  return { id: digits.slice(0, 32), secret: digits.slice(32), participants };
+}
 
 function decisionKey({ id, secret }: AcrossKey): Uint8Array {
   if (!DIGITS.test(id) || !DIGITS.test(secret)) throw malformed();

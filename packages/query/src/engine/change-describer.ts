@@ -21,6 +21,7 @@ import {
   toDate,
 } from "@kvs/codec";
 import { type TurnBudget } from "@kvs/env";
+import { type AcrossDecision } from "@kvs/protocol";
 import { type Mutation, type Store, type Timestamp } from "@kvs/txn";
 import { isOrderDefinition } from "../indexes/natural/order-index.ts";
 import { type CatalogEntry, entryOf } from "../indexes/catalog.ts";
@@ -31,6 +32,7 @@ import {
   FIRST_SPACE,
   SPACE_BYTES,
   SPACE_CATALOG,
+  SPACE_DECISIONS,
   SPACE_EXPIRY,
   SPACE_LIST,
   decodeValueRow,
@@ -39,6 +41,7 @@ import {
   spaceOfRow,
   storedDocument,
 } from "../rows/rows.ts";
+import { decisionOfRow } from "./across-decisions.ts";
 import {
   type Name,
   labelOf,
@@ -165,6 +168,25 @@ export class ChangeDescriber {
   /** The keys and documents that the batch of a prepared transaction writes if it is committed. It changes no name. */
   *describePrepared(batch: Uint8Array): Generator<DescribedChange, void, undefined> {
     yield* this.#describeRows(batch);
+  }
+
+  /** The transactions across stores that a batch commits as their home. */
+  decisionsIn(batch: Uint8Array): AcrossDecision[] {
+    return [...mutationsAndMarks(batch)].flatMap((mutation) =>
+      mutation.type === "put" && spaceOf(mutation) === SPACE_DECISIONS
+        ? decisionOfRow(mutation.key, mutation.value)
+        : [],
+    );
+  }
+
+  /** The decisions that the store still has, with their versions. It removes each one once all participants have applied it. */
+  async *storedDecisions(): AsyncGenerator<readonly [Timestamp, AcrossDecision], void, undefined> {
+    for await (const rows of this.#store.scanBatches(
+      rowRange(SPACE_DECISIONS, undefined, undefined),
+    )) {
+      for (let at = 0; at < rows.count; at++)
+        yield [rows.version(at), decisionOfRow(rows.key(at), rows.value(at))];
+    }
   }
 
   *#describeRows(batch: Uint8Array): Generator<DescribedChange, void, undefined> {

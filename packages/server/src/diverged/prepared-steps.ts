@@ -1,9 +1,10 @@
 /**
  * The steps of two-phase commit in an export. A prepared transaction changes no key until it is committed, but its coordinator
- * may have committed in other stores on the strength of it.
+ * may have committed in other stores on the strength of it. And if this store was the home of a transaction across stores, other
+ * stores may wait in doubt for a decision that only these data have.
  */
 import { decodeUtf8 } from "@kvs/codec";
-import { acrossPartOf } from "@kvs/protocol";
+import { type AcrossDecision, acrossGlobalId, acrossPartOf } from "@kvs/protocol";
 import { type ChangeDescriber, type DescribedChange } from "@kvs/query/engine";
 import {
   BatchReader,
@@ -24,7 +25,9 @@ export type PreparedStep =
       readonly outcome: "in-doubt" | Decision;
       readonly writes: readonly DescribedChange[];
     }
-  | { readonly op: "commitPrepared" | "rollbackPrepared"; readonly globalId: string };
+  | { readonly op: "commitPrepared" | "rollbackPrepared"; readonly globalId: string }
+  /** The home's decision. The ids are those of the transactions that the other stores have prepared. */
+  | { readonly op: "commitAcross"; readonly globalIds: readonly string[] };
 
 type Decision = "committed" | "rolled-back";
 
@@ -61,9 +64,10 @@ export class PreparedSteps {
   }
 
   describe(version: Timestamp, batch: Uint8Array, describer: ChangeDescriber): PreparedStep[] {
-    return this.#rowsIn(batch).flatMap(
+    const steps = this.#rowsIn(batch).flatMap(
       ([globalId, row]) => this.#stepOf({ version, globalId, row }, describer) ?? [],
     );
+    return [...steps, ...describer.decisionsIn(batch).map(commitAcross)];
   }
 
   /** As `ChangeDescriber.rowsBetween`. A decision has replaced the row of its transaction, so the writes of that are unknown. */
@@ -77,6 +81,8 @@ export class PreparedSteps {
       const step = this.#stepOf({ version, globalId, row }, describer);
       if (step !== undefined) yield [version, step];
     }
+    for await (const [version, decision] of describer.storedDecisions())
+      if (version > afterTs && version <= toTs) yield [version, commitAcross(decision)];
   }
 
   #stepOf(
@@ -113,4 +119,9 @@ export class PreparedSteps {
     }
     return rows;
   }
+}
+
+/** The secret stays out, because it lets anybody decide the transaction. */
+function commitAcross({ id, participants }: AcrossDecision): PreparedStep {
+  return { op: "commitAcross", globalIds: participants.map((_, at) => acrossGlobalId(id, at)) };
 }

@@ -1,6 +1,11 @@
 import { crc32, toJson } from "@kvs/codec";
 import { type Disk, type Environment, type KeyProvider, readFullyAt } from "@kvs/env";
-import { type AggregateIntoRequest, type HostedDatabase, aggregateRequest } from "@kvs/protocol";
+import {
+  type AggregateIntoRequest,
+  type HostedDatabase,
+  aggregateRequest,
+  hostedExecutor,
+} from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { StoppedCommits } from "../../src/backup/index.ts";
 import { type ReplicatedDatabase } from "../../src/replication/replicated-database.ts";
@@ -304,6 +309,33 @@ test("the coordinator of a transaction across stores is exported without its sec
 
   expect(changes).toMatchObject([{ op: "prepare", globalId: `across-${id}-0`, coordinator }]);
 });
+
+test.each([{ isLogCut: false }, { isLogCut: true }])(
+  "the home's decision to commit across stores is exported without its secret (log cut: $isLogCut)",
+  async (options) => {
+    const [before, id, secret, one, two] = ["0", "1", "2", "3", "4"].map((each) => each.repeat(32));
+    const decide = async (app: HostedDatabase, decided: string): Promise<void> => {
+      const transaction = await hostedExecutor(app).begin({});
+      const decision = { id: decided, secret: secret!, participants: [one!, two!] };
+      await transaction.execute({ type: "recordDecision", ...decision }, {});
+      await transaction.execute({ type: "commit" }, {});
+    };
+
+    const { changes, rowsUpTo } = await divergence(
+      (app) => decide(app, before!),
+      async (app, world) => {
+        await decide(app, id!);
+        if (options.isLogCut) await fill(world, 200);
+      },
+      options,
+    );
+
+    expect(rowsUpTo !== undefined).toBe(options.isLogCut);
+    expect(changes).toEqual([
+      { op: "commitAcross", globalIds: [`across-${id}-0`, `across-${id}-1`] },
+    ]);
+  },
+);
 
 test("where the log does not reach back, the store still has the prepared transactions and their decisions", async () => {
   const { changes, rowsUpTo } = await divergence(
