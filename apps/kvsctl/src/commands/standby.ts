@@ -145,7 +145,8 @@ async function reportCatchUps(
   while (await sleep(PROGRESS_MS, true, { signal }).catch(() => false)) {
     const { nodes = [] } = (await statusOfNodes(impatient).catch(unlessKvsError)) ?? {};
     for (const { name, found } of nodes) {
-      if (found?.catchUp === undefined) continue;
+      // The nodes that copy may be out of reach, as behind a forwarded port. The node that waits for them tells their progress.
+      if (found?.state !== "promoting" || found.cause === undefined) continue;
       hasSeen = true;
       const line = `${name}: ${found.cause}\n`;
       if (reported.get(name) !== line) process.stderr.write(line);
@@ -156,14 +157,27 @@ async function reportCatchUps(
 }
 
 /** @returns The version of the fence. */
-function fencePrimary(
+async function fencePrimary(
   invocation: Invocation,
   url: string,
   standby: StandbyStatus,
 ): Promise<number> {
   const { history, disks, state } = standby;
+  const advice = "if the primary is fenced already, leave the flag out";
   if (disks === undefined || state !== "following") {
-    throw new CommandFailure(`--primary is for a standby that follows, and this site is ${state}`);
+    throw new CommandFailure(
+      `--primary is for a standby that follows, and this site is ${state}; ${advice}`,
+    );
+  }
+  // The primary would refuse writes until a majority has caught up. A node that does not answer may only be out of reach.
+  const { nodes } = await statusOfNodes(invocation);
+  const lagging = nodes.flatMap(({ name, found }) =>
+    found === undefined || found.state === "following" ? [] : `${name} is ${found.state}`,
+  );
+  if (2 * lagging.length >= nodes.length) {
+    throw new CommandFailure(
+      `--primary needs a majority of the standby that follows, and ${lagging.join(", ")}; ${advice}`,
+    );
   }
   return ask(at(invocation, url), (cluster) =>
     cluster.fence({ timeline: history.at(-1)?.id ?? "", disks }),
