@@ -114,7 +114,7 @@ export function withCluster(database: DatabaseExecutor, cluster: ClusterControl)
     if (type === "leaveCluster") return cluster.leaveCluster(request.name);
     if (type === "takeBackup") return cluster.takeBackup?.() ?? Promise.reject(noBackup());
     if (!isStandbyRequest(request)) return database.execute(request, context);
-    return answerStandby(cluster.site, request);
+    return answerStandby(cluster.site, request, context.signal);
   };
   return {
     execute: execute as DatabaseExecutor["execute"],

@@ -4,7 +4,7 @@ export const mutants = [
     id: "server.promotes-without-fence",
     breaks: "a planned promotion leaves the old primary taking writes",
     file: "packages/server/src/standby/fence-primary.ts",
-    find: "return commitFence(order, other!);",
+    find: "return await commitFence(order, other!);",
     replace: "return order.follower.position.timestamp;",
     seeds: { standby: 1 },
   },

@@ -35,7 +35,12 @@ export interface StandbyStatus {
   /** Of the node's newest commit. */
   readonly version: number;
   /** The timelines of its data, the oldest first, each with the last commit of the one before it. */
-  readonly history: readonly { readonly id: string; readonly forkTs: number }[];
+  readonly history: readonly {
+    readonly id: string;
+    readonly forkTs: number;
+    /** The timelines on other branches whose primary gives way to this one. */
+    readonly replaces?: readonly string[] | undefined;
+  }[];
   /** The URL of `--standby-of`, without credentials. */
   readonly otherSite?: string | undefined;
   /** On a standby: how far its data are behind. */
@@ -110,7 +115,11 @@ const STATUS = new MessageSchema<StandbyStatus>("the status of a site", LIMITS, 
   state: z.enum(STATES),
   version: countSchema,
   history: z.array(
-    objectSchema<StandbyStatus["history"][number]>({ id: z.string(), forkTs: countSchema }),
+    objectSchema<StandbyStatus["history"][number]>({
+      id: z.string(),
+      forkTs: countSchema,
+      replaces: z.optional(z.array(z.string())),
+    }),
   ),
   otherSite: z.optional(z.string()),
   lagMs: z.optional(countSchema),
@@ -179,6 +188,7 @@ export const STANDBY_ROWS: RequestRows<{
       facts: ({ isForced }) => ({ force: isForced }),
       result: ({ forkVersion, isPlanned }) => ({ version: forkVersion, planned: isPlanned }),
     },
+    isLong: true,
     fields: 2,
     write(frame, { isForced, isBack }) {
       frame.bool(isForced);

@@ -12,7 +12,7 @@ import { encodeUtf8 } from "@kvs/codec";
 import { type CancelSignal, CancelSource, type Environment } from "@kvs/env";
 import { type CommitSource, type SourceAnswer, type SourceHead } from "./commit-source.ts";
 import { HISTORY } from "./history-schema.ts";
-import { type History, type Position, isAncestor, startsWith } from "./history.ts";
+import { type History, type Position, isAncestor, reachedIn, startsWith } from "./history.ts";
 
 /**
  * It needs the rights to read and to list in the target. The target stays open when the source closes.
@@ -59,7 +59,7 @@ async function commitsAfter(view: TailView, position: Position): Promise<SourceA
   const head = headOf(view);
   if (isAncestor(position, head.history))
     return { ...head, ...(await view.after(position.timestamp)) };
-  const history = position.history.filter(({ forkTs }) => forkTs < position.timestamp);
+  const history = reachedIn(position);
   if (!startsWith(history, head.history)) return { ...head, type: "diverged" };
   // The target may not have reached the fork yet, or may hold the old primary's side of it.
   if (head.newestTs <= history[head.history.length]!.forkTs) return { ...head, type: "behind" };

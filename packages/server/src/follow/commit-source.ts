@@ -38,6 +38,8 @@ export interface SourceHead {
   readonly history: History;
   /** Of the newest commit that the source has. */
   readonly newestTs: Timestamp;
+  /** Of a source that is a follower: as `HistoryNote.isAheadOfSource`. */
+  readonly isAheadOfSource?: boolean | undefined;
 }
 
 export type SourceAnswer =
@@ -72,7 +74,7 @@ export type CommitsAfter =
   | { readonly type: "gone" }
   | { readonly type: "diverged" };
 
-export interface SourceCopy {
+export interface SourceCopy extends Pick<SourceHead, "isAheadOfSource"> {
   /** The copy is an ancestor of it. */
   readonly history: History;
   /** As `Store.hotCopy` gives them. */

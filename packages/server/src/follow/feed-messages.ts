@@ -45,6 +45,7 @@ const HEAD = z.object({
   newestTs: count,
   format: count,
   totalBytes: z.optional(count),
+  isAheadOfSource: z.optional(z.boolean()),
 });
 
 export function encodePosition(position: Position): Uint8Array {

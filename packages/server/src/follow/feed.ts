@@ -54,6 +54,8 @@ export interface FeedOrigin {
   readonly newestTs: Timestamp;
   /** Whether the node is receiving what it lacks, so that a follower may wait for it. */
   readonly isAdvancing: boolean;
+  /** Of a follower: as `HistoryNote.isAheadOfSource`. */
+  readonly isAheadOfSource?: boolean;
   /** Called for each request. Afterwards `history` is not empty, unless the node has no data. */
   prepare(): Promise<void>;
   /** Waits until the node has all writes that were acknowledged before the call. */
@@ -134,8 +136,9 @@ export class Feed {
   }
 
   #head(type: FeedHead["type"]): FeedHead {
-    const { history, newestTs, state } = this.#origin;
-    return { type, history, newestTs, format: state.store.format };
+    const { history, newestTs, state, isAheadOfSource } = this.#origin;
+    const head = { type, history, newestTs, format: state.store.format };
+    return isAheadOfSource === true ? { ...head, isAheadOfSource } : head;
   }
 
   async *#commits(position: Position, pauseMs: number, signal: CancelSignal): Messages {

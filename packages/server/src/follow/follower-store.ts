@@ -23,6 +23,7 @@ import {
 } from "./commit-source.ts";
 import { CommitTail } from "./commit-tail.ts";
 import { damaged } from "./feed-messages.ts";
+import { type HistoryNote } from "./history-file.ts";
 import { type History, type Position } from "./history.ts";
 import { historyOf } from "./timelines.ts";
 
@@ -115,10 +116,15 @@ export class FollowerStore {
     await this.state.noteHistory({ history: this.position.history, isAheadOfSource: true });
   }
 
-  /** Call it before commits of a source are applied, once its history has the store as an ancestor. */
-  async adopt(history: History): Promise<void> {
-    if (this.isAheadOfSource || history.at(-1)?.id !== this.position.history.at(-1)?.id)
-      await this.state.noteHistory({ history });
+  /**
+   * Call it before commits of a source are applied, once its history has the store as an ancestor.
+   *
+   * @param isAheadOfSource Whether they are commits that the primary lacks.
+   */
+  async adopt(history: History, isAheadOfSource: boolean): Promise<void> {
+    const isKnown = history.at(-1)?.id === this.position.history.at(-1)?.id;
+    if (!isKnown || this.isAheadOfSource !== isAheadOfSource)
+      await this.state.noteHistory(noteOf({ history, isAheadOfSource }));
   }
 
   /** @throws {KvsError} `CLUSTER_VERSION`, `PROTOCOL_MALFORMED`; as `ReplicatedWrites.apply`; the reason of the signal. */
@@ -156,7 +162,7 @@ export class FollowerStore {
     const before = this.state.store;
     try {
       await this.state.replace(copy.chunks, {
-        historyNote: { history: copy.history },
+        historyNote: noteOf(copy),
         accepts: (store) => accepts(store.publishedTs),
       });
     } catch (error) {
@@ -194,6 +200,10 @@ export class FollowerStore {
     const { tailBytes = TAIL_BYTES_DEFAULT } = this.#deps;
     return new CommitTail(tailBytes, hasOwnData(store) ? store.publishedTs : 0);
   }
+}
+
+function noteOf({ history, isAheadOfSource }: HistoryNote): HistoryNote {
+  return isAheadOfSource === true ? { history, isAheadOfSource } : { history };
 }
 
 /** The commits of a page up to `untilTs`, once they are known to continue the store. */

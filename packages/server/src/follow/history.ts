@@ -19,6 +19,8 @@ export type Timeline = {
   readonly id: string;
   /** The last commit that it shares with the timeline before it; 0 for the first. */
   readonly forkTs: Timestamp;
+  /** Set by a promotion: the timelines on other branches whose primary must give way to this one. */
+  readonly replaces?: readonly string[] | undefined;
 };
 
 /** The oldest timeline comes first. It is empty until a cluster is first followed or backed up. */
@@ -63,23 +65,44 @@ export function startsWith(history: History, prefix: History): boolean {
   return sharedCount(history, prefix) === prefix.length;
 }
 
+/** Whether the cluster with the history `later` has taken the place of the one with `earlier`. */
+export function supersedes(later: History, earlier: History): boolean {
+  if (sharedCount(later, earlier) === 0) return false;
+  if (startsWith(later, earlier)) return later.length > earlier.length;
+  return later.some(({ replaces }) => replaces?.includes(earlier.at(-1)!.id));
+}
+
+/** The timelines of which a store has a commit, and the empty ones before them. */
+export function reachedIn({ history, timestamp }: Position): History {
+  return history.filter(({ forkTs }) => forkTs < timestamp);
+}
+
 /**
  * The history of a cluster that begins to write on top of a store. Timelines of which the store has no commit are left out.
  *
  * @param id From `drawTimelineId`. All nodes of one promotion use the same.
  */
-export function beginTimeline({ history, timestamp }: Position, id: string): History {
-  const reached = history.filter(({ forkTs }) => forkTs < timestamp);
-  return [...reached, { id, forkTs: reached.length === 0 ? 0 : timestamp }];
+export function beginTimeline(position: Position, id: string): History {
+  const reached = reachedIn(position);
+  return [...reached, { id, forkTs: reached.length === 0 ? 0 : position.timestamp }];
 }
 
 /**
  * As `beginTimeline`, for a cluster that takes the place of the one with this history. That cluster gives way only to a history
- * that begins with all of its own. So the timelines of which the store has no commit stay in the list, as empty ones.
+ * that `supersedes` its own. So the timelines of which the store has no commit stay in the list, as empty ones.
+ *
+ * @param rivals Timelines on which the primary may be. The list cannot hold those from which the store has diverged, so the new
+ *   timeline names them.
  */
-export function supersede({ history, timestamp }: Position, id: string): History {
+export function supersede(
+  { history, timestamp }: Position,
+  id: string,
+  rivals: readonly string[],
+): History {
   const ended = history.map((each) => ({ ...each, forkTs: Math.min(each.forkTs, timestamp) }));
-  return [...ended, { id, forkTs: ended.length === 0 ? 0 : timestamp }];
+  const replaces = [...new Set(rivals)].filter((rival) => ended.every((each) => each.id !== rival));
+  const forkTs = ended.length === 0 ? 0 : timestamp;
+  return [...ended, { id, forkTs, ...(replaces.length > 0 && { replaces }) }];
 }
 
 export function drawTimelineId(random: Random): string {

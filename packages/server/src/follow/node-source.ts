@@ -128,16 +128,17 @@ export class NodeSource implements CommitSource {
 
   async commitsAfter(position: Position, signal: CancelSignal): Promise<SourceAnswer> {
     const { head, messages } = await this.#follow(encodePosition(position), signal);
-    const { type, history, newestTs } = head;
+    const { type, history, newestTs, isAheadOfSource } = head;
     if (type === "copy" || type === "head") throw damaged("an answer is of another kind");
-    if (type !== "commits") return { type, history, newestTs };
-    return { type, history, newestTs, pages: pagesOf(messages) };
+    if (type !== "commits") return { type, history, newestTs, isAheadOfSource };
+    return { type, history, newestTs, isAheadOfSource, pages: pagesOf(messages) };
   }
 
   async copy(signal: CancelSignal): Promise<SourceCopy> {
     const { head, messages } = await this.#follow(undefined, signal);
     if (head.format > newestFormat(this.#environment.hooks)) throw unknownFormat(head.format);
-    return { history: head.history, chunks: chunksOf(messages), totalBytes: head.totalBytes };
+    const { history, totalBytes, isAheadOfSource } = head;
+    return { history, chunks: chunksOf(messages), totalBytes, isAheadOfSource };
   }
 
   /**

@@ -13,6 +13,8 @@
  * 2. After a stream has failed, the next round begins with the next source. `SourceWatch` brings the follower back.
  * 3. A source whose files were replaced by older ones keeps its history. Only its log shows that it lacks the store's newest
  *    commit, and only until that is truncated. So the follower notes this durably, and then takes `gone` for `diverged`.
+ * 4. Followers that have noted this hold the same lost commits, up to their positions. In a round towards a position, one of them
+ *    may therefore copy another. The note comes with the data, or the next copy from the rolled-back source would replace them.
  */
 import {
   type CancelSignal,
@@ -76,7 +78,7 @@ export interface Progress {
 export interface CopyProgress {
   readonly copiedBytes: number;
   /** As `SourceCopy.totalBytes`. */
-  readonly totalBytes: number | undefined;
+  readonly totalBytes?: number | undefined;
 }
 
 export interface PullerDependencies {
@@ -259,14 +261,16 @@ export class Puller {
     if (answer.type === "behind") return "behind";
     if (answer.type === "diverged" && continues(position, answer.history))
       await data.noteAheadOfSource();
-    const isLacking = answer.type === "gone" ? data.isAheadOfSource : answer.type === "diverged";
+    const isAheadToo = hasLostCommits(answer, untilTs);
+    const isLacking =
+      answer.type === "gone" ? data.isAheadOfSource && !isAheadToo : answer.type === "diverged";
     if (isLacking || !continues(position, answer.history)) {
       if (mayDiscardFor(this, answer.history)) return "gone";
       throw this.#diverged(position, answer);
     }
     this.sourceTs = answer.newestTs;
     if (answer.type !== "commits") return "gone";
-    await data.adopt(answer.history);
+    await data.adopt(answer.history, isAheadToo);
     this.mayDiscard = false;
     await this.#apply(source, answer.pages, untilTs, signal);
     return "ended";
@@ -297,13 +301,15 @@ export class Puller {
     const { position } = data;
     const copy = await orCanceled(source.copy(signal), signal);
     const mayDiscard = mayDiscardFor(this, copy.history);
-    if (!mayDiscard && (data.isAheadOfSource || !continues(position, copy.history)))
+    const isAheadOfSource = hasLostCommits(copy, untilTs);
+    const isLacking = data.isAheadOfSource && !isAheadOfSource;
+    if (!mayDiscard && (isLacking || !continues(position, copy.history)))
       throw this.#diverged(position, copy);
     this.copyProgress = { copiedBytes: 0, totalBytes: copy.totalBytes };
     this.#report({ state: "copying", source });
     const accepts = (timestamp: Timestamp): boolean =>
       timestamp <= untilTs && (mayDiscard || timestamp >= position.timestamp);
-    if (!(await data.install({ ...copy, chunks: this.#counted(copy) }, accepts))) {
+    if (!(await data.install({ ...copy, isAheadOfSource, chunks: this.#counted(copy) }, accepts))) {
       const message =
         "the source's copy is older than this node's data, or newer than the wanted commit";
       throw serverError("SERVER_DIFFERS", message, { retryable: true });
@@ -393,6 +399,11 @@ function orCanceled<T>(promise: Promise<T>, signal: CancelSignal): Promise<T> {
 /** A backup of an embedded database has no history. Its target proves the ancestry by the chain of its segments. */
 export function continues(position: Position, history: History): boolean {
   return isAncestor(position, history) || (position.history.length === 0 && history.length === 0);
+}
+
+/** Rule 4. */
+function hasLostCommits(source: Pick<SourceHead, "isAheadOfSource">, untilTs: Timestamp): boolean {
+  return source.isAheadOfSource === true && untilTs !== Infinity;
 }
 
 function failureOf(source: CommitSource, error: KvsError): Progress {

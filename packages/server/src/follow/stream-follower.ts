@@ -156,6 +156,11 @@ export class StreamFollower {
     return this.#data.position;
   }
 
+  /** As `HistoryNote.isAheadOfSource`. */
+  get isAheadOfSource(): boolean {
+    return this.#data.isAheadOfSource;
+  }
+
   /** Present while the state is `copying`. */
   get copyProgress(): CopyProgress | undefined {
     return this.#puller.copyProgress;
@@ -318,6 +323,9 @@ export class StreamFollower {
       get isAdvancing() {
         const { state, error } = puller.progress;
         return state === "copying" || (state === "following" && !watch.isCutOff && !error);
+      },
+      get isAheadOfSource() {
+        return data.isAheadOfSource;
       },
       prepare: () => Promise.resolve(),
       confirm: (isWatched) => {

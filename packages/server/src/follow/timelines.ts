@@ -6,7 +6,7 @@ import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { type NodeFile } from "../replication/node-file.ts";
 import { type ReplicaState } from "../replication/replica-state.ts";
-import { type History, beginTimeline, drawTimelineId, startsWith } from "./history.ts";
+import { type History, beginTimeline, drawTimelineId, startsWith, supersedes } from "./history.ts";
 
 /** The history's row in the cluster's database. */
 export const HISTORY_KEY = "history";
@@ -57,9 +57,10 @@ export class Timelines {
   wasPromotedFrom(earlier: History): boolean {
     const { promotion, departures = [] } = this.#deps.file.site ?? {};
     const history = promotion?.history ?? [];
-    if (history.length <= earlier.length || !startsWith(history, earlier)) return false;
-    const replaced = [history.at(-2)?.id, ...departures.map(({ timeline }) => timeline)];
-    return earlier.length > 0 && replaced.includes(earlier.at(-1)!.id);
+    if (!supersedes(history, earlier)) return false;
+    const left = departures.map(({ timeline }) => timeline);
+    const replaced = [history.at(-2)?.id, ...(history.at(-1)!.replaces ?? []), ...left];
+    return replaced.includes(earlier.at(-1)!.id);
   }
 
   /** Begins a timeline if the data were restored or recovered. Call it when a new leader has applied its whole log. */

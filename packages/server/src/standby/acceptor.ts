@@ -4,9 +4,9 @@ import { type Position, leadsTo } from "../follow/history.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { type NodeFile } from "../replication/node-file.ts";
 import { CatchUp } from "./catch-up.ts";
-import { canReach, forkIn } from "./promotion.ts";
+import { canReach, forkIn, isAt } from "./promotion.ts";
 import { type PeerRequest } from "./site-peers.ts";
-import { type Promotion, type StandbyRecord } from "./site-record.ts";
+import { type StandbyRecord } from "./site-record.ts";
 
 /** How long a vote waits for its node to reach the fork. A longer catch-up goes on, and serves the next ballot. */
 const REACH_MS = 4000;
@@ -24,6 +24,8 @@ export interface AcceptorDependencies {
  * call at a time.
  */
 export class Acceptor {
+  /** The fork of the last catch-up, if only its sources could tell that this node's commits may not lead there. */
+  missedFork: Position | undefined;
   readonly #deps: AcceptorDependencies;
   /** When a ballot last paused the follower; `undefined` while it runs. */
   #pausedMs: number | undefined;
@@ -59,7 +61,9 @@ export class Acceptor {
     const { epoch, ballot } = request;
     const { promised, canceledTs } = this.record;
     if (epoch !== this.#deps.file.site!.epoch || ballot < promised) return false;
-    if (request.type === "accept") return this.#accept(ballot, request.promotion);
+    if (this.#isHung) return false;
+    this.missedFork = undefined;
+    if (request.type === "accept") return this.#accept(request);
     if (request.type === "promise") {
       if (ballot === promised) return false;
       // The pause makes the newest commits durable, which are the more valuable if the primary is gone.
@@ -75,7 +79,7 @@ export class Acceptor {
 
   /** Lets the follower go on unless a promotion is accepted. A ballot that still runs may then fail here, which is safe. */
   async resume(): Promise<void> {
-    if (this.#pausedMs === undefined || this.record.accepted !== undefined) return;
+    if (this.#pausedMs === undefined || this.record.accepted !== undefined || this.#isHung) return;
     this.#pausedMs = undefined;
     await this.#catchUp?.stop();
     this.#catchUp = undefined;
@@ -87,7 +91,12 @@ export class Acceptor {
     await file.setSite({ ...file.site!, standby: { ...this.record, ...change } });
   }
 
-  async #accept(ballot: number, promotion: Promotion): Promise<boolean> {
+  get #isHung(): boolean {
+    return this.#catchUp?.isHung === true;
+  }
+
+  async #accept(request: Extract<PeerRequest, { type: "accept" }>): Promise<boolean> {
+    const { ballot, promotion, isTrial = false } = request;
     const { forkTs, isPlanned, clusterId } = promotion;
     const { accepted, canceledTs } = this.record;
     if (isPlanned && forkTs <= canceledTs) return false;
@@ -97,7 +106,7 @@ export class Acceptor {
     }
     await this.#pause();
     if (!(await this.#reach(forkIn(promotion)))) return false;
-    await this.save({ promised: ballot, accepted: { ballot, promotion } });
+    if (!isTrial) await this.save({ promised: ballot, accepted: { ballot, promotion } });
     return true;
   }
 
@@ -106,12 +115,16 @@ export class Acceptor {
     const { environment, follower, sources } = this.#deps;
     const { position } = follower;
     this.#catchUp = undefined;
-    if (position.timestamp === fork.timestamp && leadsTo(position, fork)) return true;
+    if (isAt(position, fork)) return true;
     if (!canReach(position, this.record, fork)) return false;
     if (!leadsTo(position, fork)) follower.discardDiverged(this.record.discardsFor);
     const catchUp = new CatchUp(this.#deps, fork, sources());
     this.#catchUp = catchUp;
-    return (await within(environment.clock, REACH_MS, catchUp.ended)) === true;
+    const ended = catchUp.ended.then((hasReached) => {
+      if (!hasReached && catchUp.hasDiverged) this.missedFork = fork;
+      return hasReached;
+    });
+    return (await within(environment.clock, REACH_MS, ended)) === true;
   }
 
   async #pause(): Promise<void> {

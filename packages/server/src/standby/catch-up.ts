@@ -2,12 +2,15 @@ import { CancelSource, type Environment, type Timer, withoutCode } from "@kvs/en
 import { type CatchUpProgress } from "@kvs/protocol";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { type Position } from "../follow/history.ts";
+import { type CopyProgress } from "../follow/puller.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { causeOf } from "./other-site.ts";
 import { refused } from "./promotion.ts";
 
 /** A catch-up fails if it neither copies nor applies a commit for so long. Its sources need less to answer, or to time out. */
 const STALL_MS = 8000;
+/** A copy fails if it gets no byte for so long, because a disk hangs. Its end gets none either, while it is synced and opened. */
+const HUNG_MS = 300_000;
 const MEGABYTE = 1_000_000;
 
 export interface CatchUpDependencies {
@@ -17,7 +20,7 @@ export interface CatchUpDependencies {
 
 /**
  * One attempt to bring a standby's node to the fork of a promotion. It has no time limit, because it may need a copy of all
- * data. It ends at the fork, when it is stopped, when its copy fails, or when it stalls. The follower is paused afterwards.
+ * data. It ends at the fork, when it is stopped, when its copy fails, or when it stands still. The follower is paused afterwards.
  */
 export class CatchUp {
   /** Resolves when the attempt is over, with whether the store is durable at the fork. */
@@ -27,7 +30,11 @@ export class CatchUp {
   readonly #stop = new CancelSource();
   #stall: Timer | undefined;
   #version: number;
+  #copiedBytes: number | undefined;
+  #progressMs = 0;
   #isCopying = false;
+  #isHung = false;
+  #hasDiverged = false;
   #isRunning = true;
   /** Why the attempt has failed, unless it was stopped. */
   #failure: string | undefined;
@@ -40,24 +47,33 @@ export class CatchUp {
     this.ended = this.#run(sources);
   }
 
-  /** `undefined` once the attempt is over. */
+  /** Whether the attempt has failed and cannot end, because it waits for this node's disk. So would `stop`. */
+  get isHung(): boolean {
+    return this.#isHung && this.#isRunning;
+  }
+
+  /** Whether it has failed because the store has commits that its sources may lack. */
+  get hasDiverged(): boolean {
+    return this.#hasDiverged;
+  }
+
+  /** `undefined` once the attempt is over, or hangs. */
   get progress(): CatchUpProgress | undefined {
-    if (!this.#isRunning) return undefined;
+    if (!this.#isRunning || this.#isHung) return undefined;
     return { version: this.#fork.timestamp, ...this.#deps.follower.copyProgress };
   }
 
   /** What the node is doing, or why it has failed, for its status. */
   describe(): string | undefined {
     const { follower } = this.#deps;
-    if (!this.#isRunning) return this.#failure && `this node did not catch up: ${this.#failure}`;
+    if (this.progress === undefined)
+      return this.#failure && `this node did not catch up: ${this.#failure}`;
     const { state, source, error } = follower.status();
     const goal = `this node catches up to version ${this.#fork.timestamp}`;
     if (error !== undefined) return `${goal}, and waits: ${withoutCode(error)}`;
     if (state === "following") return `${goal}, and has reached version ${follower.version}`;
     if (follower.copyProgress === undefined) return goal;
-    const { copiedBytes, totalBytes } = follower.copyProgress;
-    const total = totalBytes === undefined ? "" : ` of about ${megabytes(totalBytes)}`;
-    return `${goal}, and copies the data of ${source}: ${megabytes(copiedBytes)}${total} MB`;
+    return `${goal}, and copies the data of ${source}: ${describeCopy(follower.copyProgress)}`;
   }
 
   async stop(): Promise<void> {
@@ -68,7 +84,7 @@ export class CatchUp {
   async #run(sources: readonly CommitSource[]): Promise<boolean> {
     const { follower } = this.#deps;
     const unsubscribe = follower.onChange(() => this.#watch());
-    this.#restartStallTimer();
+    this.#noteProgress();
     try {
       await follower.reach(this.#fork, sources, this.#stop.signal);
       this.#failure = undefined;
@@ -85,25 +101,43 @@ export class CatchUp {
     }
   }
 
-  /** A copy needs no timer: its source notices a silent link, and the end of a copy shows no progress while it is synced. */
   #watch(): void {
     const { state, version, error } = this.#deps.follower.status();
     if (this.#isCopying && error !== undefined) return this.#fail(withoutCode(error));
     if (this.#isCopying !== (state === "copying") || version !== this.#version) {
       this.#isCopying = state === "copying";
       this.#version = version;
-      this.#restartStallTimer();
+      this.#noteProgress();
     }
   }
 
+  #noteProgress(): void {
+    this.#progressMs = this.#deps.environment.clock.monotonicMs();
+    this.#restartStallTimer();
+  }
+
   #restartStallTimer(): void {
-    const { environment, follower } = this.#deps;
     this.#stall?.cancel();
+    this.#stall = this.#deps.environment.clock.schedule(STALL_MS, () => this.#checkStall());
+  }
+
+  #checkStall(): void {
+    const { environment, follower } = this.#deps;
+    const copiedBytes = follower.copyProgress?.copiedBytes;
+    if (this.#isCopying && copiedBytes !== this.#copiedBytes) {
+      this.#copiedBytes = copiedBytes;
+      return this.#noteProgress();
+    }
+    if (environment.clock.monotonicMs() - this.#progressMs >= HUNG_MS) {
+      this.#isHung = true;
+      this.#failure = `its copy has stood still for ${HUNG_MS / 60_000} minutes; check its disk and that of its source`;
+      return this.#stop.cancel(refused(this.#failure));
+    }
+    this.#restartStallTimer();
     if (this.#isCopying) return;
-    this.#stall = environment.clock.schedule(STALL_MS, () => {
-      const { error } = follower.status();
-      this.#fail(error === undefined ? "no node has sent it the commits" : withoutCode(error));
-    });
+    const { state, error } = follower.status();
+    this.#hasDiverged ||= state === "diverged";
+    this.#fail(error === undefined ? "no node has sent it the commits" : withoutCode(error));
   }
 
   #fail(cause: string): void {
@@ -111,6 +145,12 @@ export class CatchUp {
     this.#failure = cause;
     this.#stop.cancel(refused(cause));
   }
+}
+
+/** For example `240.1 of about 900.0 MB`. */
+export function describeCopy({ copiedBytes, totalBytes }: CopyProgress): string {
+  const total = totalBytes === undefined ? "" : ` of about ${megabytes(totalBytes)}`;
+  return `${megabytes(copiedBytes)}${total} MB`;
 }
 
 function megabytes(bytes: number): string {

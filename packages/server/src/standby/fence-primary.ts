@@ -8,13 +8,15 @@ import {
   sleep,
 } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { type Position } from "../follow/history.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { FENCE_KEY, fenceIn } from "./fence.ts";
-import { type OtherSiteClient, causeOf } from "./other-site.ts";
+import { type OtherSiteClient, type OtherState, causeOf } from "./other-site.ts";
 import { refused, unfinished } from "./promotion.ts";
 
 /** A standby that needs longer to catch up would keep the primary fenced for too long. */
 const CATCH_UP_MS = 10_000;
+const ASK_NODES_MS = 100;
 /** The primary may be electing a leader. */
 const FENCE_TRIES = { count: 20, pauseMs: 250 } as const;
 
@@ -25,40 +27,96 @@ export interface FenceOrder {
   /** Of the standby's nodes that are up. */
   readonly disks: readonly string[];
   readonly isForced: boolean;
+  /**
+   * The time of the newest commit that the standby may go without. `--force` covers all, unless the command has waited for a
+   * catch-up: the administrator could not know of commits that the primary has taken since the command began.
+   */
+  readonly mayLoseUpToMs: number;
+  /** The standby's nodes that lack a commit, if a majority does; none otherwise. */
+  readonly missing: (position: Position) => Promise<readonly string[]>;
   /** Canceled when the node closes. */
   readonly signal: CancelSignal;
 }
 
 /**
- * @returns The timestamp of the fence, which the follower has applied.
+ * @returns The timestamp of the fence, which the follower has applied; `undefined` if a forced promotion goes without one.
  * @throws {KvsError} `PROMOTION_REFUSED` if the primary is as it was, or else `PROMOTION_UNFINISHED`.
  */
-export async function fencePrimary(order: FenceOrder): Promise<Timestamp> {
-  const { follower, other, disks } = order;
-  const { state, error } = follower.status();
-  if (error !== undefined && (state === "diverged" || state === "outdated")) {
-    throw wouldLose(order, `the standby cannot follow it: ${causeOf(error)}`);
+export async function fencePrimary(order: FenceOrder): Promise<Timestamp | undefined> {
+  const { environment, other, isForced, signal } = order;
+  const cannotFollow = whyNotFollowing(order);
+  const obstacle =
+    cannotFollow ?? (other ? await catchUp(order, other) : "this node has no --standby-of");
+  try {
+    if (obstacle === undefined) return await commitFence(order, other!);
+    const fenceTs = cannotFollow === undefined ? earlierFence(order) : undefined;
+    if (fenceTs === undefined) throw wouldLose(order, obstacle);
+    return fenceTs;
+  } catch (error) {
+    if (!isForced || signal.aborted) throw error;
+    const fields = { error: causeOf(error) };
+    environment.trace.event("warn", "server.standby", "the promotion is forced", fields);
+    return undefined;
   }
-  const obstacle = other ? await catchUp(order, other) : "this node has no --standby-of";
-  if (obstacle === undefined) return commitFence(order, other!);
-  // An earlier command may have fenced the primary.
+}
+
+function whyNotFollowing({ follower }: FenceOrder): string | undefined {
+  const { state, error } = follower.status();
+  if (error === undefined || (state !== "diverged" && state !== "outdated")) return undefined;
+  return `the standby cannot follow it: ${causeOf(error)}`;
+}
+
+/** The fence that an earlier command has committed for this standby, if the follower has applied it. */
+function earlierFence({ follower, disks }: FenceOrder): Timestamp | undefined {
   const { history, timestamp } = follower.position;
   const fence = fenceIn(follower.clusterRows.get(FENCE_KEY), history);
   const isOurs = fence?.disks.some((disk) => disks.includes(disk)) === true;
-  if (isOurs && timestamp > fence.previousTs) return timestamp;
-  throw wouldLose(order, obstacle);
+  return isOurs && timestamp > fence.previousTs ? timestamp : undefined;
 }
 
-/** @returns Why the primary cannot be asked for a fence, if that is so. */
+/**
+ * @returns Why the primary cannot be asked for a fence, if that is so.
+ * @throws {KvsError} `PROMOTION_REFUSED` if the standby is too far behind.
+ */
 async function catchUp(order: FenceOrder, other: OtherSiteClient): Promise<string | undefined> {
   const primary = await other.state(order.environment).catch(causeOf);
   if (typeof primary === "string") return `it does not answer: ${primary}`;
   if (primary.role === "standby") return `${other.name} is a standby, too`;
-  if (!(await applies(order, primary.version)) && !order.isForced) {
-    throw refused("the standby is too far behind for a short switch; try again later");
+  const mayLose = timestampToMs(primary.version) <= order.mayLoseUpToMs;
+  if (!(await applies(order, primary.version))) {
+    const cannotFollow = whyNotFollowing(order);
+    if (cannotFollow !== undefined) return cannotFollow;
+    if (!mayLose) throw tooFarBehind(order, "this node");
   }
-  if (!other.isTarget) return undefined;
-  return "the log in the backup target has no fence; name the primary with --primary URL";
+  if (other.isTarget)
+    return "the log in the backup target has no fence; name the primary with --primary URL";
+  if (primary.role === "primary" && !mayLose) await requireMajorityAt(order, primary);
+  return undefined;
+}
+
+/** The promotion needs a majority at the fence, so the primary would refuse writes for as long as the laggards copy. */
+async function requireMajorityAt(
+  order: FenceOrder,
+  { history, version }: OtherState,
+): Promise<void> {
+  const { clock } = order.environment;
+  const endMs = clock.monotonicMs() + CATCH_UP_MS;
+  for (;;) {
+    const names = await order.missing({ history, timestamp: version });
+    if (names.length === 0) return;
+    if (clock.monotonicMs() > endMs) throw tooFarBehind(order, names.join(", "));
+    await sleep(clock, ASK_NODES_MS, order.signal);
+  }
+}
+
+/** @param names The nodes that lag. */
+function tooFarBehind({ isForced }: FenceOrder, names: string): KvsError {
+  const cause = `the standby is too far behind for a short switch, on ${names}`;
+  if (!isForced) return refused(`${cause}; try again later`);
+  return refused(
+    `the primary has taken writes since this command began, and ${cause}. It stays the primary; ` +
+      "to give up those writes, stop it and repeat the command",
+  );
 }
 
 async function commitFence(order: FenceOrder, other: OtherSiteClient): Promise<Timestamp> {

@@ -1,7 +1,7 @@
 import { type NodeRecord, protocolError } from "@kvs/protocol";
 import { type FollowedKey } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
-import { type History, startsWith } from "../follow/history.ts";
+import { type History, supersedes } from "../follow/history.ts";
 import { HISTORY_KEY } from "../follow/timelines.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 
@@ -60,10 +60,9 @@ export class Fence {
     return fenceIn(this.#deps.rows.get(FENCE_KEY), this.#deps.history());
   }
 
-  /** Whether the other site has begun a timeline after this node's newest one. */
+  /** Whether the other site has begun a timeline that continues or replaces this node's newest one. */
   get isSuperseded(): boolean {
-    const [own, other = []] = [this.#deps.history(), this.#otherHistory];
-    return own.length > 0 && other.length > own.length && startsWith(other, own);
+    return supersedes(this.#otherHistory ?? [], this.#deps.history());
   }
 
   /** The history of the other site when it last answered. */

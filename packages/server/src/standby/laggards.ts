@@ -1,16 +1,23 @@
 import { type Clock } from "@kvs/env";
 import { type Timestamp } from "@kvs/txn";
+import { describeCopy } from "./catch-up.ts";
 import { isMajority } from "./promotion.ts";
 import { type PeerState } from "./site-peers.ts";
 
 /** A copy may fill a node's link, so that the node misses some questions. It counts as catching up for so long. */
 const SILENT_MS = 10_000;
 
+interface Laggard {
+  readonly forkTs: Timestamp;
+  readonly copy: PeerState["copy"];
+  readonly seenMs: number;
+}
+
 /** The nodes of a standby for whose catch-up a promotion waits, as one node has last heard of them. */
 export class Laggards {
   readonly #clock: Clock;
   readonly #count: number;
-  readonly #byName = new Map<string, { readonly forkTs: Timestamp; readonly seenMs: number }>();
+  readonly #byName = new Map<string, Laggard>();
 
   /** @param count All nodes of the standby, also those that are down. */
   constructor(clock: Clock, count: number) {
@@ -25,16 +32,19 @@ export class Laggards {
 
   /** For a node's status; `undefined` if the promotion waits for none. */
   describe(): string | undefined {
-    const names = [...this.#byName.keys()].toSorted().join(", ");
+    const names = [...this.#byName]
+      .map(([name, { copy }]) => (copy === undefined ? name : `${name} (${describeCopy(copy)})`))
+      .toSorted()
+      .join(", ");
     return this.areAwaited ? `the promotion waits for ${names} to catch up` : undefined;
   }
 
   /** @param up The nodes that have just told their state. */
   note(up: readonly PeerState[]): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const { name, catchUpTs } of up) {
+    for (const { name, catchUpTs, copy } of up) {
       if (catchUpTs === undefined) this.#byName.delete(name);
-      else this.#byName.set(name, { forkTs: catchUpTs, seenMs: nowMs });
+      else this.#byName.set(name, { forkTs: catchUpTs, copy, seenMs: nowMs });
     }
     for (const [name, { forkTs, seenMs }] of this.#byName) {
       const arrived = up.filter(

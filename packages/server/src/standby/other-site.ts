@@ -1,6 +1,7 @@
 import { type Environment, type KvsError, isKvsError, within, withoutCode } from "@kvs/env";
 import { type AnswerTo, type StandbyRequest, type StandbyStatus } from "@kvs/protocol";
 import { type CommitSource } from "../follow/commit-source.ts";
+import { supersedes } from "../follow/history.ts";
 import { refused } from "./promotion.ts";
 
 /** A fence may wait for a new format, and a canceled promotion for its ballots. */
@@ -46,7 +47,11 @@ export class OtherSiteClient {
     const asked = this.sources.map(async (source) => void states.push(await stateOf(source)));
     await firstOf(asked);
     await within(clock, patienceMs, Promise.allSettled(asked));
-    return states.toSorted(
+    // A node that a promotion has left out may have a longer history than the new primary.
+    const current = states.filter(
+      (each) => !states.some(({ history }) => supersedes(history, each.history)),
+    );
+    return (current.length > 0 ? current : states).toSorted(
       (a, b) => b.history.length - a.history.length || b.version - a.version,
     )[0]!;
   }

@@ -18,6 +18,7 @@ import {
   drawTimelineId,
   forkOf,
   startsWith,
+  supersedes,
 } from "../follow/history.ts";
 import { HISTORY_KEY, type Timelines } from "../follow/timelines.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
@@ -168,7 +169,7 @@ export class PrimarySite implements SiteRole {
     const isRelated = forkOf(history, other.history) !== undefined;
     const advice = !isRelated
       ? "its data are unrelated; correct --standby-of, or start the standby with an empty directory"
-      : startsWith(history, other.history)
+      : covers(history, other.history)
         ? "restart it with --standby-of, so that it fences itself"
         : "stop one of them, and start it with an empty directory";
     return { state: "conflict", cause: `the other site takes writes, too: ${advice}` };
@@ -206,7 +207,7 @@ export class PrimarySite implements SiteRole {
     const other = this.#otherState;
     if (other?.role !== "primary") return undefined;
     // A backup target may only lag.
-    if (this.#other!.isTarget && startsWith(history, other.history)) return undefined;
+    if (this.#other!.isTarget && covers(history, other.history)) return undefined;
     const forkTs = forkOf(history, other.history);
     return forkTs === Infinity ? undefined : forkTs;
   }
@@ -404,4 +405,9 @@ export class PrimarySite implements SiteRole {
     const isActive = !fence.isRaised && !file.isFounding && file.nextRole === undefined;
     return { name: roster.name, diskId: file.diskId, role, isActive };
   }
+}
+
+/** Whether the other history is this one, or one that this has superseded. */
+function covers(history: History, other: History): boolean {
+  return startsWith(history, other) || supersedes(history, other);
 }

@@ -14,8 +14,9 @@
  *   fence ──▶ primary       commits the fence and answers with its timestamp (fence.ts)
  *   apply the fence
  *   promise ──▶ each node   pauses, saves the ballot, and reports its position
- *   accept ──▶ each node    reaches the highest of those positions, makes it durable, and saves the promotion
+ *   trial ──▶ laggards      only if no majority is at the newest of those positions: each reaches it and makes it durable,
  *                           or, if that takes long, declines and goes on catching up (catch-up.ts) for the next ballot
+ *   accept ──▶ each node    does the same, and saves the promotion
  *   a majority has accepted: each node saves its next role, and reopens as a member of the new cluster
  *
  * 1. The fence is the last commit of its timeline, and names one standby. A planned promotion forks exactly there, so it
@@ -34,6 +35,9 @@
  * 8. A new role is saved in `node.json` before anything closes, so a crash at any step is the same as the reopening.
  * 9. A promise stops a node's catch-up, so that the node stays at the position that it reports. Therefore no node starts a
  *    ballot for a promotion, or takes one for abandoned, while it waits for a catch-up (laggards.ts).
+ * 10. The primary may return during a long catch-up, and the administrator may interrupt the command. So no node accepts before a
+ *    majority is at the fork, because an acceptance may bind all later ballots. After its wait, a command goes on only for a
+ *    caller (promote-command.ts), and a forced one asks the primary again.
  *
  * A forced promotion skips the fence if the primary does not answer. That primary takes writes until it sees the fork.
  */
@@ -47,8 +51,10 @@ import {
   isAncestor,
   leadsTo,
   mayDiscardFor,
+  reachedIn,
   startsWith,
   supersede,
+  supersedes,
 } from "../follow/history.ts";
 import { drawClusterId } from "../replication/identify.ts";
 import { serverError } from "../server-error.ts";
@@ -61,11 +67,13 @@ export type Intent =
   /** That there is no promotion, and never will be for a fence up to `fenceTs`. */
   | { readonly type: "cancel"; readonly fenceTs: Timestamp };
 
-interface PromoteIntent {
+export interface PromoteIntent {
   readonly type: "promote";
   /** Absent if the primary could not be fenced. */
   readonly fenceTs: Timestamp | undefined;
   readonly isForced: boolean;
+  /** The primary's newest timeline, if the driving node has found that it has diverged from that. */
+  readonly divergedFrom?: string | undefined;
 }
 
 export type BallotResult =
@@ -81,8 +89,8 @@ export interface Electorate {
   readonly epoch: number;
   /** Higher than any that is known to be promised. */
   readonly ballot: number;
-  /** Asks the nodes that are up. This node's answer comes first. */
-  ask(request: PeerRequest): Promise<readonly PeerAnswer[]>;
+  /** Asks the nodes that are up, or only these of them. This node's answer comes first. */
+  ask(request: PeerRequest, only?: readonly PeerState[]): Promise<readonly PeerAnswer[]>;
 }
 
 /**
@@ -96,8 +104,8 @@ export async function runBallot(
   intent: Intent,
 ): Promise<BallotResult> {
   const { count, epoch, ballot } = nodes;
-  const granting = async (request: PeerRequest): Promise<readonly PeerAnswer[]> =>
-    (await nodes.ask(request)).filter(({ isGranted }) => isGranted);
+  const granting: Electorate["ask"] = async (request, only) =>
+    (await nodes.ask(request, only)).filter(({ isGranted }) => isGranted);
   const promises = await granting({ type: "promise", epoch, ballot });
   if (!isMajority(promises.length, count)) return undecided(promises);
 
@@ -106,12 +114,20 @@ export async function runBallot(
     const grants = await granting({ type: "cancel", epoch, ballot, fenceTs: intent.fenceTs });
     return isMajority(grants.length, count) ? { type: "canceled" } : undecided(grants);
   }
-  const promotion = earlier ?? propose(environment, promises, count, intent as PromoteIntent);
+  const promotion = earlier ?? propose(environment, promises, intent as PromoteIntent);
   if (typeof promotion === "string") {
     await granting({ type: "cancel", epoch, ballot, fenceTs: 0 }); // the nodes have paused
     throw refused(promotion);
   }
-  const grants = await granting({ type: "accept", epoch, ballot, promotion });
+  const accept = { type: "accept", epoch, ballot, promotion } as const;
+  const ready = promises.filter(({ position }) => isAt(position!, forkIn(promotion)));
+  const needsTrial = earlier === undefined && !isMajority(ready.length, count);
+  if (needsTrial) {
+    const laggards = promises.filter((each) => !ready.includes(each));
+    ready.push(...(await granting({ ...accept, isTrial: true }, laggards)));
+    if (!isMajority(ready.length, count)) return undecided(ready);
+  }
+  const grants = await granting(accept, needsTrial ? ready : undefined);
   return isMajority(grants.length, count) ? { type: "promoted", promotion } : undecided(grants);
 }
 
@@ -150,6 +166,33 @@ export function forkIn({ history, forkTs }: Promotion): Position {
   return { history, timestamp: forkTs };
 }
 
+export function isAt(position: Position, fork: Position): boolean {
+  return position.timestamp === fork.timestamp && leadsTo(position, fork);
+}
+
+/**
+ * Rule 4. A rollback of the primary's files begins no timeline, so the history cannot show that a store is on the other side of one.
+ *
+ * @param isAheadOfSource Whether the store has commits that the primary has lost in that way.
+ */
+export function belongsTo(
+  promotion: Promotion,
+  position: Position,
+  isAheadOfSource: boolean,
+): boolean {
+  const { history, forkTs } = promotion;
+  if (isAheadOfSource && promotion.isAheadOfSource !== true && position.timestamp !== forkTs)
+    return false;
+  return isAncestor(position, history) || startsWith(position.history, history);
+}
+
+/** Whether a ballot among these nodes would need no catch-up. */
+export function isMajorityAtFork(states: readonly PeerState[], count: number): boolean {
+  const up = states.filter(({ position }) => position !== undefined);
+  const fork = forkAmong(up, count);
+  return isMajority(up.filter(({ position }) => isAt(position!, fork)).length, count);
+}
+
 /** Whether a node can get to a fork: by commits, or by a copy that may replace its diverged ones. */
 export function canReach(position: Position, record: StandbyRecord, fork: Position): boolean {
   return leadsTo(position, fork) || mayDiscardFor(record, fork.history);
@@ -160,14 +203,20 @@ export function blockedFork(states: readonly PeerState[], count: number): Positi
   // A node that has yet to reopen as a standby tells no position.
   const up = states.filter(({ position }) => position !== undefined);
   if (!isMajority(up.length, count)) return undefined;
-  const earlier = possiblyDecided(up, count);
-  const fork = earlier === undefined ? chooseFork(up, count, undefined) : forkIn(earlier);
-  return isReachable(fork, up, count) ? undefined : fork;
+  const fork = forkAmong(up, count);
+  return isMajority(up.length - divergedFrom(fork, up).length, count) ? undefined : fork;
 }
 
-function isReachable(fork: Position, nodes: readonly PeerState[], count: number): boolean {
-  const able = nodes.filter(({ position, role }) => canReach(position!, role.site.standby!, fork));
-  return isMajority(able.length, count);
+/** The nodes that cannot reach a fork without discarding commits. */
+export function divergedFrom(fork: Position, nodes: readonly PeerState[]): PeerState[] {
+  return nodes.filter(
+    ({ position, role }) => position && !canReach(position, role.site.standby!, fork),
+  );
+}
+
+function forkAmong(up: readonly PeerState[], count: number): Position {
+  const earlier = possiblyDecided(up, count);
+  return earlier === undefined ? chooseFork(up, undefined) : forkIn(earlier);
 }
 
 function undecided(answers: readonly PeerAnswer[]): BallotResult {
@@ -195,65 +244,64 @@ export function possiblyDecided(
 function propose(
   environment: Environment,
   promises: readonly PeerAnswer[],
-  count: number,
-  { fenceTs, isForced }: PromoteIntent,
+  intent: PromoteIntent,
 ): Promotion | string {
-  const newest = chooseFork(promises, count, fenceTs);
+  const { fenceTs, isForced } = intent;
+  const newest = chooseFork(promises, fenceTs);
   if (newest.timestamp === 0) return "the standby has no data yet; wait for its first copy";
   const isCanceled = promises.some(({ role }) => role.site.standby!.canceledTs >= newest.timestamp);
   const isPlanned = newest.timestamp === fenceTs && !isCanceled;
   if (!isPlanned && !isForced) {
     return "the primary has called this switch off; finish kvsctl standby promote there, and try again";
   }
+  const known = promises.flatMap(({ position, role }) => [
+    position!.history,
+    role.site.standby!.primaryHistory ?? [],
+  ]);
+  const isAheadOfSource = promises.some(
+    (each) => each.isAheadOfSource && isAt(each.position!, newest),
+  );
+  const rivals = [...known.map((each) => each.at(-1)?.id), intent.divergedFrom];
   return {
     clusterId: drawClusterId(environment),
     history: supersede(
-      { ...newest, history: longestHistory(newest, promises) },
+      { ...newest, history: longestHistory(newest, known) },
       drawTimelineId(environment.random),
+      rivals.filter((id) => id !== undefined),
     ),
     forkTs: newest.timestamp,
     isPlanned,
+    ...(isAheadOfSource && { isAheadOfSource }),
     members: promises[0]!.role.members,
     founders: foundersAmong(promises),
   };
 }
 
 /**
- * The newest position that a majority can reach, or else the newest. They differ only if the nodes are on different timelines,
- * as after a restore of the primary. If a node has the fence, only the positions from the fence on count.
+ * The newest position, also if most nodes have diverged from it: only the administrator may give up its commits (rule 7). If a
+ * node has the fence, only the positions from the fence on count.
  */
-function chooseFork(
-  nodes: readonly PeerState[],
-  count: number,
-  fenceTs: Timestamp | undefined,
-): Position {
-  const positions = nodes.map(({ position }) => position!).toSorted(newestFirst);
-  const fence = positions.find(({ timestamp }) => timestamp === fenceTs);
-  const candidates = positions.filter((each) =>
-    fence === undefined ? each.timestamp > 0 : leadsTo(fence, each),
+function chooseFork(nodes: readonly PeerState[], fenceTs: Timestamp | undefined): Position {
+  const sorted = nodes.toSorted((a, b) => b.position!.timestamp - a.position!.timestamp);
+  const fence = sorted.find(({ position }) => position!.timestamp === fenceTs)?.position;
+  const candidates = sorted.filter(
+    ({ position }) => fence === undefined || leadsTo(fence, position!),
   );
-  return (
-    candidates.find((each) => isReachable(each, nodes, count)) ?? candidates[0] ?? positions[0]!
-  );
-}
-
-/** The primary may have begun timelines of which only some nodes have heard, and of which the fork has no commit. */
-function longestHistory(fork: Position, nodes: readonly PeerState[]): History {
-  const known = nodes.flatMap(({ position, role }) => [
-    position!.history,
-    role.site.standby!.primaryHistory ?? [],
-  ]);
-  const later = known.filter((each) => startsWith(each, fork.history) && isAncestor(fork, each));
-  return [fork.history, ...later].toSorted((a, b) => b.length - a.length)[0]!;
+  const newest = candidates.find((each) => !candidates.some((other) => givesWay(each, other)));
+  return (newest ?? sorted[0]!).position!;
 }
 
 /** A later timeline counts before a later commit, for an old primary's nodes replace their diverged stores one by one. */
-function newestFirst(a: Position, b: Position): number {
-  return timelineStartOf(b) - timelineStartOf(a) || b.timestamp - a.timestamp;
+function givesWay({ position, role }: PeerState, other: PeerState): boolean {
+  const [own, later] = [reachedIn(position!), reachedIn(other.position!)];
+  const record = role.site.standby!;
+  return supersedes(later, own) || (mayDiscardFor(record, later) && !mayDiscardFor(record, own));
 }
 
-function timelineStartOf({ history, timestamp }: Position): Timestamp {
-  return history.findLast(({ forkTs }) => forkTs < timestamp)?.forkTs ?? 0;
+/** The primary may have begun timelines of which only some nodes have heard, and of which the fork has no commit. */
+function longestHistory(fork: Position, known: readonly History[]): History {
+  const later = known.filter((each) => startsWith(each, fork.history) && isAncestor(fork, each));
+  return [fork.history, ...later].toSorted((a, b) => b.length - a.length)[0]!;
 }
 
 /** The disks of the nodes that have answered, and the last known ones of the others. */

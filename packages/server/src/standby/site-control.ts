@@ -1,4 +1,4 @@
-import { type HttpRequest, type HttpResponse } from "@kvs/env";
+import { type CancelSignal, type HttpRequest, type HttpResponse } from "@kvs/env";
 import {
   type AnswerTo,
   type FenceRequest,
@@ -20,6 +20,8 @@ export interface SiteControl {
   promote(options: {
     readonly isForced: boolean;
     readonly isBack: boolean;
+    /** Canceled when the caller no longer awaits the answer. */
+    readonly signal?: CancelSignal | undefined;
   }): Promise<PromotionResult>;
   /**
    * Ends the primary's writes for the sake of a standby.
@@ -56,12 +58,13 @@ export function isStandbyRequest(request: { readonly type: string }): request is
 export async function answerStandby(
   site: SiteControl | undefined,
   request: StandbyRequest,
+  signal: CancelSignal | undefined,
 ): Promise<AnswerTo<StandbyRequest> | void> {
   if (site === undefined) {
     throw protocolError("BAD_OPTION", "this server cannot be a primary or a standby of another");
   }
   if (request.type === "standbyStatus") return site.status();
-  if (request.type === "promote") return site.promote(request);
+  if (request.type === "promote") return site.promote({ ...request, signal });
   if (request.type === "fence") return site.fence(request.standby);
   if (request.type === "discardDiverged") return site.discardDiverged();
   return site.cancelPromotion(request.fenceVersion, request.disks);

@@ -12,6 +12,7 @@ import { type Timestamp } from "@kvs/txn";
 import * as z from "zod/mini";
 import { HISTORY } from "../follow/history-schema.ts";
 import { type Position } from "../follow/history.ts";
+import { type CopyProgress } from "../follow/puller.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { originIn } from "../web-origins.ts";
@@ -31,10 +32,14 @@ export interface PeerState {
   readonly isActive?: boolean | undefined;
   /** Of a standby. */
   readonly position?: Position | undefined;
+  /** Of a standby: as `HistoryNote.isAheadOfSource`. */
+  readonly isAheadOfSource?: boolean | undefined;
   /** Of a standby: whether it has the primary's commits for the others, or will have them after its copy. */
   readonly feed?: "ready" | "soon" | "none" | undefined;
   /** Of a standby: the fork to which it is catching up. */
   readonly catchUpTs?: Timestamp | undefined;
+  /** Of a standby that catches up by a copy. */
+  readonly copy?: CopyProgress | undefined;
   /** Of a standby: what keeps it from accepting a promotion. */
   readonly obstacle?: string | undefined;
 }
@@ -42,7 +47,12 @@ export interface PeerState {
 export type PeerRequest =
   | { readonly type: "state" | "discard" }
   | (Ballot & { readonly type: "promise" })
-  | (Ballot & { readonly type: "accept"; readonly promotion: Promotion })
+  /** In a trial the node only goes to the fork. One that does not know trials accepts, which is safe. */
+  | (Ballot & {
+      readonly type: "accept";
+      readonly promotion: Promotion;
+      readonly isTrial?: boolean | undefined;
+    })
   | (Ballot & { readonly type: "cancel"; readonly fenceTs: Timestamp });
 
 interface Ballot {
@@ -61,8 +71,10 @@ const STATE = {
   role: NEXT_ROLE,
   isActive: z.optional(z.boolean()),
   position: z.optional(z.object({ history: HISTORY, timestamp: COUNT })),
+  isAheadOfSource: z.optional(z.boolean()),
   feed: z.optional(z.enum(["ready", "soon", "none"])),
   catchUpTs: z.optional(COUNT),
+  copy: z.optional(z.object({ copiedBytes: COUNT, totalBytes: z.optional(COUNT) })),
   obstacle: z.optional(z.string()),
 };
 const BALLOT = { epoch: COUNT, ballot: COUNT };
@@ -73,7 +85,12 @@ const MESSAGE = z.object({
   request: z.union([
     z.object({ type: z.enum(["state", "discard"]) }),
     z.object({ ...BALLOT, type: z.literal("promise") }),
-    z.object({ ...BALLOT, type: z.literal("accept"), promotion: PROMOTION }),
+    z.object({
+      ...BALLOT,
+      type: z.literal("accept"),
+      promotion: PROMOTION,
+      isTrial: z.optional(z.boolean()),
+    }),
     z.object({ ...BALLOT, type: z.literal("cancel"), fenceTs: COUNT }),
   ]),
 });

@@ -12,6 +12,8 @@ export interface Promotion {
   readonly forkTs: Timestamp;
   /** Whether that commit is the primary's fence. */
   readonly isPlanned: boolean;
+  /** Whether it is a commit that the primary has lost in a rollback of its files. */
+  readonly isAheadOfSource?: boolean | undefined;
   /** The first voters, also those that are down. */
   readonly members: readonly NodeRecord[];
   /** The one data directory of each node that may become a member. */

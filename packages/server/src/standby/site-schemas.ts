@@ -14,6 +14,7 @@ export const PROMOTION: z.ZodMiniType<Promotion> = z.object({
   history: HISTORY,
   forkTs: COUNT,
   isPlanned: z.boolean(),
+  isAheadOfSource: z.optional(z.boolean()),
   members: MEMBERS,
   founders: DISKS,
 });

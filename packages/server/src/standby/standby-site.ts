@@ -11,20 +11,29 @@ import {
 import { type NodeRecord, type PromotionResult, type StandbyStatus } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { type CommitSource } from "../follow/commit-source.ts";
-import { type Position, forkOf, isAncestor, startsWith } from "../follow/history.ts";
+import { type Position, forkOf, leadsTo } from "../follow/history.ts";
 import { NodeSource } from "../follow/node-source.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { type NodeFile } from "../replication/node-file.ts";
 import { Acceptor } from "./acceptor.ts";
+import { BallotBudget } from "./ballot-budget.ts";
 import { fencePrimary } from "./fence-primary.ts";
 import { Laggards } from "./laggards.ts";
 import { OtherSiteClient, causeOf } from "./other-site.ts";
+import { PromoteCommand } from "./promote-command.ts";
 import {
   type Intent,
+  type PromoteIntent,
+  type BallotResult,
+  belongsTo,
   blockedFork,
   canReach,
   decidedAmong,
+  divergedFrom,
+  forkIn,
+  isAt,
   isMajority,
+  isMajorityAtFork,
   possiblyDecided,
   refused,
   resultOf,
@@ -38,13 +47,8 @@ import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-
 const LOOK_MS = 500;
 /** A promotion that has not gone on for so long has lost the node that drove it. */
 const ABANDONED_MS = 15_000;
-/**
- * How long a node starts ballots, not counting its waits for a catch-up, and its longest pause between two. The pause is random,
- * so that rivals drift apart.
- */
-const BALLOTS = { totalMs: 20_000, pauseMs: 500 } as const;
-
-const DISCARD_ADVICE = "save them with kvsctl standby export, then run kvsctl standby discard";
+/** The longest pause between two ballots. It is random, so that rivals drift apart. */
+const BALLOT_PAUSE_MS = 500;
 
 type Condition = Pick<StandbyStatus, "state" | "cause" | "forkVersion">;
 
@@ -76,7 +80,9 @@ export class StandbySite implements SiteRole {
   /** The fork of a promotion that cannot succeed unless this node discards commits. */
   #blocked: Position | undefined;
   /** The latest command that has not ended. */
-  #command: { readonly isForced: boolean; readonly result: Promise<PromotionResult> } | undefined;
+  #latest:
+    | { readonly command: PromoteCommand; readonly result: Promise<PromotionResult> }
+    | undefined;
 
   constructor(deps: RoleDependencies & StandbyParts) {
     const { environment, tls, otherSite, file, follower } = deps;
@@ -116,41 +122,90 @@ export class StandbySite implements SiteRole {
     };
   }
 
-  promote({ isForced, isBack }: Parameters<SiteRole["promote"]>[0]): Promise<PromotionResult> {
+  promote({
+    isForced,
+    isBack,
+    signal,
+  }: Parameters<SiteRole["promote"]>[0]): Promise<PromotionResult> {
     if (isBack) {
       const message = "this cluster has just become a standby; look at its status again";
       return Promise.reject(refused(message));
     }
     // A caller whose time has run out repeats the command. During a long catch-up such commands would pile up.
-    if (this.#command?.isForced === isForced && this.#laggards.areAwaited)
-      return this.#command.result;
-    const result = this.#promote(isForced).finally(() => {
-      if (this.#command?.result === result) this.#command = undefined;
-    });
-    this.#command = { isForced, result };
+    const latest = this.#latest;
+    if (
+      latest?.command.isForced === isForced &&
+      (latest.command.hasWaited || this.#laggards.areAwaited)
+    ) {
+      latest.command.addCaller(signal);
+      return latest.result;
+    }
+    const command = new PromoteCommand(this.#deps.environment.clock, isForced);
+    command.addCaller(signal);
+    const result = this.#driving
+      .run(() => this.#promote(command))
+      .catch((error: unknown) => command.fail(error, this.#closing.signal))
+      .finally(() => {
+        if (this.#latest?.command === command) this.#latest = undefined;
+      });
+    this.#latest = { command, result };
     return result;
   }
 
-  #promote(isForced: boolean): Promise<PromotionResult> {
-    const { environment, follower } = this.#deps;
-    return this.#driving.run(async () => {
-      const up = await this.#afterCatchUp(await this.#survey());
-      const earlier = this.#promotion ?? (await this.#finishEarlier(up));
-      if (earlier !== undefined) return resultOf(earlier);
-      await this.#acting.run(() => this.#acceptor.resume());
-      const disks = up.map(({ diskId }) => diskId!);
-      const { signal } = this.#closing;
-      const order = { environment, follower, other: this.#other, disks, isForced, signal };
-      const fenceTs = await fencePrimary(order).catch((error: unknown) => {
-        if (this.#promotion !== undefined) return undefined; // another command has succeeded meanwhile
-        if (!isForced || signal.aborted) throw error;
-        const fields = { error: causeOf(error) };
-        environment.trace.event("warn", "server.standby", "the promotion is forced", fields);
-        return undefined;
-      });
-      const intent = { type: "promote", fenceTs, isForced } as const;
-      return resultOf((await this.#decide(await this.#survey(), intent))!);
+  async #promote(command: PromoteCommand): Promise<PromotionResult> {
+    command.noteTurn();
+    const intent = await this.#prepare(
+      await this.#afterCatchUp(await this.#survey(), command),
+      command,
+    );
+    return resultOf(
+      this.#promotion ?? (await this.#decide(await this.#survey(), intent, command))!,
+    );
+  }
+
+  /** Ends earlier ballots, and fences the primary. The result has no use if the standby is promoted meanwhile. */
+  async #prepare(first: readonly PeerState[], command: PromoteCommand): Promise<PromoteIntent> {
+    const { environment, follower, members } = this.#deps;
+    const { isForced } = command;
+    const unfenced = { type: "promote", fenceTs: undefined, isForced } as const;
+    if (this.#promotion !== undefined) return unfenced;
+    const up = await this.#finishEarlier(first, command);
+    if (this.#promotion !== undefined) return unfenced;
+    await this.#acting.run(() => this.#acceptor.resume());
+    const blocked = blockedFork(up, members.length);
+    if (blocked !== undefined) throw twoBranches(up, blocked);
+    const fenceTs = await fencePrimary({
+      environment,
+      follower,
+      other: this.#other,
+      disks: up.map(({ diskId }) => diskId!),
+      isForced,
+      mayLoseUpToMs: command.mayLoseUpToMs,
+      missing: (position) => this.#missing(position),
+      signal: this.#closing.signal,
+    }).catch((error: unknown) => {
+      if (this.#promotion === undefined) throw error; // otherwise another command has succeeded meanwhile
+      return undefined;
     });
+    return { ...unfenced, fenceTs, divergedFrom: follower.divergedTimeline };
+  }
+
+  /** As `FenceOrder.missing`. */
+  async #missing(goal: Position): Promise<readonly string[]> {
+    const { members } = this.#deps;
+    const having = (await this.#survey()).filter(
+      ({ position }) => position && leadsTo(goal, position),
+    );
+    if (this.#promotion !== undefined || isMajority(having.length, members.length)) return [];
+    return members
+      .map(({ name }) => name)
+      .filter((name) => having.every((each) => each.name !== name));
+  }
+
+  /** Whether the other site answers as a primary that takes writes. */
+  async #isPrimaryUp(): Promise<boolean> {
+    const state = await this.#other?.state(this.#deps.environment).catch(causeOf);
+    return typeof state === "object" && state.role === "primary";
   }
 
   fence(): Promise<Timestamp> {
@@ -172,7 +227,7 @@ export class StandbySite implements SiteRole {
   }
 
   async discardDiverged(): Promise<boolean> {
-    const answers = await this.#askAll({ type: "discard" }, this.#peers.others);
+    const answers = await this.#askAll({ type: "discard" });
     return answers.some(({ isGranted }) => isGranted);
   }
 
@@ -203,8 +258,8 @@ export class StandbySite implements SiteRole {
     const { state, forkTs, error } = follower.status();
     if (file.nextRole !== undefined) return { state: "promoting" };
     if (this.#leftOut?.isDiverged === true) {
-      const cause = `the other nodes were promoted without this node's newest commits; ${DISCARD_ADVICE}`;
-      const forkVersion = forkOf(follower.position.history, this.#promotion!.history);
+      const forkVersion = sharedVersion(follower.position, forkIn(this.#promotion!));
+      const cause = `the other nodes were promoted without this node's newest commits; ${discardAdvice(forkVersion)}`;
       return { state: "diverged", cause, forkVersion };
     }
     if (this.#leftOut !== undefined) {
@@ -217,7 +272,7 @@ export class StandbySite implements SiteRole {
     if (inBallot !== undefined) return inBallot;
     if (state === "paused") return { state: "promoting", cause: this.#waitsFor() };
     if (state === "diverged") {
-      const cause = `this node has commits that the primary lacks; check --standby-of, or ${DISCARD_ADVICE}`;
+      const cause = `this node has commits that the primary lacks; check --standby-of, or ${discardAdvice(forkTs)}`;
       return { state, cause, forkVersion: forkTs };
     }
     if (this.#other === undefined && state !== "following") {
@@ -232,11 +287,12 @@ export class StandbySite implements SiteRole {
   #ballotCondition(): Condition | undefined {
     const { follower } = this.#deps;
     const { state } = follower.status();
-    const { catchUp } = this.#acceptor;
+    const { catchUp, missedFork } = this.#acceptor;
     if (catchUp?.progress !== undefined)
       return state === "diverged" ? undefined : { state: "promoting", cause: this.#waitsFor() };
-    if (this.#blocked !== undefined && ["paused", "connecting"].includes(state))
-      return beyondFork(follower.position, this.#blocked);
+    const blocked = this.#blocked ?? missedFork;
+    if (blocked !== undefined && ["paused", "connecting"].includes(state))
+      return beyondFork(follower.position, blocked);
     return undefined;
   }
 
@@ -247,20 +303,25 @@ export class StandbySite implements SiteRole {
 
   #state(): PeerState {
     const { file, follower, members } = this.#deps;
-    const { state, error } = follower.status();
-    const isStarting = error === undefined && (state === "connecting" || state === "copying");
-    const { catchUp, record } = this.#acceptor;
-    const isReady = state === "following" && !record.mayDiscard;
+    const { catchUp } = this.#acceptor;
     const condition = this.#condition();
     return {
       name: this.#name,
       diskId: file.diskId,
       role: file.nextRole ?? { ...roleIn(file), members },
       position: follower.position,
-      feed: isReady ? "ready" : isStarting || state === "following" ? "soon" : "none",
+      isAheadOfSource: follower.isAheadOfSource || undefined,
+      feed: this.#feed(),
       catchUpTs: catchUp?.progress?.version,
+      copy: catchUp?.progress && follower.copyProgress,
       obstacle: condition.state === "diverged" ? condition.cause : catchUp?.describe(),
     };
+  }
+
+  #feed(): PeerState["feed"] {
+    const { state, error } = this.#deps.follower.status();
+    if (state === "following") return this.#acceptor.record.mayDiscard ? "soon" : "ready";
+    return error === undefined && (state === "connecting" || state === "copying") ? "soon" : "none";
   }
 
   async #look(): Promise<number> {
@@ -268,8 +329,10 @@ export class StandbySite implements SiteRole {
     if (this.#closing.signal.aborted || this.#promotion !== undefined) return LOOK_MS;
     this.#chooseSources(up);
     const acceptor = this.#acceptor;
-    if (acceptor.record.mayDiscard && this.#deps.follower.status().state === "following") {
-      await this.#acting.run(() => acceptor.save({ mayDiscard: false }));
+    if (this.#deps.follower.status().state === "following") {
+      acceptor.missedFork = undefined;
+      if (acceptor.record.mayDiscard)
+        await this.#acting.run(() => acceptor.save({ mayDiscard: false }));
     }
     if ((acceptor.waitedMs ?? 0) > ABANDONED_MS) {
       await this.#acting.run(() => acceptor.resume());
@@ -334,10 +397,15 @@ export class StandbySite implements SiteRole {
     if (this.#laggards.areAwaited) this.#acceptor.keepWaiting();
   }
 
-  /** Rule 9. @param up The latest survey. @returns The first one in which the promotion waits for no node. */
-  async #afterCatchUp(up: readonly PeerState[]): Promise<readonly PeerState[]> {
+  /** Rules 9 and 10. @param up The latest survey. @returns The first one in which the promotion waits for no node or caller. */
+  async #afterCatchUp(
+    up: readonly PeerState[],
+    command: PromoteCommand | undefined,
+  ): Promise<readonly PeerState[]> {
+    const mustWait = (): boolean => this.#laggards.areAwaited || command?.needsCaller === true;
     let latest = up;
-    while (this.#promotion === undefined && this.#laggards.areAwaited) {
+    while (this.#promotion === undefined && mustWait()) {
+      command?.noteWait();
       await this.#sleep(LOOK_MS);
       latest = await this.#survey();
     }
@@ -361,49 +429,82 @@ export class StandbySite implements SiteRole {
     );
   }
 
-  /** Completes a promotion that some nodes have accepted, or frees them of it. */
-  async #finishEarlier(up: readonly PeerState[]): Promise<Promotion | undefined> {
+  /**
+   * Completes a promotion that some nodes have accepted, or frees them of it. After a wait it also lets the nodes follow again,
+   * which the last ballot has paused.
+   *
+   * @returns The nodes that are up afterwards.
+   */
+  async #finishEarlier(
+    up: readonly PeerState[],
+    command?: PromoteCommand,
+  ): Promise<readonly PeerState[]> {
     this.#requireMajority(up);
-    if (up.every(({ role }) => role.site.standby?.accepted === undefined)) return undefined;
-    return this.#decide(up, { type: "cancel", fenceTs: 0 });
+    const isAccepted = up.some(({ role }) => role.site.standby?.accepted !== undefined);
+    if (!isAccepted && command?.hasWaited !== true) return up;
+    const promotion = await this.#decide(up, { type: "cancel", fenceTs: 0 }, command);
+    return promotion === undefined ? this.#survey() : up;
   }
 
   /** Runs ballots until one decides. @returns `undefined` if it has canceled. */
-  async #decide(first: readonly PeerState[], intent: Intent): Promise<Promotion | undefined> {
-    const { environment, file, members } = this.#deps;
-    const { clock, random } = environment;
-    let endMs = clock.monotonicMs() + BALLOTS.totalMs;
+  async #decide(
+    first: readonly PeerState[],
+    firstIntent: Intent,
+    command?: PromoteCommand,
+  ): Promise<Promotion | undefined> {
+    const { environment, members } = this.#deps;
+    const budget = new BallotBudget(environment.clock);
+    let intent = firstIntent;
     let granted: readonly string[] = [];
-    let lateCount = 0;
-    for (let up = first; this.#promotion === undefined; up = await this.#survey()) {
+    let seen = first;
+    while (this.#promotion === undefined) {
       // A ballot that will cancel has no use for a catch-up.
-      if (intent.type === "promote" || this.#mayBeDecided(up)) {
-        const startMs = clock.monotonicMs();
-        up = await this.#afterCatchUp(up);
-        endMs += clock.monotonicMs() - startMs;
-        if (this.#promotion !== undefined) break;
+      const mayWait = intent.type === "promote" || this.#mayBeDecided(seen);
+      const up = mayWait ? await this.#afterCatchUp(seen, command) : seen;
+      if (this.#promotion !== undefined) break;
+      if (up !== seen) budget.noteWait(isMajorityAtFork(up, members.length));
+      if (budget.isSpent) throw this.#disagreement(up, granted, intent);
+      const renewed = up === seen ? undefined : await this.#renew(intent, command);
+      budget.skip();
+      if (renewed !== undefined) {
+        [intent, seen] = [renewed, await this.#survey()];
+        continue;
       }
-      // The first ballot that ends late may have begun a catch-up that succeeds, so one more follows it.
-      if (lateCount > 1) throw this.#disagreement(up, granted, intent);
-      const promised = up.map(({ role }) => role.site.standby?.promised ?? 0);
-      const peers = this.#recordsOf(up);
-      const electorate = {
-        count: members.length,
-        epoch: file.site!.epoch,
-        ballot: Math.max(...promised, this.#acceptor.record.promised) + 1,
-        ask: (request: PeerRequest) => this.#askAll(request, peers),
-      };
-      const result = await runBallot(environment, electorate, intent);
+      const result = await this.#runBallot(up, intent);
       if (result.type === "canceled") return undefined;
-      if (result.type === "promoted") {
-        await this.#acting.run(() => this.#joinDecided(result.promotion));
-        return result.promotion;
-      }
+      if (result.type === "promoted") return result.promotion;
       ({ granted } = result);
-      if (clock.monotonicMs() > endMs) lateCount++;
-      await this.#sleep(random.below(BALLOTS.pauseMs));
+      await this.#sleep(environment.random.below(BALLOT_PAUSE_MS));
+      seen = await this.#survey();
+      budget.noteBallot();
     }
     return this.#promotion;
+  }
+
+  /**
+   * Rule 10. A command without force needs nothing of the kind, because its fence holds until a ballot calls it off.
+   *
+   * @returns `undefined` if the intent holds after a wait.
+   */
+  async #renew(intent: Intent, command: PromoteCommand | undefined): Promise<Intent | undefined> {
+    if (intent.type !== "promote" || !intent.isForced || !(await this.#isPrimaryUp()))
+      return undefined;
+    return this.#prepare(await this.#afterCatchUp(await this.#survey(), command), command!);
+  }
+
+  async #runBallot(up: readonly PeerState[], intent: Intent): Promise<BallotResult> {
+    const { environment, file, members } = this.#deps;
+    const promised = up.map(({ role }) => role.site.standby?.promised ?? 0);
+    const electorate = {
+      count: members.length,
+      epoch: file.site!.epoch,
+      ballot: Math.max(...promised, this.#acceptor.record.promised) + 1,
+      ask: (request: PeerRequest, only = up) => this.#askAll(request, only),
+    };
+    const result = await runBallot(environment, electorate, intent);
+    if (result.type === "promoted")
+      await this.#acting.run(() => this.#joinDecided(result.promotion));
+    return result;
   }
 
   /** The node also closes when it is promoted by another node's ballot, which is no failure of the command. */
@@ -429,13 +530,17 @@ export class StandbySite implements SiteRole {
     return unfinished(why, intent.type === "promote" && intent.fenceTs !== undefined);
   }
 
-  async #askAll(request: PeerRequest, peers: readonly NodeRecord[]): Promise<PeerAnswer[]> {
+  /** @param only Default: all nodes, also those that seem to be down. */
+  async #askAll(request: PeerRequest, only?: readonly PeerState[]): Promise<PeerAnswer[]> {
+    const isAsked = only?.some(({ name }) => name === this.#name) ?? true;
     const [own, others] = await Promise.all([
-      this.#handle(request, undefined),
-      this.#peers.ask(request, peers),
+      isAsked ? this.#handle(request, undefined) : [],
+      this.#peers.ask(request, only && this.#recordsOf(only)),
     ]);
     // A node that has learned of a promotion meanwhile has no vote any more.
-    return [own, ...others].filter((each) => request.type === "discard" || this.#isFellow(each));
+    return [own, others]
+      .flat()
+      .filter((each) => request.type === "discard" || this.#isFellow(each));
   }
 
   async #handle(request: PeerRequest, from: PeerState | undefined): Promise<PeerAnswer> {
@@ -463,13 +568,14 @@ export class StandbySite implements SiteRole {
   async #discard(): Promise<boolean> {
     const { environment, follower } = this.#deps;
     if (this.#condition().state !== "diverged") return false;
-    const blocked = this.#blocked;
+    const blocked = this.#blocked ?? this.#acceptor.missedFork;
     const discardsFor =
       this.#promotion?.history.at(-1)!.id ??
       (follower.status().state === "diverged"
         ? follower.divergedTimeline
         : blocked?.history.findLast(({ forkTs }) => forkTs < blocked.timestamp)?.id);
     this.#blocked = undefined;
+    this.#acceptor.missedFork = undefined;
     await this.#acceptor.save({ mayDiscard: true, discardsFor });
     const fields = { version: follower.position.timestamp };
     environment.trace.event("warn", "server.standby", "diverged commits are discarded", fields);
@@ -512,7 +618,8 @@ export class StandbySite implements SiteRole {
   /** Becomes a member of the promoted cluster of which `role` is a node (rules 3 and 4). */
   async #join(role: NextRole): Promise<void> {
     const { file, follower } = this.#deps;
-    const { clusterId, history, members, founders } = role.site.promotion!;
+    const promotion = role.site.promotion!;
+    const { clusterId, members, founders } = promotion;
     const nodeId = founders.find(({ diskId }) => diskId === file.diskId)?.id;
     if (nodeId === undefined || role.members.every(({ id }) => id !== nodeId)) {
       this.#leftOut = { role, isDiverged: false };
@@ -520,7 +627,7 @@ export class StandbySite implements SiteRole {
     }
     await this.#acceptor.catchUp?.stop();
     const position = await follower.pause();
-    const belongs = isAncestor(position, history) || startsWith(position.history, history);
+    const belongs = belongsTo(promotion, position, follower.isAheadOfSource);
     if (!belongs && !this.#acceptor.record.mayDiscard) {
       this.#leftOut = { role, isDiverged: true };
       return;
@@ -540,12 +647,40 @@ export class StandbySite implements SiteRole {
   }
 }
 
-function beyondFork({ history }: Position, fork: Position): Condition {
+function beyondFork(position: Position, fork: Position): Condition {
+  const forkVersion = sharedVersion(position, fork);
   const cause =
     "this node has commits beyond the fork of the promotion, which needs its vote; start the nodes that are down, " +
-    `or ${DISCARD_ADVICE}`;
-  const forkVersion = Math.min(forkOf(history, fork.history) ?? 0, fork.timestamp);
+    `or ${discardAdvice(forkVersion)}`;
   return { state: "diverged", cause, forkVersion };
+}
+
+/** The refusal of a promotion that has to give up the commits of some nodes, or those of the others. */
+function twoBranches(up: readonly PeerState[], fork: Position): KvsError {
+  const diverged = divergedFrom(fork, up);
+  const holders = up.filter(({ position }) => position && isAt(position, fork));
+  const [names, newest] = [diverged, holders].map((nodes) =>
+    nodes
+      .map(({ name }) => name)
+      .toSorted()
+      .join(", "),
+  );
+  const forkVersion = Math.min(...diverged.map(({ position }) => sharedVersion(position!, fork)));
+  return refused(
+    `the newest data, version ${fork.timestamp} on ${newest}, lack commits of ${names}. To promote the newest data without ` +
+      `those commits, ${discardAdvice(forkVersion)}. To promote those commits instead, stop ${newest}. Then repeat the command`,
+  );
+}
+
+/** The last commit that a diverged store shares with a fork; 0 if the histories do not tell, as after a rollback. */
+function sharedVersion({ history, timestamp }: Position, fork: Position): Timestamp {
+  const sharedTs = Math.min(forkOf(history, fork.history) ?? 0, fork.timestamp);
+  return sharedTs < timestamp ? sharedTs : 0;
+}
+
+/** The export needs the version, because a standby's node notes no fork, and there may be no new primary to ask yet. */
+function discardAdvice(forkVersion: Timestamp | undefined): string {
+  return `save them with kvsctl standby export --after ${forkVersion ?? 0}, then run kvsctl standby discard`;
 }
 
 /** What a peer shows to follow this node without TLS: a random number of the data directory that no status reports. */

@@ -1,9 +1,16 @@
+import { CancelSource } from "@kvs/env";
 import { expect, test } from "vitest";
+import { NodeSource } from "../../src/index.ts";
 import { type Sites, withSites } from "./sites-world.ts";
 
 const STANDBY = ["b1", "b2", "b3"];
 /** Longer than each time limit of a promotion. */
 const SLOW_MS = 30_000;
+const FATES = {
+  slow: { type: "delay", micros: SLOW_MS * 1000 },
+  hung: { type: "delay", micros: 3_600_000_000 },
+  "full disk": { type: "error", code: "DISK_FULL" },
+} as const;
 
 /** Stops the standby's nodes in this order, each with one commit more, ends the primary, and starts the nodes of `up`. */
 async function staggerAndRestart(
@@ -21,7 +28,7 @@ async function staggerAndRestart(
 }
 
 /** Gives each copy that a node of the standby takes a fate, at its first write. @returns The hosts of the copies so far. */
-function onCopies(sites: Sites, fate: "slow" | "full disk"): readonly string[] {
+function onCopies(sites: Sites, fate: keyof typeof FATES): readonly string[] {
   const copies: string[] = [];
   const beginning = new Set<string>();
   sites.onDiskCall = (host, { operation, path }) => {
@@ -29,9 +36,7 @@ function onCopies(sites: Sites, fate: "slow" | "full disk"): readonly string[] {
     if (operation === "open") beginning.add(host);
     if (operation !== "writeAt" || !beginning.delete(host)) return undefined;
     copies.push(host);
-    return fate === "slow"
-      ? { type: "delay", micros: SLOW_MS * 1000 }
-      : { type: "error", code: "DISK_FULL" };
+    return FATES[fate];
   };
   return copies;
 }
@@ -74,7 +79,9 @@ test("while nodes catch up, the status has their progress, and further commands 
     expect(catchUp!.copiedBytes).toBeGreaterThan(0);
     expect(catchUp!.totalBytes).toBeGreaterThan(0);
     expect(cause).toMatch(/copies the data of b3:5000: [\d.]+ of about [\d.]+ MB/);
-    expect(sites.status("b3")!.cause).toBe("the promotion waits for b1, b2 to catch up");
+    expect(sites.status("b3")!.cause).toMatch(
+      /^the promotion waits for b1 \([\d.]+ of about [\d.]+ MB\), b2 \(.* MB\) to catch up$/,
+    );
     const results = await Promise.all([first, ...STANDBY.map((host) => sites.promote(host, true))]);
     expect(new Set(results.map(({ timeline }) => timeline)).size).toBe(1);
     expect(copies.toSorted()).toEqual(["b1", "b2"]);
@@ -131,6 +138,120 @@ test("a promotion whose copies fail ends with their cause, and succeeds once tha
     await expectAllWrites(sites, ["b2", "b3"]);
   }));
 
+test("a promotion ends with the cause if the disk of its own node hangs during the copy", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY, ["b2", "b3"]);
+    onCopies(sites, "hung");
+
+    await expect(sites.promote("b2", true)).rejects.toThrow(
+      /b2: this node did not catch up: its copy has stood still/,
+    );
+  }));
+
+test("a promotion does not repeat for long a copy that fails late", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY, ["b2", "b3"]);
+    const copies = onCopies(sites, "slow");
+    const delay = sites.onDiskCall!;
+    sites.onDiskCall = (host, call) =>
+      call.operation === "rename" && call.path.endsWith(".restoring")
+        ? FATES["full disk"]
+        : delay(host, call);
+
+    await expect(sites.promote("b3", true)).rejects.toThrow(/b2: .*no space is left/);
+
+    expect(copies).toEqual(["b2", "b2"]);
+  }));
+
+test.each([{ up: STANDBY }, { up: ["b2", "b3"] }])(
+  "a primary that returns during the copies of a forced promotion of $up loses no write",
+  ({ up }) =>
+    withSites({ a: 1, b: 3 }, async (sites) => {
+      await staggerAndRestart(sites, STANDBY, up);
+      const copies = onCopies(sites, "slow");
+      const promoting = sites.promote("b3", true);
+      await sites.until(() => copies.length === up.length - 1);
+
+      await sites.restart("a1");
+      await sites.write("a", 2);
+
+      expect(await promoting).toMatchObject({ isPlanned: true });
+      await sites.expectPrimary("b", "a");
+    }),
+);
+
+test("--force does not give up writes that a primary has taken while the command waited", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY);
+    const copies = onCopies(sites, "slow");
+    const request = new CancelSource();
+    const order = { isForced: true, isBack: false, signal: request.signal };
+    sites.site("b3").promote(order).catch(String);
+    await sites.until(() => copies.length === 2);
+
+    await sites.restart("a1");
+    for (const host of STANDBY)
+      sites.simulation.network.override("a1", host, { bandwidthBytesPerSecond: 10_000 });
+    const noise = sites.simulation.random.fill(new Uint8Array(300_000));
+    await (await sites.app("a1")).kv.put("large", noise);
+    // The command gives up after ten seconds, between two requests of its caller.
+    await sites.until(() => sites.status("b3")!.state !== "promoting");
+    await sites.sleep(5000);
+    request.cancel();
+    await sites.sleep(8000);
+
+    await expect(sites.promote("b3", true)).rejects.toThrow(
+      /has taken writes since this command began/,
+    );
+    expect(sites.status("a1")).toMatchObject({ role: "primary" });
+  }));
+
+test("a command that is interrupted during the copies promotes nothing, and the copies serve the next one", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY, ["b2", "b3"]);
+    const { version } = sites.status("b3")!;
+    const copies = onCopies(sites, "slow");
+    const caller = new NodeSource(sites.environment, { address: "b3:5000" });
+    caller.ask({ type: "promote", isForced: true, isBack: false }, 2 * SLOW_MS).catch(String);
+    await sites.sleep(SLOW_MS - 2000);
+
+    await caller.close();
+    await sites.sleep(SLOW_MS);
+
+    for (const host of ["b2", "b3"])
+      expect(sites.status(host)).toMatchObject({ role: "standby", state: "connecting", version });
+    await sites.promote("b2", true);
+    expect(copies).toEqual(["b2"]);
+  }));
+
+test("a caller whose time runs out during the copies repeats the command until it succeeds", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY);
+    const copies = onCopies(sites, "slow");
+    const caller = new NodeSource(sites.environment, { address: "b3:5000" });
+    const request = { type: "promote", isForced: true, isBack: false } as const;
+
+    await sites.until(() => caller.ask(request, 7000).then(Boolean, () => false));
+
+    expect(copies.toSorted()).toEqual(["b1", "b2"]);
+    await expectAllWrites(sites);
+  }));
+
+test("a planned switch does not fence the primary while most nodes take a copy", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    const copies = onCopies(sites, "slow");
+    for (const host of ["b2", "b3"]) sites.loseDisk(host);
+    for (const host of ["b2", "b3"]) await sites.restart(host);
+    await sites.until(() => copies.length === 2);
+
+    await expect(sites.promote("b1")).rejects.toThrow(
+      /too far behind for a short switch, on b2, b3/,
+    );
+
+    await sites.expectPrimary("a", "b");
+    expect(copies).toHaveLength(2);
+  }));
+
 test("a switch can be called off while nodes catch up", () =>
   withSites({ a: 1, b: 3 }, async (sites) => {
     for (const host of ["b2", "b3"]) await sites.stop(host);
@@ -182,14 +303,24 @@ test("a node beyond a fork that a lost node may have accepted keeps its commits 
   withSites({ a: 1, b: 3 }, async (sites) => {
     await staggerAndRestart(sites, STANDBY, ["b1", "b2"]);
     const { version } = sites.status("b2")!;
-    const copies = onCopies(sites, "slow");
+    // The disk of b1 hangs from the moment at which it is at the fork, and b2 accepts alone.
+    const hung = Promise.withResolvers<void>();
+    sites.onDiskCall = (host, { path }) => {
+      const isAtFork = host === "b1" && sites.status("b1")?.version === version;
+      if (!isAtFork || !path.includes("node.json")) return undefined;
+      hung.resolve();
+      return FATES.hung;
+    };
     void sites.promote("b1", true);
-    await sites.until(() => copies.length > 0);
+    await hung.promise;
+    await sites.sleep(500);
     sites.crash("b1");
     sites.onDiskCall = undefined;
     await sites.restart("b3");
 
-    await expect(sites.promote("b2", true)).rejects.toThrow(/b3: .*standby export.*discard/);
+    await expect(sites.promote("b2", true)).rejects.toThrow(
+      new RegExp(`b3: .*standby export --after ${version}.*discard`),
+    );
 
     expect(sites.status("b3")).toMatchObject({ state: "diverged", forkVersion: version });
     expect(await sites.keys("b3")).toEqual(sites.written);

@@ -105,6 +105,29 @@ test.each([
     }),
 );
 
+test("a primary fences itself for a forced standby that has not yet replaced the commits which it was to discard", () =>
+  withSites({ a: 1, b: 1 }, async (sites) => {
+    const first = sites.cut();
+    await sites.write("a");
+    const { forkVersion } = await sites.promote("b1", true);
+    await sites.write("b");
+    sites.written.pop();
+    first.heal();
+    await sites.until(() => sites.status("a1")!.state === "diverged");
+    await sites.site("a1").discardDiverged();
+    const second = sites.cut();
+    await sites.until(() => sites.status("a1")?.role === "standby");
+
+    await sites.promote("a1", true);
+    await sites.leader("a");
+    second.heal();
+
+    await sites.until(() => sites.status("b1")!.role === "fenced");
+    expect(sites.status("b1")).toMatchObject({ state: "diverged", forkVersion });
+    await sites.site("b1").discardDiverged();
+    await sites.expectPrimary("a", "b");
+  }));
+
 test("--force fences a primary that answers", async () => {
   await withSites({ a: 1, b: 1 }, async (sites) => {
     expect(await sites.promote("b1", true)).toMatchObject({ isPlanned: true });

@@ -61,6 +61,23 @@ export const mutants = [
     },
   },
   {
+    id: "server.standby-no-trial",
+    breaks:
+      "an acceptance from before a long copy makes a promotion drop the primary's later writes",
+    file: "packages/server/src/standby/promotion.ts",
+    find: "const needsTrial = earlier === undefined && !isMajority(ready.length, count);",
+    replace: "const needsTrial = false;",
+    tests: { "packages/server/test/standby/catch-up.test.ts": "a primary that returns during" },
+  },
+  {
+    id: "server.standby-replaces-nobody",
+    breaks: "a primary on another branch than the promoted standby goes on taking writes",
+    file: "packages/server/src/follow/history.ts",
+    find: "...(replaces.length > 0 && { replaces })",
+    replace: "",
+    tests: { "packages/server/test/standby/forced-promotion.test.ts": "has not yet replaced" },
+  },
+  {
     id: "server.standby-deaf-to-promotion",
     breaks: "a node that was down during a promotion never joins the new cluster",
     file: "packages/server/src/standby/standby-site.ts",

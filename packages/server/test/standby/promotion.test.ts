@@ -69,6 +69,17 @@ test("a promotion forks at the newest position, and names the last known disk of
   expect(result).toMatchObject({ promotion: { forkTs: 70, isPlanned: false, founders } });
 });
 
+test("of two timelines that both continue the first, the one with the newest commit counts", async () => {
+  const on = (nodeId: number, forkTs: number, timestamp: number): PeerAnswer => ({
+    ...node(nodeId, timestamp),
+    position: { history: [FIRST, { id: `at ${forkTs}`, forkTs }], timestamp },
+  });
+
+  const result = await ballotOf(3, [node(1, 10), on(2, 100, 120), on(3, 50, 500)]);
+
+  expect(result).toMatchObject({ promotion: { forkTs: 500 } });
+});
+
 test("half of the nodes decide nothing", async () => {
   expect(await ballotOf(4, [node(1, 50), node(2, 50)])).toEqual({
     type: "undecided",
