@@ -22,7 +22,7 @@ import { headerMap, splitTarget } from "./http-message.ts";
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
 import { type Answer, type Refusal } from "./port-gate.ts";
 import { setImmediate } from "./real-timers.ts";
-import { NO_BODY, type ReadBody, RequestBodies } from "./request-bodies.ts";
+import { NO_BODY, type ReadBody, RequestBodies, arrivedBody } from "./request-bodies.ts";
 import { printable } from "./tls-problem.ts";
 import { UnreadAnswers } from "./unread-answers.ts";
 
@@ -88,8 +88,9 @@ export class HttpService {
       if (handler === undefined) return refuse(response, STATUS_NOT_FOUND);
       await this.#batch.join();
       if (message.socket.destroyed) return void response.destroy();
-      if (!hasBody(message))
-        return await this.#answer(handler, requestOf(message, NO_BODY), response);
+      const body = arrivedBody(message);
+      if (body !== undefined)
+        return await this.#answer(handler, requestOf(message, body), response);
     } finally {
       this.#requestCount--;
     }
@@ -236,11 +237,6 @@ export function failedAnswer(
     error: describe(error),
   });
   return { status: STATUS_FAILED };
-}
-
-/** RFC 9112, 6.3. Waiting for the end of an empty body would take each GET through the machinery of streams. */
-function hasBody({ headers }: IncomingMessage): boolean {
-  return headers["content-length"] !== undefined || headers["transfer-encoding"] !== undefined;
 }
 
 function requestOf(message: IncomingMessage, body: Uint8Array): HttpRequest {

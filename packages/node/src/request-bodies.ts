@@ -119,6 +119,18 @@ export class RequestBodies {
   }
 }
 
+/**
+ * Takes the body of a request that has none (RFC 9112, 6.3), or whose short body has arrived whole. Waiting for its events would
+ * take each get and put through the machinery of streams.
+ */
+export function arrivedBody(message: IncomingMessage): Uint8Array | undefined {
+  const { headers } = message;
+  if ((headers["content-length"] ?? headers["transfer-encoding"]) === undefined) return NO_BODY;
+  if (!message.complete || message.readableLength > LONG_FRAME_BYTES) return undefined;
+  const bytes = message.read() as Uint8Array | null;
+  return bytes === null ? NO_BODY : new Uint8Array(bytes);
+}
+
 /** Reads one body, in stages. Between them its socket is not read. */
 class BodyReader {
   /** Of all chunks so far, kept or not. */

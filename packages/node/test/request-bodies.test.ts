@@ -34,9 +34,9 @@ test("the handler decides about a long body before it is read, and words its ref
   ]);
 });
 
-test("a body that comes in chunks of one byte arrives as it was sent", async () => {
+test("a long body that comes in chunks of one byte arrives as it was sent", async () => {
   const { listener } = await loopback({ http: ({ body }) => ({ status: 200, body }) });
-  const text = Array.from({ length: 300 }, (_, at) => at).join();
+  const text = Array.from({ length: 14_000 }, (_, at) => at).join();
   const socket = await socketTo(listener.port);
 
   socket.write(
