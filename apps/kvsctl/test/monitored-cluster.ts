@@ -23,6 +23,7 @@ export class MonitoredCluster implements AsyncDisposable {
       const flags = [
         ["--cluster-nodes", nodes, "--node-name", name, "--port", `${port}`, "--mongodb-port", "0"],
         ["--region", "eu", "--zone", `z${at}`, "--backup-to", target],
+        ["--history", "1h", "--history-size", "1GB"],
         ["--audit-dir", join(this.folder, `audit-${name}`)],
         ["--network-encryption", "optional", "--tls-authority-file", authorityFile],
         ["--tls-certificate-file", this.#write(`${name}.pem`, certificate)],

@@ -81,6 +81,7 @@ export interface ServerConfig
   readonly checkpointInterval: number;
   /** In milliseconds. */
   readonly history: number;
+  readonly historySize: number;
   /** File with the master keys; "" for none. */
   readonly keyFile: string;
   /** Environment variable with the master keys; "" for none. */
@@ -270,6 +271,14 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
     flag: "--history <time>",
     description: "how long the past can be read, such as 1h; 0: not at all",
     schema: duration(0, 366 * 24 * 3_600_000),
+    fallback: 0,
+  },
+  historySize: {
+    path: "storage.history_size",
+    variable: "KVS_HISTORY_SIZE",
+    flag: "--history-size <size>",
+    description: "disk space that the past may take, such as 10GB; 0: as much as it leaves free",
+    schema: size(0, 2 ** 50),
     fallback: 0,
   },
   keyFile: {

@@ -40,6 +40,7 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   walSegmentSize: ["1 MB", 1 << 20, "100000"],
   checkpointInterval: ["5m", 300_000, "5 fortnights"],
   history: ["1h", 3_600_000, "400d"],
+  historySize: ["2GB", 2 ** 31, "lots"],
   hotKeys: ["off", "off", "warm"],
   shortcutsOff: ["blind-put,byte-filter", "blind-put,byte-filter", "blind-puts"],
   keyFile: ["/etc/kvs/master.keys", "/etc/kvs/master.keys", "[]"],

@@ -47,6 +47,7 @@ export {
 export { type PageMaker, type PageReader, type PageWriter, type UndoKind } from "./page-writer.ts";
 export { PlainPages } from "./plain-pages.ts";
 export { BEHIND_ALL_VERSIONS, NEWEST_VERSION, Probe } from "./probe.ts";
+export { type ReplacedRowListener, ReplacedRows } from "./replaced-rows.ts";
 export { RowFinder } from "./row-finder.ts";
 export { type SortedRows } from "./row-stage.ts";
 export { type RowValue } from "./row.ts";

@@ -36,6 +36,7 @@ test("the package exports these names", () => {
       "Probe",
       "RandomDescent",
       "RangeEstimator",
+      "ReplacedRows",
       "RowFinder",
       "RunList",
       "TREE_KEY_BYTES_MAX",

@@ -259,6 +259,7 @@ function settingsOf(options: OpenOptions): Readonly<Record<string, unknown>> {
     checkpointLogBytes,
     checkpointIntervalMs,
     history: options.history === undefined ? undefined : historyMsOf(options),
+    historyBytes: options.historyBytes,
     shortcutsOff: shortcutsOffOf(options)?.join(),
     mayBlock,
     archive,

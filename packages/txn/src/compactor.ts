@@ -4,6 +4,8 @@ import {
   Descent,
   NEWEST_VERSION,
   Probe,
+  type ReplacedRowListener,
+  ReplacedRows,
   TreeFill,
   ValueMove,
 } from "@kvs/btree";
@@ -94,11 +96,16 @@ export class Compactor {
     return this.#running;
   }
 
-  /** Removes what no reader can need from all leaves. Returns false if it ended early. */
-  async vacuumSlowly(): Promise<boolean> {
+  /**
+   * Removes what no reader can need from all leaves. Returns false if it ended early.
+   *
+   * @param onReplaced Hears of the old versions of each leaf before that, also of those that then go.
+   */
+  async vacuumSlowly(onReplaced?: ReplacedRowListener): Promise<boolean> {
     let isWhole = false;
     await this.#runSlowly(async () => {
-      for (const tree of this.#deps.forest.all()) await this.#prune(tree);
+      for (const tree of this.#deps.forest.all())
+        await this.#prune(tree, onReplaced && new ReplacedRows(onReplaced));
       isWhole = !this.#mustEnd;
     });
     return isWhole;
@@ -195,11 +202,12 @@ export class Compactor {
   }
 
   /** Removes from every leaf what nobody can need: else full leaves would be full of that. */
-  #prune(tree: TreeHandle): Promise<void> {
-    return this.#eachPage(tree, 0, async (probe) => {
+  #prune(tree: TreeHandle, replaced?: ReplacedRows): Promise<void> {
+    const prune = async (probe: Probe): Promise<void> => {
       tree.writer.begin(probe);
       await this.#repeat(() => tree.writer.vacuum(this.#deps.horizon()));
-    });
+    };
+    return this.#eachPage(tree, 0, prune, replaced);
   }
 
   /** Fills every leaf from the next. */
@@ -245,6 +253,7 @@ export class Compactor {
     tree: TreeHandle,
     level: number,
     visit: (probe: Probe, page: PageId) => Promise<void>,
+    replaced?: ReplacedRows,
   ): Promise<void> {
     const { pager } = this.#deps;
     const descent = new Descent(tree.state, pager);
@@ -255,6 +264,7 @@ export class Compactor {
       descent.restart();
       const page = await pager.attempt(() => {
         descent.reachWithFences(level);
+        replaced?.visit(descent.view, descent.probe);
         return descent.pageAt(level);
       });
       await visit(probe, page);

@@ -13,6 +13,7 @@
  *    everything, and after a crash it does so before its first checkpoint. So the header names the log's epoch, and a store
  *    with history makes a checkpoint before its first write.
  * 4. The floor never moves back. A longer window, and history that is switched on, fill with time.
+ * 5. The limit in bytes (history-limit.ts) shortens the window by raising the base, so rule 2 holds for it too.
  *
  * Writes prune only their own leaves, and `Vacuum` remembers few places. So once enough writes have left the window, all
  * leaves are swept.
@@ -44,6 +45,8 @@ export interface KeptHistory {
   readonly windowMs: number;
   /** The oldest timestamp that `Store.snapshotAt` takes. It never goes back. */
   readonly oldestTs: Timestamp;
+  /** Whether the limit in bytes has removed a part of the window. */
+  readonly isShortened?: boolean;
 }
 
 export interface HistoryDependencies {
@@ -80,6 +83,8 @@ export class History {
   /** The writes that the planned and finished sweeps cover, as `planSweep` counts them. */
   #plannedBytes = 0;
   #oldestTs: Timestamp = 0;
+  /** Rule 5: the window begins here or later. */
+  #cutTs: Timestamp = 0;
   /** What `#nowMs` adds to the monotonic clock. */
   #offsetMs: number;
 
@@ -119,8 +124,24 @@ export class History {
   get kept(): KeptHistory | undefined {
     if (!this.isOn) return undefined;
     const startTs = timestampFromMs(this.#nowMs() - this.windowMs);
-    this.#oldestTs = Math.max(this.#oldestTs, this.floor, startTs);
-    return { windowMs: this.windowMs, oldestTs: this.#oldestTs };
+    this.#oldestTs = Math.max(this.#oldestTs, this.floor, startTs, this.#cutTs);
+    return {
+      windowMs: this.windowMs,
+      oldestTs: this.#oldestTs,
+      isShortened: this.#cutTs > startTs,
+    };
+  }
+
+  get newestTs(): Timestamp {
+    return this.#deps.publisher.publishedTs;
+  }
+
+  /** Rule 5. Earlier moments are refused at once. Their versions go after the next checkpoint, when no snapshot needs them. */
+  shorten(oldestTs: Timestamp): void {
+    const timestamp = Math.min(oldestTs, this.newestTs);
+    this.#cutTs = Math.max(this.#cutTs, timestamp);
+    while (this.isSweepDue(timestamp)) this.#sweeps.shift(); // the new sweep does their work
+    this.#sweeps.unshift({ firstTs: 0, timestamp });
   }
 
   /** For the header of a checkpoint. After history was switched off, it stays there until the last sweep. */
@@ -150,7 +171,7 @@ export class History {
     const [next, floor] = [this.#nextBase(), Math.max(this.floor, this.#durableBase)];
     if (next <= floor) return false;
     const isLast = next === this.#deps.publisher.publishedTs;
-    return isLast || next - floor >= this.#windowTicks / STEPS_PER_WINDOW;
+    return isLast || floor < this.#cutTs || next - floor >= this.#windowTicks / STEPS_PER_WINDOW;
   }
 
   get hasSweeps(): boolean {

@@ -6,7 +6,8 @@
  *   shorten the page file      a third of it is free, and no more is being freed
  *   shorten the log            its files take more than half as much as the data, and little is written
  *
- * It also sweeps all leaves for what has left the window of history: see history.ts.
+ * It also sweeps all leaves for what has left the window of history, and to count what is in it: see history.ts and
+ * history-limit.ts.
  *
  * Each must have been worthwhile for a while (`ShrinkDelay`). A steady workload meets none of these conditions, so it pays
  * only for the looks, each of which compares a few counters.
@@ -16,6 +17,7 @@ import { PAGE_BYTES, type Pager } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { type Checkpointer, type LogHolds } from "./checkpoint.ts";
 import { type History } from "./history.ts";
+import { type HistoryLimit } from "./history-limit.ts";
 import { type Compactor } from "./compactor.ts";
 import { type Vacuum } from "./vacuum.ts";
 import { type MutationGuard } from "./mutation-guard.ts";
@@ -50,6 +52,7 @@ export interface SpaceReclaimerDependencies {
   readonly vacuum: Vacuum;
   readonly compactor: Compactor;
   readonly history: History;
+  readonly historyLimit: HistoryLimit;
   readonly checkpointer: Checkpointer;
   readonly holds: LogHolds;
   readonly horizon: () => Timestamp;
@@ -106,14 +109,20 @@ export class SpaceReclaimer {
   }
 
   async #sweepHistory(): Promise<void> {
-    const { history, vacuum, compactor, checkpointer, holds, horizon } = this.#deps;
+    const { history, historyLimit, vacuum, compactor, checkpointer, holds, horizon } = this.#deps;
     // A delete is a short mutation, whatever it frees.
     const writtenBytes = vacuum.notedBytes + vacuum.forgottenDeletes * PAGE_BYTES;
-    history.planSweep(writtenBytes, compactor.usedPages * PAGE_BYTES);
+    const dataBytes = compactor.usedPages * PAGE_BYTES;
+    history.planSweep(writtenBytes, dataBytes);
     if ((history.hasSweeps || vacuum.hasNotes) && history.isFloorLate) await checkpointer.run();
+    const isCountDue = history.isOn && (await historyLimit.isCountDue(writtenBytes, dataBytes));
     if (!holds.isHeld) history.useDurableBase();
     const sweptTs = horizon();
-    if (history.isSweepDue(sweptTs) && (await compactor.vacuumSlowly())) history.noteSwept(sweptTs);
+    if (!isCountDue && !history.isSweepDue(sweptTs)) return;
+    const isWhole = await (history.isOn
+      ? historyLimit.count(writtenBytes, (listener) => compactor.vacuumSlowly(listener))
+      : compactor.vacuumSlowly());
+    if (isWhole) history.noteSwept(sweptTs);
   }
 
   async #reclaim(): Promise<void> {

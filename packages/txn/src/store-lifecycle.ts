@@ -10,6 +10,7 @@ import { CheckpointSchedule, Checkpointer } from "./checkpoint.ts";
 import { CommitStream } from "./commit-stream.ts";
 import { Compactor } from "./compactor.ts";
 import { History } from "./history.ts";
+import { HistoryLimit } from "./history-limit.ts";
 import { Vacuum } from "./vacuum.ts";
 import { KeyRotation, PageRewriter } from "./key-ring-rotation.ts";
 import { LogSync } from "./log-sync.ts";
@@ -32,6 +33,7 @@ export interface StoreDependencies {
   readonly publisher: Publisher;
   readonly time: TimestampSource;
   readonly history: History;
+  readonly historyLimit: HistoryLimit;
   readonly reads: StoreReads;
   readonly checkpointer: Checkpointer;
   readonly schedule: CheckpointSchedule;
@@ -203,7 +205,7 @@ function assembleUpkeep(
   { queue, space, logSync, liveUndo, checkpointer, vacuum }: WritingDependencies,
 ): Pick<
   StoreDependencies,
-  "compactor" | "reclaimer" | "treeMaker" | "treeLoader" | "rewriter" | "rotation"
+  "compactor" | "historyLimit" | "reclaimer" | "treeMaker" | "treeLoader" | "rewriter" | "rotation"
 > {
   const { wal, pager, guard, mini, forest, holds, keys: ring } = engine;
   const { clock, hooks } = environment;
@@ -213,13 +215,24 @@ function assembleUpkeep(
   const rewriter = new PageRewriter({ pager, wal, mini, guard, queue });
   const loading = { hooks, space, checkpointer, packing, logsAll: options.archive !== undefined };
   const rotating = { environment, pager, wal, queue, checkpointer, rewriter, holds, requireOpen };
+  const { path, historyBytes: maxBytes } = options;
+  const historyLimit = new HistoryLimit({
+    environment,
+    pager,
+    history,
+    path,
+    maxBytes,
+    isNew: engine.isNew,
+  });
   return {
     compactor,
+    historyLimit,
     reclaimer: new SpaceReclaimer({
       ...compacting,
       vacuum,
       compactor,
       history,
+      historyLimit,
       checkpointer,
       holds,
     }),

@@ -28,6 +28,11 @@ export interface StoreOptions {
    */
   readonly historyMs?: number;
   /**
+   * The bytes that history may take on the disk; beyond them its window is shortened. `Infinity`: no limit. Default: as many as it
+   * leaves free on the disk, and at least 64 MiB.
+   */
+  readonly historyBytes?: number | undefined;
+  /**
    * Seals whatever is written to the disk with AES-256-GCM. A store that was plain is sealed from now
    * on, and all of it by `rotateKeys`. A sealed store cannot be opened without. Default: plain.
    */
@@ -78,7 +83,13 @@ export interface CompressionOptions {
   readonly log?: boolean;
 }
 
-type Switches = "encryption" | "compression" | "archive" | "commitStream" | "historyMs";
+type Switches =
+  | "encryption"
+  | "compression"
+  | "archive"
+  | "commitStream"
+  | "historyMs"
+  | "historyBytes";
 
 export type ResolvedStoreOptions = Required<Omit<StoreOptions, Switches>> &
   Pick<StoreOptions, Switches>;
@@ -103,6 +114,7 @@ export function resolveStoreOptions(options: StoreOptions): ResolvedStoreOptions
   const { historyMs = 0 } = options;
   const isWindow = Number.isInteger(historyMs) && historyMs >= 0 && historyMs <= HISTORY_MS_MAX;
   assert(isWindow, "history lasts whole milliseconds, and at most a year");
+  assert((options.historyBytes ?? 1) > 0, "history may take some bytes");
   const hasOwnLog = !resolved.isReplicated || options.commitStream === undefined;
   assert(hasOwnLog, "the commit stream of a replicated store is the log that it follows");
   return resolved;

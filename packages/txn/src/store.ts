@@ -13,6 +13,7 @@ import type { BatchWriter, CommitPipe } from "./deprecated.ts";
 import { type Entry, type EntryBatch } from "./scan.ts";
 import { CATALOG_TREE } from "./forest.ts";
 import { type KeptHistory } from "./history.ts";
+import { type HistorySize } from "./history-limit.ts";
 import { HotCopy, type HotCopyOptions, writeCopy } from "./hot-copy.ts";
 import { type RotatedKeys } from "./key-ring-rotation.ts";
 import { type KeyInfo } from "./key-ring.ts";
@@ -329,6 +330,11 @@ export class Store implements CommitPipe, AsyncDisposable {
     return this.#reads.snapshots.open(this.#deps.publisher.publishedTs);
   }
 
+  /** The length of all batches that were applied since the store was opened. */
+  get writtenBytes(): number {
+    return this.#deps.vacuum.notedBytes;
+  }
+
   /** The past that `snapshotAt` can read; `undefined` without `historyMs`. */
   get history(): KeptHistory | undefined {
     return this.#deps.history.kept;
@@ -499,9 +505,11 @@ export class Store implements CommitPipe, AsyncDisposable {
   }
 
   stats(): StoreStats {
-    const { publisher, checkpointer, reads, engine } = this.#deps;
+    const { publisher, checkpointer, reads, engine, historyLimit } = this.#deps;
     const { pager, wal, forest } = engine;
+    const { history } = this;
     return {
+      ...(history && { history: { ...history, ...historyLimit.size } }),
       publishedTs: publisher.publishedTs,
       pendingBatches: publisher.pendingCount,
       openSnapshots: reads.snapshots.openCount,
@@ -565,6 +573,8 @@ export interface StoreStats {
   readonly checkpointCount: number;
   /** Bytes of log since the latest checkpoint began: what recovery would read. */
   readonly logBytes: number;
+  /** Absent without `historyMs`. */
+  readonly history?: (KeptHistory & HistorySize) | undefined;
   readonly wal: ReturnType<Wal["stats"]>;
   readonly pager: ReturnType<Pager["stats"]>;
 }

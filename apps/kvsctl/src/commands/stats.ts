@@ -1,3 +1,4 @@
+import type { HistoryStatus } from "@kvs/protocol";
 import { type Invocation, withSource } from "../invocation.ts";
 import { momentOf } from "../version-time.ts";
 
@@ -17,9 +18,7 @@ export function stats(invocation: Invocation): Promise<void> {
         ["database", figures.name],
         ["collections", figures.collections.join(", ") || "none"],
         ["newest version", figures.version],
-        ...(figures.history
-          ? [["oldest kept moment", momentOf(figures.history.oldestVersion)]]
-          : []),
+        ...(figures.history ? historyRows(figures.history) : []),
         ["on disk", megabytes(figures.diskBytes)],
         ["page cache in use", megabytes(figures.memoryBytes)],
         ["log since checkpoint", megabytes(figures.logBytes)],
@@ -33,6 +32,15 @@ export function stats(invocation: Invocation): Promise<void> {
       ],
     );
   });
+}
+
+function historyRows({ oldestVersion, isShortened, bytes, maxBytes }: HistoryStatus): string[][] {
+  const cause = isShortened === true ? ", because history is at its limit" : "";
+  const limit = maxBytes === undefined ? "" : ` of ${megabytes(maxBytes)}`;
+  return [
+    ["oldest kept moment", momentOf(oldestVersion) + cause],
+    ...(bytes === undefined ? [] : [["history on disk", megabytes(bytes) + limit]]),
+  ];
 }
 
 export function megabytes(bytes: number): string {

@@ -24,6 +24,12 @@ export interface HistoryStatus {
   /** The oldest moment that is kept, as a version and in milliseconds since 1970. */
   readonly oldestVersion: number;
   readonly oldestMs: number;
+  /** Whether the limit in bytes has removed a part of the window. Only `stats` has this and the next two, and not for a tenant. */
+  readonly isShortened?: boolean;
+  /** What the old versions took on the disk when they were last counted. Absent before the first count. */
+  readonly bytes?: number;
+  /** What they may take. Absent without a limit, and while a store of less than 64 MiB has the default one. */
+  readonly maxBytes?: number;
 }
 
 /** Versions count from 2025 on. */

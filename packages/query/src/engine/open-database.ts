@@ -49,6 +49,7 @@ const OPEN_OPTIONS: KnownOptions<OpenOptions> = new KnownOptions("open", {
   database: true,
   shared: true,
   history: true,
+  historyBytes: true,
   shortcutsOff: true,
   memoryBytes: true,
   segmentBytes: true,
@@ -97,6 +98,7 @@ export function readOpenOptions(options?: OpenOptions): OpenOptions {
   checkAmount("checkpointLogBytes", read.checkpointLogBytes);
   checkAmount("checkpointIntervalMs", read.checkpointIntervalMs);
   historyMsOf(read);
+  if (read.historyBytes !== Infinity) checkInteger("historyBytes", read.historyBytes, 1);
   shortcutsOffOf(read);
   checkListener("onProgress", read.onProgress);
   checkListener("onFailure", read.onFailure);

@@ -22,6 +22,13 @@ export function addStorageMetrics(registry: Metrics, figures: () => StorageFigur
   for (const [name, help, read] of STORE_GAUGES) {
     registry.gauge(`kvs_storage_${name}`, help, () => read(figures().store));
   }
+  for (const [name, help, read] of HISTORY_GAUGES) {
+    registry.gauges(`kvs_storage_history_${name}`, help, () => {
+      const { history } = figures().store;
+      const value = history && read(history);
+      return value === undefined ? [] : [[{}, value]];
+    });
+  }
   for (const [name, help, read] of STORE_COUNTERS) {
     registry.total(`kvs_storage_${name}_total`, help, () => read(figures().store));
   }
@@ -35,7 +42,11 @@ export function addStorageMetrics(registry: Metrics, figures: () => StorageFigur
   }
 }
 
-type Rows<T> = readonly (readonly [name: string, help: string, read: (figures: T) => number])[];
+type Rows<T, V = number> = readonly (readonly [
+  name: string,
+  help: string,
+  read: (figures: T) => V,
+])[];
 
 const STORE_GAUGES: Rows<StoreStats> = [
   ["data_bytes", "Pages that hold data and indexes.", (store) => store.dataBytes],
@@ -43,6 +54,16 @@ const STORE_GAUGES: Rows<StoreStats> = [
   ["recovery_bytes", "Log since the latest checkpoint began.", (store) => store.logBytes],
   ["snapshots", "Snapshots that keep old versions.", (store) => store.openSnapshots],
   ["damaged_pages", "Pages that failed their checksum.", ({ pager }) => pager.quarantinedPages],
+];
+
+const HISTORY_GAUGES: Rows<NonNullable<StoreStats["history"]>, number | undefined> = [
+  ["bytes", "Old versions that history keeps, at their last count.", ({ bytes }) => bytes],
+  ["limit_bytes", "What history may take.", ({ maxBytes }) => maxBytes],
+  [
+    "shortened",
+    "Whether that limit has shortened the window: 1 or 0.",
+    ({ isShortened }) => Number(isShortened),
+  ],
 ];
 
 const STORE_COUNTERS: Rows<StoreStats> = [

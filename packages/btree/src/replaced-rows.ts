@@ -1,0 +1,69 @@
+import { compareBytes } from "@kvs/codec";
+import { PAGE_BYTES, type PageView } from "@kvs/pager";
+import { overflowPages, readOverflow } from "./overflow-value.ts";
+import { type Probe } from "./probe.ts";
+import { lowerBound } from "./search.ts";
+import {
+  ENTRY_BYTES,
+  INFO_OVERFLOW,
+  INFO_TOMBSTONE,
+  TREE_KEY_BYTES_MAX,
+  cellLength,
+  cellValueAt,
+  cellValueLength,
+  copyKey,
+  entryCount,
+  entryInfo,
+  leafVersion,
+} from "./tree-page.ts";
+import { hasSameKey } from "./vacuum.ts";
+
+/**
+ * Hears of a row that only readers of the past need.
+ *
+ * @param untilVersion Readers at this version or a later one do not need it.
+ * @param bytes What it takes in its leaf, and in pages of its own.
+ */
+export type ReplacedRowListener = (untilVersion: number, bytes: number) => void;
+
+/** Finds the replaced versions and the tombstones in the leaves of one tree, which it is shown from left to right. */
+export class ReplacedRows {
+  readonly #listener: ReplacedRowListener;
+  /** The last row of the leaf before, whose older versions may follow in the next. No key is as short as -1. */
+  readonly #last = { key: new Uint8Array(TREE_KEY_BYTES_MAX), length: -1, version: 0 };
+  readonly #key = new Uint8Array(TREE_KEY_BYTES_MAX);
+
+  constructor(listener: ReplacedRowListener) {
+    this.#listener = listener;
+  }
+
+  /** @param from Rows before it were seen already: a merge may have moved them into this leaf. */
+  visit(leaf: PageView, from: Probe): void {
+    const [first, count] = [lowerBound(leaf, from), entryCount(leaf)];
+    for (let slot = first; slot < count; slot++) {
+      if ((entryInfo(leaf, slot) & INFO_TOMBSTONE) !== 0)
+        this.#listener(leafVersion(leaf, slot), ENTRY_BYTES + cellLength(leaf, slot));
+      else if (slot === first && this.#hasLastKey(leaf, slot))
+        this.#listener(this.#last.version, bytesOfRow(leaf, slot));
+      else if (slot > first && hasSameKey(leaf, slot - 1, slot))
+        this.#listener(leafVersion(leaf, slot - 1), bytesOfRow(leaf, slot));
+    }
+    if (first === count) return;
+    this.#last.length = copyKey(leaf, count - 1, this.#last.key);
+    this.#last.version = leafVersion(leaf, count - 1);
+  }
+
+  #hasLastKey(leaf: PageView, slot: number): boolean {
+    const length = copyKey(leaf, slot, this.#key);
+    if (length !== this.#last.length) return false;
+    return compareBytes(this.#key.subarray(0, length), this.#last.key.subarray(0, length)) === 0;
+  }
+}
+
+function bytesOfRow(leaf: PageView, slot: number): number {
+  const inLeaf = ENTRY_BYTES + cellLength(leaf, slot);
+  if ((entryInfo(leaf, slot) & INFO_OVERFLOW) === 0) return inLeaf;
+  const at = cellValueAt(leaf, slot);
+  const { length } = readOverflow(leaf.u8, at, at + cellValueLength(leaf, slot));
+  return inLeaf + overflowPages(length) * PAGE_BYTES;
+}
