@@ -3,7 +3,9 @@ import { open } from "@kvs/query";
 import { expect, test } from "vitest";
 import { servedKvsctl } from "./served-kvsctl.ts";
 
-const { folder, run, lines, values, url } = servedKvsctl({ more: { KVS_HISTORY: "1h" } });
+const { folder, run, lines, values, url } = servedKvsctl({
+  more: { KVS_HISTORY: "1h", KVS_HISTORY_SIZE: "1GB" },
+});
 
 test("kvsctl and HTTP read the past of a server", async () => {
   await lines("insert", "orders", '{"_id": "a"}');
@@ -19,7 +21,9 @@ test("kvsctl and HTTP read the past of a server", async () => {
   expect((await run("count", "orders", "--at", "2h ago")).stderr).toMatch(
     /oldest moment that is kept/,
   );
-  expect((await lines("stats")).join()).toMatch(/oldest kept moment/);
+  expect((await lines("stats")).join()).toMatch(
+    /oldest kept moment.*history on disk\W+0\.0 MB of 1073\.7 MB/,
+  );
   expect(await (await get(`${version}`)).json()).toBe("open");
   expect((await get("2025-03-01T12:00+01:00")).status).toBe(410);
   expect((await get("2090-01-01")).status).toBe(400);
@@ -44,4 +48,5 @@ test("kvsctl reads the past of a folder, and an open without the option discards
   expect(found.join()).toContain("open");
   expect(off).toMatchObject({ code: "HISTORY_OFF" });
   await expect(open(path, { history: "1 year" })).rejects.toMatchObject({ code: "BAD_OPTION" });
+  await expect(open(path, { historyBytes: 0 })).rejects.toMatchObject({ code: "BAD_OPTION" });
 });

@@ -270,3 +270,74 @@ test("a tenant can neither dump its database nor take part in a transaction acro
   await expect(dump()).rejects.toThrow(/FORBIDDEN: the accounts of a tenant may not/);
   expect([await db.kv.get("k"), await other.kv.get("k")]).toEqual([undefined, undefined]);
 });
+
+/** 40 MB: the only document of a collection, 400 times. */
+const COPIES = [{ $set: { n: { $range: [0, 400] } } }, { $unwind: "$n" }, { $unset: "_id" }];
+const LONG = { text: "x".repeat(100_000) };
+
+test("an $out is stopped at the quota, and leaves its target whole and the tenant able to write", async () => {
+  await using client = new MongoClient((await create("out --storage 1MB")).mongodbUrl);
+  const [seed, target] = [client.db().collection("seed"), client.db().collection("target")];
+  await seed.insertOne({ ...LONG });
+  await target.insertOne({ n: -1 });
+
+  const refusal = seed.aggregate([...COPIES, { $out: "target" }]).toArray();
+
+  await expect(refusal).rejects.toThrow(/stores \d{7} bytes, and its quota is 1048576/);
+  expect(await target.distinct("n")).toEqual([-1]);
+  expect((await described("out")).storageBytes).toBeLessThan(110_000);
+  await seed.aggregate([{ $out: "target" }]).toArray();
+});
+
+test.each(["merge", "update"])(
+  "a driver's %s is stopped at the quota, and its deletes go on",
+  async (name) => {
+    await using client = new MongoClient((await create(`${name} --storage 1MB`)).mongodbUrl);
+    const items = client.db().collection("items");
+    await client
+      .db()
+      .collection("seed")
+      .insertOne({ ...LONG });
+    await items.insertMany(Array.from({ length: 400 }, (_, n) => ({ n })));
+
+    const refusal =
+      name === "update"
+        ? items.updateMany({}, { $set: LONG })
+        : client
+            .db()
+            .collection("seed")
+            .aggregate([...COPIES, { $merge: "items" }])
+            .toArray();
+
+    await expect(refusal).rejects.toThrow(/its quota is 1048576.* were written before/);
+    expect((await described(name)).storageBytes).toBeLessThan(4 << 20);
+    expect((await items.deleteMany({})).deletedCount).toBeGreaterThanOrEqual(400);
+  },
+);
+
+test("the answers of idempotency keys and of a driver's sessions count towards the quota", async () => {
+  await using client = new MongoClient((await create("answers --storage 1MB")).mongodbUrl);
+  const key = await run("api-key create answers-key --tenant answers --role write");
+  const carts = client.db().collection("carts");
+  const update = { $inc: { visits: 1 } };
+  const visit = async (at: number): Promise<number> => {
+    const url = `http://${new URL(server.url).host}/v1/databases/answers/collections/carts/findOneAndUpdate`;
+    const headers = { authorization: `Bearer ${key}`, "idempotency-key": `visit-${at}` };
+    const response = await fetch(url, {
+      method: "POST",
+      headers,
+      body: JSON.stringify({ filter: {}, update }),
+    });
+    await response.arrayBuffer();
+    return response.status;
+  };
+  const storedCopies = async (): Promise<number> =>
+    Math.round((await described("answers")).storageBytes / LONG.text.length);
+  await carts.insertOne({ ...LONG });
+
+  for (let left = 20; left > 0; left--) await carts.findOneAndUpdate({}, update);
+  expect(await storedCopies()).toBe(2); // a session keeps only its last answer
+  for (let at = 0; at < 9; at++) expect(await visit(at)).toBe(200);
+
+  expect([await storedCopies(), await visit(9)]).toEqual([11, 507]);
+});

@@ -111,6 +111,7 @@ export {
   type MemoryLimits,
   type MemoryQuota,
   type OwnedQuota,
+  type StorageQuota,
   type QueryObserver,
   type RequestContext,
   type RequestMethods,

@@ -121,7 +121,7 @@ export class CommitPipeline {
   /** Writes that have begun and not ended. Whoever closes the store waits for them. */
   readonly inFlight: InFlightWrites = new InFlightWrites();
   /** See `Transactions.observeWrites`. */
-  observer: ((lockKeys: readonly string[]) => void) | undefined = undefined;
+  observers: readonly ((lockKeys: readonly string[]) => void)[] = [];
   readonly #deps: CommitPipelineDependencies;
   readonly #blindWrites: BlindWrites;
   readonly #turns: TurnBudget;
@@ -679,7 +679,7 @@ export class CommitPipeline {
 
   #publish(entry: WindowEntry, version: Timestamp): void {
     this.#deps.window.settle(entry, version);
-    this.observer?.(entry.lockKeys);
+    for (const observer of this.observers) observer(entry.lockKeys);
   }
 
   /** Invariant 5. */
@@ -690,7 +690,7 @@ export class CommitPipeline {
     const isKnown = typeof version === "number";
     window.settle(entry, isKnown ? version : source.publishedTs);
     this.#doubtfulTs = Math.max(this.#doubtfulTs, isKnown ? version : Infinity);
-    this.observer?.(entry.lockKeys);
+    for (const observer of this.observers) observer(entry.lockKeys);
   }
 
   /** Whether a batch may be applied whose writer was told that nobody knows whether it is durable. */

@@ -47,6 +47,10 @@ export interface RequestContext {
   readonly memoryBytes?: number | undefined;
   /** The memory that the query shares with others of its caller. It has no form on the wire. */
   readonly memoryQuota?: MemoryQuota | undefined;
+  /** What a write in parts or the build of an index asks between its commits. It has no form on the wire. */
+  readonly storageQuota?: StorageQuota | undefined;
+  /** The id of the tenant that pays for the answer, if the store keeps it for a repetition. It has no form on the wire. */
+  readonly answerOwner?: string | undefined;
   /** Cancels a read whose answer is no longer awaited. */
   readonly signal?: CancelSignal | undefined;
   /**
@@ -115,6 +119,15 @@ export interface ShareOwned {
 export interface OwnedQuota extends MemoryQuota {
   /** Whether the bound is only the owner's share, and no quota that an administrator has set. */
   readonly isShareOnly?: boolean;
+  /** The temporary files of the owner's sorts. */
+  readonly files?: FileQuota;
+}
+
+interface FileQuota {
+  /** Each sort adds what it writes, and subtracts that when it ends. */
+  usedBytes: number;
+  /** `Infinity` unless the owner has a quota of storage. */
+  readonly limitBytes: number;
 }
 
 /** Counts what one cursor holds between its steps, in the memory of its server and in the share of its owner. */
@@ -125,6 +138,16 @@ export interface CursorCharge {
   refusal(): KvsError | undefined;
   /** Gives all back. Later calls of the charge have no effect. */
   release(): void;
+}
+
+/** Bounds what one request stores in several commits. */
+export interface StorageQuota {
+  /**
+   * Call it before each commit, and while no lock is held: it may measure the caller's data.
+   *
+   * @throws {KvsError} `QUOTA_EXCEEDED`; `NOT_LEADER`.
+   */
+  requireRoom(): Promise<void>;
 }
 
 /** The members of a context that bound the memory of a query. */

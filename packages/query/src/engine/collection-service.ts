@@ -242,7 +242,7 @@ export class CollectionService {
       const named = { space, collation, isSeries, movedAt: MOVED_NOW };
       return [{ ...detached(found!), listed: named, incoming: { ...entry, indexes } }];
     };
-    catalogs.hold(space, { ...before, indexes });
+    catalogs.hold(this.#database, space, { ...before, indexes });
     try {
       await catalogs.change(space, () => droppedEntry({ indexes }));
       await fill(space);

@@ -286,10 +286,19 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     return this.#spaces.databases();
   }
 
-  /** Bytes of the keys, documents and indexes of a database; an estimate if it is large. */
-  storageBytes(database: string): Promise<number> {
+  /** Bytes of the keys, documents and indexes of a database; an estimate if it is large. @param answerOwner Whose stored answers count too. */
+  storageBytes(database: string, answerOwner?: string): Promise<number> {
     const { random } = this.#environment;
-    return storageBytesOf({ rows: this.#rows, spaces: this.#spaces, random }, database);
+    return storageBytesOf(
+      { rows: this.#rows, spaces: this.#spaces, random },
+      database,
+      answerOwner,
+    );
+  }
+
+  /** A counter of the bytes that commits have written, in all databases. */
+  get writtenBytes(): number {
+    return this.#deps.rows.writtenBytes ?? 0;
   }
 
   /** The database that a row of the main tree belongs to, if it is a key or document and this engine has used its space. */

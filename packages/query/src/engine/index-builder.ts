@@ -1,4 +1,4 @@
-import { ByteWriter, DATE_MAX_MS, toDate } from "@kvs/codec";
+import { ByteWriter, DATE_MAX_MS, readValueKey, toDate } from "@kvs/codec";
 import { type KvsError, type TestHooks, isKvsError, withoutCode } from "@kvs/env";
 import {
   type Entry,
@@ -12,7 +12,7 @@ import {
 } from "@kvs/txn";
 import { mutationsFor } from "../execution/mutations-for.ts";
 import { type RowStore } from "../rows/row-store.ts";
-import { keyOfRow, rowKey, rowRange } from "../rows/rows.ts";
+import { SPACE_BYTES, keyOfRow, rowKey, rowRange } from "../rows/rows.ts";
 import { behindKey } from "../plans/range-reader.ts";
 import { type BuildFailure, type Catalog, type Catalogs, withState } from "../indexes/catalog.ts";
 import { EntryRun } from "../indexes/entry-run.ts";
@@ -21,6 +21,7 @@ import { namesOf } from "../indexes/indexed-members.ts";
 import type { Index } from "../indexes/index-kind.ts";
 import { progressKey, rowKeyOfEntry, writeFieldKey } from "../indexes/index-rows.ts";
 import { type DocumentChange } from "../rows/write-parts.ts";
+import { EXPIRY_MS, type ExpirySchedule } from "./expiry-schedule.ts";
 
 /** The rows of one step. Their documents are locked for one commit: some 10 ms. */
 const SLICE_ROWS = 1000;
@@ -36,8 +37,6 @@ const LOCKED_SLICES = 32;
 /** In simulations, so that a small collection takes many steps. */
 const SHORT_SLICE_ROWS = 5;
 const SHORT_RUN_ROWS = 50;
-/** How often expired documents are looked for. */
-const EXPIRY_MS = 1000;
 /** The pause after a catalog was found that is not durable. */
 const DOUBT_MS = 10;
 /** Failed builds that a catalog remembers. */
@@ -45,6 +44,18 @@ const FAILURES_MAX = 8;
 /** The errors of a commit with too many entries, or too many bytes. */
 const TOO_LARGE = ["TXN_TOO_LARGE", "TXN_BATCH_TOO_LARGE", "TXN_VALUE_TOO_LARGE"] as const;
 const NOTHING = new Uint8Array(0);
+
+/** What the background work of one collection needs. */
+export interface UpkeepDependencies {
+  readonly rows: RowStore;
+  readonly catalogs: Catalogs;
+  readonly hooks: TestHooks;
+  readonly expiry: ExpirySchedule;
+  /** That of the collection. */
+  readonly space: number;
+  /** Asks the quota of storage before a commit of a build; `undefined` if there is none. @throws {KvsError} `QUOTA_EXCEEDED`. */
+  readonly requireRoom: () => Promise<void> | undefined;
+}
 
 /** What a slice or a run has come to. */
 type Outcome = "advanced" | "at-end" | "failed";
@@ -73,6 +84,9 @@ export class IndexBuilder {
   readonly #catalogs: Catalogs;
   readonly #space: number;
   readonly #sliceRows: number;
+  readonly #requireRoom: UpkeepDependencies["requireRoom"];
+  readonly #expiry: ExpirySchedule;
+  readonly #wake: () => void;
   readonly #expiryPauseMs: TestHooks["expiryPauseMs"];
   /** When the last search for expired documents came to its end. */
   #expiredMs: number;
@@ -83,7 +97,14 @@ export class IndexBuilder {
   /** Whether the collection was dropped, and nothing is left of it. */
   isGone = false;
 
-  constructor(rows: RowStore, catalogs: Catalogs, space: number, hooks: TestHooks) {
+  /** @param wake Has `step` called soon. */
+  constructor(
+    { rows, catalogs, space, hooks, expiry, requireRoom }: UpkeepDependencies,
+    wake: () => void,
+  ) {
+    this.#expiry = expiry;
+    this.#wake = wake;
+    this.#requireRoom = requireRoom;
     this.#sliceRows = hooks.buggify("query.short-slices") ? SHORT_SLICE_ROWS : SLICE_ROWS;
     this.#expiryPauseMs = hooks.expiryPauseMs;
     this.#expiredMs = rows.clock.monotonicMs();
@@ -124,7 +145,23 @@ export class IndexBuilder {
     }
     if (isBehind) return 0;
     this.#expiredMs = clock.monotonicMs();
-    return EXPIRY_MS;
+    await this.#expiry.sleep(this.#space, this.#wake, () => this.#earliestExpiryMs(expiring));
+    return undefined;
+  }
+
+  async #earliestExpiryMs(expiring: readonly Index[]): Promise<number> {
+    let earliestMs = Infinity;
+    for (const index of expiring) {
+      const reverse = index.fields[0]!.order === -1;
+      const [first] = await this.#slice({ ...datesUpTo(index, DATE_MAX_MS), reverse }, 1);
+      if (first === undefined) continue;
+      const date = readValueKey(first.key, SPACE_BYTES, reverse).value as Date;
+      earliestMs = Math.min(
+        earliestMs,
+        date.getTime() + 1000 * index.definition.expireAfterSeconds!,
+      );
+    }
+    return earliestMs;
   }
 
   async #buildOrFail(index: Index): Promise<void> {
@@ -156,6 +193,8 @@ export class IndexBuilder {
   async #buildSlice(index: Index, rest: KeyInterval, limit: number): Promise<Outcome> {
     const slice = await this.#slice(rest, limit);
     if (slice.length === 0) return "at-end";
+    const asking = this.#requireRoom();
+    if (asking !== undefined) await asking;
     const keys = slice.map(({ key }) => key);
     const count = await this.#writeLocked(index, keys, true);
     const bytes = slice.reduce((sum, { value }) => sum + value.length, 0);
@@ -249,6 +288,8 @@ export class IndexBuilder {
     }
     const documents = rowRange(this.#space, undefined, undefined);
     while (!watch.isLost && !run.isWritten) {
+      const asking = this.#requireRoom();
+      if (asking !== undefined) await asking;
       await rows.budget.wait();
       const catalog = await this.#catalogs.current(this.#space);
       if (!maintains(catalog, index)) return false;
@@ -315,7 +356,7 @@ export class IndexBuilder {
   /** Removes a slice of the documents that have expired. Returns whether there were any. */
   async #expire(index: Index, count: number): Promise<boolean> {
     const rows = this.#rows;
-    const nowMs = (rows.valueSource ?? rows).nowMs();
+    const nowMs = this.#expiry.nowMs();
     const latestMs = Math.floor(nowMs - 1000 * index.definition.expireAfterSeconds!);
     const entries = await this.#slice(datesUpTo(index, latestMs), count);
     if (entries.length === 0) return false;
@@ -370,7 +411,7 @@ export async function fitting<T>(
   }
 }
 
-/** Drops an index that is being built, if the error says that a document does not fit. Throws any other error. */
+/** Drops an index that is being built, if the error says that a document or the index does not fit. Throws any other error. */
 export async function failBuild(
   catalogs: Catalogs,
   space: number,
@@ -403,13 +444,14 @@ function progressAt(index: Index, row: Uint8Array): Mutation {
   return { type: "put", key: progressKey(index), value: keyOfRow(row) };
 }
 
-/** Whether an error says that documents cannot have their entries, at all or in one commit. */
+/** Whether an error says that documents cannot have their entries: at all, in one commit, or within a quota. */
 function doesNotFit(error: unknown): error is KvsError {
   return isKvsError(
     error,
     "DUPLICATE_KEY",
     "INDEX_BAD_DOCUMENT",
     "MEMORY_LIMIT",
+    "QUOTA_EXCEEDED",
     "CLUSTER_VERSION",
     ...TOO_LARGE,
   );

@@ -1,7 +1,7 @@
 import type { Turns } from "@kvs/codec";
-import { KvsError, type TestHooks, assert } from "@kvs/env";
+import { KvsError, assert } from "@kvs/env";
 import { type Evaluation, type Mutation, UNORDERED } from "@kvs/txn";
-import { type Catalog, type Catalogs, withState } from "../indexes/catalog.ts";
+import { type Catalog, withState } from "../indexes/catalog.ts";
 import { progressKey } from "../indexes/index-rows.ts";
 import { Backlog } from "../indexes/packed/backlog.ts";
 import { PackedSnapshot, type Slice } from "../indexes/packed/packed-snapshot.ts";
@@ -10,9 +10,8 @@ import type { PackContext, PackedWrite } from "../indexes/packed/packing.ts";
 import { type Amount, generationOf, stateKey, stateRow } from "../indexes/packed/pending-rows.ts";
 import { CollectionView } from "../plans/collection-view.ts";
 import { BackgroundTask } from "../rows/background-task.ts";
-import type { RowStore } from "../rows/row-store.ts";
 import { rowKey } from "../rows/rows.ts";
-import { failBuild, fitting } from "./index-builder.ts";
+import { type UpkeepDependencies, failBuild, fitting } from "./index-builder.ts";
 import type { PackingMemory } from "./packing-memory.ts";
 
 /** A few pending documents wait so long for others: each packing costs a commit, and leaves work for `maintain`. */
@@ -28,13 +27,8 @@ const MAINTAIN_SHARE = 2;
 /** In simulations, so that a small collection takes many steps, and writers have to wait. */
 const TINY = { documents: 4, gatherMs: 20 };
 
-export interface IndexPackerDependencies {
-  readonly rows: RowStore;
-  readonly catalogs: Catalogs;
-  readonly hooks: TestHooks;
+export interface IndexPackerDependencies extends UpkeepDependencies {
   readonly memory: PackingMemory;
-  /** That of the collection. */
-  readonly space: number;
   /** Called when the index is no longer maintained, and the packer has ended. */
   readonly onGone: () => void;
 }
@@ -190,11 +184,13 @@ export class IndexPacker {
   }
 
   async #build(index: PackedIndex): Promise<void> {
-    const { catalogs, space } = this.#deps;
+    const { catalogs, space, requireRoom } = this.#deps;
     const key = progressKey(index);
     const build = async ({ snapshot, context }: Step, documents: number): Promise<void> => {
       const done = await context.collection.rows.read(key);
       const slice = await snapshot.buildSlice(done?.value, { ...this.#slice, documents });
+      const asking = slice.last === undefined ? undefined : requireRoom();
+      if (asking !== undefined) await asking;
       const mutations: Mutation[] =
         slice.last === undefined ? [] : [{ type: "put", key, value: slice.last }];
       // Later documents are pending. To wait for an empty slice would follow a stream of inserts for ever.

@@ -14,6 +14,7 @@ import {
   type CollectionChanges,
   type RequestContext,
   type RequestOf,
+  type StorageQuota,
   checkCollectionName,
   protocolError,
 } from "@kvs/protocol";
@@ -31,7 +32,8 @@ import {
   withOwnCollation,
   withState,
 } from "../indexes/catalog.ts";
-import { IndexBuilder } from "./index-builder.ts";
+import { ExpirySchedule } from "./expiry-schedule.ts";
+import { IndexBuilder, type UpkeepDependencies } from "./index-builder.ts";
 import { requestMemoryOf } from "../language/sort/external-sorter.ts";
 import { IndexPacker } from "./index-packer.ts";
 import { PackingMemory } from "./packing-memory.ts";
@@ -58,6 +60,7 @@ export class IndexService {
   readonly #spaces: SpaceList;
   readonly #catalogs: Catalogs;
   readonly #hooks: TestHooks;
+  readonly #expiry: ExpirySchedule;
   /** By the space of the collection. */
   readonly #tasks = new Map<number, BackgroundTask>();
   /** By the space of the index or the time series, with that of its collection. */
@@ -70,11 +73,14 @@ export class IndexService {
   readonly #waiting = new Set<() => void>();
   /** The accounts that have begun the latest builds, by the space of the index. */
   readonly #creators = new Map<number, string>();
+  /** The quotas that hold for builds, by the space of the collection. A new leader learns them from `awaitIndex`. */
+  readonly #quotas = new Map<number, StorageQuota>();
   #isPacking = true;
   #isStopped = false;
 
   constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks) {
     this.#hooks = hooks;
+    this.#expiry = new ExpirySchedule(rows);
     this.#packingMemory = new PackingMemory(requestMemoryOf(rows.sortSpace), (space) =>
       spaces.databaseOfSpace(space),
     );
@@ -104,6 +110,7 @@ export class IndexService {
     for (const wake of this.#waiting) wake();
     const packing = Array.from(this.#packers.values(), ({ packer }) => packer.task);
     await Promise.all([...this.#tasks.values(), ...packing].map((task) => task.stop()));
+    await this.#expiry.stop();
   }
 
   /** Waits until the rows of the collections and indexes that were dropped so far are deleted, or that has failed. */
@@ -130,7 +137,7 @@ export class IndexService {
   async #create(
     database: string,
     request: RequestOf<"createIndex" | "replaceIndex">,
-    { write, executedAt, principal }: RequestContext,
+    { write, executedAt, principal, storageQuota }: RequestContext,
   ): Promise<Answers["createIndex"]> {
     const { collection } = request;
     const asked = askedIndex(request);
@@ -158,7 +165,11 @@ export class IndexService {
         const others = fresh.state === "ready" ? compared(found) : withoutBuildOf(found, name);
         return index === undefined ? withIndex(others, fresh) : undefined;
       };
-      if (await this.#catalogs.change(space, add, write)) this.#noteCreator(fresh.space, principal);
+      if (await this.#catalogs.change(space, add, write)) {
+        this.#noteCreator(fresh.space, principal);
+        if (storageQuota === undefined) this.#quotas.delete(space);
+        else this.#quotas.set(space, storageQuota);
+      }
       index ??= fresh;
     }
     return { name, id: index.state === "ready" ? undefined : index.space };
@@ -177,7 +188,7 @@ export class IndexService {
   async await(
     database: string,
     { collection, id }: RequestOf<"awaitIndex">,
-    { kill, principal, deadlineMs }: RequestContext,
+    { kill, principal, deadlineMs, storageQuota }: RequestContext,
   ): Promise<boolean> {
     checkCollectionName(collection);
     const space = await this.#spaces.find(database, "collection", collection);
@@ -195,6 +206,7 @@ export class IndexService {
     kill?.addEventListener("abort", resolve);
     try {
       if (await this.#isReady(space, id)) return true;
+      this.#offerQuota(space, storageQuota);
       if (kill?.aborted !== true) await changed;
       if (kill?.aborted === true && (await this.#dropUnbuilt(space, id, principal)))
         throw kill.reason;
@@ -204,6 +216,10 @@ export class IndexService {
       this.#waiting.delete(resolve);
       kill?.removeEventListener("abort", resolve);
     }
+  }
+
+  #offerQuota(space: number, quota: StorageQuota | undefined): void {
+    if (quota !== undefined && !this.#quotas.has(space)) this.#quotas.set(space, quota);
   }
 
   /** Whoever asks for an index that is being built waits for it, and may lack the right to drop it. */
@@ -271,9 +287,14 @@ export class IndexService {
     if (this.#isStopped) return;
     let task = this.#tasks.get(space);
     if (task === undefined) {
-      const builder = new IndexBuilder(this.#rows, this.#catalogs, space, this.#hooks);
+      const builder = new IndexBuilder(this.#upkeepOf(space), () => task!.wake());
       task = new BackgroundTask(this.#rows.clock, async () => {
-        if (!builder.isGone) this.#keepPacked(await this.#catalogs.current(space));
+        if (!builder.isGone) {
+          const catalog = await this.#catalogs.current(space);
+          if (catalog.indexes.every(({ state }) => state !== "building"))
+            this.#quotas.delete(space);
+          this.#keepPacked(catalog);
+        }
         const delayMs = await builder.step();
         if (builder.isGone && this.#tasks.delete(space)) this.#catalogs.forget(space);
         return delayMs;
@@ -281,6 +302,18 @@ export class IndexService {
       this.#tasks.set(space, task);
     }
     task.wake();
+  }
+
+  #upkeepOf(space: number): UpkeepDependencies {
+    const requireRoom = (): Promise<void> | undefined => this.#quotas.get(space)?.requireRoom();
+    return {
+      rows: this.#rows,
+      catalogs: this.#catalogs,
+      hooks: this.#hooks,
+      expiry: this.#expiry,
+      space,
+      requireRoom,
+    };
   }
 
   /** Gives a time series and each packed index of a collection its packer. One whose work is gone ends by itself when it is woken. */
@@ -291,14 +324,7 @@ export class IndexService {
     for (const index of series === undefined ? packed : [series]) {
       if (this.#packers.has(index.space)) continue;
       const onGone = (): void => void this.#packers.delete(index.space);
-      const deps = {
-        rows: this.#rows,
-        catalogs: this.#catalogs,
-        hooks: this.#hooks,
-        memory: this.#packingMemory,
-        space,
-        onGone,
-      };
+      const deps = { ...this.#upkeepOf(space), memory: this.#packingMemory, onGone };
       const packer = "packed" in index ? new IndexPacker(deps, index) : new SeriesPacker(deps);
       this.#packers.set(index.space, { space, packer });
     }

@@ -173,10 +173,13 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   }
 
   /** See `RequestContext.retryable`. */
-  async commit(_request: RequestOf<"commit">, { retryable }: RequestContext): Promise<number> {
+  async commit(
+    _request: RequestOf<"commit">,
+    { retryable, answerOwner }: RequestContext,
+  ): Promise<number> {
     if (retryable === undefined)
       throw protocolError("PROTOCOL_BAD_REQUEST", "a commit needs a transaction");
-    return this.#deps.answers.sessions.rowOf(retryable).settleCommit();
+    return this.#deps.answers.sessions.rowOf(retryable, answerOwner).settleCommit();
   }
 
   createCollection(
@@ -333,8 +336,15 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
 
   async stats(): Promise<DatabaseStats> {
     const { engine, rows, spaces, transactions } = this.#deps;
-    const { memoryBytes, logBytes } = engine.stats();
-    const history = this.#deps.past.status;
+    const { memoryBytes, logBytes, history: kept } = engine.stats();
+    const { isShortened = false, bytes, maxBytes } = kept ?? {};
+    const { status } = this.#deps.past;
+    const history = status && {
+      ...status,
+      isShortened,
+      ...(bytes !== undefined && { bytes }),
+      ...(maxBytes !== undefined && { maxBytes }),
+    };
     return {
       name: this.#name,
       collections: await spaces.collections(this.#name),

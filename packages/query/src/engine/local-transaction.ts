@@ -230,18 +230,18 @@ export class LocalTransaction
 
   async commit(
     _request: RequestOf<"commit">,
-    { write, retryable }: RequestContext,
+    { write, retryable, answerOwner }: RequestContext,
   ): Promise<number> {
-    if (retryable !== undefined) await this.#noteCommit(retryable);
+    if (retryable !== undefined) await this.#noteCommit(retryable, answerOwner);
     const { version } = await (this.#created?.commit(write) ?? this.#transaction.commit(write));
     return version;
   }
 
   /** One that has only read needs no row, and with one its reads could conflict. */
-  async #noteCommit(retryable: RetryableWrite): Promise<void> {
+  async #noteCommit(retryable: RetryableWrite, owner: string | undefined): Promise<void> {
     try {
       if (this.savepoint() > 0 || this.#transaction.hasWritesDue)
-        await this.#deps.answers.sessions.rowOf(retryable).noteCommit(this.#rows);
+        await this.#deps.answers.sessions.rowOf(retryable, owner).noteCommit(this.#rows);
     } catch (error) {
       await this.#transaction.rollback(); // as a commit that fails
       throw error;

@@ -20,6 +20,7 @@ import {
 } from "../indexes/series/series-rows.ts";
 import { BackgroundTask } from "../rows/background-task.ts";
 import { KEYS_AT_ONCE_MAX, type RowView } from "../rows/row-access.ts";
+import { EXPIRY_MS } from "./expiry-schedule.ts";
 import { type IndexPackerDependencies, stopped } from "./index-packer.ts";
 
 interface Limits {
@@ -48,8 +49,7 @@ const TINY_LIMITS: Limits = {
 /** The pause between two steps, and after rows were found that are locked or have changed. */
 const STEP_MS = 1;
 const BUSY_MS = 20;
-/** How often expired buckets are looked for, and the loose groups that one commit merges. */
-const EXPIRY_MS = 1000;
+/** The loose groups that one commit merges. */
 const SWEPT_GROUPS_MAX = 1024;
 /** A timer cannot wait for the end of a window of a year. */
 const SWEEP_MS_MAX = 3_600_000;
@@ -84,6 +84,8 @@ export class SeriesPacker {
   /** When each kind of step is due, on the monotonic clock. */
   readonly #dueMs = { pack: 0, sweep: 0, expire: 0 };
   #expiredMs: number;
+  /** That of the last step. Another one may have another `expireAfterSeconds`. */
+  #catalog: Catalog | undefined;
   #isStopped = false;
 
   constructor(deps: IndexPackerDependencies) {
@@ -137,8 +139,9 @@ export class SeriesPacker {
       return undefined;
     }
     const due = this.#dueMs;
-    const expires = catalog.entry.options?.expireAfterSeconds !== undefined;
-    due.expire = expires ? Math.min(due.expire, this.#nowMs + EXPIRY_MS) : Infinity;
+    if (catalog.entry.options?.expireAfterSeconds === undefined) due.expire = Infinity;
+    else if (catalog !== this.#catalog) due.expire = Math.min(due.expire, this.#nowMs + EXPIRY_MS);
+    this.#catalog = catalog;
     const firstMs = Math.min(due.pack, due.sweep, due.expire);
     if (firstMs <= this.#nowMs)
       await this.#run(
@@ -243,11 +246,11 @@ export class SeriesPacker {
 
   /** The buckets go into an appended row, as every removed point does, and the next packing drops that. */
   async #expire(view: RowView, catalog: Catalog): Promise<number> {
-    const { rows, catalogs, hooks, space } = this.#deps;
+    const { rows, catalogs, hooks, expiry, space } = this.#deps;
     if (this.#nowMs - this.#expiredMs < (hooks.expiryPauseMs?.() ?? 0)) return EXPIRY_MS;
     const series = catalog.series!;
-    const latestMs =
-      (rows.valueSource ?? rows).nowMs() - 1000 * catalog.entry.options!.expireAfterSeconds!;
+    const keptMs = 1000 * catalog.entry.options!.expireAfterSeconds!;
+    const latestMs = expiry.nowMs() - keptMs;
     const range = bucketRange(series, windowOf(series, -Infinity), windowOf(series, latestMs) - 1);
     const [writer, appended] = [
       this.#writer(view, series),
@@ -265,10 +268,29 @@ export class SeriesPacker {
     }
     if (count === 0) {
       this.#expiredMs = this.#nowMs;
-      return EXPIRY_MS;
+      await expiry.sleep(
+        space,
+        () => this.#wakeExpiry(),
+        async () => (await this.#earliestEndMs(series)) + keptMs,
+      );
+      return Infinity;
     }
     writer.mutations.push(...appended.end());
     return (await this.#commit(writer, catalog)) ? 0 : BUSY_MS;
+  }
+
+  #wakeExpiry(): void {
+    this.#dueMs.expire = Math.min(this.#dueMs.expire, this.#nowMs);
+    if (this.task.failure === undefined) this.task.wake(STEP_MS);
+  }
+
+  /** The end of the earliest window that has a bucket; `Infinity` if none has. */
+  async #earliestEndMs(series: Series): Promise<number> {
+    const all = bucketRange(series, windowOf(series, -Infinity), windowOf(series, Infinity));
+    for await (const [first] of this.#deps.rows.walk({ ...all, limit: 1 })) {
+      if (first !== undefined) return (groupOfKey(first.key).window + 1) * series.windowMs;
+    }
+    return Infinity;
   }
 
   #writer(rows: RowView, series: Series): BucketWriter {

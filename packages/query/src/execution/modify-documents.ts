@@ -110,9 +110,10 @@ export class ModifyDocuments {
     this.#answers = answers;
     this.#request = request;
     this.#context = context;
-    const { retryable } = context;
+    const { retryable, answerOwner } = context;
     this.#session =
-      retryable && answers.sessions.rowOf(retryable, `${documents.database}.${request.collection}`);
+      retryable &&
+      answers.sessions.rowOf(retryable, answerOwner, `${documents.database}.${request.collection}`);
   }
 
   /** Everything that a caller may change afterwards is read before the first wait. */
@@ -700,12 +701,12 @@ export class ModifyDocuments {
 
   /** The rows that keep an answer for a repetition of the request: none if the request itself tells it. */
   #stored(answer: ModifyAnswer): Mutation[] {
-    const { write } = this.#context;
+    const { write, answerOwner } = this.#context;
     const { operations } = this.#request;
     if (write === undefined || !hasModified(answer)) return [];
     const isUsual =
       operations.length === 1 && answer.matched === 1 && answer.document === undefined;
-    return isUsual ? [] : this.#answers.mutations(write, encodeModifyAnswer(answer));
+    return isUsual ? [] : this.#answers.mutations(write, encodeModifyAnswer(answer), answerOwner);
   }
 
   #updateContext(): UpdateContext {

@@ -188,7 +188,7 @@ export class Catalogs {
   /** Settles when the change that is proposed is decided. */
   readonly #changing = new Map<number, Promise<void>>();
   /** See `hold`. */
-  readonly #held = new Map<number, Catalog>();
+  readonly #held = new Map<number, { readonly database: string; readonly catalog: Catalog }>();
   #changeCount = 0;
   /** Called after a change of a collection's entry, also if nobody knows whether it took effect. */
   onChanged: ((space: number) => void) | undefined;
@@ -243,15 +243,22 @@ export class Catalogs {
    * Has writes and the builder take this entry for that of a space, whatever is stored. Only this engine knows of it: to
    * any later one, a space that is stored as dropped is one to be freed.
    */
-  hold(space: number, entry: CatalogEntry): void {
+  hold(database: string, space: number, entry: CatalogEntry): void {
     const catalog = new Catalog(space, { value: encodeEntry(entry), version: 0 });
     catalog.isCurrent = true;
-    this.#held.set(space, catalog);
+    this.#held.set(space, { database, catalog });
+  }
+
+  /** The catalogs that are held for a database. */
+  heldFor(database: string): Catalog[] {
+    return [...this.#held.values()].flatMap((held) =>
+      held.database === database ? held.catalog : [],
+    );
   }
 
   /** Ends `hold`, unless it has ended. The stored entry counts again. */
   release(space: number): void {
-    const catalog = this.#held.get(space);
+    const catalog = this.#held.get(space)?.catalog;
     if (catalog === undefined) return;
     catalog.isCurrent = false;
     this.#held.delete(space);
@@ -380,7 +387,7 @@ export class Catalogs {
     const changing = this.#changing.get(space);
     if (changing !== undefined) return changing.then(() => this.current(space));
     const held = this.#held.get(space);
-    if (held !== undefined) return held;
+    if (held !== undefined) return held.catalog;
     const found = this.#rows.readForWrite(catalogKey(space));
     if (!(found instanceof Promise)) return this.#makeCurrent(space, found);
     const changeCount = this.#changeCount;

@@ -1,7 +1,8 @@
 import { type Timer, scheduleUpkeep } from "@kvs/env";
-import { type Mutation, UNORDERED } from "@kvs/txn";
+import { type Mutation, UNORDERED, type VersionedValue } from "@kvs/txn";
+import { BackgroundTask } from "./background-task.ts";
 import { type RowStore } from "./row-store.ts";
-import { SPACE_EXPIRY, decodeValueRow, readExpiryKey, rowRange } from "./rows.ts";
+import { SPACE_EXPIRY, decodeValueRow, expiryKey, readExpiryKey, rowRange } from "./rows.ts";
 
 /** Values removed by one batch. */
 const BATCH_ROWS = 500;
@@ -9,14 +10,24 @@ const BATCH_ROWS = 500;
 const RETRY_MS = 1000;
 /** The longest a timer is set: a wall clock that jumps ahead is noticed after so long. */
 const TIMER_MS_MAX = 60_000;
+/** Rows that are due within this time are left to their expiry, also if they are out of date. */
+const SOON_MS = 3_600_000;
+/** Later rows are checked after so many more were written, or after twice as many as the last check has kept. */
+const UNCHECKED_MIN = 4096;
+/** A check reads each value, so a long one counts as one row for so many of its bytes. */
+const ROW_BYTES = 4096;
 
 /**
  * Removes what has expired, soon after. Each value with an expiry has a row in a space of their own,
  * ordered by time. That row may be out of date, when the value was replaced meanwhile: the value
- * itself decides.
+ * itself decides. A key that is written again and again with a long time to live would fill the disk
+ * with such rows, so they are removed early once there may be many of them.
  */
 export class Expiry {
   readonly #rows: RowStore;
+  readonly #checks: BackgroundTask;
+  /** How many more rows that are not due soon may be written before the next check. */
+  #uncheckedLeft = UNCHECKED_MIN;
   #timer: Timer | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
   #running: Promise<void> | undefined;
@@ -25,6 +36,7 @@ export class Expiry {
 
   constructor(rows: RowStore) {
     this.#rows = rows;
+    this.#checks = new BackgroundTask(rows.clock, () => this.#removeOutdated());
   }
 
   /** Looks for what is due first. */
@@ -36,13 +48,15 @@ export class Expiry {
 
   /** Notes that a value was written that expires after this time; `undefined`: never. */
   noteTtl(ttlMs: number | undefined): void {
-    if (ttlMs !== undefined) this.#noteDue(this.#rows.nowMs() + ttlMs);
+    if (ttlMs === undefined) return;
+    this.#noteDue(this.#rows.nowMs() + ttlMs);
+    if (ttlMs > SOON_MS && --this.#uncheckedLeft === 0) this.#checks.wake(RETRY_MS);
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.cancel();
-    await this.#running;
+    await Promise.all([this.#running, this.#checks.stop()]);
   }
 
   #noteDue(dueMs: number): void {
@@ -107,10 +121,46 @@ export class Expiry {
   async #removal(key: Uint8Array): Promise<Mutation[]> {
     const { expiresAtMs, row } = readExpiryKey(key);
     const found = await this.#rows.readForWrite(row);
-    const isStill = found !== undefined && decodeValueRow(found.value).expiresAtMs === expiresAtMs;
     const noted: Mutation = { type: "delete", key };
-    return isStill ? [noted, { type: "delete", key: row }] : [noted];
+    return expiresAt(found, expiresAtMs) ? [noted, { type: "delete", key: row }] : [noted];
   }
+
+  async #removeOutdated(): Promise<number | undefined> {
+    const gte = expiryKey(Math.floor(this.#rows.nowMs() + SOON_MS / 2), new Uint8Array(0));
+    const leftBefore = this.#uncheckedLeft;
+    let keptCount = 0;
+    for await (const rows of this.#rows.walk({ ...WHOLE_SPACE, gte })) {
+      if (this.#isStopped) return undefined;
+      const { outdated, weight } = await this.#check(rows.map(({ key }) => key));
+      keptCount += weight;
+      if (outdated.length === 0) continue;
+      const removals = async (): Promise<Mutation[]> =>
+        (await this.#check(outdated)).outdated.map((key) => ({ type: "delete", key }));
+      const locked = outdated.map((key) => readExpiryKey(key).row);
+      await this.#rows.write(locked, removals, undefined, UNORDERED);
+    }
+    // What was written during the walk is unchecked still.
+    this.#uncheckedLeft += Math.max(UNCHECKED_MIN, 2 * keptCount) - leftBefore;
+    return this.#uncheckedLeft > 0 ? undefined : RETRY_MS;
+  }
+
+  /** Which of these rows are out of date, and what the others count as. */
+  async #check(keys: readonly Uint8Array[]): Promise<{ outdated: Uint8Array[]; weight: number }> {
+    const outdated: Uint8Array[] = [];
+    let weight = 0;
+    for (const key of keys) {
+      await this.#rows.budget.wait();
+      const { expiresAtMs, row } = readExpiryKey(key);
+      const found = await this.#rows.readForWrite(row);
+      if (expiresAt(found, expiresAtMs)) weight += Math.ceil(found!.value.length / ROW_BYTES);
+      else outdated.push(key);
+    }
+    return { outdated, weight };
+  }
+}
+
+function expiresAt(row: VersionedValue | undefined, ms: number): boolean {
+  return row !== undefined && decodeValueRow(row.value).expiresAtMs === ms;
 }
 
 const WHOLE_SPACE = rowRange(SPACE_EXPIRY, undefined, undefined);

@@ -48,6 +48,7 @@ export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot"
       | "onBatch"
       | "format"
       | "history"
+      | "writtenBytes"
       | "snapshotAt"
     >
   >;

@@ -22,6 +22,7 @@ import type { StoredDocument } from "../language/sort/sorted-runs.ts";
  *   space 3     answers of numbered writes: session (8) sequence (8), big-endian → document
  *   space 4     the last write of each session of a gateway: see session-rows.ts
  *   space 5     the change log: see changes/log-rows.ts
+ *   space 6     which tenant pays for an answer in space 3 or 4: see answer-owners.ts
  *   space 7     decisions of transactions across stores: see across-decisions.ts
  *   space 16…   one for the keys of each database, one for each collection, one for each index
  *
@@ -38,6 +39,7 @@ export const SPACE_CATALOG = 2;
 export const SPACE_ANSWERS = 3;
 export const SPACE_SESSIONS = 4;
 export const SPACE_CHANGES = 5;
+export const SPACE_ANSWER_OWNERS = 6;
 export const SPACE_DECISIONS = 7;
 export const FIRST_SPACE = 16;
 export const SPACE_BYTES = 4;
@@ -257,6 +259,11 @@ export function readExpiryKey(key: Uint8Array): { expiresAtMs: number; row: Uint
 export function answerParts(answer: Uint8Array): Uint8Array[] {
   if (answer.length <= PART_BYTES) return [answer];
   return [answer.subarray(0, PART_BYTES), ...answerParts(answer.subarray(PART_BYTES))];
+}
+
+/** The row key of another part of the same answer. */
+export function withPart(key: Uint8Array, part: number): Uint8Array {
+  return key.at(-1) === part ? key : key.with(key.length - 1, part);
 }
 
 /** Writes the first bytes of a row key. */

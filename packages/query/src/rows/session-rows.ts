@@ -36,10 +36,11 @@ import {
   type VersionedValue,
   timestampToMs,
 } from "@kvs/txn";
+import { type AnswerOwners } from "./answer-owners.ts";
 import { BackgroundTask } from "./background-task.ts";
 import { type RowAccess } from "./row-access.ts";
 import { type RowStore } from "./row-store.ts";
-import { SPACE_SESSIONS, answerParts, keyOfRow, rowKey, rowRange } from "./rows.ts";
+import { SPACE_SESSIONS, answerParts, keyOfRow, rowKey, rowRange, withPart } from "./rows.ts";
 
 /** MongoDB's `logicalSessionTimeoutMinutes`. */
 const KEPT_MS = 1_800_000;
@@ -61,10 +62,12 @@ interface Result {
 
 export class SessionRows {
   readonly #rows: RowStore;
+  readonly #owners: AnswerOwners;
   readonly #sweeps: BackgroundTask;
 
-  constructor(rows: RowStore) {
+  constructor(rows: RowStore, owners: AnswerOwners) {
     this.#rows = rows;
+    this.#owners = owners;
     this.#sweeps = new BackgroundTask(rows.clock, () => this.#sweep());
   }
 
@@ -79,10 +82,17 @@ export class SessionRows {
     return this.#sweeps.stop();
   }
 
-  /** The row of one write, or of one commit. @param place The database and the collection of a write. */
-  rowOf(write: RetryableWrite, place = ""): SessionRow {
+  /**
+   * The row of one write, or of one commit.
+   *
+   * @param owner As `RequestContext.answerOwner`.
+   * @param place The database and the collection of a write.
+   */
+  rowOf(write: RetryableWrite, owner: string | undefined, place = ""): SessionRow {
     this.#sweeps.wake(SWEEP_MS);
-    return new SessionRow(this.#rows, write, place);
+    const markOf =
+      owner === undefined ? undefined : (key: Uint8Array) => this.#owners.mark(owner, key);
+    return new SessionRow(this.#rows, write, place, markOf);
   }
 
   async #sweep(): Promise<number | undefined> {
@@ -124,11 +134,15 @@ export class SessionRow {
   /** What a commit keeps: the answer of its gateway, in the place of a document. */
   readonly #commitAnswer: ModifyAnswer;
   readonly #recall: RetryableWrite["recall"];
+  readonly #markOf: ((key: Uint8Array) => Mutation) | undefined;
+  /** Whether the row was absent when it was last read under its lock. */
+  #isAbsent = false;
 
   constructor(
     rows: RowStore,
     { session, number, isReadOnly = false, answer, recall }: RetryableWrite,
     place: string,
+    markOf: ((key: Uint8Array) => Mutation) | undefined,
   ) {
     const key = new Uint8Array(session.length + 1);
     key.set(session);
@@ -138,6 +152,7 @@ export class SessionRow {
     this.#isReadOnly = isReadOnly;
     this.#commitAnswer = answer === undefined ? {} : { document: answer };
     this.#recall = recall;
+    this.#markOf = markOf;
     this.#place = place.slice(0, PLACE_CHARACTERS_MAX).toWellFormed();
   }
 
@@ -204,11 +219,13 @@ export class SessionRow {
     head.u8(state);
     head.u8(1 + further.length);
     head.bytes(first!);
-    return [head.view(), ...further].map((value, part) => ({
+    const parts = [head.view(), ...further].map((value, part): Mutation => ({
       type: "put",
       key: withPart(this.key, part),
       value,
     }));
+    if (this.#isAbsent && this.#markOf !== undefined) parts.push(this.#markOf(this.key));
+    return parts;
   }
 
   /** The last write of a transaction before its commit. */
@@ -232,6 +249,7 @@ export class SessionRow {
     let stored: (Result & { readonly version: Timestamp }) | undefined;
     await this.#rows.write([this.key], async () => {
       const row = await this.#rows.readForWrite(this.key);
+      this.#isAbsent = row === undefined;
       const reader = row && new ByteReader(row.value);
       const number = reader?.varint() ?? -1;
       if (number < this.#number)
@@ -250,6 +268,7 @@ export class SessionRow {
   }
 
   #requireNew(row: VersionedValue | undefined): void {
+    this.#isAbsent = row === undefined;
     const number = row === undefined ? -1 : new ByteReader(row.value).varint();
     if (number >= this.#number) throw superseded(this.#number, number);
   }
@@ -266,10 +285,6 @@ export function committedBy(key: Uint8Array, value: Uint8Array): SessionTransact
   const number = reader.varint();
   if (reader.u8() !== State.COMMITTED) return undefined;
   return [new UUID(session.slice(0, UUID_BYTES)).toString(), number];
-}
-
-function withPart(key: Uint8Array, part: number): Uint8Array {
-  return key.at(-1) === part ? key : key.with(key.length - 1, part);
 }
 
 /**

@@ -1,9 +1,11 @@
 import { ByteReader, ByteWriter, concatBytes } from "@kvs/codec";
 import { type NumberedWrite, protocolError } from "@kvs/protocol";
 import { type Entry, type Mutation, type Timestamp, UNORDERED, timestampToMs } from "@kvs/txn";
+import { AnswerOwners, answerKeyOf } from "./answer-owners.ts";
 import { BackgroundTask } from "./background-task.ts";
+import { type RowView } from "./row-access.ts";
 import { type RowStore } from "./row-store.ts";
-import { SPACE_ANSWERS, SPACE_BYTES, answerParts, rowRange } from "./rows.ts";
+import { SPACE_ANSWERS, SPACE_BYTES, answerParts, rowRange, spaceOfRow, withPart } from "./rows.ts";
 import { SessionRows } from "./session-rows.ts";
 
 /** As long as a session lasts without a write. */
@@ -35,10 +37,12 @@ export class StoredAnswers {
   /** The answers of writes that a gateway numbers. They start and stop with these. */
   readonly sessions: SessionRows;
   readonly #rows: RowStore;
+  readonly #owners: AnswerOwners;
   readonly #sweeps: BackgroundTask;
 
   constructor(rows: RowStore) {
-    this.sessions = new SessionRows(rows);
+    this.#owners = new AnswerOwners(rows);
+    this.sessions = new SessionRows(rows, this.#owners);
     this.#rows = rows;
     this.#sweeps = new BackgroundTask(rows.clock, () => this.#sweep());
   }
@@ -49,16 +53,18 @@ export class StoredAnswers {
       if (rows.length > 0) this.#sweeps.wake(SWEEP_MS);
     }
     await this.sessions.start();
+    await this.#owners.start();
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#sweeps.stop(), this.sessions.stop()]);
+    await Promise.all([this.#sweeps.stop(), this.sessions.stop(), this.#owners.stop()]);
   }
 
-  /** The rows that store an answer. Nobody else writes their keys. */
-  mutations(write: NumberedWrite, answer: Uint8Array): Mutation[] {
+  /** The rows that store an answer. Nobody else writes their keys. @param owner As `RequestContext.answerOwner`. */
+  mutations(write: NumberedWrite, answer: Uint8Array, owner: string | undefined): Mutation[] {
     this.#sweeps.wake(SWEEP_MS);
-    return answerParts(answer).map((bytes, part) => answerRow(write, part, bytes));
+    const parts = answerParts(answer).map((bytes, part) => answerRow(write, part, bytes));
+    return owner === undefined ? parts : [...parts, this.#owners.mark(owner, parts[0]!.key)];
   }
 
   /** The row that shows that a write took effect. */
@@ -139,6 +145,33 @@ export class StoredAnswers {
   }
 }
 
+/**
+ * Gives the bytes of the answer that a mark of `AnswerOwners` stands for. An answer that its client has acknowledged counts as
+ * none: the next sweep removes it within seconds, and a busy client would otherwise be refused for answers that it has read.
+ */
+export function answerSizesIn(view: RowView): (mark: Uint8Array) => Promise<number> {
+  const floors = new Map<number, number>();
+  const isAcknowledged = async (key: Uint8Array): Promise<boolean> => {
+    const { session, sequence } = readKey(key);
+    if (!floors.has(session)) {
+      const range = { gte: key, lt: answerKey({ session: session + 1, sequence: 0 }, 0) };
+      for await (const [last] of view.walk({ ...range, reverse: true, limit: 1 }))
+        if (last !== undefined) floors.set(session, readRow(last).floor);
+    }
+    return sequence < (floors.get(session) ?? 0);
+  };
+  return async (mark) => {
+    const first = answerKeyOf(mark);
+    if (spaceOfRow(first) === SPACE_ANSWERS && (await isAcknowledged(first))) return 0;
+    let bytes = 0;
+    for (let part = 0; ; part++) {
+      const row = await view.read(withPart(first, part));
+      if (row === undefined) return part === 0 ? 0 : mark.length + bytes;
+      bytes += first.length + row.value.length;
+    }
+  };
+}
+
 export interface Receipt extends Pick<NumberedWrite, "session" | "sequence" | "floor"> {
   /** `undefined` if the write is closed. */
   readonly version: Timestamp | undefined;
@@ -171,9 +204,11 @@ function readRow({ key, value }: Entry): {
   floor: number;
   part: Uint8Array;
 } {
-  const numbers = new ByteReader(key, SPACE_BYTES);
-  const session = numbers.u64be();
-  const sequence = numbers.u64be();
   const reader = new ByteReader(value);
-  return { session, sequence, floor: reader.varint(), part: value.subarray(reader.position) };
+  return { ...readKey(key), floor: reader.varint(), part: value.subarray(reader.position) };
+}
+
+function readKey(key: Uint8Array): Pick<NumberedWrite, "session" | "sequence"> {
+  const numbers = new ByteReader(key, SPACE_BYTES);
+  return { session: numbers.u64be(), sequence: numbers.u64be() };
 }

@@ -86,6 +86,7 @@ function partRefused(fitting: number, cause?: KvsError): KvsError {
  * waits for a caller's transaction until that ends, or the signal is set.
  *
  * @param write Commits all of the given items, or none.
+ * @throws {KvsError} `QUOTA_EXCEEDED` before any part, and what `write` throws.
  */
 export async function writeInParts<T>(
   items: readonly T[],
@@ -94,6 +95,7 @@ export async function writeInParts<T>(
 ): Promise<void> {
   const waiting = [items];
   for (let part = waiting.pop(); part !== undefined; part = waiting.pop()) {
+    if (context.storageQuota !== undefined) await context.storageQuota.requireRoom();
     requireOpen(rows);
     throwIfCanceled(context.kill);
     try {

@@ -6,6 +6,7 @@ import { expect, test, vi } from "vitest";
 import { DatabaseEngine, type OpenedStore, openEngine } from "../../src/index.ts";
 import { SPACE_EXPIRY, SPACE_LIST, rowRange } from "../../src/rows/rows.ts";
 import { SMALL, collect, newStorage, withDatabase } from "../fixture.ts";
+import { withThings } from "../indexes/fixture.ts";
 
 async function keysOf(database: HostedDatabase): Promise<unknown[]> {
   return (await collect(database.kv.scan())).map(({ key }) => key);
@@ -394,3 +395,23 @@ test("after a restart with a clock that was corrected, a time to live lasts as l
     await second.close();
   });
 });
+
+test("keys that are written again and again with a long time to live leave few rows, and still expire", () =>
+  withThings(newStorage(), async ({ database: { kv }, store, environment: { clock } }) => {
+    const ttlMs = 2 * 3_600_000;
+    const puts = Array.from(
+      { length: 100 },
+      (_, key) => ({ type: "put", key, value: 1, ttlMs }) as const,
+    );
+
+    for (let round = 0; round < 41; round++) await kv.batch(puts);
+    await sleep(clock, 5000);
+
+    expect(await collect(store.scan(rowRange(SPACE_EXPIRY, undefined, undefined)))).toHaveLength(
+      100,
+    );
+    await sleep(clock, ttlMs);
+    expect(
+      await collect(store.scan({ gte: rowRange(SPACE_EXPIRY, undefined, undefined).gte })),
+    ).toEqual([]);
+  }));

@@ -16,7 +16,7 @@ import {
   type TransactionExecutor,
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { SPACE_SESSIONS, rowRange } from "../../src/rows/rows.ts";
+import { SPACE_ANSWER_OWNERS, SPACE_SESSIONS, rowRange } from "../../src/rows/rows.ts";
 import { type Opened, withThings } from "../indexes/fixture.ts";
 import { collect, newStorage } from "../fixture.ts";
 
@@ -180,3 +180,23 @@ test("a row stays for 30 minutes after its last write, and a new engine removes 
     expect(await rowsOf(opened)).toEqual([]);
   });
 });
+
+test("a session's answer counts for its owner for as long as it is kept, and leaves no mark behind", () =>
+  withThings(newStorage(), async (opened) => {
+    const { things, engine, store, environment } = opened;
+    await things.insert({ _id: 0, text: "x".repeat(10_000) });
+    const request = requestOf([increment({ _id: 0 })], "after");
+    const keptBytes = (owner: string): Promise<number> => engine.storageBytes("empty", owner);
+
+    for (const number of [1, 2, 3]) {
+      await executorOf(opened).execute(request, { ...numbered(number), answerOwner: "a" });
+      await sleep(environment.clock, 20 * 60_000);
+      expect([Math.floor((await keptBytes("a")) / 1000), await keptBytes("ab")]).toEqual([10, 0]);
+    }
+    await sleep(environment.clock, 21 * 60_000);
+
+    expect(await keptBytes("a")).toBe(0);
+    expect(await collect(store.scan(rowRange(SPACE_ANSWER_OWNERS, undefined, undefined)))).toEqual(
+      [],
+    );
+  }));

@@ -37,6 +37,10 @@ const QUERIES_SHARE_MIN = 1 / 16;
 /** Sorts and groups can go on in a file, so they leave the rest of a quota or a share to the queries that cannot. */
 const SPARE_SHARE = 0.75;
 
+/** A sort's file has each document and its key, so a tenant can run two sorts of all that it may store. */
+const FILES_PER_STORAGE = 4;
+const FILES_BYTES_MIN: number = 16 << 20;
+
 const NOUNS = { user: "the user", key: "the API key", jwt: "the JWT subject" } as const;
 
 /** The owners that have a caller on this node. */
@@ -113,6 +117,16 @@ export class Owners {
       (accounts !== undefined && accounts.users.size + accounts.keys.size > 1);
     const quotaBytes = (): number | undefined =>
       tenant === undefined ? undefined : accounts!.tenants.get(tenant)?.quotas.queryMemoryBytes;
+    const files = {
+      usedBytes: 0,
+      get limitBytes() {
+        const record = tenant === undefined ? undefined : accounts!.tenants.get(tenant);
+        return Math.max(
+          FILES_BYTES_MIN,
+          FILES_PER_STORAGE * (record?.quotas.storageBytes ?? Infinity),
+        );
+      },
+    };
     const share = tenant === undefined ? ADMITTED_SHARE.ofAccount : ADMITTED_SHARE.ofTenant;
     const ofAnswers = `the unread answers of ${label}`;
     const name = (): string | undefined => (hasShares() ? label : undefined);
@@ -124,7 +138,7 @@ export class Owners {
         return hasShares() ? ofAnswers : undefined;
       },
       admission: this.#admission.part(share, name),
-      quota: new QueryQuota(this.#queries, this.idleCursors, label, quotaBytes),
+      quota: new QueryQuota(this.#queries, this.idleCursors, label, { quotaBytes, files }),
       holders: 0,
     };
   }
@@ -146,6 +160,7 @@ export interface Owner {
 /** Holds the queries of one owner to what its idle cursors leave of its share, and those of a tenant to its quota too. */
 class QueryQuota implements OwnedQuota {
   readonly shareOwner: string;
+  readonly files: NonNullable<OwnedQuota["files"]>;
   readonly #queries: MemoryBudget;
   readonly #idleCursors: IdleCursors;
   readonly #quotaBytes: () => number | undefined;
@@ -154,9 +169,10 @@ class QueryQuota implements OwnedQuota {
     queries: MemoryBudget,
     idleCursors: IdleCursors,
     owner: string,
-    quotaBytes: () => number | undefined,
+    { quotaBytes, files }: { quotaBytes: () => number | undefined; files: QueryQuota["files"] },
   ) {
     this.shareOwner = owner;
+    this.files = files;
     this.#queries = queries;
     this.#idleCursors = idleCursors;
     this.#quotaBytes = quotaBytes;

@@ -3,6 +3,7 @@
  * all writes of a tenant would wait for each other.
  *
  * 1. A tenant is measured some seconds after a write, and at the next sweep if it may have reached its quota or is at it.
+ *    It is measured once more when the answers that its last writes have stored are gone, or an idle tenant would pay for them for ever.
  * 2. Measuring takes a bounded part of the leader's time, however many tenants write.
  * 3. Sizes are billed by the row "usage-time", which never goes back. The clock of a new leader may.
  */
@@ -13,6 +14,8 @@ import { type Meters } from "./meters.ts";
 import { type TenantRecord, USAGE_TIME_KEY, byteHoursAt, tenantKey } from "./tenant-rows.ts";
 
 const MEASURE_AFTER_MS = 5000;
+/** A stored answer lasts for an hour at most, and is removed within ten minutes after that. */
+const ANSWERS_GONE_MS: number = 75 * 60_000;
 /** What a byte of a request may become with its indexes. */
 const GROWTH_FACTOR = 4;
 /** After so long a round commits what it has measured. */
@@ -34,6 +37,8 @@ export class StorageSurvey {
   readonly #meters: Meters;
   /** By name: the time of the first write since the tenant was measured. The oldest comes first. */
   readonly #written = new Map<string, number>();
+  /** By name: about the time of the last write, until the answers of that write are gone. The oldest comes first. */
+  readonly #resting = new Map<string, number>();
   /** `Infinity` during a round. */
   #dueMs = 0;
 
@@ -44,11 +49,20 @@ export class StorageSurvey {
   }
 
   noteWrite(name: string): void {
-    if (!this.#written.has(name)) this.#written.set(name, this.#clock.monotonicMs());
+    if (this.#written.has(name)) return;
+    const nowMs = this.#clock.monotonicMs();
+    this.#written.set(name, nowMs);
+    this.#resting.delete(name);
+    this.#resting.set(name, nowMs);
   }
 
   /** Called a few times a second. */
   sweep(nowMs: number): void {
+    for (const [name, sinceMs] of this.#resting) {
+      if (nowMs - sinceMs < ANSWERS_GONE_MS) break;
+      this.#resting.delete(name);
+      this.#written.set(name, sinceMs);
+    }
     if (this.#written.size === 0 || nowMs < this.#dueMs) return;
     if (!this.#accounts.isLeading) return this.#written.clear();
     const [urgent, overdue]: [TenantRecord[], TenantRecord[]] = [[], []];
@@ -84,7 +98,9 @@ export class StorageSurvey {
         this.#written.delete(tenant.name); // a write that ends from now on notes it again
         const meter = this.#meters.find(tenant);
         if (meter !== undefined) meter.unmeasuredBytes = 0;
-        const storageBytes = await this.#accounts.leaderEngine().storageBytes(tenant.name);
+        const storageBytes = await this.#accounts
+          .leaderEngine()
+          .storageBytes(tenant.name, tenant.id);
         measured.push({ tenant, storageBytes });
         tookMs = this.#clock.monotonicMs() - beganMs;
       }

@@ -1,7 +1,8 @@
 /**
  * The guard of a connection whose account is bound to a tenant. Its rights have already refused what concerns others.
  *
- * 1. At the quota of storage it refuses the requests that may add data.
+ * 1. At the quota of storage it refuses the requests that may add data. A long write gets the quota to ask between its parts, and
+ *    an answer that is stored gets the tenant as its owner.
  * 2. It takes the figures of the whole store out of answers.
  * 3. It hides the past of an earlier tenant of the same name, which history and change log may still hold.
  * 4. It lets a tenant have only a part of the transactions that a store can hold open.
@@ -23,6 +24,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Accounts } from "../access/account-view.ts";
+import { GrowthQuota, mayGrowMuch, quotaExceeded } from "./growth-quota.ts";
 import { type Meter } from "./meters.ts";
 import { type StorageSurvey } from "./storage-survey.ts";
 import { useOf } from "./tenancy.ts";
@@ -92,6 +94,7 @@ export class TenantGuard implements DatabaseExecutor {
     if (CONCERNS_STORE.has(request.type)) return this.#narrowed(executor, request, context);
     const isWrite = kind.isWrite || request.type === "awaitIndex";
     if (isWrite) this.#requireStorage(request, context);
+    if (mayStoreMore(request)) return this.#charged(executor, request, context);
     const isShort = isWrite || isOneValue === true;
     const answer = executor.execute(
       request,
@@ -100,6 +103,18 @@ export class TenantGuard implements DatabaseExecutor {
     if (format.type === "batches")
       return this.#inTurns(new OpenBatches(answer as Batches<unknown>));
     if (isWrite && answer instanceof Promise) answer.then(this.#noteWrite, this.#noteWrite);
+    return answer;
+  }
+
+  /** Executes a request that may store more than it carries. */
+  #charged(executor: Executor, request: DataRequest, context: RequestContext): unknown {
+    const { accounts, tenant } = this.#deps;
+    const storageQuota =
+      mayGrowMuch(request) && accounts.isLeading ? new GrowthQuota(this.#deps) : undefined;
+    const answer = executor.execute(request, { ...context, storageQuota, answerOwner: tenant.id });
+    const noteWrite =
+      storageQuota === undefined ? this.#noteWrite : () => storageQuota.tellSurvey();
+    if (answer instanceof Promise) answer.then(noteWrite, noteWrite);
     return answer;
   }
 
@@ -122,10 +137,9 @@ export class TenantGuard implements DatabaseExecutor {
     const storageBytes = this.#storageBytes;
     if (storageBytes < max || useOf(request) !== "belowQuota") return;
     survey.noteWrite(tenant.name); // data may have expired since
-    const message = `the tenant ${quote(tenant.name)} stores ${storageBytes} bytes, and its quota is ${max}; delete data, or ask for a larger quota`;
     // The first copy of a repeated write may have been allowed.
     const outcome = write?.isRepeated === true ? "unknown" : "none";
-    throw protocolError("QUOTA_EXCEEDED", message, { outcome, details: { storageBytes, max } });
+    throw quotaExceeded(tenant, storageBytes, max, outcome);
   }
 
   get #storageBytes(): number {
@@ -159,6 +173,11 @@ export class TenantGuard implements DatabaseExecutor {
   }
 }
 
+/** A `modify` or a `commit` may store its answer. */
+function mayStoreMore(request: DataRequest): boolean {
+  return request.type === "modify" || request.type === "commit" || mayGrowMuch(request);
+}
+
 const CONCERNS_STORE: ReadonlySet<string> = new Set([
   "databases",
   "stats",
@@ -181,7 +200,13 @@ function ownStats(stats: DatabaseStats, storageBytes: number): DatabaseStats {
     logBytes: 0,
     openCursors: 0,
     transactions: { ...counts, oldestMs: 0, deadlocks: 0, inDoubt: 0, inDoubtOldestMs: 0 },
-    ...(history && { history }),
+    ...(history && {
+      history: {
+        windowMs: history.windowMs,
+        oldestVersion: history.oldestVersion,
+        oldestMs: history.oldestMs,
+      },
+    }),
   };
 }
 

@@ -6,7 +6,7 @@
  * | isolation, and the states | the roles of its accounts, and tenancy.ts as a part of their rights |
  * | quotas of rates and connections | a share in the `Limiter` |
  * | the quota of memory | limits/owners.ts, which queries ask |
- * | the quota of storage | storage-survey.ts measures, and tenant-guard.ts refuses |
+ * | the quota of storage | storage-survey.ts measures, and tenant-guard.ts and growth-quota.ts refuse |
  * | fairness | limits/owners.ts, tenant-guard.ts, turn-sharing.ts and the `TurnBudget` |
  * | moves and restores | tenant-moves.ts |
  * | metering | meters.ts counts, and usage-reports.ts commits |

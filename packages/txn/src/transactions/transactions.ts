@@ -8,7 +8,6 @@ import {
   type Span,
   type Timer,
   TurnBudget,
-  assert,
   scheduleUpkeep,
   shortcutsOf,
   sleep,
@@ -32,6 +31,7 @@ import {
   lockKeyOf,
   lockKeyRangeOf,
   lockKeySetOf,
+  spaceOfLockKey,
   treeOfLockKey,
 } from "./lock-key.ts";
 import { type KeySpaces } from "./forgotten-writes.ts";
@@ -430,21 +430,38 @@ export class Transactions extends ManyFields {
   }
 
   /**
-   * Tells one listener of the locked keys that commits have written, or may have written, until the returned function is
+   * Tells a listener of the locked keys that commits have written, or may have written, until the returned function is
    * called. The listener must not use the store.
    *
    * @param keyBytes Only keys of the main tree with this length are told, so that all others cost next to nothing.
    */
   observeWrites(keyBytes: number, listener: (key: Uint8Array) => void): () => void {
-    assert(this.#pipeline.observer === undefined, "writes have one observer");
     const { length } = lockKeyOf(MAIN_TREE, new Uint8Array(keyBytes));
-    this.#pipeline.observer = (lockKeys) => {
+    return this.#observe((lockKeys) => {
       for (const lockKey of lockKeys) {
         if (lockKey.length === length && treeOfLockKey(lockKey) === MAIN_TREE)
           listener(keyOfLockKey(lockKey));
       }
-    };
-    return () => void (this.#pipeline.observer = undefined);
+    });
+  }
+
+  /** As `observeWrites`, for keys of any length. The listener gets the first four bytes of each as a big-endian number. */
+  observeSpaces(listener: (space: number) => void): () => void {
+    return this.#observe((lockKeys) => {
+      for (const lockKey of lockKeys)
+        if (treeOfLockKey(lockKey) === MAIN_TREE) listener(spaceOfLockKey(lockKey));
+    });
+  }
+
+  /** Whether a commit that observers were told of may yet become visible. */
+  get isInDoubt(): boolean {
+    return this.#pipeline.isInDoubt;
+  }
+
+  #observe(observer: (lockKeys: readonly string[]) => void): () => void {
+    const pipeline = this.#pipeline;
+    pipeline.observers = [...pipeline.observers, observer];
+    return () => void (pipeline.observers = pipeline.observers.filter((each) => each !== observer));
   }
 
   /** Whether a write of this key of the main tree would have to wait now. */

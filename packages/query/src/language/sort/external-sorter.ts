@@ -126,6 +126,7 @@ export class ExternalSorter extends ManyFields {
   #runKeyBytes: number[] = [];
   /** Taken of the budget. */
   #takenBytes: number;
+  #fileBytes = 0;
 
   /** @throws {KvsError} `MEMORY_LIMIT` if the quota has no room for another sort. */
   constructor(options: ExternalSorterOptions) {
@@ -208,6 +209,7 @@ export class ExternalSorter extends ManyFields {
     this.#first = undefined;
     this.#options.space.memory.give(this.#takenBytes);
     this.#takenBytes = 0;
+    this.#chargeFile(0);
     const runs = this.#runs;
     this.#runs = undefined;
     await runs?.close();
@@ -244,11 +246,27 @@ export class ExternalSorter extends ManyFields {
     this.#noteRunKey();
     this.#runs ??= new SortedRuns(await space.temporaryFile());
     await this.#runs.add(entries, turns);
-    if (this.#runs.sizeBytes > SORT_DISK_BYTES_MAX) throw tooLarge(SORT_DISK_BYTES_MAX, "disk");
+    this.#requireDisk(this.#runs.sizeBytes);
     if (entries.length === this.#countMax) this.#cutoff = entries.at(-1);
     this.#heldBytes = 0;
     space.memory.give(this.#takenBytes - this.#stepBytes);
     this.#takenBytes = this.#stepBytes;
+  }
+
+  /** @throws {KvsError} `QUERY_SORT_TOO_LARGE` unless the file may have this length. */
+  #requireDisk(bytes: number): void {
+    if (bytes > SORT_DISK_BYTES_MAX) throw tooLarge(SORT_DISK_BYTES_MAX, "disk");
+    this.#chargeFile(bytes);
+    const files = this.#options.space.quota?.files;
+    if (files !== undefined && files.usedBytes > files.limitBytes)
+      throw filesTooLarge(files.limitBytes);
+  }
+
+  /** Tells the caller's quota that the file has this length now. */
+  #chargeFile(bytes: number): void {
+    const files = this.#options.space.quota?.files;
+    if (files !== undefined) files.usedBytes += bytes - this.#fileBytes;
+    this.#fileBytes = bytes;
   }
 
   /** @throws {KvsError} `QUERY_SORT_TOO_LARGE` if the runs could not be merged with one more. */
@@ -330,6 +348,13 @@ function sizeOfAll(values: readonly DocumentValue[]): number {
     }
   }
   return bytes;
+}
+
+function filesTooLarge(maxBytes: number): KvsError {
+  const message =
+    `the sorts of this tenant need more than the ${maxBytes} bytes of temporary files that its quota of storage allows; ` +
+    "run fewer at once, set a limit, or filter more";
+  return queryError("QUERY_SORT_TOO_LARGE", message, { maxBytes });
 }
 
 function tooLarge(maxBytes: number, where: "memory" | "disk"): KvsError {
