@@ -5,7 +5,7 @@ const BALLOTS_MS = 20_000;
 /** The first ballot that ends late may have begun a catch-up that succeeds, so one more follows it. */
 const LATE_BALLOTS_MAX = 2;
 /** The first long catch-up that fails may have lost its source, and the next has another. */
-const FAILED_WAITS_MAX = 2;
+const FAILED_CATCH_UPS_MAX = 2;
 
 /** Says when a node stops trying to decide a promotion. A catch-up may take any time, but it may fail only so often. */
 export class BallotBudget {
@@ -21,7 +21,7 @@ export class BallotBudget {
   }
 
   get isSpent(): boolean {
-    return this.#lateBallots >= LATE_BALLOTS_MAX || this.#failedWaits >= FAILED_WAITS_MAX;
+    return this.#lateBallots >= LATE_BALLOTS_MAX || this.#failedWaits >= FAILED_CATCH_UPS_MAX;
   }
 
   /** The time since the last call went into a ballot that has decided nothing. */
