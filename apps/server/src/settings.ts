@@ -81,7 +81,7 @@ export interface ServerConfig
   readonly checkpointInterval: number;
   /** In milliseconds. */
   readonly history: number;
-  readonly historySize: number;
+  readonly historySize?: number;
   /** File with the master keys; "" for none. */
   readonly keyFile: string;
   /** Environment variable with the master keys; "" for none. */
