@@ -1,5 +1,6 @@
-import { MemoryBudget } from "@kvs/env";
+import { MemoryBudget, createRandom } from "@kvs/env";
 import { type CursorCharge } from "@kvs/protocol";
+import { InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { Admission } from "../../src/connection/admission.ts";
 import { type Caller } from "../../src/connection/guard.ts";
@@ -11,7 +12,8 @@ const STEP_BYTES = MIB - (16 << 10);
 
 function setUp() {
   const memory = new MemoryBudget(64 * MIB);
-  const owners = new Owners(undefined, new Admission(1, 1), memory);
+  const { clock } = new InstantWorld(new SimStorage({ random: createRandom(1) })).environment;
+  const owners = new Owners(undefined, new Admission(1, 1), { memory, clock });
   const caller = { principal: { type: "jwt", name: "loud" }, onEnd: () => undefined };
   const loud = owners.hold(caller as unknown as Caller)!;
   const open = (owner: string | undefined, bytes = STEP_BYTES): CursorCharge => {
