@@ -8,6 +8,7 @@
  *
  * 1. Nobody is asked whose a short body is, because that would cost as much as its request. Of those that are still arriving,
  *    the oldest makes room for a new one. Refusing the newest would let a stranger keep everybody out with bodies that never end.
+ *    They may use the memory that long bodies leave, because every body of a burst of uploads begins as a short one.
  * 2. A long body is read only once the port's handler has allowed it, and within the share of the owner that it names.
  * 3. A dropped body is read to its end, so that its sender hears the answer. It holds no memory.
  */
@@ -23,9 +24,11 @@ import type { IncomingMessage } from "node:http";
 
 /** Bytes of all long bodies held at once: four of the longest. */
 const BODIES_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
-/** Bytes of the short bodies that are still arriving. */
+/** Bytes of the short bodies that are still arriving, while long ones leave them nothing. */
 const UNOWNED_MAX_BYTES = HTTP_BODY_MAX_BYTES;
-/** Each of those counts as at least the longest head of a request, so there are at most 1,024. */
+/** Their number: as many as a port handles requests at once. */
+const UNOWNED_MAX = 1024;
+/** Each of those counts as at least the longest head of a request. */
 const UNOWNED_MIN_BYTES: number = 16 << 10;
 /** How much of a dropped body is read before its sender is hung up on. */
 const DROPPED_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
@@ -79,6 +82,7 @@ export class RequestBodies {
       const { seenBytes } = reader;
       if (seenBytes > bytesMax || !this.#long.tryTake(seenBytes - heldBytes, owner)) return false;
       heldBytes = seenBytes;
+      this.#evictUnowned();
       return true;
     };
     const release = (): void => this.#long.give(heldBytes, owner);
@@ -106,8 +110,13 @@ export class RequestBodies {
     const bytes = Math.max(reader.seenBytes, UNOWNED_MIN_BYTES);
     this.#unownedBytes += bytes - (this.#unowned.get(reader) ?? 0);
     this.#unowned.set(reader, bytes);
+    this.#evictUnowned();
+  }
+
+  #evictUnowned(): void {
+    const bytesMax = UNOWNED_MAX_BYTES + BODIES_MAX_BYTES - this.#long.usedBytes;
     for (const oldest of this.#unowned.keys()) {
-      if (this.#unownedBytes <= UNOWNED_MAX_BYTES) break;
+      if (this.#unownedBytes <= bytesMax && this.#unowned.size <= UNOWNED_MAX) break;
       this.#forgetUnowned(oldest);
       oldest.lose("evicted");
     }

@@ -1,4 +1,4 @@
-import { type HttpHandler } from "@kvs/env";
+import { HTTP_BODY_MAX_BYTES, type HttpHandler } from "@kvs/env";
 import { text as readText } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { loopback, socketTo, socketsTo } from "./loopback.ts";
@@ -58,4 +58,17 @@ test("short bodies that never end take no place of a request, and the oldest mak
   expect(await readText(sockets[0]!)).toMatch(/^HTTP\/1\.1 503 /);
   sockets.at(-1)!.write("y");
   expect(await readText(sockets.at(-1)!)).toMatch(/^HTTP\/1\.1 200 /);
+});
+
+test("short bodies may use the memory of long ones until those need it", async () => {
+  const { listener } = await loopback({ http: handler, handshakeTimeoutMs: 600_000 });
+  const allButOne = (length: number): string =>
+    `${HEAD}Content-Length: ${length}\r\n\r\n${"x".repeat(length - 1)}`;
+  const [first, second] = await socketsTo(listener.port, 320, allButOne(60_000));
+
+  first!.write("y");
+  expect(await readText(first!)).toMatch(/^HTTP\/1\.1 200 .*60000$/s);
+
+  await socketsTo(listener.port, 4, allButOne(HTTP_BODY_MAX_BYTES));
+  expect(await readText(second!)).toMatch(/^HTTP\/1\.1 503 /);
 });
