@@ -86,7 +86,7 @@ export class CursorTable {
   makeRoom(nowMs: number): void {
     const { cursorsMax } = this.#options;
     if (this.#cursors.size < cursorsMax) return;
-    if (this.#closeAbandoned(nowMs)) return;
+    if (this.#closeAbandoned(nowMs, "place")) return;
     const isBurst =
       nowMs - this.#lastOpenedMs < BURST_MS ||
       [...this.#cursors.values()].some(({ hasBegun }) => !hasBegun);
@@ -98,9 +98,10 @@ export class CursorTable {
     );
   }
 
-  /** Closes the cursor that was abandoned first. Returns whether there was one. */
-  #closeAbandoned(nowMs: number): boolean {
+  /** Closes the cursor that was abandoned first, of those that make room. Returns whether there was one. */
+  #closeAbandoned(nowMs: number, needed: "place" | "memory"): boolean {
     const [oldest] = [...this.#cursors]
+      .filter(([, { source }]) => needed === "place" || source.charge !== undefined)
       .filter(([, { isBusy, lastUsedMs }]) => !isBusy && nowMs - lastUsedMs >= ABANDONED_MS)
       .toSorted(([, left], [, right]) => left.lastUsedMs - right.lastUsedMs);
     if (oldest !== undefined) this.close(oldest[0]);
@@ -116,7 +117,7 @@ export class CursorTable {
   #hold(charge: CursorCharge, heldBytes: number): void {
     charge.hold(heldBytes);
     for (let refusal; (refusal = charge.refusal()) !== undefined;) {
-      if (!this.#closeAbandoned(this.#options.clock.monotonicMs())) throw refusal;
+      if (!this.#closeAbandoned(this.#options.clock.monotonicMs(), "memory")) throw refusal;
     }
   }
 
