@@ -76,6 +76,8 @@ export class TailStep implements Batches<FoundDocument> {
     if (itemsMax === 0) return { items: [], isEnd: false };
     const execution = new QueryExecution(await this.#plan(), this.#source, false);
     this.#execution = execution;
+    // An invalid shape or regular expression is an error also while no document comes.
+    if (execution.plan.lists.length > 0) await execution.matching([]);
     const { documents, id, after, proof } = await this.#await(execution);
     this.#results = this.#project(execution, documents);
     const batch = await this.#results.next(itemsMax - 1, bytesMax);

@@ -76,6 +76,18 @@ test("an invalid border in a filter is an error, also where no document is teste
     await expect(things.aggregate(stages).toArray()).rejects.toThrow(/area.* cross/);
   }));
 
+test("a tailable cursor refuses an invalid border before the first document comes", () =>
+  withThings(newStorage(), async ({ database, things, environment }) => {
+    await database.createCollection("things", { capped: true, size: 1e6 });
+    const filter = { area: { $geoWithin: { $geometry: border(1, false) } } };
+    const signal = { aborted: false };
+    environment.clock.schedule(1000, () => (signal.aborted = true));
+
+    const first = things.find({ filter }).tail({ signal }).next();
+
+    await expect(first).rejects.toThrow(/filter.area.* cross/);
+  }));
+
 test("borders are stored, validated, compared and removed with pauses", () =>
   withThings(newStorage(), async ({ things }) => {
     await things.createIndex({ area: "2dsphere" });
