@@ -126,6 +126,11 @@ export class BackupJobs extends ManyFields {
       : undefined;
   }
 
+  /** Whether this timeline is known to have no usable full backup. It is false until the target has been read. */
+  lacksFullBackup(head: LogHead): boolean {
+    return this.#timeline?.timelineId === head.timelineId && this.#timeline.full === undefined;
+  }
+
   /** Whether this timeline can be restored and verified. */
   isComplete(head: LogHead): boolean {
     const state = this.#timeline;

@@ -217,6 +217,12 @@ export class BackupWriter extends ManyFields {
     return this.#jobs.isComplete(head);
   }
 
+  /** Whether the newest commits wait for a full backup. The state `starting` also covers a target that has not been read yet. */
+  get lacksFullBackup(): boolean {
+    const { head } = this.#shipper;
+    return head !== undefined && this.#jobs.lacksFullBackup(head);
+  }
+
   /**
    * Waits until every commit so far can be restored from the target. In a new timeline that includes its first full backup, and
    * so it does if a check shows that the target has lost an object. After frequent calls, or with a long log, the check looks

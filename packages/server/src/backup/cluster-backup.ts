@@ -239,6 +239,8 @@ function whyBehind(writer: BackupWriter): string | undefined {
   const { error, lagMs } = writer.status();
   if (writer.isCaughtUp) return undefined;
   if (error !== undefined && /^(?:TARGET|ARCHIVE)_/.test(error.code)) return withoutCode(error);
+  if (writer.lacksFullBackup)
+    return "the full backup that they need was not complete when this node stopped leading";
   if (lagMs <= LAG_MS_MAX) return undefined;
   return `they had waited ${Math.round(lagMs / 1000)} s for their upload when this node stopped leading`;
 }

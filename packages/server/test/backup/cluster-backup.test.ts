@@ -1,8 +1,8 @@
 import { listDeletions, restoreBackup } from "@kvs/archive/core";
 import { MemoryObjectStore } from "@kvs/archive/testing";
 import { CLUSTER_BACKUPS, newestFormat } from "@kvs/codec";
-import { noTestHooks } from "@kvs/env";
-import { expect, test } from "vitest";
+import { noTestHooks, sleep as pause } from "@kvs/env";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { seeds } from "../../../../vitest.config.ts";
 import { reportBackup } from "../../src/observe/backup-health.ts";
 import { CommandEncoder } from "../../src/replication/command.ts";
@@ -384,7 +384,7 @@ test.each([
       const first = await leader();
       const stop = async (name: string): Promise<void> => {
         await node(name).handOver();
-        await sleep(3000);
+        if (order !== "the leader alone") await sleep(3000);
         await node(name).close();
       };
 
@@ -404,6 +404,32 @@ test.each([
     });
   },
 );
+
+test("a leader that loses its majority during the first full backup reports that when it closes", async () => {
+  const left: string[] = [];
+  const writer = { onIncomplete: ({ message }: Error) => void left.push(message) };
+  const { create } = MemoryObjectStore.prototype; // oxlint-disable-line typescript/unbound-method -- it is called with its object
+  const spy = vi.spyOn(MemoryObjectStore.prototype, "create");
+  onTestFinished(() => spy.mockRestore());
+  await withBackups({ writer }, async (backups, { node, leader, until, environment }) => {
+    let isUploading = false;
+    spy.mockImplementation(async function (this: MemoryObjectStore, name, content, options) {
+      isUploading ||= name.startsWith("parts/");
+      if (name.startsWith("parts/")) await pause(environment.clock, 60_000, options?.signal);
+      return create.call(this, name, content, options);
+    });
+    await until(() => isUploading);
+    const last = node(await leader());
+
+    const others = NAMES.filter((name) => name !== last.name);
+    await Promise.all(others.map((name) => node(name).close()));
+    await until(() => !last.isLeading);
+    await last.close();
+
+    expect(await backups.newestVersion()).toBeUndefined();
+    expect(left).toEqual([expect.stringMatching(/^ARCHIVE_INCOMPLETE: .*full backup/)]);
+  });
+});
 
 test.each([
   [
