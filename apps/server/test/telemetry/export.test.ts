@@ -1,3 +1,4 @@
+import { hostname } from "node:os";
 import { connect } from "@kvs/client";
 import { expect, test } from "vitest";
 import { type LogLine, type ServerProcess } from "../../src/testing/server-process.ts";
@@ -45,6 +46,7 @@ test("a server that stops exports its last spans and metrics, as its variables s
     parentId: "",
     resource: { "service.name": "orders-db", "deployment.environment.name": "test" },
   });
+  expect(puts[0]!.resource["service.instance.id"]).toContain(`${hostname()}:`);
   const durations = collector.metrics.find(({ name }) => name === "kvs_request_duration_seconds")!;
   const ofPuts = durations.histogram!.dataPoints.find(({ attributes }) =>
     Object.values(attributesOf(attributes)).includes("put"),
