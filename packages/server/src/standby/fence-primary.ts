@@ -66,9 +66,16 @@ function whyNotFollowing({ follower }: FenceOrder): string | undefined {
   return `the standby cannot follow it: ${causeOf(error)}`;
 }
 
-/** The fence that an earlier command has committed for this standby, if the follower has applied it. */
+/**
+ * The fence that an earlier command has committed for this standby, if the follower has applied it. It does not count once the
+ * primary was seen without it, as after a rollback or a restore, because that primary takes writes again.
+ */
 function earlierFence({ follower, disks }: FenceOrder): Timestamp | undefined {
   const { history, timestamp } = follower.position;
+  const { isAheadOfSource, divergedTimeline } = follower;
+  const isOnOtherBranch =
+    divergedTimeline !== undefined && history.every(({ id }) => id !== divergedTimeline);
+  if (isAheadOfSource || isOnOtherBranch) return undefined;
   const fence = fenceIn(follower.clusterRows.get(FENCE_KEY), history);
   const isOurs = fence?.disks.some((disk) => disks.includes(disk)) === true;
   return isOurs && timestamp > fence.previousTs ? timestamp : undefined;

@@ -1,9 +1,16 @@
-import { type CancelSignal, type Clock, isKvsError, sleep } from "@kvs/env";
+import { type CancelSignal, type Clock, type KvsError, isKvsError, sleep } from "@kvs/env";
 import { unfinished } from "./promotion.ts";
 
 /** A caller whose time has run out asks again within this time. */
 const RETURN_MS = 10_000;
 const LOOK_MS = 100;
+
+/** A request that waits for a command. */
+interface Caller {
+  /** A caller without one never leaves. */
+  readonly signal: CancelSignal | undefined;
+  readonly reject: (error: KvsError) => void;
+}
 
 /**
  * An administrator's order to promote, and the requests that wait for its result. A catch-up may take hours, after which the
@@ -13,8 +20,7 @@ export class PromoteCommand {
   readonly isForced: boolean;
   readonly #clock: Clock;
   readonly #began: { readonly wallMs: number; readonly monotonicMs: number };
-  /** The signal of each request. A caller without one never leaves. */
-  #callers: readonly (CancelSignal | undefined)[] = [];
+  #callers: readonly Caller[] = [];
   /** When it was first found without a caller; `undefined` while it has one. */
   #leftMs: number | undefined;
   #hasWaited = false;
@@ -41,10 +47,15 @@ export class PromoteCommand {
     return this.#hasWaited ? this.#began.wallMs : Infinity;
   }
 
-  /** @param signal Canceled when the caller no longer awaits the answer. */
-  addCaller(signal: CancelSignal | undefined): void {
-    this.#callers = [...this.#callers.filter((each) => each?.aborted !== true), signal];
+  /**
+   * @param signal Canceled when the caller has left, or its time has run out.
+   * @returns A promise that rejects with `PROMOTION_UNFINISHED` if the command waits after that.
+   */
+  addCaller(signal: CancelSignal | undefined): Promise<never> {
+    const { promise, reject } = Promise.withResolvers<never>();
+    this.#callers = [...this.#callers, { signal, reject }];
     this.#leftMs = undefined;
+    return promise;
   }
 
   /** Call it when the commands before this one have ended. */
@@ -55,6 +66,7 @@ export class PromoteCommand {
   /** Call it before each pause of a wait. @throws {KvsError} `PROMOTION_UNFINISHED` if its callers have left for good. */
   noteWait(): void {
     this.#hasWaited = true;
+    this.#dismissLateCallers();
     if (!this.#hasCaller && !this.#mayReturn())
       throw unfinished("the command was interrupted while nodes caught up", false);
   }
@@ -64,9 +76,18 @@ export class PromoteCommand {
    * requests would begin a new command, whose `--force` covers the writes that this one has refused to give up.
    */
   async fail(error: unknown, closing: CancelSignal): Promise<never> {
-    while (isKvsError(error) && this.needsCaller && this.#mayReturn())
+    while (isKvsError(error) && this.needsCaller && this.#mayReturn()) {
+      this.#dismissLateCallers();
       await sleep(this.#clock, LOOK_MS, closing);
+    }
     throw error;
+  }
+
+  /** A request holds a place in the server until it is answered, and one over HTTP has no other answer at its deadline. */
+  #dismissLateCallers(): void {
+    for (const { reject } of this.#callers.filter(isLate))
+      reject(unfinished("the promotion takes longer than this request may", false));
+    this.#callers = this.#callers.filter((each) => !isLate(each));
   }
 
   /** Call it while there is no caller. */
@@ -77,6 +98,10 @@ export class PromoteCommand {
   }
 
   get #hasCaller(): boolean {
-    return this.#callers.some((each) => each?.aborted !== true);
+    return !this.#callers.every(isLate);
   }
+}
+
+function isLate({ signal }: Caller): boolean {
+  return signal?.aborted === true;
 }

@@ -137,11 +137,10 @@ export class StandbySite implements SiteRole {
       latest?.command.isForced === isForced &&
       (latest.command.hasWaited || this.#laggards.areAwaited)
     ) {
-      latest.command.addCaller(signal);
-      return latest.result;
+      return Promise.race([latest.result, latest.command.addCaller(signal)]);
     }
     const command = new PromoteCommand(this.#deps.environment.clock, isForced);
-    command.addCaller(signal);
+    const dismissed = command.addCaller(signal);
     const result = this.#driving
       .run(() => this.#promote(command))
       .catch((error: unknown) => command.fail(error, this.#closing.signal))
@@ -149,7 +148,7 @@ export class StandbySite implements SiteRole {
         if (this.#latest?.command === command) this.#latest = undefined;
       });
     this.#latest = { command, result };
-    return result;
+    return Promise.race([result, dismissed]);
   }
 
   async #promote(command: PromoteCommand): Promise<PromotionResult> {

@@ -237,6 +237,25 @@ test("a caller whose time runs out during the copies repeats the command until i
     await expectAllWrites(sites);
   }));
 
+test("a request whose time has run out, as over HTTP, is told to repeat the command while the copies go on", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await staggerAndRestart(sites, STANDBY);
+    const copies = onCopies(sites, "slow");
+    const request = new CancelSource();
+    const order = { isForced: true, isBack: false, signal: request.signal };
+    const asked = sites.site("b3").promote(order);
+    await sites.sleep(10_000);
+
+    request.cancel();
+
+    // The network ends an HTTP request five seconds after its deadline.
+    await expect(Promise.race([asked, sites.sleep(5000)])).rejects.toMatchObject({
+      code: "PROMOTION_UNFINISHED",
+    });
+    await sites.promote("b3", true);
+    expect(copies.toSorted()).toEqual(["b1", "b2"]);
+  }));
+
 test("a planned switch does not fence the primary while most nodes take a copy", () =>
   withSites({ a: 1, b: 3 }, async (sites) => {
     const copies = onCopies(sites, "slow");

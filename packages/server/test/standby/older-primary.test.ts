@@ -145,3 +145,29 @@ test("a restored primary fences itself for a standby that is forced with the old
     await sites.until(() => sites.status("a1")!.state !== "active");
     expect(sites.status("a1")).toMatchObject({ role: "fenced", state: "diverged" });
   }));
+
+test.each(["rolled back", "restored"])(
+  "a fence does not count once the standby has seen that the primary was %s to before it",
+  (fate) =>
+    withSites({ a: 1, b: 1 }, async (sites) => {
+      const putBack = await takeSnapshot(sites);
+      const { history, disks } = sites.status("b1")!;
+      await sites.site("a1").fence({ timeline: history.at(-1)!.id, disks: disks! });
+      await sites.until(() => sites.status("b1")!.version === sites.status("a1")!.version);
+      putBack();
+      if (fate === "restored") {
+        await sites.runOn("a1", (environment) =>
+          recoverCluster(environment, { path: "data", isDryRun: false }),
+        );
+      }
+      await sites.restart("a1");
+      await sites.write("a");
+      await untilDiverged(sites, ["b1"]);
+      sites.cut();
+      await sites.until(() => sites.status("b1")!.state === "connecting");
+
+      await expect(sites.promote("b1")).rejects.toThrow(/the primary cannot be fenced/);
+
+      expect(await sites.promote("b1", true)).toMatchObject({ isPlanned: false });
+    }),
+);
