@@ -174,6 +174,11 @@ const SHARED: readonly SharedPool[] = [
     tests: [`${OF_ENGINE} the searches in the transactions`],
   },
   {
+    what: "the pending documents that open searches keep",
+    at: ["query/src/indexes/packed/pending-documents.ts HELD_SHARE MemoryBudget"],
+    tests: [`${OF_ENGINE} the open searches of a tenant`],
+  },
+  {
     what: "the time of long work, in turns",
     at: ["server/src/tenants/turn-sharing.ts TurnSharing", "server/src/limits/owners.ts takeTurn"],
     tests: [

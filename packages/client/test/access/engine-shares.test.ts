@@ -44,6 +44,33 @@ test("the searches in the transactions of a tenant hold only its share of their 
     expect(await codeOf(searchOwn(quiet, 50))).toBe("ok");
   }));
 
+test("the open searches of a tenant keep only its share of pending documents", () => {
+  const memory = new MemoryBudget(6 << 20);
+  return withAccess({ memory }, async (world) => {
+    const [loud, quiet] = [await tenantOf(world, "loud"), await tenantOf(world, "quiet")];
+    for (const db of [loud, quiet]) await db.collection("logs").createIndex({ text: "search" });
+    const transactions: { rollback(): Promise<void> }[] = [];
+    const leaveOpen = async (db: ConnectedDatabase): Promise<unknown> => {
+      const transaction = await db.begin();
+      transactions.push(transaction);
+      const logs = transaction.collection("logs");
+      await logs.insertMany(Array.from({ length: 1100 }, () => ({ text: "a ".repeat(16) })));
+      const search = { $search: { text: { query: "a", path: "text" } } };
+      return logs.aggregate([search])[Symbol.asyncIterator]().next();
+    };
+    await leaveOpen(loud);
+    await leaveOpen(loud);
+
+    await expect(leaveOpen(loud)).rejects.toThrow('the open searches of the tenant "loud" keep');
+
+    expect(await codeOf(leaveOpen(quiet))).toBe("ok");
+    expect(memory.usedBytes).toBeGreaterThan(3 << 20);
+    for (const transaction of transactions) await transaction.rollback();
+    await world.sleep(1000);
+    expect(memory.usedBytes).toBe(0);
+  });
+});
+
 test("the reads of two accounts take turns", () => {
   const memory = new MemoryBudget(1 << 20); // it has room for one reader of a long document
   return withAccess({ memory }, async (world) => {

@@ -68,6 +68,8 @@ export interface RankedContext {
   readonly view: CollectionView;
   readonly turns: Turns;
   readonly sortSpace: SortSpace;
+  /** Calls `release` once, when the run has ended or could not be opened. */
+  readonly onEnd: (release: () => void) => void;
   /** The cursor adds the entries of the index and the documents that it reads. */
   readonly examined: Examined;
   /**

@@ -121,6 +121,7 @@ export class RankedStage {
       view: view!,
       turns: run,
       sortSpace: source.sortSpace,
+      onEnd: (release) => started.onEnd(release),
       examined,
       wanted,
       metaNames: within.metaNames(),
@@ -152,6 +153,7 @@ export class RankedRun implements ObservedQuery {
   readonly examined: QueryMeter;
   readonly #stage: RankedStage;
   readonly #index: Index;
+  readonly #releases: (() => void)[] = [];
   #cursor: RankedCursor | undefined;
 
   constructor(stage: RankedStage, index: Index) {
@@ -169,6 +171,11 @@ export class RankedRun implements ObservedQuery {
       this.#end();
       throw error;
     }
+  }
+
+  /** As `RankedContext.onEnd`. */
+  onEnd(release: () => void): void {
+    this.#releases.push(release);
   }
 
   meta(): Promise<DocumentValue> {
@@ -212,6 +219,7 @@ export class RankedRun implements ObservedQuery {
   }
 
   #end(): void {
+    for (const release of this.#releases.splice(0)) release();
     const { examined: meter } = this;
     const { call, source, filter, names } = this.#stage;
     const { keysExamined, documentsExamined, documentsReturned, timeMs } = meter;

@@ -28,6 +28,8 @@ export interface PackedQuery {
   readonly turns: Turns;
   /** The tenant or account whose share of memory it uses for the writes of its transaction. */
   readonly shareOwner?: string | undefined;
+  /** As `RankedContext.onEnd`. With it, the pending documents count as memory for as long as the query keeps them. */
+  readonly onEnd?: (release: () => void) => void;
   /**
    * Whether the query's answer depends on a document that the partial filter lets in. A serializable transaction is in
    * conflict with a write of such a document, as it was or as it becomes, and with nothing else: neither with packing, nor
@@ -65,6 +67,7 @@ export async function openPacked<Derived>(
   const shared = view.catalogs.sharedFor(space);
   const source = { rows, space, index, turns, moment, shared, shareOwner };
   const pending = await view.catalogs.pending.documentsAt(source);
+  query.onEnd?.(view.catalogs.pending.hold(pending, source));
   return {
     rows: packedRows(rows, index.space, pending.generation),
     pending,

@@ -42,6 +42,8 @@ import {
 const SET_BYTES_MAX: number = 192 << 20;
 /** On a server, the part of the memory of requests that large sets in the cache may hold, and that queries may derive from their transactions' writes. */
 const SERVER_SHARE = 1 / 2;
+/** The share of the memory of requests for the sets that the open queries of one owner keep. One more set may pass it. */
+const HELD_SHARE = 1 / 3;
 /** What a query derives from its transaction's writes without being counted, so that large transactions do not fail small ones. */
 const FREE_BYTES: number = 1 << 20;
 /**
@@ -112,7 +114,11 @@ export class PendingCache {
     const shareBytes = Math.ceil((requests?.limitBytes ?? Infinity) * SERVER_SHARE);
     const bytesMax = Math.min(SET_BYTES_MAX, shareBytes);
     this.#large = new FairCache(bytesMax);
-    this.#memory = requests && { requests, derived: new MemoryBudget(bytesMax) };
+    this.#memory = requests && {
+      requests,
+      derived: new MemoryBudget(bytesMax),
+      held: new MemoryBudget(requests.limitBytes, HELD_SHARE),
+    };
   }
 
   /** @throws {KvsError} `MEMORY_LIMIT`; errors of reading. */
@@ -144,6 +150,34 @@ export class PendingCache {
     return this.#use(set);
   }
 
+  /**
+   * Counts a set for a query, which may keep it long after the cache has dropped it. However many queries have the set, it counts
+   * once, for the owner of the first.
+   *
+   * @returns What to call when the query has ended.
+   * @throws {KvsError} `MEMORY_LIMIT`.
+   */
+  hold<Derived>(documents: PendingDocuments<Derived>, source: PendingSource<Derived>): () => void {
+    const set = documents as PendingSet;
+    if (this.#memory === undefined || set.bytes <= FREE_BYTES) return () => undefined;
+    const { held, requests } = this.#memory;
+    const bytes = Math.ceil(set.bytes);
+    if (set.holders === undefined) {
+      const owner = source.shareOwner ?? "this server";
+      if (!held.fits(0, owner)) throw tooMuchHeld(owner, held.shareOf(owner));
+      held.charge(bytes, owner);
+      set.holders = { owner, count: 0, uncount: set.countIn(requests) };
+    }
+    const { holders } = set;
+    holders.count++;
+    return () => {
+      if (--holders.count > 0) return;
+      set.holders = undefined;
+      held.give(bytes, holders.owner);
+      holders.uncount();
+    };
+  }
+
   /** Queries of small sets must not keep the large one of a transaction that has ended. */
   #use<Derived>(set: PendingSet): PendingDocuments<Derived> {
     if (set.kept?.room === this.#large) this.#usedMs = this.#clock.monotonicMs();
@@ -171,13 +205,13 @@ export class PendingCache {
     const bytes = Math.ceil(set.bytes);
     const room = bytes > small.limitBytes / 2 ? this.#large : small;
     const requests = room === small ? undefined : this.#memory?.requests;
+    const uncount = requests && set.countIn(requests);
     const evict = (): void => {
-      requests?.give(bytes);
+      uncount?.();
       cached[slot] = undefined;
       const isEmpty = cached.own === undefined && cached.committed === undefined;
       if (isEmpty && this.#indexes.get(space) === cached) this.#indexes.delete(space);
     };
-    requests?.charge(bytes);
     cached[slot] = set;
     this.#indexes.set(space, cached);
     set.kept = { room, entry: { bytes, owner: shared.owner, evict } };
@@ -212,6 +246,8 @@ function isTight({ waitingCount, usedBytes, limitBytes }: QueryMemory): boolean 
 /** Counts the forms of transactions' own writes in the sets that are being made. Unlike committed ones, no packer bounds them. */
 interface OwnMemory {
   readonly derived: MemoryBudget;
+  /** The finished sets of open queries, whoever wrote their documents. */
+  readonly held: MemoryBudget;
   readonly requests: QueryMemory;
 }
 
@@ -242,9 +278,21 @@ class PendingSet implements PendingDocuments<unknown> {
   seenAt: Timestamp | string | undefined;
   /** Where it is cached, or was. */
   kept: { readonly room: FairCache; readonly entry: CacheEntry } | undefined;
+  /** The open queries that keep it: see `PendingCache.hold`. */
+  holders: { readonly owner: string; count: number; readonly uncount: () => void } | undefined;
+  #countedTimes = 0;
 
   constructor(generation: number) {
     this.generation = generation;
+  }
+
+  /** Counts it as memory of requests, once for the cache and its queries together, until each has called the returned function. */
+  countIn(requests: QueryMemory): () => void {
+    const bytes = Math.ceil(this.bytes);
+    if (this.#countedTimes++ === 0) requests.charge(bytes);
+    return () => {
+      if (--this.#countedTimes === 0) requests.give(bytes);
+    };
   }
 
   add(name: string, id: PendingId): void {
@@ -372,6 +420,13 @@ class SetMaker<Derived> {
     const bytes = OVERHEAD_BYTES + (derived === undefined ? 0 : index.packed.sizeOf(derived));
     return { idKey, derived, version, bytes };
   }
+}
+
+function tooMuchHeld(owner: string, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
+  const message =
+    `the open searches of ${owner} keep more than ${limitBytes} bytes of documents that their indexes had not packed yet; ` +
+    "close their cursors, or run fewer at once";
+  return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { limitBytes } });
 }
 
 function tooMuchPending(

@@ -46,6 +46,7 @@ export async function openSearch(
   const packed = await openPacked(view, index, {
     turns,
     shareOwner: context.sortSpace.quota?.shareOwner,
+    onEnd: context.onEnd,
     matches: (members) => wouldMatch(stage, translation, members),
     filter: filter?.rowFilter,
     sizeBytes: PREDICATE_BYTES,

@@ -63,6 +63,7 @@ export class VectorSearch implements RankedSearch {
     const packed = await openPacked(context.view, index, {
       turns: context.turns,
       shareOwner: context.sortSpace.quota?.shareOwner,
+      onEnd: context.onEnd,
       filter: context.filter?.rowFilter,
       sizeBytes: 4 * dimensions,
       matches: (_members, _idKey, document) => isWithinReach?.(document) ?? true,
