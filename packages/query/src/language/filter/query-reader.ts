@@ -157,11 +157,7 @@ export class QueryReader {
   }
 
   #compound(value: object, at: string, depth: number): DocumentValue {
-    if (Array.isArray(value)) {
-      return Array.from(value, (element, position) =>
-        this.value(element, `${at}[${position}]`, depth + 1),
-      );
-    }
+    if (Array.isArray(value)) return this.#array(value, at, depth);
     if (value instanceof Uint8Array) {
       this.#countBytes(value.length);
       return new Uint8Array(value);
@@ -178,6 +174,17 @@ export class QueryReader {
     }
     if (scalar instanceof RegularExpression) this.#countBytes(scalar.pattern.length);
     return scalar;
+  }
+
+  /** A border has 160,000 numbers, so the place of a number is not put together. */
+  #array(given: readonly unknown[], at: string, depth: number): DocumentValue {
+    const copy = [...given];
+    for (let position = 0; position < copy.length; position++) {
+      const element = copy[position];
+      if (typeof element === "number" && depth < DOCUMENT_DEPTH_MAX) this.countValue();
+      else copy[position] = this.value(element, `${at}[${position}]`, depth + 1);
+    }
+    return copy as DocumentValue[];
   }
 
   #object(members: readonly GivenMember[], at: string, depth: number): DocumentValue {
