@@ -155,6 +155,6 @@ export {
   wrappedLong,
 } from "./json/extended-json.ts";
 export { JsonParser, type JsonRules } from "./json/parse-json.ts";
-export { fromJson, fromJsonOrText } from "./json/read-json.ts";
+export { fromJson, fromJsonInTurns, fromJsonOrText } from "./json/read-json.ts";
 export { type ExtendedJson, toJson } from "./json/write-json.ts";
 export { type WasmFunction, instantiateWasm, wasmAccess } from "./wasm.ts";

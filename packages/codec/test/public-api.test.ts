@@ -109,6 +109,7 @@ test("the package exports these names", () => {
       "exactNumber",
       "fromHex",
       "fromJson",
+      "fromJsonInTurns",
       "fromJsonOrText",
       "hasBytesAt",
       "hasValuesAtMost",

@@ -3,8 +3,15 @@
  * answer is therefore refused, and never skips a page without knowing.
  */
 import { type DocumentValue, type ExtendedJson, decodeExact, decodeExactInto } from "@kvs/codec";
-import { type Environment, MemoryBudget } from "@kvs/env";
 import {
+  type CancelSignal,
+  type Environment,
+  MemoryBudget,
+  isKvsError,
+  throwIfCanceled,
+} from "@kvs/env";
+import {
+  type Batch,
   type Batches,
   CURSORS_MAX,
   CURSOR_BATCH_BYTES,
@@ -20,6 +27,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import type { Asked, Call } from "./call.ts";
+import { tooLate } from "./errors.ts";
 import { type Held, Holdings } from "./holdings.ts";
 import { type Reply, jsonOf } from "./reply.ts";
 import { type Fields, type Schema, described, listOf, output } from "./schema.ts";
@@ -118,7 +126,12 @@ export class Cursors {
     let id: string | null = null;
     try {
       for (let leftBytes = CURSOR_BATCH_BYTES; ;) {
-        const batch = await batches.next(pageSize - items.length, leftBytes);
+        const batch = await nextInTime(
+          batches,
+          exchange.signal,
+          pageSize - items.length,
+          leftBytes,
+        );
         for (const item of batch.items) {
           items.push(jsonOf(show(item as never, form)));
           leftBytes -= items.at(-1)!.length;
@@ -172,6 +185,27 @@ export class Cursors {
     };
     const isOver = (nowMs: number): boolean => nowMs >= untilMs;
     return { caller: cursor.caller, isOver, resume, release: () => close(resume()) };
+  }
+}
+
+/** One step may be all of a query, such as a sort. It ends at the deadline of its request, soon after which the network hangs up. */
+async function nextInTime<T>(
+  batches: Batches<T>,
+  deadline: CancelSignal,
+  itemsMax: number,
+  bytesMax: number,
+): Promise<Batch<T>> {
+  const end = (): void => void batches.close().catch(() => undefined);
+  deadline.addEventListener("abort", end);
+  try {
+    throwIfCanceled(deadline);
+    const batch = await batches.next(itemsMax, bytesMax);
+    throwIfCanceled(deadline); // a step that was closed may look like the last one
+    return batch;
+  } catch (error) {
+    throw deadline.aborted && isKvsError(error) ? tooLate() : error;
+  } finally {
+    deadline.removeEventListener("abort", end);
   }
 }
 

@@ -12,6 +12,7 @@ import {
   type HttpResponse,
   KvsError,
   type Outcome,
+  TurnBudget,
   isKvsError,
   withoutCode,
 } from "@kvs/env";
@@ -31,7 +32,7 @@ import { nodeOf } from "./holdings.ts";
 import { writeOnce } from "./idempotency.ts";
 import { openApiDocument } from "./open-api.ts";
 import { type Reply, committed, failure, responseOf } from "./reply.ts";
-import { BODY_LIMIT, type Members, readBody, readQuery } from "./request-input.ts";
+import { BODY_LIMIT, BodyReader, type Members, readQuery } from "./request-input.ts";
 import type { CompleteRoute, Route } from "./route.ts";
 import { Router } from "./router.ts";
 import { ROUTES } from "./routes/routes.ts";
@@ -70,10 +71,12 @@ interface Routed {
 class Gateway implements HttpGateway {
   readonly bodyLimit = BODY_LIMIT;
   readonly #services: Services;
+  readonly #bodies: BodyReader;
   readonly #router = new Router(ROUTES);
   #document: object | undefined;
 
   constructor(environment: Environment) {
+    this.#bodies = new BodyReader(TurnBudget.of(environment.clock));
     this.#services = {
       environment,
       cursors: new Cursors(environment),
@@ -170,7 +173,8 @@ class Gateway implements HttpGateway {
       ? toHolder(exchange, holder, route)
       : (toNamed(exchange, query) ?? (route.needsLeader && toLeader(exchange)));
     if (elsewhere) return elsewhere;
-    const [body, condition] = [readBody(request, route), Condition.of(request, route)];
+    const body = await this.#bodies.read(request, route, exchange.shareOwner);
+    const condition = Condition.of(request, route);
     const services = this.#services;
     const asked = {
       services,

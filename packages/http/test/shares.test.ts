@@ -1,5 +1,5 @@
 /** In each test a loud account meets its share of a pool, and a quiet one is served. */
-import { MemoryBudget } from "@kvs/env";
+import { CancelSource, MemoryBudget } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { once } from "node:events";
 import { type Socket, connect } from "node:net";
@@ -156,7 +156,8 @@ test("the accounts of a tenant have only its share of the number of cursors", as
   };
   const open = (shareOwner: string, owner: string): Promise<unknown> => {
     const caller = { owner, principal: {}, open: () => ({ release: () => undefined }) };
-    const asked = { caller, query: { pageSize: 1 }, exchange: { shareOwner, nodeName: "n1" } };
+    const exchange = { shareOwner, nodeName: "n1", signal: new CancelSource().signal };
+    const asked = { caller, query: { pageSize: 1 }, exchange };
     return cursors.first(
       { asked } as unknown as Call,
       () => batches,

@@ -24,6 +24,12 @@ const WORDS: readonly (readonly [string, DocumentValue])[] = [
   ["null", null],
 ];
 
+interface OpenObject {
+  readonly builder: DocumentBuilder;
+  /** Of the member whose value comes next. */
+  name: string;
+}
+
 /**
  * Reads one JSON text (RFC 8259) to an exact value. `JSON.parse` cannot: it moves names that are integers to the front, does not
  * tell 5 from 5.0, and drops a repeated name without a word.
@@ -34,6 +40,8 @@ export class JsonParser {
   readonly #text: string;
   readonly #rules: JsonRules;
   #at = 0;
+  /** The arrays and objects that have begun and not ended, the innermost last. */
+  readonly #open: (DocumentValue[] | OpenObject)[] = [];
 
   constructor(text: string, rules: JsonRules) {
     this.#text = text;
@@ -42,10 +50,20 @@ export class JsonParser {
 
   /** @throws {SyntaxError} if the text is no JSON, or is nested too deeply; and what the rules throw. */
   parse(): DocumentValue {
+    return this.parseSome(Infinity) as DocumentValue;
+  }
+
+  /** As `parse`, for about so many more characters. @returns `undefined` if the text goes on. */
+  parseSome(characters: number): DocumentValue | undefined {
     try {
-      const value = this.#value(0);
-      if (Number.isNaN(this.#peek())) return value;
-      throw this.#unexpected();
+      for (const end = this.#at + characters; this.#at < end;) {
+        let value = this.#beginValue();
+        while (value !== undefined && this.#open.length > 0) value = this.#add(value);
+        if (value === undefined) continue;
+        if (Number.isNaN(this.#peek())) return value;
+        throw this.#unexpected();
+      }
+      return undefined;
     } catch (error) {
       JSON.parse(this.#text); // it words the syntax errors, and "1e400 apples" is one
       throw error;
@@ -72,37 +90,47 @@ export class JsonParser {
     if (!this.#takes(character)) throw this.#unexpected();
   }
 
-  #value(depth: number): DocumentValue {
+  /** @returns `undefined` if the value is an array or an object that is now open. */
+  #beginValue(): DocumentValue | undefined {
     if (this.#takes('"')) return this.#checkedString(false);
     const isObject = this.#takes("{");
     if (!isObject && !this.#takes("[")) return this.#number() ?? this.#word();
     const { depthMax } = this.#rules;
-    if (depth >= depthMax) throw new SyntaxError(`it is nested deeper than ${depthMax} levels`);
-    return isObject ? this.#object(depth) : this.#array(depth);
+    if (this.#open.length >= depthMax)
+      throw new SyntaxError(`it is nested deeper than ${depthMax} levels`);
+    if (isObject) {
+      const builder = new DocumentBuilder();
+      if (this.#takes("}")) return builder.document;
+      this.#open.push({ builder, name: this.#name(builder) });
+    } else if (this.#takes("]")) return [];
+    else this.#open.push([]);
+    return undefined;
   }
 
-  #object(depth: number): DocumentValue {
-    const builder = new DocumentBuilder();
-    if (this.#takes("}")) return builder.document;
-    do {
-      this.#expect('"');
-      const name = this.#checkedString(true);
-      this.#expect(":");
-      this.hasDollarName ||= name.startsWith("$");
-      if (memberOf(builder.document, name) !== undefined) this.#rules.onRepeatedName?.(name);
-      builder.add(name, this.#value(depth + 1));
-    } while (this.#takes(","));
-    this.#expect("}");
-    return builder.document;
+  /** Adds a value to the innermost array or object. @returns That array or object, if it ends here. */
+  #add(value: DocumentValue): DocumentValue | undefined {
+    const open = this.#open.at(-1)!;
+    const isArray = Array.isArray(open);
+    if (isArray) open.push(value);
+    else open.builder.add(open.name, value);
+    if (this.#takes(",")) {
+      if (!isArray) open.name = this.#name(open.builder);
+      return undefined;
+    }
+    this.#expect(isArray ? "]" : "}");
+    this.#open.pop();
+    if (!isArray) return open.builder.document;
+    // An array that has grown has room for 17 elements, so a position of a border would take three times its memory.
+    return open.length < 8 ? open.slice() : open;
   }
 
-  #array(depth: number): DocumentValue {
-    const array: DocumentValue[] = [];
-    if (this.#takes("]")) return array;
-    do array.push(this.#value(depth + 1));
-    while (this.#takes(","));
-    this.#expect("]");
-    return array;
+  #name(builder: DocumentBuilder): string {
+    this.#expect('"');
+    const name = this.#checkedString(true);
+    this.#expect(":");
+    this.hasDollarName ||= name.startsWith("$");
+    if (memberOf(builder.document, name) !== undefined) this.#rules.onRepeatedName?.(name);
+    return name;
   }
 
   #checkedString(isName: boolean): string {

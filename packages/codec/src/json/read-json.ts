@@ -2,6 +2,7 @@
 import { decodeBase64Loosely } from "../base64.ts";
 import { DATE_MAX_MS, toDate } from "../date-value.ts";
 import { Decimal128 } from "../decimal128.ts";
+import type { Turns } from "../document-scan.ts";
 import type { DocumentValue } from "../document-value.ts";
 import { toExact } from "../exact-value.ts";
 import { Double, Long, RegularExpression, UUID } from "../value-classes.ts";
@@ -17,6 +18,8 @@ import { JsonParser } from "./parse-json.ts";
 
 /** Nesting that is followed: more than a document may have, with what Extended JSON puts around its values. */
 const DEPTH_MAX = 200;
+/** Between two pauses. They take about a millisecond. */
+const SLICE_CHARACTERS: number = 16 << 10;
 
 /**
  * Reads JSON in which an object with one member may stand for a value that JSON has no place for: those of MongoDB's Extended
@@ -36,14 +39,33 @@ export function fromJson(
   notes: ReadNotes = { losses: [] },
   isStrict = false,
 ): DocumentValue {
-  const parser = new JsonParser(text, {
+  const parser = parserOf(text, notes, isStrict);
+  const value = parser.parse();
+  return parser.hasDollarName ? unwrap(value, notes, isStrict) : value;
+}
+
+/** As `fromJson`, over as many turns as it takes. */
+export async function fromJsonInTurns(
+  text: string,
+  turns: Turns,
+  notes: ReadNotes = { losses: [] },
+  isStrict = false,
+): Promise<DocumentValue> {
+  const parser = parserOf(text, notes, isStrict);
+  for (;;) {
+    const value = parser.parseSome(SLICE_CHARACTERS);
+    await turns.wait();
+    if (value !== undefined) return parser.hasDollarName ? unwrap(value, notes, isStrict) : value;
+  }
+}
+
+function parserOf(text: string, notes: ReadNotes, isStrict: boolean): JsonParser {
+  return new JsonParser(text, {
     depthMax: DEPTH_MAX,
     number: (source, isDouble) => numberOf(source, isDouble, notes, isStrict),
     onRepeatedName: (name) =>
       notes.losses.push(`${JSON.stringify(name)} is there twice; the last one is kept`),
   });
-  const value = parser.parse();
-  return parser.hasDollarName ? unwrap(value, notes, isStrict) : value;
 }
 
 /**
