@@ -1624,6 +1624,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 15.1.0
+      mongodb:
+        specifier: 'catalog:'
+        version: 7.10.1(socks@2.8.11)
       rolldown:
         specifier: 'catalog:'
         version: 1.2.19

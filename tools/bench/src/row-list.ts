@@ -275,6 +275,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   ...prefixed("cloud.", {
     across: "transfers between two servers, beside the same transfers within one",
     "quiet-tenant-p99-ratio": "a tenant's p99 beside one that floods and scans, by its p99 alone",
+    "quiet-tenant-longest-ms": "a tenant's longest call beside one that does each heavy thing",
     "idle-tenant-kb":
       "the server's resident memory for each of 10,000 tenants that have been used once",
     "leader-cpu-100-by-5": "the leader's processor time for a put with 100 nodes, by that with 5",

@@ -13,6 +13,7 @@ import { memoryScenarios } from "./scenarios/memory.ts";
 import { noSync } from "./scenarios/no-sync.ts";
 import { powerCut } from "./scenarios/power-cut.ts";
 import { regions } from "./scenarios/regions.ts";
+import { tenantsScenario } from "./scenarios/tenants.ts";
 
 /** Every scenario, in the order in which a run without a name takes them. */
 export const scenarios: readonly Scenario[] = [
@@ -29,5 +30,6 @@ export const scenarios: readonly Scenario[] = [
   imageOf("sources"),
   ...memoryScenarios("full"),
   ...gatewayMemoryScenarios("full"),
+  tenantsScenario("full"),
   ...largeWriteScenarios,
 ];

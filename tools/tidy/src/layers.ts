@@ -198,7 +198,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "playwright-core",
     "ws",
   ],
-  "tools/chaos": ["bson", "commander", "rolldown", "node:*"],
+  "tools/chaos": ["bson", "commander", "mongodb", "rolldown", "node:*"],
   "tools/conformance": ["commander", "kvsdb", "node:*", "zod", "zod/mini"],
   "tools/console": ["axe-core", "playwright-core", "node:*"],
   "tools/devtools": ["esbuild", "node:*", "playwright-core"],

@@ -3,12 +3,14 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
+import { Sandbox } from "@kvs/chaos-tool/loads";
 import { type ConnectedDatabase, connect } from "@kvs/client";
 import { hashesOf } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { type Executor, SCRAM_ITERATIONS_MIN, scramVerifier } from "@kvs/protocol";
 import { runCallers } from "../load.ts";
 import { memoryOf } from "../process-memory.ts";
+import { builtFile } from "../servers/built-package.ts";
 import { KvsServer } from "../servers/kvs-server.ts";
 import { percentileOf } from "../statistics.ts";
 import { type Measure } from "../suite.ts";
@@ -26,7 +28,7 @@ const IDLE_TENANTS = 10_000;
 const IDLE_MS = 12_000;
 
 export function tenantMeasures(): Measure[] {
-  return [quietTenant(), idleTenants()];
+  return [quietTenant(), longestWait(), idleTenants()];
 }
 
 /** The quiet tenant makes one request at a time: a get, a find by an index, a put. loud-tenant.ts is the other. */
@@ -76,6 +78,35 @@ function quietTenant(): Measure {
       const besideMs = await p99(context.operations(QUIET_REQUESTS));
       await tell("stop", context.isQuick);
       return { value: besideMs / aloneMs, p99: besideMs };
+    },
+  };
+}
+
+/** The scenario `tenants` of `pnpm chaos`. A quick run has only its first import, and a warm-up would warm nothing. */
+function longestWait(): Measure {
+  return {
+    id: "cloud.quiet-tenant-longest-ms",
+    unit: "ms",
+    better: "less",
+    samples: 1,
+    run: async ({ isQuick, isWarmUp }) => {
+      if (isWarmUp) return { value: 1 };
+      const { runTenantLoads } = await import("@kvs/chaos-tool/tenant-loads");
+      const sandbox = Sandbox.create();
+      try {
+        const { violations, longestMs } = await runTenantLoads({
+          sandbox,
+          folder: "data",
+          main: builtFile("main.js"),
+          size: isQuick ? "least" : "full",
+          wants: () => !isQuick,
+          progress: (text) => void (isQuick || process.stderr.write(`${text}\n`)),
+        });
+        if (violations.length > 0) throw new Error(violations.join("\n"));
+        return { value: longestMs };
+      } finally {
+        sandbox.clean();
+      }
     },
   };
 }

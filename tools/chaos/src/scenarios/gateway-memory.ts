@@ -1,9 +1,10 @@
 /** The loads of `memory.ts`, for the gateway of MongoDB's drivers. */
 import { KvsError } from "@kvs/env";
 import type { Document } from "bson";
+import { type LoadSize } from "../confined-server.ts";
 import { type Scenario } from "../scenario.ts";
 import { WireClient, compressed, messageOf } from "../wire-client.ts";
-import { type Load, type LoadSize, type LoadedServer, inTurn, scenarioOf } from "./memory.ts";
+import { type Load, type LoadedServer, inTurn, scenarioOf } from "./memory.ts";
 
 const MIB: number = 1 << 20;
 /** The gateway's names for the refusals that a load may meet. */

@@ -3,39 +3,27 @@ import { type Socket, connect as connectSocket } from "node:net";
 import { setTimeout as wait } from "node:timers/promises";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
-import { SERVER_MAIN, ServerProcess } from "@kvs/server-app/testing";
+import {
+  ConfinedServer,
+  LOAD_MS,
+  type LoadSize,
+  OTHERS_WAIT_MS,
+  PATIENCE,
+} from "../confined-server.ts";
 import { sendHalfFrame } from "../half-frame.ts";
-import { MemoryGroup } from "../memory-group.ts";
 import { SmallGets } from "../small-gets.ts";
 import { type Scenario, type ScenarioContext, type ScenarioResult } from "../scenario.ts";
 import { type Tally, emptyTally, note } from "../tally.ts";
 
 const MIB: number = 1 << 20;
-/** What the server's process may use in all; without a control group, what its peak is compared with. */
-const LIMIT_BYTES: number = 512 * MIB;
-/** A load that takes longer hangs. */
-const LOAD_MS = 280_000;
-/** How long others may wait for a small value meanwhile, at full size: a busy machine keeps no time. */
-const SMALL_GET_MS = 5000;
 /** Processor time that a server may spend on requests after their client has gone; to their end they take many times that. */
 const AFTER_GONE_S = 3;
 /** Half a frame is held for so long before the next thing is looked at. */
 const HOLD_MS = 3000;
-const END_MS = 500;
 const LOOK_MS = 20;
 const GIVE_UP_MS = 1000;
 /** A prime: its multiples reach each rank once. */
 const RANK_STEP = 7919;
-/** Memory is judged, so no request ends before its load. */
-const PATIENCE = { timeoutMs: LOAD_MS, connectTimeoutMs: LOAD_MS };
-/** On a busy machine a client that encodes or decodes a long list is silent for a long time. */
-const TIME_FLAGS: Readonly<Record<LoadSize, readonly string[]>> = {
-  full: [],
-  least: ["idle", "slow-sender", "slow-reader"].flatMap((limit) => [
-    `--${limit}-timeout`,
-    `${LOAD_MS}ms`,
-  ]),
-};
 /** What may be said of a request that takes too much memory. */
 const REFUSALS = [
   "MEMORY_LIMIT",
@@ -46,13 +34,7 @@ const REFUSALS = [
   "UPDATE_TOO_LARGE",
 ] as const;
 
-/**
- * How large loads are. `full` is what was seen to end a server. `least` is for `npm test`: smaller loads that
- * still end the server of release 30e44e9, which has no budget.
- */
-export type LoadSize = "full" | "least";
-
-/** Something that clients may ask for, and that needs more memory than there is. */
+/** Something that clients may ask for, and that needs more memory than there is. Even its least size ends release 30e44e9. */
 export interface Load {
   readonly name: string;
   readonly description: string;
@@ -506,33 +488,13 @@ async function loadServer(
   size: LoadSize,
   tally: Tally,
 ): Promise<void> {
-  const { sandbox, progress } = context;
-  const group = MemoryGroup.create(sandbox, LIMIT_BYTES);
-  if (group === undefined) progress("no control group can be made: only the peak is measured");
-  const heapMib = LIMIT_BYTES / MIB / 2; // what V8 takes of so much memory
-  const flags = group === undefined ? [`--max-old-space-size=${heapMib}`] : [];
-  const server = await ServerProcess.start({
-    dataDir: sandbox.makeFolder(`data-${tally.rounds}`),
-    program: ["--max-semi-space-size=16", ...flags, SERVER_MAIN],
-    ...(group !== undefined && { through: group.command }),
-    flags: [
-      "--memory",
-      "0",
-      "--total-memory",
-      String(LIMIT_BYTES),
-      "--wal-segment-size",
-      "64MB",
-      ...TIME_FLAGS[size],
-      ...load.flags,
-    ],
-  });
-  const peak = new PeakMemory(server.pid);
+  const folder = `data-${tally.rounds}`;
+  const confined = await ConfinedServer.start(context, { folder, size, flags: load.flags });
+  const { process: server, ended } = confined;
   const others = new SmallGets(server.url, PATIENCE);
   const clients: ConnectedDatabase[] = [];
   const sockets: Socket[] = [];
   const unexpected = new Set<string>();
-  let hasEnded = false;
-  const ended = server.ended.then(() => void (hasEnded = true));
   const loaded: LoadedServer = {
     port: server.port,
     gatewayPort: server.mongodbPort,
@@ -569,52 +531,20 @@ async function loadServer(
   if ((await Promise.race([running, ended, limit])) === "late") {
     tally.violations.push(`the load takes more than ${load.limitMs} ms`);
   }
-  await Promise.race([ended, wait(END_MS)]); // connections break before the process is gone
-  if (hasEnded) tally.violations.push(`the server ended: ${causeOf((await server.ended).stderr)}`);
-  else tally.violations.push(...[...unexpected].map((error) => `a request failed: ${error}`));
-  peak.stop();
+  const violation = await confined.violation();
+  if (violation !== undefined) tally.violations.push(violation);
+  if (!confined.hasEnded)
+    tally.violations.push(...[...unexpected].map((error) => `a request failed: ${error}`));
   const { longestMs, count, failures } = await others.stop();
   for (const socket of sockets) socket.destroy();
   tally.violations.push(...failures.slice(0, 3).map((failure) => `a small get: ${failure}`));
-  if (size === "full" && longestMs > SMALL_GET_MS) {
+  if (size === "full" && longestMs > OTHERS_WAIT_MS) {
     tally.violations.push(`a small get took ${Math.round(longestMs)} ms`);
   }
-  if (group === undefined && peak.bytes > LIMIT_BYTES) {
-    tally.violations.push(`the server used ${Math.round(peak.bytes / MIB)} MB`);
-  }
-  note(tally, "peak of the process in MB", Math.round(peak.bytes / MIB));
+  note(tally, "peak of the process in MB", confined.peakMb);
   note(tally, "small gets of others", count);
   note(tally, "longest of these in ms", Math.round(longestMs));
   const closed = Promise.allSettled(clients.map((client) => client.close()));
   // Without their server, clients close only at the deadline of their last request.
-  if (!hasEnded) await Promise.all([closed, server.stop("SIGKILL")]);
-}
-
-/** What the process said last, or that it was killed without a word. */
-function causeOf(stderr: string): string {
-  return /FATAL ERROR: .*/.exec(stderr)?.[0] ?? (stderr.trim().slice(-200) || "killed");
-}
-
-/** The most memory of a process so far, read often: nothing tells of it once the process has ended. */
-class PeakMemory {
-  bytes = 0;
-  readonly #timer: NodeJS.Timeout;
-
-  constructor(pid: number) {
-    this.#timer = setInterval(() => this.#look(pid), 50);
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
-  }
-
-  #look(pid: number): void {
-    try {
-      const status = readFileSync(`/proc/${pid}/status`, "utf8");
-      const kilobytes = /^VmHWM:\s*(\d+) kB$/m.exec(status)?.[1];
-      if (kilobytes !== undefined) this.bytes = 1024 * Number(kilobytes);
-    } catch {
-      this.stop();
-    }
-  }
+  if (!confined.hasEnded) await Promise.all([closed, server.stop("SIGKILL")]);
 }
