@@ -7,6 +7,11 @@ import { type PortGate } from "./port-gate.ts";
 export const CONNECTIONS_MAX = 10_000;
 /** Sockets beyond the connections: requests, and connections that are being opened. */
 export const PLAIN_SOCKETS_MAX = 1024;
+/**
+ * Sockets that the system keeps until they are accepted, if `net.core.somaxconn` allows so many. Beyond Node.js's 511, one caller's
+ * burst has the first packets of others dropped, and those are sent again only after 1, 3, 7 and 15 seconds.
+ */
+const ACCEPT_BACKLOG = 4096;
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 export const CONNECT_TIMEOUT_MS = 5000;
 /** How long `close` waits for peers to finish before it destroys their sockets. */
@@ -44,7 +49,7 @@ export async function openPort(
   const target = `${host}:${port}`;
   await new Promise<void>((resolve, reject) => {
     server.once("error", (error) => reject(fromSocketError(error, { target })));
-    server.listen(port, host, resolve);
+    server.listen(port, host, ACCEPT_BACKLOG, resolve);
   });
   server.removeAllListeners("error");
   server.on("error", (error) => {
