@@ -132,6 +132,7 @@ test("the console and other commands read and write a folder that an application
     cwd: folder,
   });
 
+  expect(answers[0]).not.toHaveProperty("error");
   expect(answers[1]).toEqual(answers[0]);
   expect(shell).toMatchObject({ exitCode: 0, stdout: "3\n", stderr: "" });
   expect(await db.collection("people").count()).toBe(3);

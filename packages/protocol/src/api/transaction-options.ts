@@ -1,6 +1,6 @@
 import type { DocumentObject, DocumentValue } from "@kvs/codec";
 import { badArgument, checkInteger, describeGiven } from "./arguments.ts";
-import type { BeginOptions } from "../executors/executor.ts";
+import type { BeginOptions, ShareOwned } from "../executors/executor.ts";
 import { KnownOptions, type OptionNames } from "./known-options.ts";
 import { TRANSACTION_TIMEOUT_MS_MAX } from "../wire/limits.ts";
 import type { Isolation, RetryOptions, TransactionOptions } from "./transaction.ts";
@@ -64,12 +64,11 @@ export function checkRetryOptions(options: Isolation | RetryOptions = {}): Check
 
 /** The fields of a BEGIN, as a document. @throws {KvsError} `BAD_OPTION`. */
 export function transactionOptionsDocument(
-  options: Isolation | BeginOptions | undefined,
+  options: Isolation | (BeginOptions & ShareOwned) | undefined,
 ): DocumentObject {
-  if (typeof options !== "object" || options.retryOf === undefined)
-    return { ...checkTransactionOptions(options) };
-  const { retryOf, ...others } = options;
-  return { ...checkTransactionOptions(others), retryOf };
+  if (typeof options !== "object") return { ...checkTransactionOptions(options) };
+  const { retryOf, shareOwner: _shareOwner, ...others } = options;
+  return { ...checkTransactionOptions(others), ...(retryOf !== undefined && { retryOf }) };
 }
 
 /**

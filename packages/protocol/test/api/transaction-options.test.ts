@@ -50,3 +50,9 @@ test("retries take whole numbers from 1", () => {
   expect(() => checkRetryOptions({ attempts: 0 })).toThrow(/attempts/);
   expect(() => checkRetryOptions({ deadlineMs: Number.NaN })).toThrow(/deadlineMs/);
 });
+
+test("the owner that a server adds is not sent on to another server", () => {
+  expect(transactionOptionsDocument({ readOnly: true, shareOwner: "ada" })).toEqual({
+    readOnly: true,
+  });
+});
