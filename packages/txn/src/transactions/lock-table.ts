@@ -3,7 +3,6 @@ import {
   FreshMap,
   type KvsError,
   MemoryBudget,
-  type Timer,
   TurnBudget,
   assert,
   endWith,
@@ -12,6 +11,7 @@ import { type DeadlockStep, deadlockError, lockTimeoutError, tooManyWaits } from
 import { type LockKeySet, SEPARATE_LOCKS_MAX, SLICE_KEYS } from "./lock-key.ts";
 import { type GuardedKeys, LockGuards } from "./lock-guards.ts";
 import { type CallSite, type LockParty, type LockWait } from "./lock-wait.ts";
+import { Lock, type Wait, WaitSearch } from "./wait-graph.ts";
 
 /** Waits at the same time: beyond it new ones are refused. A wait takes some 300 bytes. */
 const LOCK_WAITS_MAX = 100_000;
@@ -83,33 +83,6 @@ export interface LockTableOptions {
   readonly waitsMax?: number | undefined;
 }
 
-/** One that waits for one key. */
-interface Wait {
-  readonly owner: LockOwner;
-  readonly lock: Lock;
-  readonly site: CallSite;
-  readonly resolve: () => void;
-  readonly reject: (error: KvsError) => void;
-  readonly sinceMs: number;
-  /** Listens to the signal of the owner's requester. */
-  readonly onKill: () => void;
-  timer: Timer | undefined;
-}
-
-/** A key that somebody holds and somebody waits for, or waited. */
-class Lock {
-  readonly key: string;
-  holder: LockOwner;
-  /** Its holder only guards the key: the lock is there for those who wait. */
-  isGuarded = false;
-  readonly queue: Wait[] = [];
-
-  constructor(key: string, holder: LockOwner) {
-    this.key = key;
-    this.holder = holder;
-  }
-}
-
 /** Keys that one owner holds, or has asked for, without an entry for each. */
 interface LockSet {
   request: Omit<LockRequest, "key">;
@@ -154,7 +127,7 @@ export class LockTable {
   /** Waits that the running `acquire` has begun. A victim that is chosen half-way might go on to take a lock. */
   readonly #newWaits: Wait[] = [];
   /** Owners from which no wait leads to `start`. Dropped when another owner begins to wait, or a wait ends. */
-  #searched: Search | undefined;
+  #searched: WaitSearch | undefined;
   readonly #guards = new LockGuards();
   /** Each wait takes 1 of it. */
   readonly #places: MemoryBudget;
@@ -273,12 +246,10 @@ export class LockTable {
 
   /** Whether one of its waits depends on what others do, and may take any time. */
   isStuck(owner: LockOwner): boolean {
-    for (const wait of this.#waits.get(owner) ?? []) {
-      if (this.#guards.guardianOf(wait.lock.key, owner) !== undefined) return true;
-      for (const before of blockersOf(wait)) {
-        if (before.endsByItself !== true || this.isStuck(before)) return true;
-      }
-    }
+    if (!this.#waits.has(owner)) return false;
+    if (this.#waitsForGuard(owner)) return true;
+    for (const { waitsFor } of this.#searchFrom(owner).stepsFrom(this.#waitsOf(owner)))
+      if (waitsFor.endsByItself !== true || this.#waitsForGuard(waitsFor)) return true;
     return false;
   }
 
@@ -512,8 +483,8 @@ export class LockTable {
   /** Rolls back the youngest of each circle that this wait has closed. */
   #breakCycles(closing: Wait): void {
     while (this.#waits.get(closing.owner)?.has(closing) === true) {
-      this.#searched ??= { start: closing.owner, cameFrom: new Map() };
-      const cycle = findWaitCycle(closing, this.#searched, (each) => this.#waits.get(each) ?? []);
+      this.#searched ??= this.#searchFrom(closing.owner);
+      const cycle = this.#searched.findCycle(closing);
       if (cycle === undefined) return;
       this.#deadlockCount++;
       const steps = cycle.map(({ wait, waitsFor }) => this.#stepOf(wait, waitsFor));
@@ -525,6 +496,20 @@ export class LockTable {
       assert(!this.#waits.has(victim), "a victim releases its locks and waits at once");
       assert(victim.heldKeys === undefined, "a victim releases its locks and waits at once");
     }
+  }
+
+  #searchFrom(start: LockOwner): WaitSearch {
+    return new WaitSearch(start, (owner) => this.#waitsOf(owner));
+  }
+
+  #waitsOf(owner: LockOwner): Iterable<Wait> {
+    return this.#waits.get(owner) ?? [];
+  }
+
+  #waitsForGuard(owner: LockOwner): boolean {
+    for (const { lock } of this.#waitsOf(owner))
+      if (this.#guards.guardianOf(lock.key, owner) !== undefined) return true;
+    return false;
   }
 
   #scheduleTimeOut(wait: Wait, request: LockRequest): void {
@@ -543,7 +528,7 @@ export class LockTable {
     const reached = new Set([start]);
     for (const owner of reached) {
       if (owner.isAutocommit !== true && owner.endsByItself !== true) return true;
-      for (const { lock } of this.#waits.get(owner) ?? []) reached.add(lock.holder);
+      for (const { lock } of this.#waitsOf(owner)) reached.add(lock.holder);
     }
     return false;
   }
@@ -684,72 +669,4 @@ function noteWait(set: LockSet, waiting: Promise<void> | undefined): void {
   if (waiting === undefined) return;
   waiting.catch(() => undefined); // the owner awaits it later, or has failed by then
   set.waits.push(waiting);
-}
-
-/** The owners that searches from `start` have reached, and how. */
-interface Search {
-  readonly start: LockOwner;
-  readonly cameFrom: Map<LockOwner, WaitStep>;
-}
-
-/** One who waits, and for whom, on a circle. */
-interface WaitStep {
-  readonly wait: Wait;
-  readonly waitsFor: LockOwner;
-}
-
-/**
- * Finds a circle of waits through this wait. A wait is for the one who holds the lock and for
- * all who stand before it in the queue.
- *
- * @returns its steps, from this one's wait round; `undefined` if there is none. A shortest one.
- *
- * Cost: the waits that can be reached from here, each looked at once by all calls with the same `Search`.
- * Source: Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems"
- * (1987), §3.4.
- */
-function findWaitCycle(
-  closing: Wait,
-  { start, cameFrom }: Search,
-  waitsOf: (owner: LockOwner) => Iterable<Wait>,
-): WaitStep[] | undefined {
-  let wave: LockOwner[] = [start];
-  while (wave.length > 0) {
-    const next: LockOwner[] = [];
-    for (const owner of wave) {
-      for (const wait of owner === start ? [closing] : waitsOf(owner)) {
-        for (const waitsFor of blockersOf(wait)) {
-          if (waitsFor === start) return stepsTo({ wait, waitsFor }, cameFrom, start);
-          if (cameFrom.has(waitsFor)) continue;
-          cameFrom.set(waitsFor, { wait, waitsFor });
-          next.push(waitsFor);
-        }
-      }
-    }
-    wave = next;
-  }
-  return undefined;
-}
-
-/** For whom it waits: the holder first, then those before it in the queue. */
-function* blockersOf(wait: Wait): Generator<LockOwner> {
-  yield wait.lock.holder;
-  for (const before of wait.lock.queue) {
-    if (before === wait) return;
-    if (before.owner !== wait.owner) yield before.owner;
-  }
-}
-
-function stepsTo(
-  last: WaitStep,
-  cameFrom: ReadonlyMap<LockOwner, WaitStep>,
-  start: LockOwner,
-): WaitStep[] {
-  const steps = [last];
-  for (let owner = last.wait.owner; owner !== start;) {
-    const step = cameFrom.get(owner)!;
-    steps.push(step);
-    owner = step.wait.owner;
-  }
-  return steps.toReversed();
 }

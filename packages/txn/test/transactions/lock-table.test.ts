@@ -497,3 +497,17 @@ test("of many that wait for one key only the first few look for their call sites
 
   expect(site).toHaveBeenCalledTimes(8);
 });
+
+test("whether the last of a long queue is stuck takes one look at each who stands before it", () => {
+  const [table] = makeTable();
+  const all = owners(table, 16);
+  let looks = 0;
+  for (const owner of all) {
+    Object.defineProperty(owner, "endsByItself", { get: () => ++looks > 0 });
+    void owner.lock("k");
+  }
+
+  expect(table.isStuck(all.at(-1)!)).toBe(false);
+
+  expect(looks).toBeLessThan(all.length);
+});
