@@ -335,9 +335,13 @@ test("a file is guarded by the lock next to it, whichever was taken first", asyn
   }
 });
 
-/** Runs a command that sees a file in place of its table of mounts. */
-const WITH_MOUNTS = ["-rm", "sh", "-c", 'mount --bind "$0" /proc/$$/mountinfo && exec "$@"'];
-const canMount = isLinux && spawnSync("unshare", [...WITH_MOUNTS, HOLDER, "true"]).status === 0;
+/** The arguments of `unshare` for a Node.js that sees a file in place of its table of mounts. */
+function withMounts(table: string): string[] {
+  const mount = `import { execFileSync } from "node:child_process";
+    execFileSync("mount", ["--bind", ${JSON.stringify(table)}, "/proc/" + process.pid + "/mountinfo"]);`;
+  return ["-rm", process.execPath, "--import", `data:text/javascript,${encodeURIComponent(mount)}`];
+}
+const canMount = isLinux && spawnSync("unshare", [...withMounts(HOLDER), "-e", ""]).status === 0;
 
 test.skipIf(!canMount)(
   "locks on a host folder of Docker Desktop come with one warning",
@@ -345,7 +349,7 @@ test.skipIf(!canMount)(
     const { path } = await lockPath();
     await writeFile(`${path}.table`, "1 0 0:1 / / rw - fakeowner /run/host_mark/Users rw\n");
 
-    const command = [...WITH_MOUNTS, `${path}.table`, process.execPath, HOLDER, path];
+    const command = [...withMounts(`${path}.table`), HOLDER, path];
     const { stdout, stderr } = spawnSync("unshare", command, {
       input: `${path}2\n`,
       encoding: "utf8",

@@ -1,5 +1,11 @@
 import { encodeUtf8 } from "@kvs/codec";
-import { type Clock, type HttpRequest, type HttpResponse, MemoryBudget } from "@kvs/env";
+import {
+  type Clock,
+  type HttpRequest,
+  type HttpResponse,
+  ManyFields,
+  MemoryBudget,
+} from "@kvs/env";
 import {
   CALLER_LIMIT_NAMES,
   type CallerLimits,
@@ -51,7 +57,7 @@ interface Entered {
 }
 
 /** The limits of callers, addresses and tenants on one node. Nodes do not share what they count. */
-export class Limiter {
+export class Limiter extends ManyFields {
   readonly #clock: Clock;
   readonly #accounts: LimiterOptions["accounts"];
   /** The revision of the accounts at the last sweep. */
@@ -74,6 +80,7 @@ export class Limiter {
 
   /** @throws {KvsError} `BAD_OPTION`. */
   constructor(clock: Clock, metrics: Metrics, options: LimiterOptions) {
+    super();
     this.#clock = clock;
     this.#accounts = options.accounts;
     this.#tenants = options.tenants;
