@@ -66,11 +66,11 @@ export function spaceAt(bytes: Uint8Array, from: number): number {
 
 /**
  * As `KeySpaces.groupBytesOf`. All databases write into some of the store's own spaces, so there a group is one session, or one
- * row. A row of expiry is written only with the row that it names.
+ * row. A row of expiry and the mark of an answer are written only under the lock of the row that they name.
  */
 export function groupBytesOf(space: number): number | undefined {
   if (space >= FIRST_SPACE) return SPACE_BYTES;
-  if (space === SPACE_EXPIRY) return undefined;
+  if (space === SPACE_EXPIRY || space === SPACE_ANSWER_OWNERS) return undefined;
   return space === SPACE_ANSWERS ? SPACE_BYTES + 8 : KEY_BYTES_MAX;
 }
 
