@@ -7,6 +7,7 @@
  * 2. The store grows by no more than is written. So a count is urgent only when the last one, plus the writes since, exceeds the limit.
  * 3. Any other write is followed by a count after a long pause. That finds deletes of long values, and keeps the figure current.
  * 4. Without a limit of its own, history may take as much as it leaves free on the disk. It is then cut only when space runs short.
+ * 5. A tool that takes over the stored window does not know the limit of the program. So rule 4 holds only for what the tool adds.
  */
 import { type Environment } from "@kvs/env";
 import { PAGE_BYTES, type Pager } from "@kvs/pager";
@@ -37,6 +38,8 @@ export interface HistoryLimitDependencies {
   readonly maxBytes: number | undefined;
   /** Whether the store was made by this open, and so has no history. */
   readonly isNew: boolean;
+  /** Whether the window is the stored one, because this open has named none. */
+  readonly isInherited: boolean;
 }
 
 /** What history took at the last count, and what it may take. */
@@ -50,6 +53,8 @@ export interface HistorySize {
 export class HistoryLimit {
   readonly #deps: HistoryLimitDependencies;
   #bytes: number | undefined;
+  /** Rule 5: what the first count has found. */
+  #inheritedBytes = 0;
   /** On the disk and in the page file. `Infinity` until the disk is asked. */
   #freeBytes = Infinity;
   /** What had been written when the last count began. */
@@ -98,6 +103,7 @@ export class HistoryLimit {
     const nowMs = environment.clock.monotonicMs();
     this.#dueMs = nowMs + Math.max(PAUSE_MS_MIN, PAUSE_FACTOR * (nowMs - beganMs));
     this.#countedAtBytes = writtenBytes;
+    if (this.#bytes === undefined && this.#deps.isInherited) this.#inheritedBytes = ages.totalBytes;
     this.#bytes = ages.totalBytes;
     const maxBytes = this.#maxBytes;
     if (ages.totalBytes <= maxBytes) return true;
@@ -118,8 +124,9 @@ export class HistoryLimit {
   }
 
   get #maxBytes(): number {
-    const ofDisk = Math.floor((this.#freeBytes + (this.#bytes ?? 0)) / 2);
-    return this.#deps.maxBytes ?? Math.max(DEFAULT_BYTES_MIN, ofDisk);
+    const addedBytes = (this.#bytes ?? 0) - this.#inheritedBytes;
+    const ofDisk = Math.floor((this.#freeBytes + addedBytes) / 2);
+    return this.#deps.maxBytes ?? this.#inheritedBytes + Math.max(DEFAULT_BYTES_MIN, ofDisk);
   }
 }
 

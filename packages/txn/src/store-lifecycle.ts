@@ -223,6 +223,7 @@ function assembleUpkeep(
     path,
     maxBytes,
     isNew: engine.isNew,
+    isInherited: options.historyMs === undefined,
   });
   return {
     compactor,

@@ -29,7 +29,7 @@ export interface StoreOptions {
   readonly historyMs?: number;
   /**
    * The bytes that history may take on the disk; beyond them its window is shortened. `Infinity`: no limit. Default: as many as it
-   * leaves free on the disk, and at least 64 MiB.
+   * leaves free on the disk, and at least 64 MiB. Without `historyMs`, that comes on top of the history that the store has.
    */
   readonly historyBytes?: number | undefined;
   /**

@@ -173,3 +173,29 @@ test("without a limit, history is whole while the disk has room, and gives way w
     expect(store.history!.isShortened).toBe(true);
     expect(store.stats().dataBytes).toBeLessThan(64 << 20);
   }));
+
+test("a tool that takes over the window keeps the history that it finds, and limits what it adds", () =>
+  new InstantWorld(newStorage()).run(async (environment: Environment) => {
+    const { clock, disk } = environment;
+    const options = { path: "store", memoryBytes: DAY.memoryBytes, segmentBytes: 16 << 20 };
+    const value = new Uint8Array(8 << 20);
+    const fill = async (store: Store): Promise<void> => {
+      for (let round = 0; round < 10; round++)
+        await store.batch([{ type: "put", key: bytes("k"), value }]);
+    };
+    vi.spyOn<Disk, "space">(disk, "space").mockResolvedValue({
+      freeBytes: 20 << 20,
+      totalBytes: 2 ** 40,
+    });
+    const program = await Store.open(environment, { ...DAY, ...options, historyBytes: Infinity });
+    await fill(program);
+    await program.close();
+
+    await using tool = await Store.open(environment, options);
+    await sleep(clock, 70_000);
+    expect(tool.history!.isShortened).toBe(false);
+
+    await fill(tool);
+    await sleep(clock, 70_000);
+    expect(tool.history!.isShortened).toBe(true);
+  }));
