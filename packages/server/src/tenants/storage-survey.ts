@@ -4,6 +4,7 @@
  *
  * 1. A tenant is measured some seconds after a write, and at the next sweep if it may have reached its quota or is at it.
  *    It is measured once more when the answers that its last writes have stored are gone, or an idle tenant would pay for them for ever.
+ *    A new leader does not know who has written lately, so it does that for all tenants.
  * 2. Measuring takes a bounded part of the leader's time, however many tenants write.
  * 3. Sizes are billed by the row "usage-time", which never goes back. The clock of a new leader may.
  */
@@ -41,6 +42,8 @@ export class StorageSurvey {
   readonly #resting = new Map<string, number>();
   /** `Infinity` during a round. */
   #dueMs = 0;
+  /** Whether the node led a cluster with tenants at the last sweep. */
+  #wasLeading = false;
 
   constructor(clock: Clock, accounts: Accounts, meters: Meters) {
     this.#clock = clock;
@@ -49,25 +52,24 @@ export class StorageSurvey {
   }
 
   noteWrite(name: string): void {
-    if (this.#written.has(name)) return;
+    const isNoted = this.#written.has(name);
+    if (isNoted && this.#resting.has(name)) return;
     const nowMs = this.#clock.monotonicMs();
-    this.#written.set(name, nowMs);
+    if (!isNoted) this.#written.set(name, nowMs);
     this.#resting.delete(name);
     this.#resting.set(name, nowMs);
   }
 
   /** Called a few times a second. */
   sweep(nowMs: number): void {
-    for (const [name, sinceMs] of this.#resting) {
-      if (nowMs - sinceMs < ANSWERS_GONE_MS) break;
-      this.#resting.delete(name);
-      this.#written.set(name, sinceMs);
-    }
+    const { tenants } = this.#accounts;
+    const isLeading = tenants.size > 0 && this.#accounts.isLeading;
+    this.#noteRested(nowMs, isLeading);
     if (this.#written.size === 0 || nowMs < this.#dueMs) return;
-    if (!this.#accounts.isLeading) return this.#written.clear();
+    if (!isLeading) return this.#written.clear();
     const [urgent, overdue]: [TenantRecord[], TenantRecord[]] = [[], []];
     for (const [name, sinceMs] of this.#written) {
-      const tenant = this.#accounts.tenants.get(name);
+      const tenant = tenants.get(name);
       if (tenant === undefined) this.#written.delete(name);
       else if (this.#mayBeFull(tenant)) urgent.push(tenant);
       else if (nowMs - sinceMs >= MEASURE_AFTER_MS) overdue.push(tenant);
@@ -110,6 +112,20 @@ export class StorageSurvey {
       for (const { name } of tenants.slice(0, measured.length + 1)) this.noteWrite(name);
     }
     return tookMs;
+  }
+
+  /** Rule 1: makes the tenants due whose stored answers are gone. */
+  #noteRested(nowMs: number, isLeading: boolean): void {
+    if (isLeading && !this.#wasLeading) {
+      this.#resting.clear();
+      for (const name of this.#accounts.tenants.keys()) this.#resting.set(name, nowMs);
+    }
+    this.#wasLeading = isLeading;
+    for (const [name, sinceMs] of this.#resting) {
+      if (nowMs - sinceMs < ANSWERS_GONE_MS) break;
+      this.#resting.delete(name);
+      this.#written.set(name, sinceMs);
+    }
   }
 
   #mayBeFull(tenant: TenantRecord): boolean {
