@@ -11,6 +11,15 @@ async function tenantOf(world: AccessWorld, name: string): Promise<ConnectedData
 
 const TEXT = "x".repeat(50_000);
 
+/** Reads the first result of a search, and leaves its cursor open. */
+function openSearch(db: Pick<ConnectedDatabase, "collection">): Promise<unknown> {
+  const search = { $search: { text: { query: "a", path: "text" } } };
+  return db.collection("logs").aggregate([search])[Symbol.asyncIterator]().next();
+}
+
+/** Their analyzed forms take 1.1 MB. */
+const SHORT_LOGS = Array.from({ length: 1100 }, () => ({ text: "a ".repeat(16) }));
+
 test("the transaction of a single request uses the share of its tenant", () =>
   withAccess({ memory: new MemoryBudget(6 << 20) }, async (world) => {
     const [loud, quiet] = [await tenantOf(world, "loud"), await tenantOf(world, "quiet")];
@@ -53,10 +62,8 @@ test("the open searches of a tenant keep only its share of pending documents", (
     const leaveOpen = async (db: ConnectedDatabase): Promise<unknown> => {
       const transaction = await db.begin();
       transactions.push(transaction);
-      const logs = transaction.collection("logs");
-      await logs.insertMany(Array.from({ length: 1100 }, () => ({ text: "a ".repeat(16) })));
-      const search = { $search: { text: { query: "a", path: "text" } } };
-      return logs.aggregate([search])[Symbol.asyncIterator]().next();
+      await transaction.collection("logs").insertMany(structuredClone(SHORT_LOGS));
+      return openSearch(transaction);
     };
     await leaveOpen(loud);
     await leaveOpen(loud);
@@ -68,6 +75,35 @@ test("the open searches of a tenant keep only its share of pending documents", (
     for (const transaction of transactions) await transaction.rollback();
     await world.sleep(1000);
     expect(memory.usedBytes).toBe(0);
+  });
+});
+
+test("the open searches of the only account may keep as much as all memory of requests", () =>
+  withAccess({ memory: new MemoryBudget(6 << 20) }, async (world) => {
+    await world.root.collection("logs").createIndex({ text: "search" });
+    const codes: string[] = [];
+
+    for (let at = 0; at < 6; at++) {
+      const transaction = await world.root.begin();
+      await transaction.collection("logs").insertMany(structuredClone(SHORT_LOGS));
+      codes.push(await codeOf(openSearch(transaction)));
+    }
+
+    expect(codes).toEqual(["ok", "ok", "ok", "ok", "ok", "MEMORY_LIMIT"]);
+  }));
+
+test("an idle search that keeps more than all memory of requests leaves room for other tenants", () => {
+  const memory = new MemoryBudget(2 << 20);
+  return withAccess({ memory }, async (world) => {
+    const loud = await tenantOf(world, "loud");
+    const logs = loud.collection("logs");
+    await logs.createIndex({ text: "search" });
+    await logs.insertMany(Array.from({ length: 1100 }, () => ({ text: "a ".repeat(60) })));
+
+    await openSearch(loud);
+
+    expect(memory.usedBytes).toBeGreaterThan(memory.limitBytes / 2);
+    expect(memory.usedBytes).toBeLessThanOrEqual(memory.limitBytes);
   });
 });
 

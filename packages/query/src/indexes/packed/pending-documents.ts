@@ -42,7 +42,10 @@ import {
 const SET_BYTES_MAX: number = 192 << 20;
 /** On a server, the part of the memory of requests that large sets in the cache may hold, and that queries may derive from their transactions' writes. */
 const SERVER_SHARE = 1 / 2;
-/** The share of the memory of requests for the sets that the open queries of one owner keep. One more set may pass it. */
+/**
+ * The share of the memory of requests for the sets that the open queries of one owner keep. One more set may pass it. Queries
+ * without an owner may keep as much as all of that memory.
+ */
 const HELD_SHARE = 1 / 3;
 /** What a query derives from its transaction's writes without being counted, so that large transactions do not fail small ones. */
 const FREE_BYTES: number = 1 << 20;
@@ -163,10 +166,13 @@ export class PendingCache {
     const { held, requests } = this.#memory;
     const bytes = Math.ceil(set.bytes);
     if (set.holders === undefined) {
-      const owner = source.shareOwner ?? "this server";
-      if (!held.fits(0, owner)) throw tooMuchHeld(owner, held.shareOf(owner));
+      const owner = source.shareOwner;
+      const fits =
+        owner === undefined ? held.usedBytes === 0 || held.fits(bytes) : held.fits(0, owner);
+      if (!fits) throw tooMuchHeld(held, owner);
       held.charge(bytes, owner);
-      set.holders = { owner, count: 0, uncount: set.countIn(requests) };
+      set.holders = { owner, count: 0 };
+      set.recount(requests);
     }
     const { holders } = set;
     holders.count++;
@@ -174,7 +180,7 @@ export class PendingCache {
       if (--holders.count > 0) return;
       set.holders = undefined;
       held.give(bytes, holders.owner);
-      holders.uncount();
+      set.recount(requests);
     };
   }
 
@@ -205,9 +211,14 @@ export class PendingCache {
     const bytes = Math.ceil(set.bytes);
     const room = bytes > small.limitBytes / 2 ? this.#large : small;
     const requests = room === small ? undefined : this.#memory?.requests;
-    const uncount = requests && set.countIn(requests);
+    const noteCached = (isCached: boolean): void => {
+      if (requests === undefined) return;
+      set.isCachedLarge = isCached;
+      set.recount(requests);
+    };
+    noteCached(true);
     const evict = (): void => {
-      uncount?.();
+      noteCached(false);
       cached[slot] = undefined;
       const isEmpty = cached.own === undefined && cached.committed === undefined;
       if (isEmpty && this.#indexes.get(space) === cached) this.#indexes.delete(space);
@@ -279,20 +290,28 @@ class PendingSet implements PendingDocuments<unknown> {
   /** Where it is cached, or was. */
   kept: { readonly room: FairCache; readonly entry: CacheEntry } | undefined;
   /** The open queries that keep it: see `PendingCache.hold`. */
-  holders: { readonly owner: string; count: number; readonly uncount: () => void } | undefined;
-  #countedTimes = 0;
+  holders: { readonly owner: string | undefined; count: number } | undefined;
+  /** Whether a server's cache has it as a large set. */
+  isCachedLarge = false;
+  #chargedBytes = 0;
 
   constructor(generation: number) {
     this.generation = generation;
   }
 
-  /** Counts it as memory of requests, once for the cache and its queries together, until each has called the returned function. */
-  countIn(requests: QueryMemory): () => void {
-    const bytes = Math.ceil(this.bytes);
-    if (this.#countedTimes++ === 0) requests.charge(bytes);
-    return () => {
-      if (--this.#countedTimes === 0) requests.give(bytes);
-    };
+  /**
+   * Counts it as memory of requests, once for the cache and its queries together. The cache gives way to requests, but an idle
+   * cursor stays for minutes, and all long requests would wait for it. So queries alone are charged only until that memory is tight.
+   */
+  recount(requests: QueryMemory): void {
+    const beforeBytes = this.#chargedBytes;
+    const roomBytes =
+      Math.floor(TIGHT_PART * requests.limitBytes) - requests.usedBytes + beforeBytes;
+    const heldBytesMax = this.holders === undefined ? 0 : Math.max(0, roomBytes);
+    const bytes = Math.min(Math.ceil(this.bytes), this.isCachedLarge ? Infinity : heldBytesMax);
+    this.#chargedBytes = bytes;
+    if (bytes > beforeBytes) requests.charge(bytes - beforeBytes);
+    else if (bytes < beforeBytes) requests.give(beforeBytes - bytes);
   }
 
   add(name: string, id: PendingId): void {
@@ -422,9 +441,11 @@ class SetMaker<Derived> {
   }
 }
 
-function tooMuchHeld(owner: string, limitBytes: number): KvsError<"MEMORY_LIMIT"> {
+function tooMuchHeld(held: MemoryBudget, owner: string | undefined): KvsError<"MEMORY_LIMIT"> {
+  const limitBytes = owner === undefined ? held.limitBytes : held.shareOf(owner);
+  const subject = owner === undefined ? "this server would" : owner;
   const message =
-    `the open searches of ${owner} keep more than ${limitBytes} bytes of documents that their indexes had not packed yet; ` +
+    `the open searches of ${subject} keep more than ${limitBytes} bytes of documents that their indexes had not packed yet; ` +
     "close their cursors, or run fewer at once";
   return new KvsError("MEMORY_LIMIT", message, { outcome: "none", details: { limitBytes } });
 }
