@@ -94,7 +94,7 @@ export class Puller {
   copyProgress: CopyProgress | undefined;
   /** The newest commit that a source has named. */
   sourceTs: Timestamp = 0;
-  /** The newest timeline of the last source from which the data were found to have diverged. */
+  /** The newest timeline of the last source from which the data were found to have diverged, until they follow a source again. */
   divergedTimeline: string | undefined;
   /** If set, `mayDiscard` holds only for a source whose history has this timeline. */
   discardsFor: string | undefined;
@@ -271,6 +271,7 @@ export class Puller {
     this.sourceTs = answer.newestTs;
     if (answer.type !== "commits") return "gone";
     await data.adopt(answer.history, isAheadToo);
+    if (untilTs === Infinity) this.divergedTimeline = undefined;
     this.mayDiscard = false;
     await this.#apply(source, answer.pages, untilTs, signal);
     return "ended";

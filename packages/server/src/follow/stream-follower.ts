@@ -293,7 +293,7 @@ export class StreamFollower {
     return this.version >= timestamp;
   }
 
-  /** The newest timeline of the last source from which the data were found to have diverged. */
+  /** As `Puller.divergedTimeline`. */
   get divergedTimeline(): string | undefined {
     return this.#puller.divergedTimeline;
   }

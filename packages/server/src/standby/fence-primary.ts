@@ -12,7 +12,8 @@ import { type Position } from "../follow/history.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { FENCE_KEY, fenceIn } from "./fence.ts";
 import { type OtherSiteClient, type OtherState, causeOf } from "./other-site.ts";
-import { refused, unfinished } from "./promotion.ts";
+import { isAt, refused, unfinished } from "./promotion.ts";
+import { type PeerState } from "./site-peers.ts";
 
 /** A standby that needs longer to catch up would keep the primary fenced for too long. */
 const CATCH_UP_MS = 10_000;
@@ -26,6 +27,8 @@ export interface FenceOrder {
   readonly other: OtherSiteClient | undefined;
   /** Of the standby's nodes that are up. */
   readonly disks: readonly string[];
+  /** The other nodes that are up. */
+  readonly peers: readonly PeerState[];
   readonly isForced: boolean;
   /**
    * The time of the newest commit that the standby may go without. `--force` covers all, unless the command has waited for a
@@ -67,15 +70,17 @@ function whyNotFollowing({ follower }: FenceOrder): string | undefined {
 }
 
 /**
- * The fence that an earlier command has committed for this standby, if the follower has applied it. It does not count once the
- * primary was seen without it, as after a rollback or a restore, because that primary takes writes again.
+ * The fence that an earlier command has committed for this standby, if the follower has applied it. It does not count once any
+ * node has seen the primary without it, as after a rollback or a restore, because that primary takes writes again.
  */
-function earlierFence({ follower, disks }: FenceOrder): Timestamp | undefined {
+function earlierFence({ follower, disks, peers }: FenceOrder): Timestamp | undefined {
   const { history, timestamp } = follower.position;
-  const { isAheadOfSource, divergedTimeline } = follower;
-  const isOnOtherBranch =
-    divergedTimeline !== undefined && history.every(({ id }) => id !== divergedTimeline);
-  if (isAheadOfSource || isOnOtherBranch) return undefined;
+  const isLost = [follower, ...peers].some(
+    ({ position, isAheadOfSource, divergedTimeline }) =>
+      (isAheadOfSource === true && isAt(position!, follower.position)) ||
+      (divergedTimeline !== undefined && history.every(({ id }) => id !== divergedTimeline)),
+  );
+  if (isLost) return undefined;
   const fence = fenceIn(follower.clusterRows.get(FENCE_KEY), history);
   const isOurs = fence?.disks.some((disk) => disks.includes(disk)) === true;
   return isOurs && timestamp > fence.previousTs ? timestamp : undefined;

@@ -72,8 +72,6 @@ export interface PromoteIntent {
   /** Absent if the primary could not be fenced. */
   readonly fenceTs: Timestamp | undefined;
   readonly isForced: boolean;
-  /** The primary's newest timeline, if the driving node has found that it has diverged from that. */
-  readonly divergedFrom?: string | undefined;
 }
 
 export type BallotResult =
@@ -261,7 +259,10 @@ function propose(
   const isAheadOfSource = promises.some(
     (each) => each.isAheadOfSource && isAt(each.position!, newest),
   );
-  const rivals = [...known.map((each) => each.at(-1)?.id), intent.divergedFrom];
+  const rivals = [
+    ...known.map((each) => each.at(-1)?.id),
+    ...promises.map(({ divergedTimeline }) => divergedTimeline),
+  ];
   return {
     clusterId: drawClusterId(environment),
     history: supersede(

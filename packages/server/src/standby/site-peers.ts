@@ -34,6 +34,8 @@ export interface PeerState {
   readonly position?: Position | undefined;
   /** Of a standby: as `HistoryNote.isAheadOfSource`. */
   readonly isAheadOfSource?: boolean | undefined;
+  /** Of a standby: as `Puller.divergedTimeline`. */
+  readonly divergedTimeline?: string | undefined;
   /** Of a standby: whether it has the primary's commits for the others, or will have them after its copy. */
   readonly feed?: "ready" | "soon" | "none" | undefined;
   /** Of a standby: the fork to which it is catching up. */
@@ -72,6 +74,7 @@ const STATE = {
   isActive: z.optional(z.boolean()),
   position: z.optional(z.object({ history: HISTORY, timestamp: COUNT })),
   isAheadOfSource: z.optional(z.boolean()),
+  divergedTimeline: z.optional(z.string()),
   feed: z.optional(z.enum(["ready", "soon", "none"])),
   catchUpTs: z.optional(COUNT),
   copy: z.optional(z.object({ copiedBytes: COUNT, totalBytes: z.optional(COUNT) })),

@@ -178,6 +178,7 @@ export class StandbySite implements SiteRole {
       follower,
       other: this.#other,
       disks: up.map(({ diskId }) => diskId!),
+      peers: up.slice(1),
       isForced,
       mayLoseUpToMs: command.mayLoseUpToMs,
       missing: (position) => this.#missing(position),
@@ -186,7 +187,7 @@ export class StandbySite implements SiteRole {
       if (this.#promotion === undefined) throw error; // otherwise another command has succeeded meanwhile
       return undefined;
     });
-    return { ...unfenced, fenceTs, divergedFrom: follower.divergedTimeline };
+    return { ...unfenced, fenceTs };
   }
 
   /** As `FenceOrder.missing`. */
@@ -310,6 +311,7 @@ export class StandbySite implements SiteRole {
       role: file.nextRole ?? { ...roleIn(file), members },
       position: follower.position,
       isAheadOfSource: follower.isAheadOfSource || undefined,
+      divergedTimeline: follower.divergedTimeline,
       feed: this.#feed(),
       catchUpTs: catchUp?.progress?.version,
       copy: catchUp?.progress && follower.copyProgress,

@@ -146,22 +146,32 @@ test("a restored primary fences itself for a standby that is forced with the old
     expect(sites.status("a1")).toMatchObject({ role: "fenced", state: "diverged" });
   }));
 
+async function fenceFor(sites: Sites, host: string): Promise<void> {
+  const { history, disks } = sites.status(host)!;
+  await sites.site("a1").fence({ timeline: history.at(-1)!.id, disks: disks! });
+  const { version } = sites.status("a1")!;
+  await sites.until(() => sites.hosts("b").every((b) => sites.status(b)!.version === version));
+}
+
+/** Starts the primary on older data, and lets it take a write. */
+async function goBack(sites: Sites, putBack: () => void, fate: string): Promise<void> {
+  putBack();
+  if (fate === "restored") {
+    await sites.runOn("a1", (environment) =>
+      recoverCluster(environment, { path: "data", isDryRun: false }),
+    );
+  }
+  await sites.restart("a1");
+  await sites.write("a");
+}
+
 test.each(["rolled back", "restored"])(
   "a fence does not count once the standby has seen that the primary was %s to before it",
   (fate) =>
     withSites({ a: 1, b: 1 }, async (sites) => {
       const putBack = await takeSnapshot(sites);
-      const { history, disks } = sites.status("b1")!;
-      await sites.site("a1").fence({ timeline: history.at(-1)!.id, disks: disks! });
-      await sites.until(() => sites.status("b1")!.version === sites.status("a1")!.version);
-      putBack();
-      if (fate === "restored") {
-        await sites.runOn("a1", (environment) =>
-          recoverCluster(environment, { path: "data", isDryRun: false }),
-        );
-      }
-      await sites.restart("a1");
-      await sites.write("a");
+      await fenceFor(sites, "b1");
+      await goBack(sites, putBack, fate);
       await untilDiverged(sites, ["b1"]);
       sites.cut();
       await sites.until(() => sites.status("b1")!.state === "connecting");
@@ -171,3 +181,41 @@ test.each(["rolled back", "restored"])(
       expect(await sites.promote("b1", true)).toMatchObject({ isPlanned: false });
     }),
 );
+
+test.each(["rolled back", "restored"])(
+  "a fence does not count either if only other nodes have seen that the primary was %s",
+  (fate) =>
+    withSites({ a: 1, b: 3 }, async (sites) => {
+      const putBack = await takeSnapshot(sites);
+      await fenceFor(sites, "b3");
+      await sites.stop("b3");
+      await goBack(sites, putBack, fate);
+      await untilDiverged(sites, ["b1", "b2"]);
+      const cut = sites.cut();
+      await sites.restart("b3");
+
+      await expect(sites.promote("b3")).rejects.toThrow(/the primary cannot be fenced/);
+
+      expect(await sites.promote("b3", true)).toMatchObject({ isPlanned: false });
+      await sites.untilPrimary("b");
+      cut.heal();
+      await sites.sleep(30_000);
+      expect(sites.status("a1")).toMatchObject({ role: "fenced" });
+    }),
+);
+
+test("a fence counts again after a restore of the primary was undone", () =>
+  withSites({ a: 1, b: 1 }, async (sites) => {
+    const putOlder = await takeSnapshot(sites);
+    await sites.write("a");
+    const putNewest = await takeSnapshot(sites);
+    await goBack(sites, putOlder, "restored");
+    await untilDiverged(sites, ["b1"]);
+    putNewest();
+    await sites.restart("a1");
+    await sites.untilFollowing("b", "a");
+    await fenceFor(sites, "b1");
+    sites.crash("a1");
+
+    expect(await sites.promote("b1")).toMatchObject({ isPlanned: true });
+  }));
