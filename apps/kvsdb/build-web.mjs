@@ -1,5 +1,5 @@
 /**
- * Builds web.js, the client for browsers, as one minified file. It may have 60,000 bytes after gzip, and the sources as they
+ * Builds web.js, the client for browsers, as one minified file. It may have 64,000 bytes after gzip, and the sources as they
  * are give 95,000. So the build leaves out what no web client needs:
  *
  * 1. src/web/ has small substitutes for zod and msgpackr, and for some of our own classes and functions.

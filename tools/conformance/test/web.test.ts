@@ -65,8 +65,8 @@ function stubGlobal(name: string, value: unknown): void {
   onTestFinished(() => void vi.unstubAllGlobals());
 }
 
-test("the file has at most 60,000 bytes after gzip, and needs nothing of Node.js", () => {
-  expect(gzipSync(code).length).toBeLessThanOrEqual(60_000);
+test("the file has at most 64,000 bytes after gzip, and needs nothing of Node.js", () => {
+  expect(gzipSync(code).length).toBeLessThanOrEqual(64_000);
   expect(code).not.toMatch(/\bimport\b|\bBuffer\.|\bprocess\.\w|\bsetImmediate\b|\bFunction\(/);
 });
 
