@@ -19,13 +19,16 @@ const LOOK_BYTES: number = 8 << 20;
 /** Shorter pieces of memory die young, and V8 collects them in time. */
 const LONG_BYTES: number = 256 << 10;
 
-type Usage = Pick<NodeJS.MemoryUsage, "rss" | "arrayBuffers" | "heapUsed">;
+type Usage = Pick<NodeJS.MemoryUsage, "rss" | "arrayBuffers" | "heapUsed" | "heapTotal">;
 
 /** The process whose garbage is watched. */
 export interface WatchedProcess {
   usage(): Usage;
-  /** Stops, collects the garbage among young objects or among all, and frees its buffers. */
-  collect(among: "young" | "all"): void;
+  /**
+   * Stops, collects the garbage among young objects or among all, and frees its buffers. With `pages`, the heap also returns its
+   * free pages to the system, which takes twice as long.
+   */
+  collect(among: "young" | "all" | "pages"): void;
 }
 
 /**
@@ -34,13 +37,14 @@ export interface WatchedProcess {
  */
 export function watchedBudget(limitBytes: number, groupBytes: number): MemoryBudget {
   setFlagsFromString("--expose-gc");
-  const gc = runInNewContext("gc") as (options?: { readonly type: "minor" }) => void;
+  const gc = runInNewContext("gc") as (options?: Readonly<Record<string, string>>) => void;
   setFlagsFromString("--no-expose-gc"); // bytecode that is saved under other flags is useless to the next start
   const collect: WatchedProcess["collect"] = (among) => {
     // Or another thread frees the buffers, some time later. V8 reads the flag at each collection: array-buffer-sweeper.cc.
     setFlagsFromString("--no-concurrent-array-buffer-sweeping");
     if (among === "young") gc({ type: "minor" });
-    else gc();
+    else if (among === "all") gc();
+    else gc({ type: "major", flavor: "last-resort" });
     setFlagsFromString("--concurrent-array-buffer-sweeping");
   };
   const usage = (): NodeJS.MemoryUsage => process.memoryUsage();
@@ -63,6 +67,8 @@ export class WatchedBudget extends MemoryBudget {
   /** The least that buffers and heap have taken since then. */
   #leastBytes = 0;
   #leastHeapBytes = 0;
+  /** The largest size of the heap since it last returned its free pages. */
+  #mostHeapBytes = 0;
 
   constructor(limitBytes: number, groupBytes: number, watched: WatchedProcess) {
     super(limitBytes);
@@ -95,7 +101,10 @@ export class WatchedBudget extends MemoryBudget {
       const usage = this.#process.usage();
       this.#leastBytes = Math.min(this.#leastBytes, usage.arrayBuffers); // V8 has collected some itself
       this.#leastHeapBytes = Math.min(this.#leastHeapBytes, usage.heapUsed);
-      if (this.#groupBytes - usage.rss <= freeBytesMax && this.#isDue(usage)) this.#collect(usage);
+      this.#mostHeapBytes = Math.max(this.#mostHeapBytes, usage.heapTotal);
+      if (this.#groupBytes - usage.rss > freeBytesMax) return;
+      if (this.#hasSparePages(usage)) this.#collectAll("pages", usage);
+      else if (this.#isDue(usage)) this.#collect(usage);
     } catch {
       // A process without a free file descriptor cannot read its usage. The next look may.
     }
@@ -111,13 +120,26 @@ export class WatchedBudget extends MemoryBudget {
     watched.collect("young");
     const between = watched.usage();
     this.#releasedBytes = Math.max(0, this.#releasedBytes - (before.rss - between.rss));
-    if (!this.#isDue(between)) return;
-    watched.collect("all");
-    const { rss, arrayBuffers, heapUsed } = watched.usage();
-    this.#trust = between.rss - rss >= LOOK_BYTES ? 1 : Math.max(TRUST_MIN, this.#trust / 2);
+    if (this.#isDue(between)) this.#collectAll("all", between);
+  }
+
+  #collectAll(among: "all" | "pages", before: Usage): void {
+    this.#process.collect(among);
+    const { rss, arrayBuffers, heapUsed, heapTotal } = this.#process.usage();
+    if (among === "pages") this.#mostHeapBytes = heapTotal;
+    this.#trust = before.rss - rss >= LOOK_BYTES ? 1 : Math.max(TRUST_MIN, this.#trust / 2);
     this.#releasedBytes = 0;
     this.#leastBytes = arrayBuffers;
     this.#leastHeapBytes = heapUsed;
+  }
+
+  /**
+   * A heap that shrinks keeps its pages for later, and no ordinary collection frees them. So after one query with a heap of 200 MB,
+   * long buffers would have 150 MB less for good.
+   */
+  #hasSparePages({ rss, heapUsed, heapTotal }: Usage): boolean {
+    const isNearEnd = this.#groupBytes - rss <= this.#nearEndBytes;
+    return isNearEnd && this.#mostHeapBytes - heapTotal >= Math.max(GARBAGE_BYTES, heapUsed);
   }
 
   #isDue({ rss, arrayBuffers, heapUsed }: Usage): boolean {

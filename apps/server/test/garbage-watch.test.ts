@@ -23,7 +23,7 @@ function afterRequests(requestBytes: number, kind: "buffers" | "texts", diesYoun
     usage: () => {
       seen.looks++;
       const arrayBuffers = kind === "buffers" ? garbage : 0;
-      return { rss: 300 * MIB + garbage, arrayBuffers, heapUsed: 30 * MIB };
+      return { rss: 300 * MIB + garbage, arrayBuffers, heapUsed: 30 * MIB, heapTotal: 0 };
     },
     collect: (among) => {
       if (among === "all") seen.collections++;
@@ -63,7 +63,7 @@ test("short requests cause no look", () => {
 test("a group that stays full is collected less and less often", () => {
   let collections = 0;
   const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
-    usage: () => ({ rss: 450 * MIB, arrayBuffers: 0, heapUsed: 30 * MIB }),
+    usage: () => ({ rss: 450 * MIB, arrayBuffers: 0, heapUsed: 30 * MIB, heapTotal: 0 }),
     collect: (among) => void (collections += among === "all" ? 1 : 0),
   });
 
@@ -91,7 +91,7 @@ test("requests go on while the usage cannot be read", () => {
 test("near the end, garbage on the heap is collected although no request has counted it", () => {
   let heapUsed = 100 * MIB;
   const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
-    usage: () => ({ rss: 400 * MIB, arrayBuffers: 0, heapUsed }),
+    usage: () => ({ rss: 400 * MIB, arrayBuffers: 0, heapUsed, heapTotal: 0 }),
     collect: (among) => void (heapUsed = among === "all" ? 40 * MIB : heapUsed),
   });
   const afterLook = (heapMb: number): number => {
@@ -101,4 +101,27 @@ test("near the end, garbage on the heap is collected although no request has cou
   };
 
   expect([100, 60, 90].map(afterLook)).toEqual([40, 60, 40]);
+});
+
+test("near the end, the pages that a heap has left go back to the system, once that is worth a walk over it", () => {
+  const usage = { rss: 0, arrayBuffers: 0, heapUsed: 0, heapTotal: 0 };
+  let releases = 0;
+  const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
+    usage: () => usage,
+    collect: (among) => void (releases += among === "pages" ? 1 : 0),
+  });
+  const afterLook = ([rssMb, heapMb]: number[]): number => {
+    Object.assign(usage, { rss: rssMb! * MIB, heapUsed: heapMb! * MIB, heapTotal: heapMb! * MIB });
+    budget.look();
+    return releases;
+  };
+  const looks = [
+    [450, 200],
+    [450, 150],
+    [350, 40],
+    [450, 40],
+    [450, 40],
+  ];
+
+  expect(looks.map(afterLook)).toEqual([0, 0, 0, 1, 1]);
 });
