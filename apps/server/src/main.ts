@@ -28,6 +28,12 @@ const THREADS_DEFAULT = 4;
 const SMALL_GROUP_BYTES = 4 * 1024 ** 3;
 const MMAP_THRESHOLD = "262144";
 /**
+ * In a group up to this size, shorter buffers go back too: after a burst of values of 200 KB, glibc kept 130 MB. The threshold
+ * stays above the 64 KB that Node.js allocates for each read of a socket, because a mapping costs two system calls.
+ */
+const TINY_GROUP_BYTES = 1024 ** 3;
+const TINY_MMAP_THRESHOLD = "73728";
+/**
  * Says which process has started anew. The setting for malloc would not: the loader takes it away from a node that has
  * capabilities, such as for low ports (glibc, unsecvars.h).
  */
@@ -52,13 +58,13 @@ function startAnewIfNeeded(): void {
   const { env, execArgv, execPath } = process;
   if (!canStartAnew()) return;
   const missing = missingFlags();
-  const lacksThreshold = isSmallGroup() && env["MALLOC_MMAP_THRESHOLD_"] === undefined;
-  if (missing.length === 0 && !lacksThreshold) return;
+  const threshold = env["MALLOC_MMAP_THRESHOLD_"] === undefined ? mmapThreshold() : undefined;
+  if (missing.length === 0 && threshold === undefined) return;
 
   const flags = [...missing, ...execArgv];
   const parameters = process.argv.slice(1);
   const variables: NodeJS.ProcessEnv = { ...env, [ANEW_VARIABLE]: String(process.pid) };
-  if (lacksThreshold) variables["MALLOC_MMAP_THRESHOLD_"] = MMAP_THRESHOLD;
+  if (threshold !== undefined) variables["MALLOC_MMAP_THRESHOLD_"] = threshold;
   try {
     // If the system refuses, Node.js 24 aborts the process, and newer ones throw (nodejs/node#62878). So a child tries it first.
     if (!canStart(execPath, [...flags, "--version", ...parameters], variables)) return;
@@ -84,8 +90,10 @@ function canStartAnew(): boolean {
   return !isAnew && process.platform !== "win32" && process.send === undefined;
 }
 
-function isSmallGroup(): boolean {
-  return process.platform === "linux" && (groupMemoryBytes() ?? Infinity) < SMALL_GROUP_BYTES;
+function mmapThreshold(): string | undefined {
+  const groupBytes = (process.platform === "linux" ? groupMemoryBytes() : undefined) ?? Infinity;
+  if (groupBytes <= TINY_GROUP_BYTES) return TINY_MMAP_THRESHOLD;
+  return groupBytes < SMALL_GROUP_BYTES ? MMAP_THRESHOLD : undefined;
 }
 
 /** A name without a folder, which is all that Node.js knows where /proc is hidden, is found by a child, and not by execve(2). */
