@@ -9,6 +9,9 @@ const SHARED_TURN_MS = 0.25;
 /** The most consecutive turns that long work yields to short work. */
 const LEFT_OUT_MAX = 3;
 
+/** The most tasks that resume in one turn. Each needs a callback, which costs time also in the turns that have none left for it. */
+const CALLBACKS_MAX = 128;
+
 /**
  * Tells interruptible work when this turn of the event loop has lasted long enough. All users of one object share its
  * budget: ten tasks that start in one turn do not get a full budget each. A process therefore uses one object per
@@ -25,7 +28,7 @@ const LEFT_OUT_MAX = 3;
  *
  * In a simulation, computation takes no time, so work is never interrupted.
  *
- * Cost: one reading of the clock a call, and one `defer` a turn.
+ * Cost: one reading of the clock a call, and one `defer` a turn, with up to 128 more while tasks wait.
  */
 export class TurnBudget {
   static readonly #shared = new WeakMap<Clock, TurnBudget>();
@@ -40,6 +43,8 @@ export class TurnBudget {
   /** The tasks that wait for a turn, in order of arrival: new ones, and by their owner those to resume. */
   readonly #beginning: (() => void)[] = [];
   readonly #goingOn = new Map<object | undefined, (() => void)[]>();
+  /** The number of those tasks. Each of the first `CALLBACKS_MAX` has a deferred call of `#admit`. */
+  #waitingCount = 0;
   /** Whether a task resumed in this turn. */
   #hasGoneOn = false;
   /** Whether short work ran at the end of this turn. */
@@ -115,7 +120,7 @@ export class TurnBudget {
         this.owner = owner;
         resolve();
       });
-      this.#clock.defer(this.#admit);
+      if (++this.#waitingCount <= CALLBACKS_MAX) this.#clock.defer(this.#admit);
     });
   }
 
@@ -126,8 +131,8 @@ export class TurnBudget {
     }
     const hasTime = !this.isSpent();
     const next = (hasTime ? this.#nextToBegin() : undefined) ?? this.#nextToGoOn(hasTime);
-    if (next === undefined) this.#clock.defer(this.#admit);
-    else next();
+    if (next === undefined || --this.#waitingCount >= CALLBACKS_MAX) this.#clock.defer(this.#admit);
+    next?.();
   };
 
   #nextToBegin(): (() => void) | undefined {

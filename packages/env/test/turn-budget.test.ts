@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type Clock, TurnBudget } from "../src/index.ts";
 
 /** A clock that stands still, and turns that end when told. */
@@ -190,4 +190,23 @@ test("turns are shorter while several owners have work", () => {
   budget.isShared = true;
 
   expect(budget.isSpent()).toBe(true);
+});
+
+test("a thousand waiting tasks cost a turn no thousand callbacks, and all resume in their order", async () => {
+  const clock = new ManualClock();
+  const budget = new TurnBudget(clock, 5);
+  const resumed: number[] = [];
+  budget.isSpent();
+  clock.nowMs = 6;
+  const deferred = vi.spyOn(clock, "defer");
+  const tasks = Array.from({ length: 1000 }, (_, task) => task);
+
+  for (const task of tasks) void budget.wait()!.then(() => resumed.push(task));
+
+  expect(deferred.mock.calls.length).toBeLessThan(200);
+  for (let turn = 0; turn < 10; turn++) await clock.endTurnSlowly();
+  expect(resumed).toEqual(tasks);
+  deferred.mockClear();
+  await clock.endTurnSlowly();
+  expect(deferred).not.toHaveBeenCalled();
 });
