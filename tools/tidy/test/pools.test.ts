@@ -202,9 +202,9 @@ const SHARED: readonly SharedPool[] = [
     tests: ["query/test/language/decoding-memory.test.ts wait to decode take turns"],
   },
   {
-    what: "the steps of packers, in turns",
-    at: ["query/src/engine/packing-memory.ts MemoryBudget"],
-    tests: ["query/test/engine/packing-memory.test.ts different databases take turns"],
+    what: "the steps of packers, and of searches that index many pending documents, in turns",
+    at: ["query/src/indexes/packed/step-memory.ts MemoryBudget"],
+    tests: ["query/test/indexes/packed/step-memory.test.ts different databases take turns"],
   },
   {
     what: "the caches of small and of large sets of pending documents",

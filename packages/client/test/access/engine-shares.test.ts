@@ -1,6 +1,6 @@
 /** In each test a loud tenant or account meets its share of a pool within the engine, and a quiet one is served. */
 import { MemoryBudget } from "@kvs/env";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type ConnectedDatabase } from "../../src/connect-with.ts";
 import { type AccessWorld, codeOf, withAccess } from "./access-world.ts";
 
@@ -91,6 +91,21 @@ test("the open searches of the only account may keep as much as all memory of re
 
     expect(codes).toEqual(["ok", "ok", "ok", "ok", "ok", "MEMORY_LIMIT"]);
   }));
+
+test("a search counts as memory of requests while it indexes many pending documents", () => {
+  const memory = new MemoryBudget(64 << 20);
+  return withAccess({ memory }, async (world) => {
+    await world.root.collection("logs").createIndex({ text: "search" });
+    const transaction = await world.root.begin();
+    await transaction.collection("logs").insertMany(structuredClone(SHORT_LOGS));
+    await world.sleep(1000);
+    const charge = vi.spyOn(memory, "charge");
+
+    await openSearch(transaction);
+
+    expect(charge).toHaveBeenCalledWith(memory.limitBytes / 4);
+  });
+});
 
 test("an idle search that keeps more than all memory of requests leaves room for other tenants", () => {
   const memory = new MemoryBudget(2 << 20);

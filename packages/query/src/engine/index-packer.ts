@@ -12,7 +12,7 @@ import { CollectionView } from "../plans/collection-view.ts";
 import { BackgroundTask } from "../rows/background-task.ts";
 import { rowKey } from "../rows/rows.ts";
 import { type UpkeepDependencies, failBuild, fitting } from "./index-builder.ts";
-import type { PackingMemory } from "./packing-memory.ts";
+import type { StepMemory } from "../indexes/packed/step-memory.ts";
 
 /** A few pending documents wait so long for others: each packing costs a commit, and leaves work for `maintain`. */
 const GATHER_MS = 200;
@@ -28,7 +28,7 @@ const MAINTAIN_SHARE = 2;
 const TINY = { documents: 4, gatherMs: 20 };
 
 export interface IndexPackerDependencies extends UpkeepDependencies {
-  readonly memory: PackingMemory;
+  readonly memory: StepMemory;
   /** Called when the index is no longer maintained, and the packer has ended. */
   readonly onGone: () => void;
 }

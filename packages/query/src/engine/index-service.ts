@@ -36,7 +36,7 @@ import { ExpirySchedule } from "./expiry-schedule.ts";
 import { IndexBuilder, type UpkeepDependencies } from "./index-builder.ts";
 import { requestMemoryOf } from "../language/sort/external-sorter.ts";
 import { IndexPacker } from "./index-packer.ts";
-import { PackingMemory } from "./packing-memory.ts";
+import { StepMemory } from "../indexes/packed/step-memory.ts";
 import { SeriesPacker } from "./series-packer.ts";
 import { checkSeriesIndex } from "../indexes/series/series-options.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../indexes/index-definition.ts";
@@ -68,7 +68,7 @@ export class IndexService {
     number,
     { readonly space: number; readonly packer: IndexPacker | SeriesPacker }
   >();
-  readonly #packingMemory: PackingMemory;
+  readonly #packingMemory: StepMemory;
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
   /** The accounts that have begun the latest builds, by the space of the index. */
@@ -81,7 +81,7 @@ export class IndexService {
   constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks) {
     this.#hooks = hooks;
     this.#expiry = new ExpirySchedule(rows);
-    this.#packingMemory = new PackingMemory(requestMemoryOf(rows.sortSpace), (space) =>
+    this.#packingMemory = new StepMemory(requestMemoryOf(rows.sortSpace), (space) =>
       spaces.databaseOfSpace(space),
     );
     this.#rows = rows;

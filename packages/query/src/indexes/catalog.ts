@@ -32,6 +32,7 @@ import type { PackedIndex } from "./packed/packed-view.ts";
 import type { Shared } from "./packed/packing.ts";
 import { requestMemoryOf } from "../language/sort/external-sorter.ts";
 import { PendingCache } from "./packed/pending-documents.ts";
+import type { DatabaseOf } from "./packed/step-memory.ts";
 import { RecentlyPacked } from "./series/recently-packed.ts";
 import type { Series } from "./series/series-rows.ts";
 
@@ -150,9 +151,6 @@ export function entryOf(row: VersionedValue | undefined): CatalogEntry {
   return decodeExact(row.value, ENTRY_LIMITS) as unknown as CatalogEntry;
 }
 
-/** The database of a collection by its space, if that is known. */
-type DatabaseOf = (space: number) => string | undefined;
-
 /** A validator may nest deeper than a document. */
 const ENTRY_LIMITS = { depthMax: QUERY_LIMITS.depthMax! + 2 };
 
@@ -197,7 +195,7 @@ export class Catalogs {
     this.#rows = rows;
     this.#databaseOf = databaseOf;
     this.reads = new IndexReads(() => rows.clock.wallMs());
-    this.pending = new PendingCache(rows.clock, requestMemoryOf(rows.sortSpace));
+    this.pending = new PendingCache(rows.clock, requestMemoryOf(rows.sortSpace), databaseOf);
     this.backlogs = new Backlogs(rows);
     this.sequences = new Sequences(rows);
   }

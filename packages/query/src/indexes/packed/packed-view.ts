@@ -22,6 +22,8 @@ export interface PackedView<Derived> {
   /** A document at the same moment, with a transaction's own writes. Only `PackedQuery.matches` notes this read. */
   documentOf(idKey: Uint8Array): StoredDocument | undefined | Promise<StoredDocument | undefined>;
   readonly shared: Shared;
+  /** Runs work on all pending documents that takes memory as a step of a packer does. If they are many, it waits for its turn. */
+  asStep<T>(work: () => Promise<T>): Promise<T>;
 }
 
 export interface PackedQuery {
@@ -72,6 +74,7 @@ export async function openPacked<Derived>(
     rows: packedRows(rows, index.space, pending.generation),
     pending,
     shared,
+    asStep: (work) => view.catalogs.pending.asStep(pending, space, work),
     documentOf: (idKey) => {
       const key = rowKey(space, idKey);
       const found = rows.read(key);

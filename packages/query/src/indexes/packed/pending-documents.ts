@@ -37,6 +37,7 @@ import {
   readPendingRows,
   stateKey,
 } from "./pending-rows.ts";
+import { type DatabaseOf, StepMemory } from "./step-memory.ts";
 
 /** The derived forms of one query. Writers wait long before that, so only a transaction of tens of megabytes reaches it. */
 const SET_BYTES_MAX: number = 192 << 20;
@@ -107,13 +108,15 @@ export class PendingCache {
   /** By the space of the index. */
   readonly #indexes = new Map<number, CachedSets>();
   readonly #large: FairCache;
+  readonly #steps: StepMemory;
   #timer: Timer | undefined;
   /** When a query last needed a large set. */
   #usedMs = 0;
 
   /** @param requests The memory of a server's requests. */
-  constructor(clock: Clock, requests?: QueryMemory) {
+  constructor(clock: Clock, requests?: QueryMemory, databaseOf: DatabaseOf = () => undefined) {
     this.#clock = clock;
+    this.#steps = new StepMemory(requests, databaseOf);
     const shareBytes = Math.ceil((requests?.limitBytes ?? Infinity) * SERVER_SHARE);
     const bytesMax = Math.min(SET_BYTES_MAX, shareBytes);
     this.#large = new FairCache(bytesMax);
@@ -182,6 +185,15 @@ export class PendingCache {
       held.give(bytes, holders.owner);
       set.recount(requests);
     };
+  }
+
+  /** As `PackedView.asStep`. */
+  asStep<T>(
+    documents: PendingDocuments<unknown>,
+    space: number,
+    work: () => Promise<T>,
+  ): Promise<T> {
+    return (documents as PendingSet).bytes <= FREE_BYTES ? work() : this.#steps.run(space, work);
   }
 
   /** Queries of small sets must not keep the large one of a transaction that has ended. */

@@ -157,7 +157,7 @@ async function invertPending(
     const isHeld = next < documents.length && compareBytes(documents[next]!.idKey, id) === 0;
     return { id, document: isHeld ? documents[next++]!.derived : undefined };
   });
-  return (memo.pending = PendingDocuments.of(changes, turns));
+  return (memo.pending = view.asStep(() => PendingDocuments.of(changes, turns)));
 }
 
 /** All paths that documents have. @throws {KvsError} `QUERY_TOO_LARGE`. */

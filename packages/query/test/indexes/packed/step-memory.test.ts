@@ -1,11 +1,11 @@
 import { MemoryBudget } from "@kvs/env";
 import { expect, test } from "vitest";
-import { PackingMemory } from "../../src/engine/packing-memory.ts";
+import { StepMemory } from "../../../src/indexes/packed/step-memory.ts";
 
 /** Runs a step for each space at once. The spaces below 10 are of one database. @returns Each space with the MiB in use in its step. */
 async function stepsOf(requestBytes: number, spaces: readonly number[]): Promise<number[][]> {
   const requests = new MemoryBudget(requestBytes);
-  const memory = new PackingMemory(requests, (space) => (space < 10 ? "loud" : "quiet"));
+  const memory = new StepMemory(requests, (space) => (space < 10 ? "loud" : "quiet"));
   const steps: number[][] = [];
   await Promise.all(
     spaces.map((space) =>
