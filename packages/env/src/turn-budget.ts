@@ -40,9 +40,9 @@ export class TurnBudget {
   readonly #limitMs: number;
   /** When the budget was first checked in this turn; `undefined` between turns. */
   #startMs: number | undefined;
-  /** The tasks that wait for a turn, in order of arrival: new ones, and by their owner those to resume. */
-  readonly #beginning: (() => void)[] = [];
-  readonly #goingOn = new Map<object | undefined, (() => void)[]>();
+  /** The tasks that wait for a turn, by their owner and in order of arrival: new ones, and those to resume. */
+  readonly #beginning: Queues = new Map();
+  readonly #goingOn: Queues = new Map();
   /** The number of those tasks. Each of the first `CALLBACKS_MAX` has a deferred call of `#admit`. */
   #waitingCount = 0;
   /** Whether a task resumed in this turn. */
@@ -102,19 +102,22 @@ export class TurnBudget {
 
   /** Pauses long work until a turn has time left. Returns `undefined` if this turn has. */
   wait(): Promise<void> | undefined {
-    if (!this.isSpent()) return undefined;
-    const waiting = this.#goingOn.get(this.owner) ?? [];
-    this.#goingOn.set(this.owner, waiting);
-    return this.#queue(waiting);
+    return this.isSpent() ? this.#queue(this.#goingOn, this.owner) : undefined;
   }
 
-  /** Like `wait`, for new work, or work that other tasks wait for. */
-  begin(): Promise<void> | undefined {
-    return this.isSpent() ? this.#queue(this.#beginning) : undefined;
+  /**
+   * Like `wait`, for new work, or work that other tasks wait for.
+   *
+   * @param queue The owner behind whose new work it waits. Without one it waits only behind other work that names none.
+   */
+  begin(queue?: object): Promise<void> | undefined {
+    return this.isSpent() ? this.#queue(this.#beginning, queue) : undefined;
   }
 
-  #queue(waiting: (() => void)[]): Promise<void> {
-    const { owner } = this;
+  #queue(queues: Queues, queue: object | undefined): Promise<void> {
+    const owner = queue ?? this.owner;
+    const waiting = queues.get(queue) ?? [];
+    queues.set(queue, waiting);
     return new Promise((resolve) => {
       waiting.push(() => {
         this.owner = owner;
@@ -136,7 +139,7 @@ export class TurnBudget {
   };
 
   #nextToBegin(): (() => void) | undefined {
-    const next = this.#beginning.shift();
+    const next = takeNext(this.#beginning);
     if (next !== undefined) this.#isShort = true;
     return next;
   }
@@ -146,10 +149,7 @@ export class TurnBudget {
     this.#isLeftOut ??= this.#leavesOut();
     if (this.#isLeftOut) return undefined;
     this.#hasGoneOn = true;
-    const [owner, waiting] = this.#goingOn.entries().next().value!;
-    this.#goingOn.delete(owner);
-    if (waiting.length > 1) this.#goingOn.set(owner, waiting);
-    return waiting.shift();
+    return takeNext(this.#goingOn);
   }
 
   /** Whether long work yields this turn to short work. */
@@ -166,6 +166,19 @@ export class TurnBudget {
     this.#isShort = true;
     action();
   }
+}
+
+/** In the order of their turns. No queue is empty. */
+type Queues = Map<object | undefined, (() => void)[]>;
+
+/** The first task of the first queue, which then goes to the end. */
+function takeNext(queues: Queues): (() => void) | undefined {
+  for (const [owner, waiting] of queues) {
+    queues.delete(owner);
+    if (waiting.length > 1) queues.set(owner, waiting);
+    return waiting.shift();
+  }
+  return undefined;
 }
 
 /** An action deferred to the end of a turn. `action` is cleared when it runs. */

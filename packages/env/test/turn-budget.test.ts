@@ -210,3 +210,19 @@ test("a thousand waiting tasks cost a turn no thousand callbacks, and all resume
   await clock.endTurnSlowly();
   expect(deferred).not.toHaveBeenCalled();
 });
+
+test("the new work of different owners takes turns, also with work that names none", async () => {
+  const clock = new ManualClock();
+  const budget = new TurnBudget(clock, 5);
+  const [loud, quiet] = [{ name: "loud" }, { name: "quiet" }];
+  const begun: unknown[] = [];
+  budget.isSpent();
+  clock.nowMs = 6;
+  budget.owner = loud;
+
+  for (const owner of [loud, loud, loud, quiet, undefined])
+    void budget.begin(owner)!.then(() => begun.push(owner?.name));
+  await clock.endTurnSlowly();
+
+  expect(begun).toEqual(["loud", "quiet", undefined, "loud", "loud"]);
+});

@@ -255,10 +255,11 @@ export class RowStore extends ManyFields implements RowAccess {
     call?: WriteCall,
     origin?: WriteOrigin,
   ): Promise<Timestamp | undefined> {
+    const { owner } = this.budget;
     const written = this.transactions.write(
       keys.map((key) => ({ key })),
       () => {
-        const hasTime = this.budget.begin();
+        const hasTime = this.budget.begin(owner);
         return hasTime === undefined ? evaluate() : hasTime.then(evaluate);
       },
       number,
