@@ -75,12 +75,7 @@ export {
   type EncryptionOptions,
   type StoreOptions,
 } from "./store-options.ts";
-export {
-  type ReadOptions,
-  type ReaderMemory,
-  type ScanOptions,
-  type VersionedValue,
-} from "./store-reads.ts";
+export { type ReadOptions, type ScanOptions, type VersionedValue } from "./store-reads.ts";
 export { type TemporaryFile } from "./temporary-file.ts";
 export { HybridClock, type Timestamp, timestampFromMs, timestampToMs } from "./timestamp.ts";
 export { type LockWait, type Requester } from "./transactions/lock-wait.ts";
@@ -132,3 +127,4 @@ export { type TxnErrorCode } from "./txn-error.ts";
 export { IdleLog, type LogUse, RECLAIM_LOOK_MS } from "./space-reclaimer.ts";
 export { preferredSegmentBytes, smallestSegmentBytes } from "./space-reservation.ts";
 export { SEGMENT_BYTES_DEFAULT } from "@kvs/wal";
+export { type ReaderMemory } from "./value-memory.ts";

@@ -26,7 +26,7 @@ import { compareBytes } from "@kvs/codec";
 import { ManyFields, type TurnBudget, assert } from "@kvs/env";
 import { type PageView, type Pager } from "@kvs/pager";
 import { type Timestamp } from "./timestamp.ts";
-import { type ReaderMemory } from "./store-reads.ts";
+import { type ReaderMemory } from "./value-memory.ts";
 
 /** Which keys to scan, and how. Bounds are keys; an absent one is open. */
 export interface ScanRange {

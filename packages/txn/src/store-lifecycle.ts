@@ -18,7 +18,8 @@ import { type OpenedEngine } from "./open-store.ts";
 import { Publisher } from "./publisher.ts";
 import { ReplicatedWrites } from "./replicated-writes.ts";
 import { type ResolvedStoreOptions } from "./store-options.ts";
-import { StoreReads, ValueMemory } from "./store-reads.ts";
+import { StoreReads } from "./store-reads.ts";
+import { ReadMemory } from "./value-memory.ts";
 import { CountingClock, HybridClock, type Timestamp, type TimestampSource } from "./timestamp.ts";
 import { TreeLoader } from "./tree-loader.ts";
 import { TreeMaker } from "./tree-maker.ts";
@@ -99,7 +100,7 @@ function assembleReading(foundation: Foundation): ReadingDependencies {
   // Long values are compressed densely, for they are read more often than written.
   const unpacking = { compressor: compressors.zstd };
   const packing = options.compression?.values === true ? unpacking : undefined;
-  const valueMemory = memory === undefined ? undefined : new ValueMemory(memory, clock);
+  const valueMemory = memory === undefined ? undefined : new ReadMemory(memory, clock);
   const reads = new StoreReads({
     pager,
     forest,

@@ -18,14 +18,7 @@ import {
   valueMovesOf,
 } from "@kvs/btree";
 import { ByteSlabs } from "@kvs/codec";
-import {
-  type Clock,
-  type MemoryBudget,
-  type Random,
-  type Shortcut,
-  TurnBudget,
-  isKvsError,
-} from "@kvs/env";
+import { type Random, type Shortcut, type TurnBudget, isKvsError } from "@kvs/env";
 import { PageMiss, type Pager } from "@kvs/pager";
 import { MAIN_TREE, checkKeySize } from "./batch-format.ts";
 import { type Forest } from "./forest.ts";
@@ -43,6 +36,7 @@ import { type KeyInterval, ShortScan, loadingPages } from "./short-scan.ts";
 import { type Snapshot, SnapshotRegistry } from "./snapshots.ts";
 import { TIMESTAMP_MAX, type Timestamp } from "./timestamp.ts";
 import { closedError } from "./txn-error.ts";
+import { LONG_BYTES, type ReadMemory, type ReaderMemory } from "./value-memory.ts";
 
 /** Where to read. */
 export interface ReadOptions {
@@ -61,16 +55,6 @@ export interface ReadOptions {
   readonly memoryFor?: (key: Uint8Array, valueBytes: number) => ReaderMemory | undefined;
 }
 
-/** Memory for long values, by their lengths. */
-export interface ReaderMemory {
-  /** Takes it, unless the reader has to wait. */
-  tryTake(valueBytes: number): boolean;
-  /** @param owner The `TurnBudget.owner` of the read, as it was before the read waited for anything. */
-  take(valueBytes: number, owner?: object): Promise<void>;
-  /** The value was handed over, or could not be read. */
-  give(valueBytes: number): void;
-}
-
 export interface ScanOptions extends ScanRange, ReadOptions {
   /** For `scanBatches`: the caller is done with each batch when it asks for the next, which saves a copy. Default: false. */
   readonly isLent?: boolean;
@@ -85,7 +69,7 @@ export interface StoreReadsDependencies {
   /** What restores compressed values. */
   readonly packing: ValuePacking;
   /** Where long values wait for memory; `undefined`: they do not. */
-  readonly memory: ValueMemory | undefined;
+  readonly memory: ReadMemory | undefined;
   readonly budget: TurnBudget;
   /** @throws {KvsError} `TXN_CLOSED`. */
   readonly requireOpen: () => void;
@@ -102,7 +86,7 @@ export class StoreReads {
   readonly #reader: RowReader;
   readonly #short: ShortScan;
   readonly #shortRange: Shortcut;
-  readonly #memory: ValueMemory | undefined;
+  readonly #memory: ReadMemory | undefined;
   readonly #budget: TurnBudget;
   readonly #gatherers = new GathererPool();
   #onWaste: ((tree: number, span: KeySpan) => void) | undefined;
@@ -273,7 +257,7 @@ export class StoreReads {
 /** A reader under locks does not wait for memory. */
 function memoryUnder(
   options: ReadOptions,
-  memory: ValueMemory | undefined,
+  memory: ReadMemory | undefined,
 ): ReaderMemory | undefined {
   return options.isNewest === true || options.holdsLocks === true ? memory?.withoutWaiting : memory;
 }
@@ -308,14 +292,14 @@ class RowReader {
   readonly #loadingFinder: RowFinder;
   readonly #probe = new Probe();
   readonly #packing: ValuePacking;
-  readonly #memory: ValueMemory | undefined;
+  readonly #memory: ReadMemory | undefined;
   readonly #copies = new ByteSlabs();
   /** Of the blocking read before: it is kilobytes large, and there is one at a time. */
   #descent: Descent | undefined = undefined;
   /** Of reads that waited. */
   readonly #spareDescents: Descent[] = [];
 
-  constructor(pager: Pager, packing: ValuePacking, memory?: ValueMemory) {
+  constructor(pager: Pager, packing: ValuePacking, memory?: ReadMemory) {
     this.#pager = pager;
     this.#packing = packing;
     this.#memory = memory;
@@ -465,110 +449,5 @@ class LongValue {
   /** @throws {PageMiss}: call again. */
   read(): VersionedValue {
     return { value: this.#source.read(), version: this.version };
-  }
-}
-
-/** Shorter values come without asking: there are limits to the requests for them. */
-export const LONG_BYTES: number = 64 << 10;
-/** What a long value takes until it is sent, in its own length: as read, decoded, encoded, and the answer. */
-const COPIES = 4;
-/** A value is read in one turn, its answer may be written in the next, and is given to the connection in the one after. */
-const TURNS_KEPT = 4;
-/** A reader goes on if others have given nothing back for so long. */
-const PATIENCE_MS = 2000;
-/** Such readers go on together up to this multiple of the budget, and one by one beyond it. */
-const OVERDRAFT = 1.25;
-
-/**
- * Memory, and time of a turn, for long values on their way from their pages to whoever asked for them.
- *
- * 1. A reader waits before anything of the value is in memory: the row says how long it is.
- * 2. The memory is kept for some turns. Whoever keeps the value for longer, as an answer that is being
- *    sent, accounts for it by then; so nobody has to hand it on through all layers.
- * 3. A reader may hold some itself, as a sort does, and others who hold some may wait for it. None of them would
- *    ever go on: so one that waits while nothing is given back goes on without any.
- * 4. Each value is read in a turn of its own: sixty of 10 MB take a second.
- * 5. The readers of different owners take turns. They have no shares: rule 2 gives their memory back by itself.
- */
-export class ValueMemory implements ReaderMemory {
-  /** For a reader that others may wait for: it does not wait for memory that they may hold. */
-  readonly withoutWaiting: ReaderMemory = {
-    tryTake: (valueBytes) => {
-      this.charge(valueBytes);
-      return true;
-    },
-    take: async (valueBytes) => this.charge(valueBytes),
-    give: (valueBytes) => this.give(valueBytes),
-  };
-  readonly #memory: MemoryBudget;
-  readonly #clock: Clock;
-  readonly #turns: TurnBudget;
-  readonly #willGive: () => boolean;
-  /** When a reader last went on without memory. */
-  #overdrawnMs = -Infinity;
-
-  /** @param willGive Whether some of the memory is certain to come back without the help of those who wait. */
-  constructor(memory: MemoryBudget, clock: Clock, willGive: () => boolean = () => false) {
-    this.#willGive = willGive;
-    this.#memory = memory;
-    this.#clock = clock;
-    this.#turns = TurnBudget.of(clock);
-  }
-
-  /** Takes memory for a value of so many bytes, unless somebody would have to wait. Then `give` it back. */
-  tryTake(valueBytes: number): boolean {
-    const bytes = this.#bytesFor(valueBytes);
-    return bytes === 0 || (!this.#turns.isSpent() && this.#memory.tryTake(bytes));
-  }
-
-  /** Takes memory as soon as there is some, and returns in a turn with time left. */
-  async take(valueBytes: number, owner: object | undefined = this.#turns.owner): Promise<void> {
-    const bytes = this.#bytesFor(valueBytes);
-    if (bytes === 0) return;
-    await this.#take(bytes, owner);
-    this.#turns.owner = owner;
-    await this.#turns.wait();
-  }
-
-  async #take(bytes: number, queue: object | undefined): Promise<void> {
-    const memory = this.#memory;
-    if (memory.tryTake(bytes)) return;
-    let givenBytes: number | undefined;
-    const isVain = (): boolean => {
-      const isStill = givenBytes === memory.givenBytes;
-      givenBytes = memory.givenBytes;
-      return isStill && !this.#willGive() && this.#tryOverdraw(bytes);
-    };
-    await memory.takeUnlessVain(bytes, { clock: this.#clock, lookMs: PATIENCE_MS, isVain, queue });
-  }
-
-  /** Those who hold the memory may only be slow: if all who wait went on at once, that would end the process. */
-  #tryOverdraw(bytes: number): boolean {
-    const nowMs = this.#clock.monotonicMs();
-    const fits = this.#memory.usedBytes + bytes <= this.#memory.limitBytes * OVERDRAFT;
-    if (!fits && nowMs - this.#overdrawnMs < PATIENCE_MS) return false;
-    this.#overdrawnMs = nowMs;
-    return true;
-  }
-
-  /** Takes memory for a reader that must not wait, since others wait for it. */
-  charge(valueBytes: number): void {
-    this.#memory.charge(this.#bytesFor(valueBytes));
-  }
-
-  /** The value was handed over, or could not be read. */
-  give(valueBytes: number): void {
-    const bytes = this.#bytesFor(valueBytes);
-    if (bytes === 0) return;
-    let turns = TURNS_KEPT;
-    const keep = (): void => {
-      if (turns-- > 0) this.#clock.defer(keep);
-      else this.#memory.give(bytes);
-    };
-    keep();
-  }
-
-  #bytesFor(valueBytes: number): number {
-    return valueBytes <= LONG_BYTES ? 0 : Math.min(COPIES * valueBytes, this.#memory.limitBytes);
   }
 }

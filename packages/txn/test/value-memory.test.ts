@@ -1,7 +1,7 @@
 import { type Environment, MemoryBudget, TurnBudget, sleep as pause } from "@kvs/env";
 import { expect, test } from "vitest";
 import { Store } from "../src/index.ts";
-import { ValueMemory } from "../src/store-reads.ts";
+import { ReadMemory, ValueMemory } from "../src/value-memory.ts";
 import { SMALL, bytes, newStorage, put, withStore } from "./fixture.ts";
 
 /** Room for one value of 100 KB on its way to a reader. */
@@ -98,5 +98,23 @@ test("the readers of different owners take turns", () =>
     budget.give(BUDGET_BYTES);
     await Promise.all(reads);
 
-    expect(order.slice(0, 2).toSorted()).toEqual(["loud", "quiet"]);
+    // The first was under way before the others came.
+    expect(order).toEqual(["loud", "loud", "quiet", "loud", "loud"]);
+  }));
+
+test("a hundred readers leave three quarters of the memory to other requests", () =>
+  withStore(newStorage(), async (_, { clock }) => {
+    const budget = new MemoryBudget(40 * BUDGET_BYTES);
+    const memory = new ReadMemory(budget, clock);
+    let mostBytes = 0;
+    const read = async (): Promise<void> => {
+      await memory.take(VALUE_BYTES);
+      await pause(clock, 10);
+      mostBytes = Math.max(mostBytes, budget.usedBytes);
+      memory.give(VALUE_BYTES);
+    };
+
+    await Promise.all(Array.from({ length: 100 }, read));
+
+    expect(mostBytes).toBe(11 * 4 * VALUE_BYTES);
   }));

@@ -135,15 +135,20 @@ test("the reads of two accounts take turns", () => {
         .toArray();
     memory.charge(memory.limitBytes);
     const reads = Array.from({ length: 8 }, () => read(world.root));
-    await world.until(() => memory.waitingCount === 8);
-    reads.push(read(quiet));
-    await world.until(() => memory.waitingCount === 9);
+    await world.sleep(500);
+    let isAnswered = false;
+    reads.push(read(quiet).then(() => (isAnswered = true)));
+    await world.sleep(500);
 
-    const last = memory.take(memory.limitBytes);
-    memory.give(memory.limitBytes);
-    await last;
+    // One read was under way already. Then each account has one turn.
+    for (let turn = 0; turn < 3; turn++) {
+      const afterRead = memory.take(memory.limitBytes);
+      memory.give(memory.limitBytes);
+      await afterRead;
+      await world.sleep(100);
+    }
 
-    expect(memory.waitingCount).toBe(7); // each account has had one turn
+    expect([isAnswered, memory.waitingCount]).toEqual([true, 1]);
     memory.give(memory.limitBytes);
     await Promise.all(reads);
   });

@@ -240,7 +240,7 @@ test("the live queries of a tenant hold only its share of their memory", () =>
   }));
 
 test("the live queries of a tenant that run for long leave places for those of another", () =>
-  withTenants(4 << 20, async ({ world, loud, quiet, memory }) => {
+  withTenants(16 << 20, async ({ world, loud, quiet, memory }) => {
     await loud.collection("notes").insertOne({ n: 1000, text: TEXT.repeat(3) });
     await quiet.collection("notes").insertOne({ n: 1000 });
     const follow = (db: ConnectedDatabase, at: number) =>

@@ -1,0 +1,161 @@
+import { type Clock, MemoryBudget, TurnBudget } from "@kvs/env";
+
+/** Memory for long values, by their lengths. */
+export interface ReaderMemory {
+  /** Takes it, unless the reader has to wait. */
+  tryTake(valueBytes: number): boolean;
+  /** @param owner The `TurnBudget.owner` of the read, as it was before the read waited for anything. */
+  take(valueBytes: number, owner?: object): Promise<void>;
+  /** The value was handed over, or could not be read. */
+  give(valueBytes: number): void;
+}
+
+/** Shorter values come without asking: there are limits to the requests for them. */
+export const LONG_BYTES: number = 64 << 10;
+/** What a long value takes until it is sent, in its own length: as read, decoded, encoded, and the answer. */
+const COPIES = 4;
+/** A value is read in one turn, its answer may be written in the next, and is given to the connection in the one after. */
+const TURNS_KEPT = 4;
+/** A reader goes on if others have given nothing back for so long. */
+const PATIENCE_MS = 2000;
+/** Such readers go on together up to this multiple of the budget, and one by one beyond it. */
+const OVERDRAFT = 1.25;
+
+/**
+ * Memory, and time of a turn, for long values on their way from their pages to whoever asked for them.
+ *
+ * 1. A reader waits before anything of the value is in memory: the row says how long it is.
+ * 2. The memory is kept for some turns. Whoever keeps the value for longer, as an answer that is being
+ *    sent, accounts for it by then; so nobody has to hand it on through all layers.
+ * 3. A reader may hold some itself, as a sort does, and others who hold some may wait for it. None of them would
+ *    ever go on: so one that waits while nothing is given back goes on without any.
+ * 4. Each value is read in a turn of its own: sixty of 10 MB take a second.
+ * 5. The readers of different owners take turns. They have no shares: rule 2 gives their memory back by itself.
+ */
+export class ValueMemory implements ReaderMemory {
+  readonly #memory: MemoryBudget;
+  readonly #clock: Clock;
+  readonly #turns: TurnBudget;
+  readonly #willGive: () => boolean;
+  /** When a reader last went on without memory. */
+  #overdrawnMs = -Infinity;
+
+  /** @param willGive Whether some of the memory is certain to come back without the help of those who wait. */
+  constructor(memory: MemoryBudget, clock: Clock, willGive: () => boolean = () => false) {
+    this.#willGive = willGive;
+    this.#memory = memory;
+    this.#clock = clock;
+    this.#turns = TurnBudget.of(clock);
+  }
+
+  /** Takes memory for a value of so many bytes, unless somebody would have to wait. Then `give` it back. */
+  tryTake(valueBytes: number): boolean {
+    const bytes = this.#bytesFor(valueBytes);
+    return bytes === 0 || (!this.#turns.isSpent() && this.#memory.tryTake(bytes));
+  }
+
+  /** Takes memory as soon as there is some, and returns in a turn with time left. */
+  async take(valueBytes: number, owner: object | undefined = this.#turns.owner): Promise<void> {
+    const bytes = this.#bytesFor(valueBytes);
+    if (bytes === 0) return;
+    await this.#take(bytes, owner);
+    this.#turns.owner = owner;
+    await this.#turns.wait();
+  }
+
+  async #take(bytes: number, queue: object | undefined): Promise<void> {
+    const memory = this.#memory;
+    if (memory.tryTake(bytes)) return;
+    let givenBytes: number | undefined;
+    const isVain = (): boolean => {
+      const isStill = givenBytes === memory.givenBytes;
+      givenBytes = memory.givenBytes;
+      return isStill && !this.#willGive() && this.#tryOverdraw(bytes);
+    };
+    await memory.takeUnlessVain(bytes, { clock: this.#clock, lookMs: PATIENCE_MS, isVain, queue });
+  }
+
+  /** Those who hold the memory may only be slow: if all who wait went on at once, that would end the process. */
+  #tryOverdraw(bytes: number): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    const fits = this.#memory.usedBytes + bytes <= this.#memory.limitBytes * OVERDRAFT;
+    if (!fits && nowMs - this.#overdrawnMs < PATIENCE_MS) return false;
+    this.#overdrawnMs = nowMs;
+    return true;
+  }
+
+  /** Takes memory for a reader that must not wait, since others wait for it. */
+  charge(valueBytes: number): void {
+    this.#memory.charge(this.#bytesFor(valueBytes));
+  }
+
+  /** The value was handed over, or could not be read. @param onGiven Called when rule 2 has given the memory of a long value back. */
+  give(valueBytes: number, onGiven?: () => void): void {
+    const bytes = this.#bytesFor(valueBytes);
+    if (bytes === 0) return;
+    let turns = TURNS_KEPT;
+    const keep = (): void => {
+      if (turns-- > 0) return this.#clock.defer(keep);
+      this.#memory.give(bytes);
+      onGiven?.();
+    };
+    keep();
+  }
+
+  #bytesFor(valueBytes: number): number {
+    return valueBytes <= LONG_BYTES ? 0 : Math.min(COPIES * valueBytes, this.#memory.limitBytes);
+  }
+}
+
+/** The part of the memory of requests that reads may hold together, and the most of that for which one of them counts. */
+const READS_PART = 1 / 4;
+const ONE_READ_PART = 3 / 4;
+
+/**
+ * The `ValueMemory` of a store's reads, of which only a few are under way at once. One thread runs them all, so more would end no
+ * sooner. They would only fill the memory, and each long request of another caller would wait for them.
+ */
+export class ReadMemory implements ReaderMemory {
+  /** For a reader that others may wait for: it does not wait for memory that they may hold. */
+  readonly withoutWaiting: ReaderMemory = {
+    tryTake: (valueBytes) => {
+      this.#values.charge(valueBytes);
+      return true;
+    },
+    take: async (valueBytes) => this.#values.charge(valueBytes),
+    give: (valueBytes) => this.#values.give(valueBytes),
+  };
+  readonly #values: ValueMemory;
+  readonly #reads: MemoryBudget;
+  readonly #turns: TurnBudget;
+
+  constructor(memory: MemoryBudget, clock: Clock) {
+    this.#values = new ValueMemory(memory, clock);
+    this.#reads = new MemoryBudget(Math.ceil(READS_PART * memory.limitBytes));
+    this.#turns = TurnBudget.of(clock);
+  }
+
+  tryTake(valueBytes: number): boolean {
+    if (valueBytes <= LONG_BYTES) return true;
+    const bytes = this.#bytesFor(valueBytes);
+    if (!this.#reads.tryTake(bytes)) return false;
+    const isTaken = this.#values.tryTake(valueBytes);
+    if (!isTaken) this.#reads.give(bytes);
+    return isTaken;
+  }
+
+  async take(valueBytes: number, owner: object | undefined = this.#turns.owner): Promise<void> {
+    if (valueBytes <= LONG_BYTES) return;
+    const bytes = this.#bytesFor(valueBytes);
+    if (!this.#reads.tryTake(bytes)) await this.#reads.takeInTurn(bytes, owner);
+    await this.#values.take(valueBytes, owner);
+  }
+
+  give(valueBytes: number): void {
+    this.#values.give(valueBytes, () => this.#reads.give(this.#bytesFor(valueBytes)));
+  }
+
+  #bytesFor(valueBytes: number): number {
+    return Math.min(COPIES * valueBytes, Math.ceil(ONE_READ_PART * this.#reads.limitBytes));
+  }
+}
