@@ -8,6 +8,8 @@ const TIGHT_BYTES: number = 256 << 20;
 /** When it is collected as fast as it comes. Earlier, that would cost long requests a tenth of their rate. */
 const NEAR_END_SHARE = 0.25;
 const NEAR_END_BYTES: number = 128 << 20;
+/** When the memory is exhausted, if a full collection leaves no more. Some 50 MB of what is resident are files, which the system can drop. */
+const EXHAUSTED_BYTES: number = 24 << 20;
 /** What requests give back is an estimate. After collections in vain it counts for less, down to this part. */
 const TRUST_MIN = 1 / 8;
 /** How much garbage there has to be since the last time. */
@@ -29,13 +31,19 @@ export interface WatchedProcess {
    * free pages to the system, which takes twice as long.
    */
   collect(among: "young" | "all" | "pages"): void;
+  /** The system ends the process beyond so many bytes, as that of a control group. Default: it does not. */
+  readonly fatalBytes?: number | undefined;
 }
 
 /**
  * A budget for a process that may have only so many bytes, which collects garbage while it uses most of them. V8 looks at its own
  * heap, which is small: it lets 100 MB and more of long buffers lie outside of it, and in a group of 512 MB these end the process.
  */
-export function watchedBudget(limitBytes: number, groupBytes: number): MemoryBudget {
+export function watchedBudget(
+  limitBytes: number,
+  groupBytes: number,
+  fatalBytes: number | undefined,
+): MemoryBudget {
   setFlagsFromString("--expose-gc");
   const gc = runInNewContext("gc") as (options?: Readonly<Record<string, string>>) => void;
   setFlagsFromString("--no-expose-gc"); // bytecode that is saved under other flags is useless to the next start
@@ -48,7 +56,7 @@ export function watchedBudget(limitBytes: number, groupBytes: number): MemoryBud
     setFlagsFromString("--concurrent-array-buffer-sweeping");
   };
   const usage = (): NodeJS.MemoryUsage => process.memoryUsage();
-  const budget = new WatchedBudget(limitBytes, groupBytes, { usage, collect });
+  const budget = new WatchedBudget(limitBytes, groupBytes, { usage, collect, fatalBytes });
   setInterval(() => budget.look(), LOOK_MS).unref();
   setInterval(() => budget.lookNearEnd(), NEAR_END_LOOK_MS).unref();
   return budget;
@@ -125,8 +133,10 @@ export class WatchedBudget extends MemoryBudget {
 
   #collectAll(among: "all" | "pages", before: Usage): void {
     this.#process.collect(among);
-    const { rss, arrayBuffers, heapUsed, heapTotal } = this.#process.usage();
+    const after = this.#process.usage();
+    const { rss, arrayBuffers, heapUsed, heapTotal } = after;
     if (among === "pages") this.#mostHeapBytes = heapTotal;
+    if (this.#isExhausted(after) && !this.#hasSparePages(after)) this.exhaustions++;
     this.#trust = before.rss - rss >= LOOK_BYTES ? 1 : Math.max(TRUST_MIN, this.#trust / 2);
     this.#releasedBytes = 0;
     this.#leastBytes = arrayBuffers;
@@ -142,7 +152,12 @@ export class WatchedBudget extends MemoryBudget {
     return isNearEnd && this.#mostHeapBytes - heapTotal >= Math.max(GARBAGE_BYTES, heapUsed);
   }
 
-  #isDue({ rss, arrayBuffers, heapUsed }: Usage): boolean {
+  #isExhausted({ rss }: Usage): boolean {
+    return (this.#process.fatalBytes ?? Infinity) - rss <= EXHAUSTED_BYTES;
+  }
+
+  #isDue(usage: Usage): boolean {
+    const { rss, arrayBuffers, heapUsed } = usage;
     const groupBytes = this.#groupBytes;
     const freeBytes = groupBytes - rss;
     let garbageBytes = arrayBuffers - this.#leastBytes;
@@ -151,6 +166,7 @@ export class WatchedBudget extends MemoryBudget {
       // Growth misses what was in use at the last collection.
       garbageBytes = Math.max(grownBytes, this.#releasedBytes * this.#trust);
     }
+    if (this.#isExhausted(usage)) return garbageBytes >= GARBAGE_BYTES / 2; // whatever the walk costs
     return isCollectionDue(freeBytes, garbageBytes, { groupBytes, heapUsed });
   }
 

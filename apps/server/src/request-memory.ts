@@ -140,7 +140,9 @@ export function makeMemoryBudget(config: ServerConfig, trace: Trace): MemoryBudg
   }
   const limitBytes = Math.floor(requestBytes * REQUESTS_SHARE);
   const isLimited = limits.groupBytes !== undefined || Boolean(config.totalMemory);
-  return isLimited ? watchedBudget(limitBytes, totalBytes) : new MemoryBudget(limitBytes);
+  return isLimited
+    ? watchedBudget(limitBytes, totalBytes, limits.groupBytes)
+    : new MemoryBudget(limitBytes);
 }
 
 function readLimits(): ProcessLimits {

@@ -125,3 +125,23 @@ test("near the end, the pages that a heap has left go back to the system, once t
 
   expect(looks.map(afterLook)).toEqual([0, 0, 0, 1, 1]);
 });
+
+test("the memory counts as exhausted only if a full collection leaves too little of a limit that ends the process", () => {
+  const exhaustionsOf = (liveMb: number, fatalBytes: number | undefined): number => {
+    let garbageMb = 40;
+    const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
+      usage: () => {
+        const [rss, arrayBuffers] = [(liveMb + garbageMb) * MIB, garbageMb * MIB];
+        return { rss, arrayBuffers, heapUsed: 30 * MIB, heapTotal: 0 };
+      },
+      collect: (among) => void (garbageMb = among === "young" ? garbageMb : 0),
+      fatalBytes,
+    });
+    budget.look();
+    return budget.exhaustions;
+  };
+
+  expect(exhaustionsOf(490, 512 * MIB)).toBe(1);
+  expect(exhaustionsOf(470, 512 * MIB)).toBe(0);
+  expect(exhaustionsOf(490, undefined)).toBe(0);
+});

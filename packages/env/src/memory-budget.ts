@@ -51,6 +51,8 @@ const SHARE = 1 / 2;
  */
 export class MemoryBudget {
   readonly limitBytes: number;
+  /** How often the process was about to run out of memory although it had collected its garbage. Whoever watches the process raises it. */
+  exhaustions = 0;
   readonly #share: number;
   readonly #heldBytes = new Map<string, number>();
   /** By owner, in the order of their turns. No queue is empty. */

@@ -61,6 +61,7 @@ import { nodeNameOf } from "./tls/node-identity.ts";
 import { amongNodes } from "./tls/node-network.ts";
 import { TlsListener } from "./tls/tls-listener.ts";
 import { AddressGate } from "./limits/address-gate.ts";
+import { Eviction } from "./limits/eviction.ts";
 import { Limiter } from "./limits/limiter.ts";
 import { Owners } from "./limits/owners.ts";
 import { TenantService } from "./tenants/tenant-service.ts";
@@ -115,6 +116,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   readonly #peers: PeerListener | undefined;
   readonly #origins: WebOrigins;
   readonly #limiter: Limiter;
+  readonly #eviction: Eviction;
   readonly #gate: AddressGate;
   readonly #logins: Logins;
   readonly #access: Access;
@@ -150,13 +152,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#databases = new OpenDatabases(options.databases, limits.databasesMax);
     this.#admission = new Admission(limits.requestsMax, limits.bytesMax);
     const accounts = accountsOf(options.databases, options.clusterControl, options.peers);
-    this.#logins = new Logins(environment, {
-      accounts,
-      options: this.#settings.login,
-      isExposed: this.#settings.isExposed,
-      audit,
-      status: () => this.#host.cluster.status(),
-    });
+    this.#logins = this.#makeLogins(accounts);
     const access = new Access({
       environment,
       accounts,
@@ -170,6 +166,12 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#tenants = accounts && this.#makeTenants(options, accounts, operations);
     const owners = new Owners(accounts, this.#admission, environment);
     this.#limiter = this.#makeLimiter(options, accounts, owners);
+    this.#eviction = new Eviction({
+      environment,
+      owners,
+      operations,
+      metrics: this.#metrics.registry,
+    });
     this.#host = {
       operations,
       limiter: this.#limiter,
@@ -204,6 +206,16 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#console = options.consoleFiles && new ConsoleSite(environment, options.consoleFiles);
     this.#addMetrics(options);
     this.#monitor = this.#makeMonitor(options);
+  }
+
+  #makeLogins(accounts: Accounts | undefined): Logins {
+    return new Logins(this.#environment, {
+      accounts,
+      options: this.#settings.login,
+      isExposed: this.#settings.isExposed,
+      audit: this.#audit,
+      status: () => this.#host.cluster.status(),
+    });
   }
 
   #makeLimiter(options: ServerOptions, accounts: Accounts | undefined, owners: Owners): Limiter {
@@ -604,6 +616,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       if (this.#closing === undefined) this.#monitor.sweep(nowMs);
       if (this.#closing === undefined) this.#tenants?.sweep(nowMs);
       this.#limiter.sweep();
+      this.#eviction.sweep(nowMs);
       this.#host.operations.sweep(nowMs);
       this.#gate.sweep(nowMs);
       this.#sweepMemory(nowMs);

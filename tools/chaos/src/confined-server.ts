@@ -83,6 +83,11 @@ export class ConfinedServer {
     return Math.round(this.#peakBytes / MIB);
   }
 
+  /** How often it has disconnected a tenant, because it was about to run out of memory. */
+  get evictionCount(): number {
+    return this.process.log.filter((line) => "held_bytes" in line).length;
+  }
+
   /** Says how the server has ended or exceeded its memory, if it has. */
   async violation(): Promise<string | undefined> {
     await Promise.race([this.ended, wait(END_MS)]); // connections break before the process is gone

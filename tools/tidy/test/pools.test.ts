@@ -188,8 +188,13 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "the memory of long values, in turns",
-    at: ["txn/src/store-reads.ts ValueMemory"],
+    at: ["txn/src/value-memory.ts MemoryBudget"],
     tests: ["txn/test/value-memory.test.ts different owners take turns"],
+  },
+  {
+    what: "the memory of the process, which all pools together can exhaust",
+    at: ["server/src/limits/eviction.ts Eviction"],
+    tests: ["client/test/access/eviction.test.ts the tenant that holds most"],
   },
   {
     what: "the memory of updates of long documents, in turns",

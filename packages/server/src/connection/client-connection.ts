@@ -568,6 +568,7 @@ export class ClientConnection extends ManyFields {
       client,
       origin: { protocol: "kvs", port: this.#connection.remote.port },
       end: (error) => this.end(error),
+      discard: () => this.discard(),
       onEnd: (release) => (this.#isOver ? release() : void this.#releases.push(release)),
     };
   }

@@ -16,6 +16,8 @@ export interface Caller {
   readonly origin?: CallerOrigin | undefined;
   /** Sends the reason and closes the connection, which ends its cursors and transactions. */
   end(error: KvsError): void;
+  /** After `end`: frees what the connection still holds of requests and answers, without waiting for the client. */
+  discard?(): void;
   /** Calls `release` once, when the connection is closed and has no request in flight, even if the handshake failed. */
   onEnd(release: () => void): void;
 }

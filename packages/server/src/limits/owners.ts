@@ -41,7 +41,16 @@ const SPARE_SHARE = 0.75;
 const FILES_PER_STORAGE = 4;
 const FILES_BYTES_MIN: number = 16 << 20;
 
+/** An idle connection takes about 20 KB, and holds its owner twice: for its limits, and for its guards. */
+const HOLDER_BYTES: number = 10 << 10;
+
 const NOUNS = { user: "the user", key: "the API key", jwt: "the JWT subject" } as const;
+
+export interface Holding {
+  /** As `Owner.name`. */
+  readonly owner: string;
+  readonly bytes: number;
+}
 
 /** The owners that have a caller on this node. */
 export class Owners {
@@ -50,6 +59,7 @@ export class Owners {
   readonly #admission: Admission;
   /** Counts by owner what queries hold of the memory of requests. */
   readonly #queries: MemoryBudget;
+  readonly #memory: MemoryBudget | undefined;
   readonly #turns: TurnBudget;
   readonly #owners = new Map<string, Owner>();
 
@@ -58,6 +68,7 @@ export class Owners {
     admission: Admission,
     { memory, clock }: Pick<Environment, "memory" | "clock">,
   ) {
+    this.#memory = memory;
     this.#turns = TurnBudget.of(clock);
     this.#accounts = accounts;
     this.#admission = admission;
@@ -67,17 +78,38 @@ export class Owners {
 
   /** The owner of a caller, which stays for as long as the caller does. Nodes and anonymous callers have none. */
   hold(caller: Caller): Owner | undefined {
-    const { type, name } = caller.principal;
-    if (type === "anonymous" || type === "node") return undefined;
-    const tenant = this.#accounts?.tenantOf(caller.principal)?.name;
-    const label = `${tenant === undefined ? NOUNS[type] : "the tenant"} ${JSON.stringify(tenant ?? name)}`;
-    const owner = this.#owners.get(label) ?? this.#make(label, type, tenant);
+    const { principal } = caller;
+    const label = this.labelOf(principal);
+    if (label === undefined) return undefined;
+    const owner = this.#owners.get(label) ?? this.#make(label, principal);
     this.#owners.set(label, owner);
     owner.holders++;
     caller.onEnd(() => {
       if (--owner.holders === 0) this.#owners.delete(label);
     });
     return owner;
+  }
+
+  /** What `Owner.name` is for a principal while the server has shares. */
+  labelOf(principal: Principal): string | undefined {
+    const { type, name } = principal;
+    if (type === "anonymous" || type === "node") return undefined;
+    const tenant = this.#accounts?.tenantOf(principal)?.name;
+    return `${tenant === undefined ? NOUNS[type] : "the tenant"} ${JSON.stringify(tenant ?? name)}`;
+  }
+
+  /** The owner that holds most memory in its callers, requests, answers, queries and cursors. */
+  largest(): Holding | undefined {
+    let largest: Holding | undefined;
+    for (const { name, answersName, holders } of this.#owners.values()) {
+      if (name === undefined) continue;
+      const ofRequests =
+        (this.#memory?.heldBy(name) ?? 0) + (this.#memory?.heldBy(answersName!) ?? 0);
+      const ofQueries = this.#queries.heldBy(name) + this.idleCursors.heldBy(name);
+      const bytes = holders * HOLDER_BYTES + ofRequests + ofQueries;
+      if (bytes > (largest?.bytes ?? 0)) largest = { owner: name, bytes };
+    }
+    return largest;
   }
 
   /** Names the owner in the requests and transactions of a caller. A get or a put runs no query, and keeps its context. */
@@ -109,11 +141,12 @@ export class Owners {
     return { execute: passTo(inner), begin };
   };
 
-  #make(label: string, type: Principal["type"], tenant: string | undefined): Owner {
+  #make(label: string, principal: Principal): Owner {
     const accounts = this.#accounts;
+    const tenant = accounts?.tenantOf(principal)?.name;
     const hasShares = (): boolean =>
       tenant !== undefined ||
-      type === "jwt" ||
+      principal.type === "jwt" ||
       (accounts !== undefined && accounts.users.size + accounts.keys.size > 1);
     const quotaBytes = (): number | undefined =>
       tenant === undefined ? undefined : accounts!.tenants.get(tenant)?.quotas.queryMemoryBytes;

@@ -98,7 +98,11 @@ export class OperationRegistry {
 
   /** Signals an operation, and those that rule 3 adds. They end when their work notices it. */
   kill(operation: Operation, by: Principal): void {
-    const reason = killedError(operation, by);
+    this.killFor(operation, killedError(operation, by));
+  }
+
+  /** As `kill`, with the error that their callers get. */
+  killFor(operation: Operation, reason: KvsError): void {
     const transaction = operation.transactionId;
     const doomed = [...this.#listed].filter(
       (each) => transaction !== undefined && each.transactionId === transaction,

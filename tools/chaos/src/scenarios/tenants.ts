@@ -1,4 +1,4 @@
-import { type LoadSize, OTHERS_WAIT_MS } from "../confined-server.ts";
+import { type LoadSize } from "../confined-server.ts";
 import { type Scenario } from "../scenario.ts";
 import { emptyTally, note } from "../tally.ts";
 import { runTenantLoads } from "../tenants/run-loads.ts";
@@ -6,7 +6,7 @@ import { runTenantLoads } from "../tenants/run-loads.ts";
 const PEAK = "peak of the process in MB";
 const LONGEST = "longest call of the quiet tenant in ms";
 
-/** The server has to stay within its memory, and each call of the quiet tenant has to succeed. */
+/** The server has to stay within its memory, and each call of the quiet tenant has to succeed. `pnpm bench` judges its waits. */
 export function tenantsScenario(size: LoadSize): Scenario {
   return {
     name: "tenants",
@@ -21,8 +21,6 @@ export function tenantsScenario(size: LoadSize): Scenario {
         const longestMs = Math.round(run.longestMs);
         tally.acknowledged += run.acknowledged;
         violations.push(...run.violations);
-        if (size === "full" && longestMs > OTHERS_WAIT_MS)
-          violations.push(`the quiet tenant's ${run.longestCall} took ${longestMs} ms`);
         for (const [name, count] of Object.entries(run.counts)) note(tally, name, count);
         counts[PEAK] = Math.max(counts[PEAK] ?? 0, run.peakMb);
         counts[LONGEST] = Math.max(counts[LONGEST] ?? 0, longestMs);

@@ -13,6 +13,7 @@ import { type Login } from "./protocols.ts";
 import { QuietTenant } from "./quiet-tenant.ts";
 
 const PASSWORD = "the-password-of-this-run";
+const TOGETHER = "all that holds something, together";
 /** Between two calls of the quiet tenant. A wait that begins meanwhile is seen so much too short. */
 const PAUSE_MS: Readonly<Record<LoadSize, number>> = { full: 20, least: 250 };
 /** At full size, less than the time after which the server ends a slow reader, which would free what the quiet tenant waits for. */
@@ -31,14 +32,12 @@ export interface TenantRunOptions extends Pick<ScenarioContext, "sandbox" | "pro
 export interface TenantRun extends Tally {
   /** Of all calls of the quiet tenant. */
   longestMs: number;
-  /** The call that took so long, and the load beside it. */
-  longestCall: string;
   peakMb: number;
 }
 
 export async function runTenantLoads(options: TenantRunOptions): Promise<TenantRun> {
   const { size, progress, wants = () => true } = options;
-  const run: TenantRun = { ...emptyTally(), longestMs: 0, longestCall: "none", peakMb: 0 };
+  const run: TenantRun = { ...emptyTally(), longestMs: 0, peakMb: 0 };
   const server = await ConfinedServer.start(options, {
     ...options,
     flags: ["--mongodb-port", "0"],
@@ -57,6 +56,7 @@ export async function runTenantLoads(options: TenantRunOptions): Promise<TenantR
     for (const load of loadsOf(size, wants)) {
       const tally = emptyTally();
       const loud = new LoudTenant(loudLogin, size, tally);
+      const evictionsBefore = server.evictionCount;
       const running = runLoad(load, { loud, quiet, root }, run).catch(
         (error: unknown) => `the load failed: ${String(error)}`,
       );
@@ -65,6 +65,7 @@ export async function runTenantLoads(options: TenantRunOptions): Promise<TenantR
       loud.close();
       const failure =
         typeof outcome === "object" ? undefined : ((await server.violation()) ?? outcome!);
+      noteEvictions(tally, load, server.evictionCount - evictionsBefore);
       if (typeof outcome === "object")
         progress(`${load.name}: ${describe(outcome.wait, tally)}; peak ${server.peakMb} MB`);
       const texts = failure === undefined ? [...new Set(tally.violations)].slice(0, 3) : [failure];
@@ -84,12 +85,20 @@ export async function runTenantLoads(options: TenantRunOptions): Promise<TenantR
   }
 }
 
+/** No single load may need the server's last resort. Where it is needed, the requests of the loud tenant fail in any way. */
+function noteEvictions(tally: Tally, load: HeavyLoad, count: number): void {
+  if (count === 0) return;
+  note(tally, "evictions", count);
+  tally.violations.length = 0;
+  if (load.name !== TOGETHER) tally.violations.push("the server has evicted the tenant");
+}
+
 function loadsOf(size: LoadSize, wants: (name: string) => boolean): HeavyLoad[] {
   const loads = HEAVY_LOADS.filter(({ isOnlyFull }) => size === "full" || isOnlyFull !== true);
   const together: HeavyLoad = {
-    name: "all that holds something, together",
+    name: TOGETHER,
     async run(loud) {
-      for (const load of loads) if (load.holds === true) await load.run(loud);
+      for (const load of loads) if (load.holds === true) await loud.all([load.run(loud)]);
     },
   };
   const wanted = [...loads, ...(size === "full" ? [together] : [])].filter(({ name }) =>
@@ -122,8 +131,7 @@ async function runLoad(
   const failures = [...during.failures, ...after.failures].slice(0, 3);
   run.violations.push(...failures.map((text) => `${load.name}: the quiet tenant's ${text}`));
   note(run, "calls of the quiet tenant", during.count + after.count);
-  if (longestMs > run.longestMs)
-    Object.assign(run, { longestMs, longestCall: `${longestCall} beside ${load.name}` });
+  run.longestMs = Math.max(run.longestMs, longestMs);
   return { wait: `the quiet tenant's ${longestCall} took ${Math.round(longestMs)} ms` };
 }
 

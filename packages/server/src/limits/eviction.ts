@@ -1,0 +1,90 @@
+/**
+ * The last resort of a process that is about to run out of memory: the owner that holds most loses all that it has open on this node.
+ *
+ * Each pool gives an owner only a share, but the pools together are larger than a small process, because hardly any server fills
+ * them all. One owner can: with a large filter, thousands of connections, open transactions, cursors and unread answers at once.
+ *
+ * 1. An owner that holds little is never chosen, because its loss would not help.
+ * 2. What an owner has lost takes a moment to come free. No other owner is chosen meanwhile.
+ * 3. A server with one account or none has no owners, and evicts nobody.
+ */
+import { type Environment } from "@kvs/env";
+import { protocolError } from "@kvs/protocol";
+import { type Caller } from "../connection/guard.ts";
+import { type Counter, type Metrics } from "../observe/metrics.ts";
+import { type OperationRegistry } from "../operations/operation-registry.ts";
+import { type Holding, type Owners } from "./owners.ts";
+
+/** Rule 1, as a part of the memory of requests. */
+const HELD_PART_MIN = 1 / 8;
+/** Rule 2. */
+const SETTLING_MS = 5000;
+
+export interface EvictionDependencies {
+  readonly environment: Environment;
+  readonly owners: Owners;
+  readonly operations: OperationRegistry;
+  readonly metrics: Metrics;
+}
+
+export class Eviction {
+  readonly #deps: EvictionDependencies;
+  readonly #count: Counter;
+  #last: { readonly owner: string; readonly atMs: number } | undefined;
+  #exhaustions = 0;
+  /** The callers that the last sweep has ended. They have until the next one to read why. */
+  readonly #ended: Caller[] = [];
+
+  constructor(deps: EvictionDependencies) {
+    this.#deps = deps;
+    this.#count = deps.metrics.counter(
+      "kvs_memory_evictions_total",
+      "Times that a tenant or account lost its connections, because the process was about to run out of memory.",
+    );
+  }
+
+  /** Evicts an owner if the memory was exhausted since the last call. Called a few times a second. */
+  sweep(nowMs: number): void {
+    const { environment, owners } = this.#deps;
+    const { memory } = environment;
+    for (const caller of this.#ended.splice(0)) caller.discard?.();
+    if (memory === undefined || memory.exhaustions === this.#exhaustions) return;
+    this.#exhaustions = memory.exhaustions;
+    const largest = owners.largest();
+    if (largest === undefined || largest.bytes < HELD_PART_MIN * memory.limitBytes) return;
+    const last = this.#last;
+    if (last !== undefined && last.owner !== largest.owner && nowMs - last.atMs < SETTLING_MS)
+      return;
+    this.#last = { owner: largest.owner, atMs: nowMs };
+    this.#evict(largest);
+  }
+
+  #evict({ owner, bytes }: Holding): void {
+    const { environment, owners, operations } = this.#deps;
+    const message =
+      "the process is about to run out of memory, so the owner that holds most is disconnected";
+    environment.trace.event("warn", "server.memory", message, { owner, held_bytes: bytes });
+    this.#count.add();
+    const cause = causeFor(owner);
+    for (const operation of operations.snapshot().keys()) {
+      const isOwn = owners.labelOf(operation.asker.principal) === owner;
+      // A build holds little, and killing it would drop its index.
+      if (!isOwn || operation.type === "indexBuild") continue;
+      const details = { operation: operation.id };
+      operations.killFor(operation, protocolError("OPERATION_KILLED", cause, { details }));
+    }
+    const goodbye = protocolError("OVERLOADED", cause);
+    for (const { caller } of operations.connections()) {
+      if (owners.labelOf(caller.principal) !== owner) continue;
+      caller.end(goodbye);
+      this.#ended.push(caller);
+    }
+  }
+}
+
+function causeFor(owner: string): string {
+  return (
+    `the server was about to run out of memory, and ${owner} held most of it, so its connections, cursors and transactions ` +
+    "were ended; keep less open at once, or give the server more memory"
+  );
+}
