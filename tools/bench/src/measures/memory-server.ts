@@ -13,7 +13,7 @@ import type { Collection } from "mongodb";
 import { connectDriver } from "../documents/document-stores.ts";
 import { type Place, readPlaces } from "../documents/places.ts";
 import { type Sample } from "../sample.ts";
-import { builtFile } from "../servers/built-package.ts";
+import { builtFile } from "@kvs/chaos-tool/built-package";
 import { median } from "../statistics.ts";
 import { type Contender, type Measure, type Prepared, type RunContext } from "../suite.ts";
 

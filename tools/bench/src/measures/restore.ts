@@ -16,7 +16,7 @@ import { Mongod } from "@kvs/oracle-tool/mongod";
 import { connectDriver } from "../documents/document-stores.ts";
 import { runCallers } from "../load.ts";
 import { type Sample } from "../sample.ts";
-import { builtFile } from "../servers/built-package.ts";
+import { builtFile } from "@kvs/chaos-tool/built-package";
 import { startChild } from "../servers/child-process.ts";
 import { untilBackedUp } from "../servers/key-values.ts";
 import { KvsServer } from "../servers/kvs-server.ts";

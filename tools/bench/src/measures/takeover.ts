@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { builtFile } from "../servers/built-package.ts";
+import { builtFile } from "@kvs/chaos-tool/built-package";
 import { endChild, startChild } from "../servers/child-process.ts";
 import { type Measure } from "../suite.ts";
 

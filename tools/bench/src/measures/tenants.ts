@@ -10,7 +10,6 @@ import { createNodeEnvironment } from "@kvs/node";
 import { type Executor, SCRAM_ITERATIONS_MIN, scramVerifier } from "@kvs/protocol";
 import { runCallers } from "../load.ts";
 import { memoryOf } from "../process-memory.ts";
-import { builtFile } from "../servers/built-package.ts";
 import { KvsServer } from "../servers/kvs-server.ts";
 import { percentileOf } from "../statistics.ts";
 import { type Measure } from "../suite.ts";
@@ -97,7 +96,6 @@ function longestWait(): Measure {
         const { violations, longestMs } = await runTenantLoads({
           sandbox,
           folder: "data",
-          main: builtFile("main.js"),
           size: isQuick ? "least" : "full",
           wants: () => !isQuick,
           progress: (text) => void (isQuick || process.stderr.write(`${text}\n`)),

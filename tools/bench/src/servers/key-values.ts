@@ -12,7 +12,7 @@ import { type Subject } from "../subjects.ts";
 import { type RunContext } from "../suite.ts";
 import { EtcdClient, buildEtcdClient } from "./etcd-client.ts";
 import { EtcdCluster } from "./etcd-cluster.ts";
-import { builtFile } from "./built-package.ts";
+import { builtFile } from "@kvs/chaos-tool/built-package";
 import { KvsCluster, leaderOf } from "./kvs-cluster.ts";
 import { KvsServer } from "./kvs-server.ts";
 import { RedisServer } from "./redis-server.ts";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { builtFile } from "./built-package.ts";
+import { builtFile } from "@kvs/chaos-tool/built-package";
 import { endChild, startChild } from "./child-process.ts";
 import { type ProbeReading } from "./probe-reading.ts";
 

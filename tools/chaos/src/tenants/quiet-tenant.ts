@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { pathToFileURL } from "node:url";
 import { Worker } from "node:worker_threads";
-import { bundled } from "@kvs/server-app/testing";
+import { builtFile } from "../built-package.ts";
 import { type Login } from "./protocols.ts";
 
 /** What the quiet tenant has met since its last report. */
@@ -32,8 +32,7 @@ export class QuietTenant {
 
   static async start(settings: Omit<QuietSettings, "client">): Promise<QuietTenant> {
     // The built client loads in a third of the time of its sources.
-    const built = bundled("index.js");
-    const client = built === undefined ? "@kvs/client" : pathToFileURL(built).href;
+    const client = pathToFileURL(builtFile("index.js")).href;
     const workerData: QuietSettings = { ...settings, client };
     const worker = new Worker(new URL("./quiet-worker.ts", import.meta.url), { workerData });
     await once(worker, "message");

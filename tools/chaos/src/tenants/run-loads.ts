@@ -4,6 +4,7 @@
  */
 import { setTimeout as wait } from "node:timers/promises";
 import { type ConnectedDatabase, connect } from "@kvs/client";
+import { builtFile } from "../built-package.ts";
 import { ConfinedServer, LOAD_MS, type LoadSize, PATIENCE } from "../confined-server.ts";
 import { type ScenarioContext } from "../scenario.ts";
 import { type Tally, emptyTally, note } from "../tally.ts";
@@ -23,8 +24,6 @@ export interface TenantRunOptions extends Pick<ScenarioContext, "sandbox" | "pro
   readonly size: LoadSize;
   /** The name of the server's folder in the sandbox. */
   readonly folder: string;
-  /** Instead of the server's sources. */
-  readonly main?: string;
   /** Chooses loads by their names. Default: all. */
   readonly wants?: (name: string) => boolean;
 }
@@ -40,6 +39,8 @@ export async function runTenantLoads(options: TenantRunOptions): Promise<TenantR
   const run: TenantRun = { ...emptyTally(), longestMs: 0, peakMb: 0 };
   const server = await ConfinedServer.start(options, {
     ...options,
+    // Loading the sources takes 50 MB more, which no user's server pays.
+    main: builtFile("main.js"),
     flags: ["--mongodb-port", "0"],
   });
   let root: ConnectedDatabase | undefined;

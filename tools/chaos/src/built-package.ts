@@ -3,7 +3,7 @@ import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-const ROOT = join(import.meta.dirname, "../../../..");
+const ROOT = join(import.meta.dirname, "../../..");
 
 /**
  * A file of the package `kvsdb`, which is what users run. The first call builds it from this checkout, unless `BUNDLE_DIR`
@@ -14,7 +14,7 @@ export function builtFile(name: string): string {
 }
 
 function build(): string {
-  const folder = mkdtempSync(join(tmpdir(), "kvs-bench-build-"));
+  const folder = mkdtempSync(join(tmpdir(), "kvs-build-"));
   process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
   execFileSync(process.execPath, [join(ROOT, "apps/kvsdb/build.mjs"), folder]);
   copyFileSync(join(ROOT, "package.json"), join(folder, "package.json"));
