@@ -126,8 +126,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Takes room as soon as there is some, and the owner is below its share. One request may so go beyond the share, and a
-   * request of any size that the budget can hold is served in the end.
+   * Takes room as soon as there is some within the owner's share. While the owner holds at most half of its share, one request
+   * may go beyond it, so a request of any size that the budget can hold is served in the end.
    *
    * @throws {KvsError} `MEMORY_LIMIT` if there can never be so much; the signal's reason if the
    *   caller gives up. Nothing is taken then.
@@ -223,9 +223,9 @@ export class MemoryBudget {
       const { owner } = waiting;
       if (owner === undefined) return waiting;
       const heldBytes = this.heldBy(owner);
-      const isBelowShare = heldBytes + Math.min(waiting.bytes, 1) <= this.shareOf(owner);
-      if (heldBytes === 0 || (isBelowShare && heldBytes + waiting.bytes <= this.limitBytes))
-        return waiting;
+      const [wantedBytes, shareBytes] = [heldBytes + waiting.bytes, this.shareOf(owner)];
+      const mayPassShare = heldBytes <= shareBytes / 2 && wantedBytes <= this.limitBytes;
+      if (heldBytes === 0 || wantedBytes <= shareBytes || mayPassShare) return waiting;
     }
     return undefined;
   }

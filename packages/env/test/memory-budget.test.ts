@@ -166,3 +166,15 @@ test("queues without a share take turns, and each may use all of the room", asyn
 
   expect([order, budget.usedBytes]).toEqual([["loud", "quiet", "loud", "loud"], 0]);
 });
+
+test("two long requests of one owner do not fill the budget, although the first is below its share", async () => {
+  const budget = new MemoryBudget(100);
+  await budget.take(49, undefined, "loud");
+
+  const second = budget.take(49, undefined, "loud");
+
+  expect([budget.usedBytes, budget.tryTake(10, "quiet")]).toEqual([49, true]);
+  budget.give(49, "loud");
+  await second;
+  expect(budget.heldBy("loud")).toBe(49);
+});
