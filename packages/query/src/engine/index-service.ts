@@ -34,9 +34,7 @@ import {
 } from "../indexes/catalog.ts";
 import { ExpirySchedule } from "./expiry-schedule.ts";
 import { IndexBuilder, type UpkeepDependencies } from "./index-builder.ts";
-import { requestMemoryOf } from "../language/sort/external-sorter.ts";
 import { IndexPacker } from "./index-packer.ts";
-import { StepMemory } from "../indexes/packed/step-memory.ts";
 import { SeriesPacker } from "./series-packer.ts";
 import { checkSeriesIndex } from "../indexes/series/series-options.ts";
 import { ID_INDEX, checkDefinition, haveSameRows } from "../indexes/index-definition.ts";
@@ -68,7 +66,6 @@ export class IndexService {
     number,
     { readonly space: number; readonly packer: IndexPacker | SeriesPacker }
   >();
-  readonly #packingMemory: StepMemory;
   /** Calls of `awaitIndex`. */
   readonly #waiting = new Set<() => void>();
   /** The accounts that have begun the latest builds, by the space of the index. */
@@ -81,9 +78,6 @@ export class IndexService {
   constructor(rows: RowStore, spaces: SpaceList, hooks: TestHooks) {
     this.#hooks = hooks;
     this.#expiry = new ExpirySchedule(rows);
-    this.#packingMemory = new StepMemory(requestMemoryOf(rows.sortSpace), (space) =>
-      spaces.databaseOfSpace(space),
-    );
     this.#rows = rows;
     this.#spaces = spaces;
     this.#catalogs = spaces.catalogs;
@@ -324,7 +318,11 @@ export class IndexService {
     for (const index of series === undefined ? packed : [series]) {
       if (this.#packers.has(index.space)) continue;
       const onGone = (): void => void this.#packers.delete(index.space);
-      const deps = { ...this.#upkeepOf(space), memory: this.#packingMemory, onGone };
+      const deps = {
+        ...this.#upkeepOf(space),
+        memory: this.#spaces.catalogs.pending.steps,
+        onGone,
+      };
       const packer = "packed" in index ? new IndexPacker(deps, index) : new SeriesPacker(deps);
       this.#packers.set(index.space, { space, packer });
     }

@@ -134,7 +134,7 @@ export const HEAVY_LOADS: readonly HeavyLoad[] = [
     async run(loud) {
       await (await loud.client()).collection("mails").createIndex({ text: "search" });
       const search = [
-        { $search: { wildcard: { query: "a*", path: "text", allowAnalyzedField: true } } },
+        { $search: { wildcard: { query: "ab*", path: "text", allowAnalyzedField: true } } },
         COUNT,
       ];
       const importAndSearch = async (protocol: Protocol): Promise<void> => {

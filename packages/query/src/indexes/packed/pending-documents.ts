@@ -103,12 +103,12 @@ interface PendingSource<Derived> {
  * more than half of that is *large*: it counts as memory of requests, and stays only while requests do not need that.
  */
 export class PendingCache {
+  readonly steps: StepMemory;
   readonly #clock: Clock;
   readonly #memory: OwnMemory | undefined;
   /** By the space of the index. */
   readonly #indexes = new Map<number, CachedSets>();
   readonly #large: FairCache;
-  readonly #steps: StepMemory;
   #timer: Timer | undefined;
   /** When a query last needed a large set. */
   #usedMs = 0;
@@ -116,7 +116,7 @@ export class PendingCache {
   /** @param requests The memory of a server's requests. */
   constructor(clock: Clock, requests?: QueryMemory, databaseOf: DatabaseOf = () => undefined) {
     this.#clock = clock;
-    this.#steps = new StepMemory(requests, databaseOf);
+    this.steps = new StepMemory(requests, databaseOf);
     const shareBytes = Math.ceil((requests?.limitBytes ?? Infinity) * SERVER_SHARE);
     const bytesMax = Math.min(SET_BYTES_MAX, shareBytes);
     this.#large = new FairCache(bytesMax);
@@ -193,7 +193,7 @@ export class PendingCache {
     space: number,
     work: () => Promise<T>,
   ): Promise<T> {
-    return (documents as PendingSet).bytes <= FREE_BYTES ? work() : this.#steps.run(space, work);
+    return (documents as PendingSet).bytes <= FREE_BYTES ? work() : this.steps.run(space, work);
   }
 
   /** Queries of small sets must not keep the large one of a transaction that has ended. */

@@ -12,8 +12,8 @@ const STEP_PART_MAX = 1 / 4;
 export type DatabaseOf = (space: number) => string | undefined;
 
 /**
- * What the packers of one engine share, so that their memory does not grow with the number of indexes. The searches that index many
- * pending documents for themselves share another.
+ * What the packers of one engine share, so that their memory does not grow with the number of indexes. A search that indexes many
+ * pending documents for itself makes such a step too.
  *
  * 1. Databases take turns, so the indexes of one wait for at most one step of each other database.
  * 2. A step counts as memory of requests, which makes new requests wait. It does not wait for that memory itself, because the
