@@ -1,6 +1,6 @@
 import { MemoryBudget } from "@kvs/env";
 import { expect, test } from "vitest";
-import { RawClient, startWithAccounts, until } from "./raw-client.ts";
+import { PASSWORD, RawClient, startWithAccounts, until } from "./raw-client.ts";
 import { memoryEnvironment } from "./world.ts";
 
 const SHOP = { $db: "shop" };
@@ -84,4 +84,22 @@ test("the idle cursors of an account hold only its share of the memory", async (
   expect([first["ok"], second["ok"], third["codeName"]]).toEqual([1, 1, "ExceededMemoryLimit"]);
   expect(third["errmsg"]).toContain('the open cursors of the user "loud" need more than its share');
   expect(await root.ask(find)).toMatchObject({ ok: 1 });
+});
+
+test("a driver whose connection is ended while it sends a long message gets an error", async () => {
+  const memory = new MemoryBudget(256 << 20);
+  await using world = await startWithAccounts({ environment: { ...memoryEnvironment(), memory } });
+  await world.addUser("ann", ["readWrite"]);
+  const driver = await world.connect({ auth: { username: "ann", password: PASSWORD } });
+  const files = driver.db("shop").collection("files");
+  await files.findOne();
+  memory.charge(250 << 20); // so the message waits, and most of it stays with the driver
+  const inserting = files
+    .insertOne({ text: "x".repeat(15 << 20) })
+    .catch((error: unknown) => error);
+  await until(() => memory.waitingCount === 1);
+
+  await world.change({ action: "removeUser", name: "ann" });
+
+  expect(await inserting).toBeInstanceOf(Error);
 });

@@ -5,6 +5,8 @@
  *    that the end of the connection is noticed.
  * 2. A long message holds memory from its header to `release`, and an answer until the system has taken it.
  * 3. The time for which the server does not read never counts against the client.
+ * 4. A connection that ends amid a long message is reset. After an orderly end, MongoDB's driver for Node.js waits for ever to send
+ *    the rest: `writeCommand` in its cmap/connection.ts awaits only the events `drain` and `error`.
  */
 import { concatBytes } from "@kvs/codec";
 import {
@@ -42,6 +44,8 @@ export class MeteredStream {
   #progressMs = 0;
   #progressBytes = 0;
   #reservation: FrameReservation | undefined;
+  /** Whether a long message has begun, and its command has not. */
+  #isArriving = false;
 
   /** @param grown Is told how many bytes are unread and unsent, whenever more have come or were written. */
   constructor(environment: Environment, stream: ByteStream, grown: (heldBytes: number) => void) {
@@ -90,7 +94,8 @@ export class MeteredStream {
   /** @throws {KvsError} `MEMORY_LIMIT`. */
   reserve(messageBytes: number): Promise<void> | undefined {
     const { memory, clock } = this.#environment;
-    if (memory === undefined || messageBytes <= LONG_FRAME_BYTES) return undefined;
+    this.#isArriving = messageBytes > LONG_FRAME_BYTES;
+    if (memory === undefined || !this.#isArriving) return undefined;
     if (messageBytes > memory.limitBytes) throw tooLong(messageBytes, memory);
     const owner = this.owner?.name;
     return this.#takeMemory(reservedBytesFor(messageBytes, memory), owner).then(() => {
@@ -108,6 +113,7 @@ export class MeteredStream {
   untilMemory(): Promise<void> | undefined {
     const { memory } = this.#environment;
     const reservation = this.#reservation;
+    this.#isArriving = false;
     if (memory === undefined) return undefined;
     if (reservation === undefined) {
       const owner = this.owner?.answersName;
@@ -122,6 +128,7 @@ export class MeteredStream {
   release(): void {
     this.#reservation?.release();
     this.#reservation = undefined;
+    this.#isArriving = false;
     this.takenBytes = 0;
   }
 
@@ -133,12 +140,12 @@ export class MeteredStream {
     return hasRoom || this.isEnded ? undefined : this.#untilRoom();
   }
 
-  /** Sends what is queued, and closes. */
+  /** Sends what is queued, and closes; but see rule 4. */
   end(): void {
     if (this.isEnded) return;
     this.#endedMs = this.#environment.clock.monotonicMs();
     this.#unread = NOTHING;
-    this.#stream.close();
+    this.#stream.close(this.#isArriving ? "discard" : undefined);
     this.#stop();
   }
 
