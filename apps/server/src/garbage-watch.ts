@@ -148,8 +148,9 @@ export class WatchedBudget extends MemoryBudget {
    * long buffers would have 150 MB less for good.
    */
   #hasSparePages({ rss, heapUsed, heapTotal }: Usage): boolean {
-    const isNearEnd = this.#groupBytes - rss <= this.#nearEndBytes;
-    return isNearEnd && this.#mostHeapBytes - heapTotal >= Math.max(GARBAGE_BYTES, heapUsed);
+    const [freeBytes, spareBytes] = [this.#groupBytes - rss, this.#mostHeapBytes - heapTotal];
+    if (freeBytes <= this.#nearEndBytes / 2) return spareBytes >= GARBAGE_BYTES / 2;
+    return freeBytes <= this.#nearEndBytes && spareBytes >= Math.max(GARBAGE_BYTES, heapUsed);
   }
 
   #isExhausted({ rss }: Usage): boolean {

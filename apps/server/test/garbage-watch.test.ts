@@ -116,14 +116,17 @@ test("near the end, the pages that a heap has left go back to the system, once t
     return releases;
   };
   const looks = [
-    [450, 200],
-    [450, 150],
+    [400, 200],
+    [400, 150],
     [350, 40],
-    [450, 40],
+    [400, 40],
+    [400, 40],
+    [400, 60],
+    [400, 40],
     [450, 40],
   ];
 
-  expect(looks.map(afterLook)).toEqual([0, 0, 0, 1, 1]);
+  expect(looks.map(afterLook)).toEqual([0, 0, 0, 1, 1, 1, 1, 2]);
 });
 
 test("the memory counts as exhausted only if a full collection leaves too little of a limit that ends the process", () => {
