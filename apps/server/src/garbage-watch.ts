@@ -9,7 +9,7 @@ const TIGHT_BYTES: number = 256 << 20;
 const NEAR_END_SHARE = 0.25;
 const NEAR_END_BYTES: number = 128 << 20;
 /** When the memory is exhausted, if a full collection leaves no more. Some 50 MB of what is resident are files, which the system can drop. */
-const EXHAUSTED_BYTES: number = 24 << 20;
+const EXHAUSTED_BYTES: number = 48 << 20;
 /** What requests give back is an estimate. After collections in vain it counts for less, down to this part. */
 const TRUST_MIN = 1 / 8;
 /** How much garbage there has to be since the last time. */

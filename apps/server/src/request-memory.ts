@@ -7,6 +7,12 @@ import { SETTINGS, type ServerConfig } from "./settings.ts";
 
 /** What the process takes besides the page cache and requests: code, buffers, and garbage that waits to be collected. */
 const OWN_BYTES: number = 170 << 20;
+/**
+ * What the caches leave free where the system would end the process. Under the heaviest loads the process takes so much more: the
+ * allocator's free blocks between small ones, the buffers of the log, and a heap with thousands of connections. Meanwhile the system
+ * caches files there.
+ */
+const RESERVE_BYTES: number = 64 << 20;
 /** What the network thread adds to that. */
 const THREAD_BYTES: number = 80 << 20;
 /** What the compression thread adds beside it. */
@@ -78,7 +84,11 @@ export function splitMemory(
   const ownBytes = OWN_BYTES + (hasNetworkThread ? threadsBytes : 0);
   const restBytes = totalBytes - ownBytes;
   const shareBytes = Math.min((restBytes * cachePercent) / 100, restBytes - requestMemory);
-  const { cacheBytes, indexCachesBytes, takenBytes } = splitCaches(shareBytes, memory);
+  const { cacheBytes, indexCachesBytes, takenBytes } = splitCaches(
+    shareBytes,
+    memory,
+    groupBytes === undefined ? 0 : RESERVE_BYTES,
+  );
   const leftBytes = Math.floor(Math.min(restBytes - takenBytes, heapBytes * HEAP_SHARE));
   const requestBytes = requestMemory || Math.max(BYTES_MIN, leftBytes);
   return { totalBytes, cacheBytes, indexCachesBytes, requestBytes, ownBytes, hasNetworkThread };
@@ -86,17 +96,21 @@ export function splitMemory(
 
 /**
  * @param pageCacheBytes As a setting gives it, or 0. Such a page cache is not cut, so the caches of indexes come on top of it.
+ * @param reserveBytes Of their share, but left free.
  * @returns The sizes, and how much less memory is left for requests.
  */
 function splitCaches(
   shareBytes: number,
   pageCacheBytes: number,
+  reserveBytes: number,
 ): Pick<MemorySplit, "cacheBytes" | "indexCachesBytes"> & { readonly takenBytes: number } {
   const allBytes = Math.max(BYTES_MIN, wholeMibs(shareBytes));
-  const indexCachesBytes = Math.min(INDEX_CACHES_BYTES, wholeMibs(allBytes * INDEX_CACHES_SHARE));
+  const usedBytes = Math.max(BYTES_MIN, allBytes - reserveBytes);
+  const indexCachesBytes = Math.min(INDEX_CACHES_BYTES, wholeMibs(usedBytes * INDEX_CACHES_SHARE));
   const cacheBytes =
-    pageCacheBytes || Math.min(Math.max(BYTES_MIN, allBytes - indexCachesBytes), CACHE_BYTES_MAX);
-  const takenBytes = pageCacheBytes || Math.min(allBytes, cacheBytes + indexCachesBytes);
+    pageCacheBytes || Math.min(Math.max(BYTES_MIN, usedBytes - indexCachesBytes), CACHE_BYTES_MAX);
+  const takenBytes =
+    pageCacheBytes || Math.min(allBytes, cacheBytes + indexCachesBytes + reserveBytes);
   return { cacheBytes, indexCachesBytes, takenBytes };
 }
 

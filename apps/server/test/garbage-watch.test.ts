@@ -145,6 +145,6 @@ test("the memory counts as exhausted only if a full collection leaves too little
   };
 
   expect(exhaustionsOf(490, 512 * MIB)).toBe(1);
-  expect(exhaustionsOf(470, 512 * MIB)).toBe(0);
+  expect(exhaustionsOf(450, 512 * MIB)).toBe(0);
   expect(exhaustionsOf(490, undefined)).toBe(0);
 });

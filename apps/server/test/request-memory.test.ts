@@ -41,9 +41,9 @@ function split(sizes: {
 
 test.each([
   [{ group: 128 }, 16, 5, 16],
-  [{ group: 256 }, 23, 11, 52],
-  [{ group: 512, heap: 256 }, 91, 45, 192],
-  [{ group: 4096 }, 1410, 160, 2356],
+  [{ group: 256 }, 16, 5, 52],
+  [{ group: 512, heap: 256 }, 48, 24, 192],
+  [{ group: 4096 }, 1346, 160, 2356],
   [{ machine: 512 }, 57, 28, 129],
   [{ machine: 1024 }, 91, 45, 206],
   [{ machine: 16_384 }, 3048, 160, 3072],
@@ -54,20 +54,20 @@ test.each([
 
 test.each([
   [{ total: 1170, percent: 90 }, 740, 160, 100],
-  [{ total: 4096, group: 512 }, 91, 45, 206],
-  [{ group: 512, cache: 256 }, 256, 45, 86],
-  [{ group: 512, requests: 300 }, 28, 14, 300],
+  [{ total: 4096, group: 512 }, 48, 24, 206],
+  [{ group: 512, cache: 256 }, 256, 24, 86],
+  [{ group: 512, requests: 300 }, 16, 5, 300],
   [{ group: 512, cache: 1024, requests: 1024 }, 1024, 5, 1024],
 ])("settings split it, and what they leave open gets the rest: %j", (sizes, ...parts) => {
   expect(split(sizes)).toEqual(parts);
 });
 
 test.each([
-  { networkThread: "auto", cores: 4, group: 1024, runs: true, cache: 309 },
-  { networkThread: "auto", cores: 3, group: 1024, runs: false, cache: 341 },
-  { networkThread: "auto", cores: 64, group: 512, runs: false, cache: 136 },
-  { networkThread: "on", cores: 1, group: 512, runs: true, cache: 104 },
-  { networkThread: "off", cores: 64, group: 1024, runs: false, cache: 341 },
+  { networkThread: "auto", cores: 4, group: 1024, runs: true, cache: 245 },
+  { networkThread: "auto", cores: 3, group: 1024, runs: false, cache: 277 },
+  { networkThread: "auto", cores: 64, group: 512, runs: false, cache: 72 },
+  { networkThread: "on", cores: 1, group: 512, runs: true, cache: 40 },
+  { networkThread: "off", cores: 64, group: 1024, runs: false, cache: 277 },
 ] as const)("a network thread needs cores, and memory that the cache then lacks: %j", (given) => {
   const { networkThread, cores, group, runs, cache } = given;
   const limits = { groupBytes: group * MIB, machineBytes: 2 ** 36, heapBytes: 2 ** 32, cores };
