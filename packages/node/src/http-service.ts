@@ -180,15 +180,18 @@ export class HttpService {
       stream.close();
       wake?.();
     };
+    // A loop would keep each part in its variables until the next one comes, which may take days.
+    const sendNext = async (): Promise<boolean> => {
+      const part = await this.#port.untimed(socket, stream.next());
+      if (part === undefined || isOver) return false;
+      await new Promise<void>((resolve) => to.write(part, (wake = () => resolve())));
+      wake = undefined;
+      return true;
+    };
     socket.setMaxListeners(0).once("close", end);
     try {
       to.writeHead(status, Object.fromEntries(headers ?? []));
-      for (let isMore = method !== "HEAD"; isMore && !socket.destroyed;) {
-        const part = await this.#port.untimed(socket, stream.next());
-        isMore = part !== undefined && !isOver;
-        if (!isMore) break;
-        await new Promise<void>((resolve) => to.write(part, (wake = () => resolve())));
-      }
+      for (let isMore = method !== "HEAD"; isMore && !socket.destroyed;) isMore = await sendNext();
       to.end();
     } catch (error) {
       failedAnswer(this.#trace, { method, path }, error);

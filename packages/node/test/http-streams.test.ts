@@ -2,6 +2,8 @@ import { type HttpBodyStream, noTrace } from "@kvs/env";
 import { once } from "node:events";
 import { type Socket, connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { createThreadedNetwork } from "../src/threaded-network.ts";
 import { WsNetwork } from "../src/ws-network.ts";
@@ -56,6 +58,26 @@ describe.for([
     );
 
     expect((await network.request(url)).body).toEqual(Uint8Array.of(1, 2));
+  });
+
+  test("keeps nothing of a part that is sent while it waits for the next", async () => {
+    setFlagsFromString("--expose-gc");
+    const collect = runInNewContext("gc") as () => void;
+    const asked = Promise.withResolvers<void>();
+    let sent: WeakRef<Uint8Array> | undefined;
+    const { ask } = await serve(async () => {
+      if (sent === undefined) return (sent = new WeakRef(new Uint8Array(1 << 20))).deref();
+      asked.resolve();
+      return new Promise(() => undefined);
+    }, 60_000);
+
+    ask(REQUEST).resume();
+    await asked.promise;
+
+    await vi.waitFor(() => {
+      collect();
+      expect(sent!.deref() === undefined).toBe(true);
+    }, 20_000);
   });
 
   test("is closed with its socket, also while it waits behind another", async () => {
