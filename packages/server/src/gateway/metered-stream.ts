@@ -15,6 +15,7 @@ import {
   CancelSource,
   type Environment,
   LONG_FRAME_BYTES,
+  ManyFields,
 } from "@kvs/env";
 import { FrameReservation, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
 import { type Owner } from "../limits/owners.ts";
@@ -24,7 +25,7 @@ const NOTHING = new Uint8Array(0);
 /** An answer is written in pieces, because only whole pieces show that a slow client reads. */
 const PIECE_BYTES: number = 256 << 10;
 
-export class MeteredStream {
+export class MeteredStream extends ManyFields {
   /** Of the current message. */
   takenBytes = 0;
   /** Of the connection's login. */
@@ -49,6 +50,7 @@ export class MeteredStream {
 
   /** @param grown Is told how many bytes are unread and unsent, whenever more have come or were written. */
   constructor(environment: Environment, stream: ByteStream, grown: (heldBytes: number) => void) {
+    super();
     this.#tell = () => grown(this.#unread.length + stream.bufferedBytes);
     this.#environment = environment;
     this.#stream = stream;
