@@ -33,8 +33,11 @@ export interface IndexPackerDependencies extends UpkeepDependencies {
   readonly onGone: () => void;
 }
 
-/** The pause after a step, as `BackgroundTask` takes it, or that the index can become ready. */
-type Next = number | undefined | "ready";
+/** Changes the state of the index. That may wait for a transaction, so it holds none of the memory that packers and searches need. */
+type StateChange = () => Promise<void>;
+
+/** The pause after a step, as `BackgroundTask` takes it, or the end of the build. */
+type Next = number | undefined | StateChange;
 
 /** What one step reads, all at one snapshot. */
 interface Step {
@@ -109,7 +112,9 @@ export class IndexPacker {
   async #stepInMemory(): Promise<number | undefined> {
     const { memory, space } = this.#deps;
     const next = await memory.run(space, () => this.#step());
-    return next === "ready" ? this.#makeReady() : next;
+    if (typeof next !== "function") return next;
+    await next();
+    return STEP_MS;
   }
 
   async #step(): Promise<Next> {
@@ -134,8 +139,8 @@ export class IndexPacker {
       await this.#maintain(index);
     else if (isBuilding && (this.#isTurnOfBuild || !isPackDue)) {
       this.#isTurnOfBuild = false;
-      if (this.#isWalked) return "ready";
-      await this.#build(index);
+      if (this.#isWalked) return () => this.#makeReady();
+      return this.#build(index);
     } else if (isPackDue) await this.#pack(index);
     else return this.#untilPacking();
     return STEP_MS;
@@ -171,19 +176,15 @@ export class IndexPacker {
     }
   }
 
-  /**
-   * Under a steady load `maintain` may never come to its end, so that does not keep the index from being ready.
-   * This may wait for a transaction, so it holds none of the memory that other packers need.
-   */
-  async #makeReady(): Promise<number> {
+  /** Under a steady load `maintain` may never come to its end, so that does not keep the index from being ready. */
+  async #makeReady(): Promise<void> {
     const { catalogs, space } = this.#deps;
     await catalogs.change(space, (entry) =>
       withState(entry, this.#indexSpace, "building", "ready"),
     );
-    return STEP_MS;
   }
 
-  async #build(index: PackedIndex): Promise<void> {
+  async #build(index: PackedIndex): Promise<Next> {
     const { catalogs, space, requireRoom } = this.#deps;
     const key = progressKey(index);
     const build = async ({ snapshot, context }: Step, documents: number): Promise<void> => {
@@ -198,9 +199,14 @@ export class IndexPacker {
         this.#isWalked = !slice.isFull;
       this.#needsMaintenance ||= this.#isWalked; // the kind may have put work off until the end
     };
-    await fitting(this.#slice.documents, (documents) =>
-      this.#atSnapshot(index, (step) => build(step, documents)),
-    ).catch((error: unknown) => failBuild(catalogs, space, index, error));
+    try {
+      await fitting(this.#slice.documents, (documents) =>
+        this.#atSnapshot(index, (step) => build(step, documents)),
+      );
+      return STEP_MS;
+    } catch (error) {
+      return () => failBuild(catalogs, space, index, error);
+    }
   }
 
   async #maintain(index: PackedIndex): Promise<void> {

@@ -1,4 +1,4 @@
-import { sleep } from "@kvs/env";
+import { KvsError, sleep } from "@kvs/env";
 import { describe, expect, test } from "vitest";
 import { newStorage } from "../../fixture.ts";
 import { catalogOf, withThings } from "../fixture.ts";
@@ -24,6 +24,40 @@ test("of many indexes, only two hold a slice in memory at once", () =>
     await untilPacked(opened);
 
     expect(countMax).toBe(2);
+  }));
+
+test("builds that fail while a prepared transaction keeps their catalog hold up no other index", () =>
+  withThings(newStorage(), async ({ things, database, environment }) => {
+    const others = database.collection("others");
+    await others.createIndex({ tag: 1 });
+    await things.insertMany(tagged(3, "red"));
+    const prepared = Promise.withResolvers<void>();
+    let buildCount = 0;
+    probe.beforePack = async ({ isBuilding }) => {
+      if (!isBuilding) return;
+      buildCount++;
+      await prepared.promise;
+      throw new KvsError("MEMORY_LIMIT", "the slice does not fit", { outcome: "none" });
+    };
+    const builds = ["a", "b"].map((name) =>
+      things.createIndex({ tag: 1 }, { name }).catch((error: unknown) => error),
+    );
+    const areBothBuilding = (): boolean => buildCount === 2;
+    while (!areBothBuilding()) await sleep(environment.clock, 10);
+    const transaction = await database.begin();
+    await transaction.collection("things").insert({ _id: 9 });
+    await transaction.prepare("keeper");
+    prepared.resolve();
+
+    await others.insertMany(tagged(2, "blue"));
+    await sleep(environment.clock, 1000); // less than a wait for a lock
+
+    expect(probe.packed).toEqual([2]);
+    await database.commitPrepared("keeper");
+    expect(await Promise.all(builds)).toMatchObject([
+      { code: "MEMORY_LIMIT" },
+      { code: "MEMORY_LIMIT" },
+    ]);
   }));
 
 describe("a mapping that makes many terms of a text", () => {
