@@ -73,9 +73,9 @@ function readIfNoFigure(value: Value): Point | string | undefined {
 }
 
 /**
- * Reads an object that begins with a number as a pair, even if it is GeoJSON. Indexes that were built by that rule need it.
+ * Reads an object that begins with a number as a pair, even if it is GeoJSON. Indexes of format 12 have that rule.
  *
- * @returns `undefined` for any other value, which `readShape` reads as it always did.
+ * @returns `undefined` for any other value. `readShape` reads those.
  */
 export function readLeadingPair(value: Value): Point | string | undefined {
   return isDocument(value) && beginsWithNumber(value) ? readPair(value, true) : undefined;

@@ -26,6 +26,7 @@ import { whileMoved } from "../indexes/space-list.ts";
 import { emptiedMark } from "../rows/change-log-rows.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import { LIST_BYTES, LIST_DOCUMENTS, writeInParts } from "../rows/write-parts.ts";
+import { tryEnable } from "../rows/try-enable.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { begin } from "../execution/aggregate/aggregate.ts";
 import { PipelineRun } from "../execution/aggregate/pipeline-run.ts";
@@ -89,12 +90,9 @@ export class AggregateInto {
 
   async #outInParts(isAtomic: boolean): Promise<boolean> {
     const { rows } = this.#documents;
-    try {
-      await rows.enable(COLLECTIONS);
-    } catch (error) {
-      if (isAtomic || !isKvsError(error, "CLUSTER_VERSION")) throw error;
-      return this.#inOneCommit(false); // all that a cluster can do while a node of the first release is in it
-    }
+    // One commit is all that a cluster can do while a node of the first release is in it.
+    if (isAtomic) await rows.enable(COLLECTIONS);
+    else if (!(await tryEnable(rows, COLLECTIONS))) return this.#inOneCommit(false);
     return whileMoved(() => this.#replaceTarget());
   }
 

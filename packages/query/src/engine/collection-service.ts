@@ -57,6 +57,7 @@ import {
   whileMoved,
 } from "../indexes/space-list.ts";
 import { requireOpen, type DocumentChange } from "../rows/write-parts.ts";
+import { tryEnable } from "../rows/try-enable.ts";
 
 /** Collections with more rows are not dropped in place: that would take longer than a tenth of a second. */
 const IN_PLACE_ROWS_MAX = 10_000;
@@ -173,14 +174,9 @@ export class CollectionService {
     bucketMaxSpanSeconds,
   }: NonNullable<Options["timeseries"]>): Promise<Pick<CatalogEntry, "windowMs" | "hasDirectory">> {
     const windowMs = 1000 * bucketMaxSpanSeconds!;
-    if (metaField === undefined) return { windowMs };
-    try {
-      await this.#rows.enable(SERIES_DIRECTORIES);
-      return { windowMs, hasDirectory: true };
-    } catch (error) {
-      if (!isKvsError(error, "CLUSTER_VERSION")) throw error;
-      return { windowMs };
-    }
+    const hasDirectory =
+      metaField !== undefined && (await tryEnable(this.#rows, SERIES_DIRECTORIES));
+    return { windowMs, ...(hasDirectory && { hasDirectory }) };
   }
 
   /** Creates a collection for the write that is about to, if the context asks for insertion order. */
@@ -358,13 +354,7 @@ export class CollectionService {
     }
     // A restore to the commit before a drop must find the documents, which a drop in place has removed by then.
     if (rows <= IN_PLACE_ROWS_MAX && !this.#rows.mayBeBackedUp) return false;
-    try {
-      await this.#rows.enable(COLLECTIONS);
-      return true;
-    } catch (error) {
-      if (!isKvsError(error, "CLUSTER_VERSION")) throw error;
-      return false;
-    }
+    return tryEnable(this.#rows, COLLECTIONS);
   }
 
   /** Removes the rows that a space has now, in several commits. @returns Whether there were any. */

@@ -43,6 +43,7 @@ import type { NamedDefinition } from "../indexes/index-kind.ts";
 import { featureOf, kindOf } from "../indexes/index-kinds.ts";
 import { indexError } from "../indexes/index-error.ts";
 import { pollEndMs } from "../rows/long-poll.ts";
+import { tryEnable } from "../rows/try-enable.ts";
 
 /** Of one collection, with that of `_id`, as in MongoDB. Each costs every write a row. */
 const INDEXES_MAX = 64;
@@ -393,14 +394,11 @@ export async function enableForm(
   rows: Pick<RowStore, "enable">,
   [wanted, other]: Forms,
 ): Promise<NamedDefinition> {
-  try {
-    await rows.enable(featureOf(wanted));
-    return wanted;
-  } catch (error) {
-    if (other === undefined || !isKvsError(error, "CLUSTER_VERSION")) throw error;
-    if (featureOf(other).format >= featureOf(wanted).format) throw error;
-    return enableForm(rows, [other]);
-  }
+  const feature = featureOf(wanted);
+  if (other !== undefined && featureOf(other).format < feature.format)
+    return (await tryEnable(rows, feature)) ? wanted : enableForm(rows, [other]);
+  await rows.enable(feature);
+  return wanted;
 }
 
 function accountOf(principal: RequestContext["principal"]): string {

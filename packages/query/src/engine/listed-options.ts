@@ -1,14 +1,14 @@
 /**
  * Options of MongoDB that change nothing here, and are kept only so that `listCollections` shows them: tools look for what an
- * administrator has set. Earlier releases accepted and forgot them, and nothing that they accepted may fail now:
+ * administrator has set. They never make a call fail:
  *
  * 1. Collections that differ only in these options count as the same, so an application can repeat its `create`.
- * 2. While a node does not know them, they are forgotten as before.
+ * 2. While a node does not know them, they are accepted and not stored.
  */
 import { LISTED_OPTIONS, entriesIn } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
 import { type CreateCollectionOptions, type ListedOptions } from "@kvs/protocol";
 import { type RowAccess } from "../rows/row-access.ts";
+import { tryEnable } from "../rows/try-enable.ts";
 
 /** Their stored form, which is MongoDB's: what is off or empty is left out. A time series has no images of its own there. */
 export function storedListedOptions(
@@ -40,11 +40,6 @@ export async function mayStoreListedOptions(
   rows: RowAccess,
   options: ListedOptions = {},
 ): Promise<boolean> {
-  try {
-    if (Object.keys(storedListedOptions(options)).length > 0) await rows.enable(LISTED_OPTIONS);
-    return true;
-  } catch (error) {
-    if (!isKvsError(error, "CLUSTER_VERSION")) throw error;
-    return false;
-  }
+  const isNeeded = Object.keys(storedListedOptions(options)).length > 0;
+  return !isNeeded || tryEnable(rows, LISTED_OPTIONS);
 }

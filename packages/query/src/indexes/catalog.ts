@@ -153,7 +153,7 @@ function seriesIn(entry: CatalogEntry, space: number): Series | undefined {
   const { options, windowMs = 0, hasDirectory = false } = entry;
   if (options?.timeseries === undefined) return undefined;
   const { timeField, metaField } = options.timeseries;
-  return { space, timeField, metaField, windowMs, hasDirectory, sortsMeta: hasDirectory };
+  return { space, timeField, metaField, windowMs, hasDirectory };
 }
 
 export function entryOf(row: VersionedValue | undefined): CatalogEntry {

@@ -86,11 +86,12 @@ export async function encoderOf(
     withKeys: request.type === "watch" && request.withKeys,
   };
   if (query.stream === undefined) return new EventEncoder(scope, pass);
-  const options = toPlain(query.stream as never) as unknown as StreamOptions;
+  // The query is decoded exactly, so a version may have come as a `bigint` or a `Double`.
+  const fromVersion = query.stream.fromVersion && Number(toPlain(query.stream.fromVersion));
   return new StreamEventEncoder(
     scope,
     pass,
-    { ...options, splitsEvents },
+    { ...query.stream, fromVersion, splitsEvents },
     { documentsOf, turns: run },
   );
 }

@@ -115,7 +115,7 @@ function problemOfPair(
 ): Problem | undefined {
   const members = membersOf(value);
   if (members?.length === 0) return undefined;
-  // A GeoJSON point that begins with numbers was always accepted. It lies where a filter finds it.
+  // A GeoJSON point that begins with numbers is accepted under both rules. It lies where a filter finds it.
   const point =
     readLeadingPair(value) === undefined
       ? readPair(value, true)

@@ -9,7 +9,6 @@
  * 2. So a further geo index of that collection also gets the old rule: all its geo indexes have the same.
  */
 import { GEOJSON_FIRST, type Turns } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
 import { INDEX_SYNTAX, type IndexDefinition } from "@kvs/protocol";
 import { hasGeoTest, readPairsFirstIn } from "../../language/filter/geo-test.ts";
 import type { AccessPath } from "../../plans/access-path.ts";
@@ -18,6 +17,7 @@ import type { Hint } from "../../plans/hint.ts";
 import type { PlannedQuery } from "../../plans/plan-search.ts";
 import type { QueryPlan } from "../../plans/query-plan.ts";
 import type { RowStore } from "../../rows/row-store.ts";
+import { tryEnable } from "../../rows/try-enable.ts";
 import type { CatalogEntry, StoredIndex } from "../catalog.ts";
 import type { IndexKind } from "../index-kind.ts";
 import { type NearRequest, NearSearch } from "./near-search.ts";
@@ -40,14 +40,8 @@ export async function ruleOfNewIndex(
   rows: Pick<RowStore, "enable">,
   definition: IndexDefinition,
 ): Promise<(entry: CatalogEntry) => Pick<StoredIndex, "readsGeoJsonFirst">> {
-  if (!isGeo(definition)) return () => ({});
-  try {
-    await rows.enable(GEOJSON_FIRST);
-    return (entry) => (readsPairsFirst(entry) ? {} : { readsGeoJsonFirst: true });
-  } catch (error) {
-    if (!isKvsError(error, "CLUSTER_VERSION")) throw error;
-    return () => ({});
-  }
+  const isEnabled = isGeo(definition) && (await tryEnable(rows, GEOJSON_FIRST));
+  return (entry) => (isEnabled && !readsPairsFirst(entry) ? { readsGeoJsonFirst: true } : {});
 }
 
 function isGeo({ key }: IndexDefinition): boolean {

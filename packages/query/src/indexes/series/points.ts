@@ -41,8 +41,8 @@ export class PointPlacer {
   /** The meta values that it has met, by a hash of their bytes. Finding a series anew takes twice as long as the rest of `place`. */
   readonly #known = new Map<number, KnownMeta>();
 
-  constructor({ timeField, metaField, sortsMeta }: Series) {
-    this.#sortsMeta = sortsMeta;
+  constructor({ timeField, metaField, hasDirectory }: Series) {
+    this.#sortsMeta = hasDirectory;
     this.#timeField = timeField;
     this.#fields = new PointFields(timeField, metaField);
   }

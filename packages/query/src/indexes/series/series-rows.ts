@@ -40,9 +40,8 @@ export interface Series {
   readonly metaField: string | undefined;
   /** Rule 2. */
   readonly windowMs: number;
-  /** Rule 6. Neither ever changes. */
+  /** Rule 6. It never changes. */
   readonly hasDirectory: boolean;
-  readonly sortsMeta: boolean;
 }
 
 /** Whether a path is that of `metaField`, or leads into it. */

@@ -39,7 +39,7 @@ async function planAfterLook(
 
 /** The plan whose filter has the values of `metaField` as this time series stores them. */
 export function planForSeries(plan: QueryPlan, series: Series): QueryPlan {
-  if (!series.sortsMeta) return plan;
+  if (!series.hasDirectory) return plan;
   const filter = sortedFilter(plan.filter, (path) => isInMeta(series, path));
   if (filter === plan.filter) return plan;
   const { matches, lists } = compileUnindexed(filter, plan.collation, plan.scope);
