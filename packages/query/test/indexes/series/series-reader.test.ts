@@ -11,7 +11,11 @@ type Document = Record<string, unknown>;
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const ID = new ObjectId("0123456789abcdef01234567");
-const SENSORS = ["a", "A", 7, { n: 1, site: "x" }, ["a", 7], ID, null, undefined];
+const [SORTED, UNSORTED] = [
+  { n: 1, site: "x" },
+  { site: "x", n: 1 },
+];
+const SENSORS = ["a", "A", 7, SORTED, ["a", 7], ID, null, undefined];
 const minute = (n: number) => new Date(n * MINUTE_MS);
 
 /** Three hours around 1970. The type of `v` depends on the sensor, so that buckets have every kind of column. */
@@ -48,7 +52,7 @@ const FILTERS: Document[] = [
   { $or: [{ at: { $lt: minute(-50) } }, { v: 3 }] },
   { $expr: { $and: [{ $gte: ["$at", minute(100)] }, { $eq: ["$sensor", "a"] }] } },
   { $expr: { $gt: ["$at", 5] } },
-  ...[7n, null, ID, ["a", 7], { n: 1, site: "x" }, /^a/i].map((sensor) => ({ sensor })),
+  ...[7n, null, ID, ["a", 7], SORTED, /^a/i].map((sensor) => ({ sensor })),
   { sensor: { $in: ["A", 7, "none"] } },
   { sensor: { $ne: "a" }, "inner.w": { $lt: 9 } },
   { "sensor.site": "x" },
@@ -90,10 +94,12 @@ function withBoth(
   body: (series: Things, plain: Things, opened: Opened) => Promise<void>,
 ): Promise<void> {
   const run = async (opened: Opened): Promise<void> => {
+    // The time series has to sort these names by itself.
     const points = variedPoints();
+    for (const point of points) if (point["sensor"] === SORTED) point["sensor"] = UNSORTED;
     await create(opened, points.slice(appendedCount));
     const plain: Things = opened.database.collection("plain");
-    await plain.insertMany(points);
+    await plain.insertMany(variedPoints());
     // Nothing packs the rows of an open transaction.
     await opened.database.transaction(async (transaction) => {
       const series: Things = transaction.collection("things");
