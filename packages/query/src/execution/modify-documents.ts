@@ -37,7 +37,7 @@ import { untilRoom, withId } from "./append-points.ts";
 import { FoundKeys, tooLarge } from "./found-keys.ts";
 import { ModifyPoints, copyOfPoint } from "./modify-points.ts";
 import { Total } from "./modify-total.ts";
-import { mutationsFor } from "./mutations-for.ts";
+import { catalogForWrite, mutationsFor } from "./mutations-for.ts";
 import { QUERIES } from "./queries.ts";
 import { QueryExecution } from "./query-execution.ts";
 import { type WriteScope } from "../rows/row-access.ts";
@@ -48,6 +48,7 @@ import {
   storedDocument,
 } from "../rows/rows.ts";
 import { type SessionRow } from "../rows/session-rows.ts";
+import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { whileMoved } from "../indexes/space-list.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import { WriteOperation } from "./write-operation.ts";
@@ -581,10 +582,18 @@ export class ModifyDocuments {
     return { matched, modified: changes.length, document };
   }
 
-  #matcher({ documents, operation }: Batch): (key: Uint8Array, row: Uint8Array) => Soon<boolean> {
+  #matcher(batch: Batch): (key: Uint8Array, row: Uint8Array) => Soon<boolean> {
+    const { documents, space, operation, isLast } = batch;
     if (operation.isById) return () => true; // the key has decided it
     const execution = new QueryExecution(operation.plan, this.#source(documents), false);
-    return (key, row) => execution.matches(storedDocument(key, row));
+    const { rows, catalogs } = documents;
+    return (key, row) => {
+      // Only a write by `_id` has no query before it, which takes the rule.
+      const ruling = isLast
+        ? takeGeoRule(operation.plan, () => catalogForWrite({ rows, catalogs, space }))
+        : undefined;
+      return andThen(ruling, () => execution.matches(storedDocument(key, row)));
+    };
   }
 
   /** What becomes of a document that matches; `undefined`: it stays as it is. */

@@ -53,12 +53,20 @@ export function mutationsFor(
   return withCatalog(target, changes);
 }
 
+/** The catalog that a write of this collection has to follow. */
+export function catalogForWrite({
+  rows,
+  catalogs,
+  space,
+}: CollectionRows): Catalog | Promise<Catalog> {
+  return newCatalogsOf(rows)?.catalogOf(space) ?? catalogs.current(space);
+}
+
 function withCatalog(
   target: CollectionRows,
   changes: readonly DocumentChange[],
 ): Evaluation | Promise<Evaluation> {
-  const catalog =
-    newCatalogsOf(target.rows)?.catalogOf(target.space) ?? target.catalogs.current(target.space);
+  const catalog = catalogForWrite(target);
   if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
   target.requireNamed?.();
   if (catalog.series !== undefined) return asPoints(target, catalog, changes);

@@ -305,7 +305,7 @@ export class QueryExecution extends ManyFields implements Turns {
     // Not before: a query sees the moment of its start.
     if (this.plan.lists.length > 0) await this.#index();
     if (this.plan.limit <= 0) return undefined;
-    const ruling = takeGeoRule(this.plan, this.#source);
+    const ruling = takeGeoRule(this.plan, () => search.catalog());
     if (ruling !== undefined) await ruling;
     await search.choose(this.#explains);
     this.#check();

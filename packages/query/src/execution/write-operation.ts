@@ -100,7 +100,12 @@ export class WriteOperation {
       filter: indexSearch?.filter ?? {},
     };
     const shared = { projection, ...(plan.variables && { let: plan.variables }) };
-    this.projecting = planOf({ ...(returns === "before" ? before : after), ...shared });
+    const projecting =
+      returns === "before"
+        ? planOf({ ...before, ...shared }, plan)
+        : planOf({ ...after, ...shared });
+    // The document has matched by the rules of its collection. A second test without those rules could refuse it.
+    this.projecting = { ...projecting, filter: { type: "and", filters: [] }, matches: () => true };
   }
 
   /** The operation on a collection that has this collation of its own, or none. */

@@ -46,6 +46,16 @@ export function isInTransaction(source: DocumentSource): boolean {
   return source.untilCommit === undefined;
 }
 
+/** The catalog of a source, for a caller that has no view of it. `undefined` if the collection does not exist. */
+export async function catalogOfSource(source: DocumentSource): Promise<Catalog | undefined> {
+  const view = await source.open();
+  try {
+    return await view?.catalog();
+  } finally {
+    view?.close();
+  }
+}
+
 /** The documents and indexes of a collection, as of one moment. Close it. */
 export class CollectionView {
   readonly space: number;

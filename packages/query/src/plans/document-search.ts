@@ -6,8 +6,14 @@ import {
   type ExplainedPath,
   PlannedPath,
 } from "./access-path.ts";
-import { type CollectionView, type DocumentSource, isRefusalOfSeries } from "./collection-view.ts";
+import {
+  type CollectionView,
+  type DocumentSource,
+  catalogOfSource,
+  isRefusalOfSeries,
+} from "./collection-view.ts";
 import { type QueryPlan } from "./query-plan.ts";
+import type { Catalog } from "../indexes/catalog.ts";
 import { type Projection, pathsIn } from "../language/projection/parse-projection.ts";
 import { showValue } from "../language/show-value.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
@@ -133,6 +139,11 @@ export class DocumentSearch implements ObservedQuery {
     meter.documentsExamined += Number(this.#only !== undefined);
     // The sort finds what is wrong with the document, such as parallel arrays.
     this.isSorted = this.#query.sort.length === 0;
+  }
+
+  /** The catalog at the moment of `open`. A read by `_id` has no view, and takes the current one. */
+  catalog(): Catalog | undefined | Promise<Catalog | undefined> {
+    return this.#isById ? catalogOfSource(this.#deps.source) : this.#view?.catalog();
   }
 
   /** @throws {KvsError} `QUERY_BAD_HINT`. */

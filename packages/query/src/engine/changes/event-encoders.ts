@@ -24,10 +24,17 @@ import { timestampToMs } from "@kvs/txn";
 import { decodeAggregation, contextOf } from "../../execution/aggregate/aggregate.ts";
 import { type PipelineRun, resultTooLarge } from "../../execution/aggregate/pipeline-run.ts";
 import { checkStageName, compilePipeline } from "../../execution/aggregate/pipeline.ts";
-import { type GivenStage, givenStages } from "../../execution/aggregate/stage.ts";
+import {
+  type GivenStage,
+  type PipelineContext,
+  givenStages,
+} from "../../execution/aggregate/stage.ts";
 import { type DocumentRows } from "../../execution/document-rows.ts";
 import { decodeValueRow, keyOfRow, sequenceOf, storedDocument } from "../../rows/rows.ts";
+import { takeGeoRule } from "../../indexes/geo/pairs-first.ts";
 import { isSeriesKey } from "../../indexes/series/series-rows.ts";
+import { planForSource } from "../../indexes/series/sorted-meta.ts";
+import { type DocumentSource, catalogOfSource } from "../../plans/collection-view.ts";
 import { membersOf } from "../../language/bson-bytes.ts";
 import { errorAt } from "../../language/expression/operator.ts";
 import { type Place } from "./log-reader.ts";
@@ -67,10 +74,10 @@ export async function encoderOf(
   const { splitsEvents } = checkStages(stages, query);
   const isOfCollection =
     collection !== undefined && query.stream === undefined && stages.length > 0;
-  const own = isOfCollection
-    ? await documentsOf(run.database).source(collection).collation?.()
-    : undefined;
-  const { stage } = await compilePipeline(stages, contextOf(query, run, own));
+  const context = isOfCollection
+    ? await contextOfFeed(query, run, documentsOf(run.database).source(collection))
+    : contextOf(query, run, undefined);
+  const { stage } = await compilePipeline(stages, context);
   const pass: Pass = async (data) => {
     await run.wait();
     if (stages.length === 0) return data;
@@ -94,6 +101,21 @@ export async function encoderOf(
     { ...query.stream, fromVersion, splitsEvents },
     { documentsOf, turns: run },
   );
+}
+
+/** The filter of a feed selects what a query of its collection finds. */
+async function contextOfFeed(
+  query: WatchQuery,
+  run: PipelineRun,
+  source: DocumentSource,
+): Promise<PipelineContext> {
+  return {
+    ...contextOf(query, run, await source.collation?.()),
+    fitFilter: async (plan) => {
+      await takeGeoRule(plan, () => catalogOfSource(source));
+      return planForSource(plan, source);
+    },
+  };
 }
 
 /** Takes `$changeStreamSplitLargeEvent` from a stream's stages: the encoder does its work. */

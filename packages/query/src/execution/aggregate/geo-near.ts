@@ -6,7 +6,6 @@ import { type DocumentValue, encodeDocument, isDocument, memberOf } from "@kvs/c
 import { SPHERE_KIND } from "../../indexes/geo/geo-kinds.ts";
 import { NearSearch } from "../../indexes/geo/near-search.ts";
 import type { Nearness } from "../../indexes/geo/nearness.ts";
-import { RuledNearSearch } from "../../indexes/geo/pairs-first.ts";
 import { centerOf } from "../../indexes/geo/parse-near.ts";
 import { asDouble, metaOf } from "../../language/document-meta.ts";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
@@ -51,7 +50,7 @@ export function geoNearConditions(call: StageCall): Conditions {
   if (indexSearch !== undefined)
     throw call.malformed(`${indexSearch.operator} needs an index of its own; leave it out`, 2);
   const nearness = nearnessOf(call, members);
-  const search = new RuledNearSearch(SPHERE_KIND, { operator: GEO_NEAR, path, nearness });
+  const search = new NearSearch(SPHERE_KIND, { operator: GEO_NEAR, path, nearness });
   if (members.has("includeLocs")) search.prepareMeta({ $meta: "geoNearPoint" });
   return { ...parsed, indexSearch: search };
 }

@@ -2,9 +2,11 @@
 import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { closestName, quote } from "@kvs/env";
 import { type StageExplanation } from "@kvs/protocol";
+import { takeGeoRule } from "../../indexes/geo/pairs-first.ts";
 import { readExpression } from "../../language/expression/expression-compiler.ts";
 import { errorAt } from "../../language/expression/operator.ts";
 import { queryError } from "../../language/query-error.ts";
+import { catalogOfSource } from "../../plans/collection-view.ts";
 import { BUCKET_STAGES } from "./buckets.ts";
 import { GAP_STAGES } from "./gap-stages.ts";
 import { GEO_NEAR, geoNearStage } from "./geo-near.ts";
@@ -94,7 +96,7 @@ export async function compilePipeline(
   context: PipelineContext,
   source?: PipelineSource,
 ): Promise<Pipeline> {
-  const within = { ...context, source };
+  const within = { ...context, source, fitFilter: filterFitting(context, source) };
   checkPlaces(given, within);
   const left = rewriteStages(given);
   const query =
@@ -117,6 +119,18 @@ export async function compilePipeline(
     );
   const search = { explaining: () => () => calls[0]?.query };
   return { stage, query: query ?? search, reports: calls.map(({ report }) => report) };
+}
+
+/** Later stages read places as the pipeline's collection does. A pipeline without one keeps the rules of its context. */
+function filterFitting(
+  { run, fitFilter }: PipelineContext,
+  source: PipelineSource | undefined,
+): PipelineContext["fitFilter"] {
+  if (source === undefined || source.collection === "") return fitFilter;
+  return async (plan) => {
+    await takeGeoRule(plan, () => catalogOfSource(run.source(source.collection)));
+    return plan;
+  };
 }
 
 /** MongoDB's numbers for `$out` and `$merge` within these stages. */

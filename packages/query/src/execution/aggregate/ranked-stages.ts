@@ -7,6 +7,7 @@ import {
   isDocument,
 } from "@kvs/codec";
 import type { Explanation, ObservedQuery, PlanDescription } from "@kvs/protocol";
+import { takeGeoRule } from "../../indexes/geo/pairs-first.ts";
 import type { Index } from "../../indexes/index-kind.ts";
 import { INDEX_KINDS } from "../../indexes/index-kinds.ts";
 import {
@@ -114,6 +115,7 @@ export class RankedStage {
     const { run, within } = this.call;
     const view = await source.open();
     const index = await this.#indexIn(view);
+    if (filter !== undefined) await takeGeoRule(filter, () => view!.catalog());
     if (!run.isExplained) view!.catalogs.reads.add(index.space);
     const started = new RankedRun(this, index);
     const { examined } = started;

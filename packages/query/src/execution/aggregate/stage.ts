@@ -100,6 +100,8 @@ export interface PipelineContext {
   readonly run: PipelineRun;
   /** Absent if the pipeline takes the input of its stage. */
   readonly source?: PipelineSource | undefined;
+  /** Gives the filter of a `$match` that is no part of a query the rules of the collection from which its documents come. */
+  readonly fitFilter?: ((plan: QueryPlan) => Promise<QueryPlan>) | undefined;
   /** The names that `$meta` has anywhere in the outermost pipeline. */
   readonly metaNames: () => ReadonlySet<keyof DocumentMeta>;
   /** Set for the pipelines of `collection.search`, whose scores of vectors are not those of Atlas. */

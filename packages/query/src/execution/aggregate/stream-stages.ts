@@ -77,7 +77,14 @@ export function countOf(call: StageCall): number {
 }
 
 export function matching(call: StageCall, filter: AnyDocument): Stage {
-  return filtering(call.run, planWithoutIndex(call, filter));
+  const { run, within } = call;
+  const plan = planWithoutIndex(call, filter);
+  let stage: Stage | undefined;
+  return async function* (input) {
+    // A feed may wait before its collection exists, so the rules are looked up at the first run.
+    stage ??= filtering(run, (await within.fitFilter?.(plan)) ?? plan);
+    yield* stage(input);
+  };
 }
 
 export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPlan {

@@ -22,6 +22,7 @@ import { GeoPlanner } from "./geo-planner.ts";
 import { NarrowFilterReader, narrowFilterOf } from "./narrow-filter.ts";
 import { type NearPlan, NearReader } from "./near-reader.ts";
 import { Distances, type Nearness, type NearestLocation } from "./nearness.ts";
+import { readsPairsFirst } from "./pairs-first.ts";
 
 /** A search as `$near` or the stage `$geoNear` gives it. */
 export interface NearRequest {
@@ -44,6 +45,8 @@ export class NearSearch implements IndexSearch {
   lastMeta: DocumentMeta = { geoNearDistance: 0 };
   readonly #request: NearRequest;
   #needsLocation = false;
+  /** The rule of the collection, once `accessPath` has seen it. */
+  #readsPairsFirst = false;
 
   constructor(kind: IndexKind, request: NearRequest) {
     this.kind = kind;
@@ -69,7 +72,8 @@ export class NearSearch implements IndexSearch {
     turns: Turns,
     hint?: Hint,
   ): Promise<AccessPath> {
-    const { planners } = await view.catalog();
+    const { planners, entry } = await view.catalog();
+    this.#readsPairsFirst = readsPairsFirst(entry);
     const allowed = hint === undefined ? planners : hinted(hint, planners);
     const indexes = allowed.filter((planner) => planner instanceof GeoPlanner);
     const path = parsePath(this.#request.path ?? onlyGeoPath(indexes));
@@ -81,7 +85,7 @@ export class NearSearch implements IndexSearch {
     }
     if (best === undefined) throw this.#unserved(path, nearness);
     const chosen = best;
-    const distances = new Distances(nearness, path);
+    const distances = new Distances(nearness, path, this.#readsPairsFirst);
     const narrow =
       hint === undefined
         ? await narrowFilterOf(chosen.plan, nearness, { view, query, turns })
@@ -118,7 +122,7 @@ export class NearSearch implements IndexSearch {
     space: SortSpace,
   ): Promise<StoredDocument[]> {
     const path = parsePath(this.#request.path!);
-    const distances = new Distances(this.#request.nearness(), path);
+    const distances = new Distances(this.#request.nearness(), path, this.#readsPairsFirst);
     const nearestIn = nearestFinder(distances, path, turns, space);
     const found: StoredDocument[] = [];
     for (const document of documents) {

@@ -18,8 +18,6 @@ export interface Nearness {
   /** In that unit. Both are included. */
   readonly minDistance: number;
   readonly maxDistance: number;
-  /** As in pairs-first.ts. Default: false. */
-  readonly readsPairsFirst?: boolean;
 }
 
 /** The location of a document that is nearest to the center. A type, because it is a `DocumentMeta`. */
@@ -34,13 +32,16 @@ export class Distances {
   /** What an angle, or a distance in the plane, is multiplied by. */
   readonly scale: number;
   readonly #path: DocumentPath;
+  readonly #readsPairsFirst: boolean;
   readonly #unscaled: (shape: Shape) => number | undefined;
 
-  constructor(nearness: Nearness, path: DocumentPath) {
+  /** @param readsPairsFirst As in pairs-first.ts. */
+  constructor(nearness: Nearness, path: DocumentPath, readsPairsFirst: boolean) {
     const { center, unit } = nearness;
     this.nearness = nearness;
     this.scale = unit === "meters" ? EARTH_RADIUS_METERS : 1;
     this.#path = path;
+    this.#readsPairsFirst = readsPairsFirst;
     this.#unscaled =
       unit === "plane"
         ? (shape) => (shape.type === "point" ? flatDistance(center, shape) : undefined)
@@ -60,10 +61,7 @@ export class Distances {
   *nearestIn(members: AnyDocument): Work<NearestLocation | undefined> {
     let nearest: NearestLocation | undefined;
     const values = valuesOfPath(members, this.#path);
-    for (const { shape, value } of yield* locationsIn(
-      values,
-      this.nearness.readsPairsFirst === true,
-    )) {
+    for (const { shape, value } of yield* locationsIn(values, this.#readsPairsFirst)) {
       const distance = this.to(shape);
       if (distance < (nearest?.geoNearDistance ?? Infinity))
         nearest = { geoNearDistance: distance, geoNearPoint: value };

@@ -6,8 +6,7 @@ import { badOperand } from "../../language/filter/query-reader.ts";
 import { showValue } from "../../language/show-value.ts";
 import type { IndexKind } from "../index-kind.ts";
 import type { Nearness } from "./nearness.ts";
-import type { NearSearch } from "./near-search.ts";
-import { RuledNearSearch } from "./pairs-first.ts";
+import { NearSearch } from "./near-search.ts";
 
 /** @param filter One field with its operators, such as `{place: {$near: [1, 2], $maxDistance: 3}}`. */
 export function nearSearchOf(
@@ -18,7 +17,7 @@ export function nearSearchOf(
 ): NearSearch {
   const [path, operators] = entriesIn(filter)[0]!;
   const nearness = parseNear(operator, new Map(entriesIn(operators)), at);
-  return new RuledNearSearch(kind, {
+  return new NearSearch(kind, {
     operator,
     filter: filter as AnyDocument,
     path,

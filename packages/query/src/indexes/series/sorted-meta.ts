@@ -3,12 +3,13 @@
  * would be a series of its own.
  *
  * MongoDB leaves the values in a filter as they are, so a program there does not find the value that it has written. Here they
- * are sorted too.
+ * are sorted too, in every filter that selects stored points. Expressions and later stages may have computed what they compare,
+ * so their values stay as they are written.
  */
 import { withSortedNames } from "@kvs/codec";
 import { compileUnindexed } from "../../language/filter/compile-filter.ts";
 import type { FilterNode, ValueTest } from "../../language/filter/filter-node.ts";
-import type { DocumentSource } from "../../plans/collection-view.ts";
+import { type DocumentSource, catalogOfSource } from "../../plans/collection-view.ts";
 import type { QueryPlan } from "../../plans/query-plan.ts";
 import { type Series, isInMeta } from "./series-rows.ts";
 
@@ -28,13 +29,8 @@ async function planAfterLook(
   source: DocumentSource,
   isSeries: boolean | Promise<boolean>,
 ): Promise<QueryPlan> {
-  const view = (await isSeries) ? await source.open() : undefined;
-  try {
-    const series = (await view?.catalog())?.series;
-    return series === undefined ? plan : planForSeries(plan, series);
-  } finally {
-    view?.close();
-  }
+  const series = (await isSeries) ? (await catalogOfSource(source))?.series : undefined;
+  return series === undefined ? plan : planForSeries(plan, series);
 }
 
 /** The plan whose filter has the values of `metaField` as this time series stores them. */

@@ -1,5 +1,6 @@
 import { GEOJSON_FIRST, GEO_INDEXES } from "@kvs/codec";
-import { expect, test } from "vitest";
+import type { CreateCollectionOptions } from "@kvs/protocol";
+import { expect, test, vi } from "vitest";
 import { checkIndexes } from "../../../src/engine/check-indexes.ts";
 import { newStorage } from "../../fixture.ts";
 import { type Opened, type Things, withThings } from "../fixture.ts";
@@ -33,9 +34,11 @@ async function placesOf(things: Things, hint = "at"): Promise<string[]> {
 function withOldIndex(
   kind: "2d" | "2dsphere",
   body: (opened: Opened) => Promise<void>,
+  options?: CreateCollectionOptions,
 ): Promise<void> {
   return withThings(newStorage(), async (opened) => {
-    const { things, store } = opened;
+    const { database, things, store } = opened;
+    if (options !== undefined) await database.createCollection("things", options);
     await besideOlderNode(store, GEOJSON_FIRST, () =>
       things.createIndex({ at: kind }, { name: "at" }),
     );
@@ -93,6 +96,85 @@ test.each(["2dsphere", "2d"] as const)(
       expect(await placesOf(things)).toEqual(["coordinates"]);
     }),
 );
+
+type Filter = ReturnType<typeof around>;
+
+const afterLimit = (filter: Filter) => [{ $limit: 9 }, { $match: filter }];
+const lengthOf = async (things: Things, pipeline: readonly object[]) =>
+  (await things.aggregate(pipeline).toArray()).length;
+
+/** Calls that test the document without a query. Each counts its matches. */
+const CALLS: Record<string, (opened: Opened, filter: Filter) => Promise<number>> = {
+  "an update by _id": async ({ things }, filter) =>
+    (await things.updateOne({ _id: 1, ...filter }, { $inc: { n: 1 } })).matchedCount,
+  "a delete by _id in a transaction": ({ database }, filter) =>
+    database.transaction(
+      async (own) => (await own.collection("things").deleteOne({ _id: 1, ...filter })).deletedCount,
+    ),
+  "a write with a positional update and projection": async ({ things }, { at }) => {
+    await things.updateOne({ _id: 1 }, { $set: { stops: [{}, { at: FIX }] } });
+    const found = await things.findOneAndUpdate(
+      { _id: 1, "stops.at": at },
+      { $set: { "stops.$.n": 1 } },
+      { projection: { "stops.$": 1 }, returnDocument: "before" },
+    );
+    if (found) expect(found).toEqual({ _id: 1, stops: [{ at: FIX }] });
+    return things.count({ "stops.1.n": 1 });
+  },
+  "a later stage": ({ things }, filter) => lengthOf(things, afterLimit(filter)),
+  "a facet": ({ things }, filter) =>
+    lengthOf(things, [{ $facet: { found: [{ $match: filter }] } }, { $unwind: "$found" }]),
+  "a sub-pipeline": ({ database }, filter) =>
+    lengthOf(database.collection("others"), [
+      { $unionWith: { coll: "things", pipeline: afterLimit(filter) } },
+    ]),
+  "the filter of a search": async ({ things }, filter) => {
+    await things.createIndex({ title: "search" });
+    await things.insertMany(Array.from({ length: 300 }, () => ({ title: "shark" })));
+    await things.updateOne({ _id: 1 }, { $set: { title: "whale" } });
+    const unindexed = { $nor: [{ $nor: [filter] }] };
+    return (await things.search("whale", { filter: unindexed })).hits.length;
+  },
+  "a change feed": async ({ things }, filter) => {
+    await using feed = things.watch({ $or: [filter, { isLast: true }] });
+    await feed.token();
+    await things.insertMany([{ at: FIX }, { isLast: true }]);
+    for await (const { changes } of feed) return changes.length - 1;
+    return Number.NaN;
+  },
+};
+
+test.each(Object.entries(CALLS))("%s has the rule of an old index too", (_, countOf) =>
+  withOldIndex("2dsphere", async (opened) => {
+    expect(await countOf(opened, around(PLACES.coordinates))).toBe(0);
+    expect(await countOf(opened, around(PLACES.numbers))).toBe(1);
+  }),
+);
+
+test("a tailable cursor has the rule of an old index too", () =>
+  withOldIndex(
+    "2dsphere",
+    async ({ things }) => {
+      await things.insert({ _id: 2, at: PLACES.numbers });
+
+      const first = await things
+        .find({ filter: around(PLACES.numbers) })
+        .tail()
+        .next();
+
+      expect(first.value).toMatchObject({ _id: 1 });
+    },
+    { capped: true, size: 4096 },
+  ));
+
+test("a query takes the rule from the view that it reads", () =>
+  withOldIndex("2dsphere", async ({ things, store }) => {
+    const snapshots = vi.spyOn(store, "snapshot");
+
+    expect(await idsOf(things, around(PLACES.numbers))).toEqual([1]);
+
+    expect(snapshots).toHaveBeenCalledTimes(1);
+  }));
 
 test("a further index takes the rule of the old one, and a delete leaves no entry in either", () =>
   withOldIndex("2dsphere", async ({ things }) => {

@@ -306,6 +306,38 @@ test("names in any order are one series, which a filter finds in any order", () 
     }
   }));
 
+test("a feed finds a meta value by names in any order, also if it waits before the time series exists", () =>
+  withThings(newStorage(), async ({ database, things, environment }) => {
+    await using feed = things.watch({ $or: [{ m: UNSORTED }, { n: 0 }] });
+    await feed.token();
+    const first = feed[Symbol.asyncIterator]().next();
+    await sleep(environment.clock, 10);
+
+    await database.createCollection("things", { timeseries });
+    await things.insertMany([...IN_BOTH_ORDERS, ...readings(1, 1)]);
+
+    const changes = [1, 2, 0].map((n) => ({ type: "insert", value: { n } }));
+    expect((await first).value).toMatchObject({ changes });
+  }));
+
+test("a write projects the point that it has found by names in any order", () =>
+  withPoints(IN_BOTH_ORDERS, async ({ things }) => {
+    const options = { sort: { at: 1 }, projection: { _id: 0, n: 1 } } as const;
+
+    expect(await things.findOneAndDelete({ m: UNSORTED }, options)).toEqual({ n: 1 });
+  }));
+
+test("expressions and later stages compare a meta value as it is written, as MongoDB's do", () =>
+  withPoints(IN_BOTH_ORDERS, async ({ things }) => {
+    const found = async (m: Document) => [
+      await numbersOf(things, [{ $match: { $expr: { $eq: ["$m", m] } } }]),
+      await numbersOf(things, [{ $limit: 9 }, { $match: { m } }]),
+    ];
+
+    expect((await found(SORTED)).flat()).toEqual([1, 2, 1, 2]);
+    expect((await found(UNSORTED)).flat()).toEqual([]);
+  }));
+
 test("updates sort the names of the meta value, and of no other field", () =>
   withPoints(IN_BOTH_ORDERS, async ({ things }) => {
     const update = { $set: { "m.a": 0, other: { z: 1, y: 2 } } };
