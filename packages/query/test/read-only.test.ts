@@ -168,6 +168,75 @@ test("a reader has the writer's past and its prepared transactions, and can make
   expect(stateOf(path)).toEqual(before);
 });
 
+test("a write to what a prepared transaction has locked is refused as any other", async () => {
+  const path = await build(async (db) => {
+    await db.collection("c").insert({ _id: "a" });
+    const transaction = await db.begin();
+    await transaction.get("read");
+    await transaction.put("written", 1);
+    await transaction.collection("c").updateMany({}, { $set: { n: 1 } });
+    await transaction.prepare("g");
+  });
+  await using db = await open(path, READ_ONLY);
+
+  const writes = await Promise.allSettled([
+    db.kv.put("written", 2),
+    db.kv.put("read", 2),
+    db.collection("c").updateMany({}, { $set: { n: 2 } }),
+    db.collection("c").drop(),
+    db.rollbackPrepared("g"),
+  ]);
+
+  expect(writes).toMatchObject(writes.map(() => ({ reason: { code: "TXN_READ_ONLY" } })));
+});
+
+test.each([7, 400 * 24])("a folder that is %d hours old is read and watched", async (hours) => {
+  let from = "";
+  const path = await build(
+    async (db) => {
+      from = await db.watch().token();
+      await fillWithEverything(db);
+      await db.collection("readings").insert({ at: new Date(), celsius: 5 });
+      await db.collection("visits").createIndex({ at: 1 }, { expireAfterSeconds: 60 });
+      await db.collection("visits").insert({ at: new Date() });
+    },
+    { history: "1h" },
+  );
+  vi.setSystemTime(Date.now() + hours * 3_600_000);
+  onTestFinished(() => void vi.useRealTimers());
+  await using db = await open(path, READ_ONLY);
+  const notes = db.collection("notes");
+  const { version } = await db.stats();
+  const served = await openEngine(createNodeEnvironment(), { path, readOnly: true });
+  onTestFinished(() => served.close());
+  const executor = hostedExecutor(served.engine.database("default"));
+
+  // The HTTP API makes this request for a token. `watch` makes it only if the log is off.
+  await executor.execute({ type: "startChanges", collection: undefined }, {});
+  const found = {
+    token: await db.watch().token(),
+    commit: (await notes.watch({}, { from })[Symbol.asyncIterator]().next()).value,
+    live: (await notes.find().live()[Symbol.asyncIterator]().next()).value,
+    keys: await db.kv.scan().toArray(),
+    counts: [await db.collection("visits").count(), await db.collection("readings").count()],
+    words: (await notes.search("whale")).hits,
+    past: [
+      await db.at(version).kv.get("expires"),
+      await db.at(new Date(Date.now() - 1000)).kv.get("kept"),
+    ],
+  };
+
+  expect(found).toMatchObject({
+    token: expect.any(String),
+    commit: { changes: [{ id: "a" }] },
+    live: { documents: [{ _id: "a" }, { _id: "b" }] },
+    keys: [{ key: "kept" }],
+    counts: [1, 2],
+    words: [{ document: { _id: "a" } }],
+    past: [2, 1],
+  });
+});
+
 test("nobody waits for an index that was left unfinished", async () => {
   const path = await build((db) =>
     db.collection("c").insertMany(Array.from({ length: 100 }, (_, n) => ({ n }))),

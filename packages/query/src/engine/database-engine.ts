@@ -147,7 +147,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     const isStoreReadOnly = rows.isReadOnly === true;
     this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks, isStoreReadOnly);
     this.#changes = changes;
-    this.#keeper = new LogRetention(this.#rows, changes);
+    this.#keeper = new LogRetention(this.#rows, changes, isStoreReadOnly);
     this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
     this.#live = new LiveQueries(environment, this.#rows, this.#spaces, rows);
     const past = new Past({ ...rowParts, trace, isFollowing: deps.isReadOnly === true });

@@ -112,13 +112,15 @@ export class PreparedTransactions {
   /** Takes up what was prepared before a restart, with its locks. Call it before anything else. */
   async load(): Promise<void> {
     const { source, tree } = this.#deps;
+    // A store that is only read refuses every write, which must not first wait for a decision that cannot come.
+    const isLocking = source.isReadOnly !== true;
     for await (const batch of source.scanBatches({ tree })) {
       for (let index = 0; index < batch.count; index++) {
         const row = decodePreparedRow(batch.value(index));
         if (row.state !== "prepared") continue;
         const globalId = decodeUtf8(batch.key(index));
-        const held = this.#lockAll(globalId, lockKeysOfBatch(row.batch));
-        this.#deps.locks.guard(held.owner, guardedBy(row.reads));
+        const held = this.#lockAll(globalId, isLocking ? lockKeysOfBatch(row.batch) : []);
+        if (isLocking) this.#deps.locks.guard(held.owner, guardedBy(row.reads));
         const preparedAt = batch.version(index);
         this.#held.set(globalId, { ...held, row, preparedAt, shareOwner: undefined });
         this.#places.charge(1);

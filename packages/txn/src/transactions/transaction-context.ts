@@ -75,6 +75,7 @@ export type PrepareWrites = (
 
 /** What transactions read: a store, or something that reads like one. */
 export type TransactionSource = Pick<Store, "read" | "scanBatches" | "publishedTs"> & {
+  readonly isReadOnly?: boolean;
   readonly readFirst?: Store["readFirst"];
   snapshot(): Snapshot;
 };

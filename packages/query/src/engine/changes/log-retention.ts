@@ -5,6 +5,7 @@
  *    a reader that is up to date stays valid however long nothing is written.
  * 2. Heads go before parts, and the oldest first. So all that follows a head is there.
  * 3. Removing takes only deletes, which a full disk accepts.
+ * 4. A store that is only read keeps its log as it is, however old that is.
  */
 import { CHANGES, encodeDocument } from "@kvs/codec";
 import { KvsError, Mutex, isKvsError } from "@kvs/env";
@@ -48,6 +49,7 @@ const EXPECTED_BYTES: number = 32 << 20;
 export class LogRetention {
   readonly #rows: RowStore;
   readonly #log: ChangeLog;
+  readonly #isStoreReadOnly: boolean;
   readonly #task: BackgroundTask;
   readonly #switching = new Mutex();
   #usedMs = 0;
@@ -58,9 +60,10 @@ export class LogRetention {
   /** No head lies before it. Starting at 0 each time would pass all that was removed. */
   #first = 0;
 
-  constructor(rows: RowStore, log: ChangeLog) {
+  constructor(rows: RowStore, log: ChangeLog, isStoreReadOnly: boolean) {
     this.#rows = rows;
     this.#log = log;
+    this.#isStoreReadOnly = isStoreReadOnly;
     this.#task = new BackgroundTask(rows.clock, () => this.#step());
     log.onChange = () => {
       const grownMax = Math.min(log.maxBytes / 16, EXPECTED_BYTES / 2);
@@ -93,6 +96,7 @@ export class LogRetention {
       const message = "the change log is turned off; an administrator can call setChangeRetention";
       throw protocolError("CHANGES_OFF", message);
     }
+    if (this.#isStoreReadOnly && (await readState(this.#rows)) !== undefined) return;
     await this.#rows.enable(CHANGES);
     this.noteUse();
     await this.#switch(true);
