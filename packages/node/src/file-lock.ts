@@ -50,8 +50,11 @@ import { readFile, stat, statfs } from "node:fs/promises";
 import { dirname, toNamespacedPath } from "node:path";
 import { type DatabaseSync } from "node:sqlite";
 import { type DiskFault, diskError, errnoOf, fromSystemError } from "./disk-error.ts";
+import { canonicalPath } from "./folder-links.ts";
 import { isError } from "./is-error.ts";
+import { mountOf, readSystemFile } from "./mounts.ts";
 import { clearInterval, performance, setInterval } from "./real-timers.ts";
+import { IS_WINDOWS, whileHeld } from "./windows-files.ts";
 
 /** The byte that SQLite locks for a writer; `/proc/locks` shows it as the start of the range. */
 const RESERVED_BYTE = 0x4000_0001;
@@ -186,9 +189,13 @@ async function lockDescriptor(descriptor: number, local: boolean): Promise<Reach
  * @throws {KvsError} `DISK_LOCKED` if a writer has the lock; `DISK_NOT_FOUND`, `DISK_DENIED`.
  */
 export async function shareLock(path: string): Promise<FileLock> {
+  if (IS_WINDOWS) {
+    await requireUnopened(path);
+    return { release: () => Promise.resolve() };
+  }
   // Asked first, because closing the file would give up the lock of SQLite that another thread of this process has.
-  const owner = await ownerOf(path);
-  if (owner !== undefined) throw lockedError(path, owner);
+  const owners = await ownersOf(path);
+  if (owners.includes(process.pid)) throw lockedError(path, process.pid);
   let descriptor = openShared(path);
   const giveUp = async (): Promise<void> => {
     release({ descriptor });
@@ -196,11 +203,29 @@ export async function shareLock(path: string): Promise<FileLock> {
   };
   if (descriptor === undefined || process.platform !== "linux") return { release: giveUp };
   let exitCode = await helped(descriptor, "perl", ["-e", PERL_SHARED]);
+  // Without perl the table decides, because flock(2) does not meet the lock of SQLite.
   if (exitCode !== 0 && exitCode !== 1)
-    exitCode = await helped(descriptor, "flock", ["-s", "-n", "3"]);
+    exitCode = owners.length > 0 ? 1 : await helped(descriptor, "flock", ["-s", "-n", "3"]);
   if (exitCode !== 1) return { release: giveUp };
   await giveUp();
-  throw lockedError(path, undefined);
+  throw lockedError(path, owners[0]);
+}
+
+/** libuv's flag for an open that shares the file with nobody. */
+const UV_FS_O_EXLOCK = 0x1000_0000;
+/** Another reader or a virus scanner has the empty file open for a moment, and a writer for longer than these pauses. */
+const UNOPENED_PAUSES_MS: readonly number[] = [1, 5, 20, 50, 100, 200, 400];
+
+/** On Windows only a writer keeps the lock's file open, and an open without sharing fails meanwhile. */
+async function requireUnopened(path: string): Promise<void> {
+  const tryAlone = async (): Promise<void> =>
+    closeSync(openSync(path, constants.O_RDONLY | UV_FS_O_EXLOCK));
+  try {
+    await whileHeld(tryAlone, undefined, UNOPENED_PAUSES_MS);
+  } catch (error) {
+    if (errnoOf(error) === "EBUSY") throw lockedError(path, undefined);
+    throw fromSystemError(error, { operation: "lock", path });
+  }
 }
 
 /** open(2) on macOS: "atomically obtain a shared lock". */
@@ -273,6 +298,7 @@ class OpenLock implements HeldLock {
   readonly #watch: NodeJS.Timeout | undefined;
   /** What owners leave behind: see `traceOf`. */
   #trace: string | undefined;
+  #tableNames: readonly string[] | undefined;
   #isLost = false;
   #lookedMs = performance.now();
 
@@ -336,7 +362,10 @@ class OpenLock implements HeldLock {
 
   #hasBytes(): boolean {
     try {
-      return ownerIn(readFileSync("/proc/locks", "latin1"), this.#inode) === process.pid;
+      this.#tableNames ??= tableNamesOf(this.#path);
+      return ownersIn(readFileSync("/proc/locks", "latin1"), this.#tableNames).includes(
+        process.pid,
+      );
     } catch {
       return false;
     }
@@ -401,7 +430,7 @@ function noSqliteError(path: string): KvsError<"DISK_IO"> {
 
 async function lockError(error: unknown, path: string): Promise<KvsError> {
   const code = sqliteCode(error);
-  if (code === SQLITE_BUSY) return lockedError(path, await ownerOf(path));
+  if (code === SQLITE_BUSY) return lockedError(path, (await ownersOf(path))[0]);
   if (code === SQLITE_CANTOPEN) return cannotOpen(error, path);
   return diskError(DISK_CODES.get(code) ?? "DISK_IO", { operation: "lock", path }, error);
 }
@@ -426,26 +455,38 @@ function sqliteCode(error: unknown): number | undefined {
   return typeof error.errcode === "number" ? error.errcode & 0xff : undefined;
 }
 
-/** The process that holds the lock, where the kernel tells (Linux) and the id means something here. */
-async function ownerOf(path: string): Promise<number | undefined> {
+/** The processes that hold the lock, where the kernel tells (Linux) and their ids mean something here. */
+async function ownersOf(path: string): Promise<number[]> {
   try {
-    const [{ ino }, table] = await Promise.all([stat(path), readFile("/proc/locks", "utf8")]);
-    return ownerIn(table, ino);
+    return ownersIn(await readFile("/proc/locks", "utf8"), tableNamesOf(path));
   } catch {
-    return undefined; // no such table here, or the file went away: the name of the owner is a courtesy
+    return []; // no such table here, or the file went away
   }
 }
 
 /**
- * Finds the owner of SQLite's write lock on an inode in the text of `/proc/locks`:
+ * What `/proc/locks` may call a file: `major:minor:inode`. The table has the device of the file system, for which stat(2) gives
+ * another on Btrfs and on overlays. The table of mounts has the right one, but lacks the mount around a chroot.
+ */
+export function tableNamesOf(path: string): string[] {
+  const { dev, ino } = statSync(path, { bigint: true });
+  const ofFile = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xf_ff00n)]; // makedev(3)
+  const ofMount = mountOf(readSystemFile, canonicalPath(path))?.device.split(":").map(BigInt);
+  return [ofFile, ofMount ?? ofFile].map((device) =>
+    [...device.map((number) => number.toString(16).padStart(2, "0")), ino].join(":"),
+  );
+}
+
+/**
+ * Finds the owners of SQLite's write lock on a file in the text of `/proc/locks`. There may be several, because a file and its
+ * snapshots on Btrfs have one name there.
  *
  *     1: POSIX  ADVISORY  WRITE 7404 fe:00:2146466 1073741825 1073741825
  */
-export function ownerIn(table: string, inode: number): number | undefined {
-  for (const line of table.split("\n")) {
-    const [, kind, , access, process, place, from] = line.trim().split(/\s+/);
-    const isOurs = kind === "POSIX" && access === "WRITE" && place?.endsWith(`:${inode}`) === true;
-    if (isOurs && Number(from) === RESERVED_BYTE && Number(process) > 0) return Number(process);
-  }
-  return undefined;
+export function ownersIn(table: string, names: readonly string[]): number[] {
+  return table.split("\n").flatMap((line) => {
+    const [, kind, , access, process, name = "", from] = line.trim().split(/\s+/);
+    const isOurs = kind === "POSIX" && access === "WRITE" && names.includes(name);
+    return isOurs && Number(from) === RESERVED_BYTE && Number(process) > 0 ? [Number(process)] : [];
+  });
 }

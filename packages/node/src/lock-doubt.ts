@@ -5,6 +5,7 @@
  * Source: proc_pid_mountinfo(5); nfs(5), `local_lock`; mount.cifs(8), `nobrl`; https://github.com/docker/for-mac/issues/7004.
  */
 import { readFile, realpath } from "node:fs/promises";
+import { mountOf } from "./mounts.ts";
 
 /** Says why the lock of a file may not keep others out, and what to do; `undefined` if nothing is known against it. */
 export async function lockDoubtOf(path: string): Promise<string | undefined> {
@@ -22,7 +23,7 @@ export async function lockDoubtOf(path: string): Promise<string | undefined> {
 
 /** @param path Absolute, and without links. */
 export function lockDoubtIn(table: string, path: string): string | undefined {
-  const { type = "", options = [] } = mountOf(table, path) ?? {};
+  const { type = "", options = [] } = mountOf(() => table, path) ?? {};
   if (type === "fakeowner")
     return "Docker Desktop shares it with the host, and lets two processes hold one lock there; use a named volume";
   const option = options.find((each) => LOCAL_LOCKS.has(each));
@@ -37,28 +38,3 @@ const LOCAL_LOCKS: ReadonlySet<string> = new Set([
   "local_lock=posix",
   "nobrl",
 ]);
-
-interface Mount {
-  /** With a slash at its end. */
-  readonly folder: string;
-  readonly type: string;
-  readonly options: readonly string[];
-}
-
-/** The innermost mount that holds the path. Of two at one folder, the later one covers the earlier. */
-function mountOf(table: string, path: string): Mount | undefined {
-  let found: Mount | undefined;
-  for (const row of table.split("\n")) {
-    const [, point, type = "", options = ""] =
-      /^(?:\S+ ){4}(\S+) .*? - (\S+) \S* (\S+)/.exec(row) ?? [];
-    if (point === undefined) continue;
-    const folder = point
-      .replaceAll(/\\([0-7]{3})/g, (_, octal: string) =>
-        String.fromCodePoint(Number.parseInt(octal, 8)),
-      )
-      .replace(/\/?$/, "/");
-    if (path.startsWith(folder) && folder.length >= (found?.folder.length ?? 0))
-      found = { folder, type, options: options.split(",") };
-  }
-  return found;
-}

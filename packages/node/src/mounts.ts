@@ -5,6 +5,8 @@ export type SystemFiles = (path: string) => string | undefined;
 
 /** A line of `/proc/self/mountinfo`: proc_pid_mountinfo(5). */
 export interface Mount {
+  /** The major and the minor number of its file system, such as `254:0`. */
+  readonly device: string;
   /** The file or folder of its file system that is mounted. */
   readonly root: string;
   /** Where this process sees it. */
@@ -18,11 +20,25 @@ export interface Mount {
 export function readMounts(read: SystemFiles): Mount[] {
   return (read("/proc/self/mountinfo") ?? "").split("\n").flatMap((line) => {
     const [ofMount = "", ofSystem] = line.split(" - ");
-    const [, , , root, point] = ofMount.split(" ");
+    const [, , device = "", root, point] = ofMount.split(" ");
     if (ofSystem === undefined || root === undefined || point === undefined) return [];
     const [type = "", , options = ""] = ofSystem.split(" ");
-    return [{ root: unescaped(root), point: unescaped(point), type, options: options.split(",") }];
+    return [
+      { device, root: unescaped(root), point: unescaped(point), type, options: options.split(",") },
+    ];
   });
+}
+
+/**
+ * The innermost mount that holds a path. Of two at one folder, the later one covers the earlier.
+ *
+ * @param path Absolute, and without links.
+ */
+export function mountOf(read: SystemFiles, path: string): Mount | undefined {
+  return readMounts(read)
+    .filter(({ point }) => path.startsWith(point.replace(/\/?$/, "/")))
+    .toSorted((a, b) => a.point.length - b.point.length)
+    .at(-1);
 }
 
 export function readSystemFile(path: string): string | undefined {

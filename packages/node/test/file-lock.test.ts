@@ -1,11 +1,11 @@
 import { noTrace } from "@kvs/env";
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { cp, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { cp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { ownerIn } from "../src/file-lock.ts";
+import { ownersIn, tableNamesOf } from "../src/file-lock.ts";
 import { NodeDisk } from "../src/node-disk.ts";
 import { tempFolder } from "./temp-folder.ts";
 
@@ -244,8 +244,8 @@ test.skipIf(!isLinux)("without a helper, who lost the lock by a copy takes it ba
   const { disk, path } = await lockPath();
   const holder = startHolder([path], [], ALONE);
   expect(await holder.line()).toBe("locked");
-  const { ino } = await stat(path);
-  const owner = async (): Promise<unknown> => ownerIn(await readFile("/proc/locks", "utf8"), ino);
+  const owner = async (): Promise<unknown> =>
+    ownersIn(await readFile("/proc/locks", "utf8"), tableNamesOf(path))[0];
   holder.child.stdin.write(`copied ${path}\n`);
   await stopped(holder);
   expect(await owner()).toBe(undefined);
@@ -360,20 +360,21 @@ test.skipIf(!canMount)(
   },
 );
 
-test("the owner is found in the kernel's table by inode and byte", () => {
+test("the owner is found in the kernel's table by device, inode and byte", () => {
   const table = [
     "1: POSIX  ADVISORY  READ 11 fe:00:42 1073741826 1073742335",
     "2: FLOCK  ADVISORY  WRITE 12 fe:00:42 0 EOF",
     "3: POSIX  ADVISORY  WRITE 13 fe:00:142 1073741825 1073741825",
     "4: POSIX  ADVISORY  WRITE 14 fe:00:42 0 0",
     "5: POSIX  ADVISORY  WRITE 15 fe:00:42 1073741825 1073741825",
+    "6: POSIX  ADVISORY  WRITE 16 00:2a:42 1073741825 1073741825",
     "",
   ].join("\n");
-  expect(ownerIn(table, 42)).toBe(15);
-  expect(ownerIn(table, 142)).toBe(13);
-  expect(ownerIn(table, 7)).toBe(undefined);
-  expect(ownerIn(table.replace("WRITE 15", "WRITE 0"), 42)).toBe(undefined);
-  expect(ownerIn("", 42)).toBe(undefined);
+  expect(ownersIn(table, ["fe:00:42"])).toEqual([15]);
+  expect(ownersIn(table, ["fe:00:142"])).toEqual([13]);
+  expect(ownersIn(table, ["fe:00:7"])).toEqual([]);
+  expect(ownersIn(table.replace("WRITE 15", "WRITE 0"), ["fe:00:42"])).toEqual([]);
+  expect(ownersIn("", ["fe:00:42"])).toEqual([]);
 });
 
 test.skipIf(!isLinux)(
@@ -411,5 +412,29 @@ test.skipIf(!isLinux)(
     await readFile(path); // gives up the lock of SQLite, which names its owner
 
     await expect(disk.forReading().lock(path)).rejects.toMatchObject({ code: "DISK_LOCKED" });
+  },
+);
+
+test.skipIf(!canMount)(
+  "a writer of the same inode on another device keeps no reader out",
+  async () => {
+    // Each new tmpfs numbers its inodes from the start.
+    const program = `import { execFileSync } from "node:child_process";
+    import { writeFileSync } from "node:fs";
+    import { lockFile, shareLock } from "${new URL("../src/file-lock.ts", import.meta.url).href}";
+    const [written, read] = process.argv.slice(1).map((folder) => {
+      execFileSync("mount", ["-t", "tmpfs", "none", folder]);
+      writeFileSync(folder + "/lock", "");
+      return folder + "/lock";
+    });
+    const lock = await lockFile(written);
+    for (const path of [written, read]) console.log(await shareLock(path).then(() => "shared", ({ code }) => code));
+    await lock.release();`;
+    const folders = [await tempFolder(), await tempFolder()];
+
+    const command = ["-rm", process.execPath, "--input-type=module", "-e", program, ...folders];
+    const { stdout } = spawnSync("unshare", command, { encoding: "utf8" });
+
+    expect(stdout).toBe("DISK_LOCKED\nshared\n");
   },
 );

@@ -10,7 +10,7 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { createNodeEnvironment } from "@kvs/node";
 import { type Database } from "@kvs/protocol";
-import { open } from "@kvs/query";
+import { open, openEngine } from "@kvs/query";
 import { bundled } from "@kvs/server-app/testing";
 import { runCases, suiteFor } from "../run-suite.ts";
 import { ServerCluster } from "../server-cluster.ts";
@@ -20,6 +20,7 @@ import { ServerProcess } from "../server-process.ts";
 export const CHECKS: ReadonlyMap<string, (folder: string) => Promise<void>> = new Map([
   ["kill", checkKill],
   ["shared", checkShared],
+  ["read-only", checkReadOnly],
   ["cluster", checkCluster],
   ["kvsctl", checkKvsctl],
   ["paths", checkPaths],
@@ -73,6 +74,19 @@ async function checkShared(folder: string): Promise<void> {
   await using database = await open(folder);
   await owner.checkIn(database);
   await joined.checkIn(database);
+}
+
+/** A writer keeps readers out, and readers do not keep each other out. */
+async function checkReadOnly(folder: string): Promise<void> {
+  const writer = new Writer(folder, "writer", {});
+  await writer.wrote(5);
+  await assert.rejects(open(folder, { readOnly: true }), { code: "DISK_LOCKED" });
+  await writer.kill();
+
+  await using reader = await open(folder, { readOnly: true });
+  const other = await openEngine(createNodeEnvironment(), { path: folder, readOnly: true });
+  await writer.checkIn(reader);
+  await other.close();
 }
 
 /** The leader is killed, and comes back so far behind that a snapshot replaces its store. */
