@@ -799,6 +799,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      '@kvs/node':
+        specifier: workspace:*
+        version: link:../node
       '@kvs/txn':
         specifier: workspace:*
         version: link:../txn
@@ -806,9 +809,6 @@ importers:
         specifier: 'catalog:'
         version: 11.2.0
     devDependencies:
-      '@kvs/node':
-        specifier: workspace:*
-        version: link:../node
       '@kvs/sim':
         specifier: workspace:*
         version: link:../sim

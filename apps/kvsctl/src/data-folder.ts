@@ -7,7 +7,7 @@
  * If an application has the folder open as shared, its process answers instead.
  */
 import { type Environment, KvsError, isKvsError } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
+import { createNodeEnvironment, withoutLinks } from "@kvs/node";
 import {
   type Database,
   type HostedDatabase,
@@ -69,7 +69,7 @@ async function openOn(
   access: FolderAccess,
 ): Promise<DataFolder> {
   const { dataDir } = flags;
-  const path = callersPath(dataDir);
+  const path = withoutLinks(callersPath(dataDir));
   const found = await environment.disk.stat(path);
   if (found?.type !== "directory") {
     const problem = found === undefined ? `there is no folder ${dataDir}` : `${dataDir} is a file`;
@@ -82,7 +82,7 @@ async function openOn(
   if (encryption.encryption === undefined) await keysOf(environment, store.path, flags); // names the flags if it needs keys
   refuseStale(dataDir, stopped, access);
   if (log !== undefined && memberCount === 1 && follower === undefined) {
-    const node = await openAlone(environment, flags);
+    const node = await openAlone(environment, { ...flags, dataDir: path });
     const served = { databases: node, clusterControl: node, nodeId: node.name };
     return { open: (name) => node.open(name), close: () => node.close(), served };
   }

@@ -1,6 +1,7 @@
 /** Reaches a folder that an application has open as shared, through the process that owns it. */
 import { toHex } from "@kvs/codec";
 import { type Environment, isKvsError } from "@kvs/env";
+import { withoutLinks } from "@kvs/node";
 import { ExecutorDatabase, type HostedDatabase, checkDatabaseName } from "@kvs/protocol";
 import { identifyFile } from "@kvs/query";
 import { SharedFolder } from "@kvs/sharing";
@@ -17,7 +18,7 @@ export async function joinShared(
   environment: Environment,
   flags: FolderFlags,
 ): Promise<DataFolder | undefined> {
-  const path = callersPath(flags.dataDir);
+  const path = withoutLinks(callersPath(flags.dataDir));
   if ((await environment.disk.stat(path))?.type !== "directory") return undefined;
   const request = { store: { path, ...encryptionOf(flags) }, identify: () => identifyFile(path) };
   const shared = await SharedFolder.visit(environment, request).catch((error: unknown) => {

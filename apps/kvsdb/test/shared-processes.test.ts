@@ -160,8 +160,9 @@ test("the examples of docs/sharing.md print what they say", async () => {
   expect(stdout).toBe(`${/\/\/ → (.*)/.exec(page)![1]}\n`);
 }, 300_000);
 
-test("a joined process flushes the continuous backup, and continues it as the next owner", async () => {
-  const options = { shared: true, backupTo: join(root, "backups") };
+test("a joined process flushes the continuous backup, and continues it as the next owner after its link is gone", async () => {
+  await symlink(await mkdtemp(join(root, "kept-")), join(root, "link"), "junction");
+  const options = { shared: true, backupTo: join(root, "link", "backups") };
   const owner = await open(folder, options);
   Reflect.deleteProperty(globalThis, Symbol.for("kvsdb.openFolders")); // the next open is then like that of another thread
   await expect(open(folder, { shared: true })).rejects.toThrow("another setting of backupTo");
@@ -172,6 +173,7 @@ test("a joined process flushes the continuous backup, and continues it as the ne
   await backup.flush();
   const { archivedVersion, timeline } = backup.status();
   expect(await backup.take()).toMatchObject({ timeline, version: archivedVersion });
+  await unlink(join(root, "link"));
   await owner.close();
   const second = await joined.kv.put("key", 2);
   await backup.flush();

@@ -182,3 +182,16 @@ test("a folder with more names than one turn sorts is listed in order", async ()
 
   expect(listed).toEqual(names.toSorted().slice(2, 502));
 });
+
+test("a target that was opened through a link outlives the link", async () => {
+  const [kept, release] = [await tempFolder(), await tempFolder()];
+  await fs.symlink(kept, join(release, "link"), "junction");
+  const store = openTarget(join(release, "link", "backups"));
+  await namesIn(store, "");
+
+  await fs.unlink(join(release, "link"));
+  await store.create("a/b", BYTES);
+
+  expect(await namesIn(openTarget(join(kept, "backups")), "")).toEqual(["a/b"]);
+  expect(await fs.readdir(release)).toEqual([]);
+});

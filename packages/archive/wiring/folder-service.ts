@@ -10,11 +10,13 @@
  *    continue the backup on the disk below the mount point. The very same folder may have been emptied, and is then used again.
  * 4. At most two calls of the file system are under way. Each call on a hung mount blocks one of Node's four threads for
  *    files, and the database needs the others for its own writes.
+ * 5. Links on the way to the folder are followed once, before any other call, so that the target outlives them.
  */
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { followLinks } from "@kvs/node";
 import { type ListedObject, isObjectName } from "../src/object-store.ts";
 import { type Failure, type Service, refusal, wordOf } from "./service.ts";
 
@@ -42,8 +44,7 @@ const NO_LINKS: readonly string[] = ["EPERM", "ENOTSUP", "ENOSYS", "EXDEV", "EIS
 export class FolderService implements Service {
   readonly mayOverwrite: boolean = false;
   readonly isLocal: boolean = true;
-  readonly #root: string;
-  readonly #uploads: string;
+  #root: string;
   /** Long writes have a queue of their own, so that log segments do not wait behind the parts of a full backup. */
   readonly #longWrites = new CallQueue();
   readonly #calls = new CallQueue();
@@ -54,7 +55,11 @@ export class FolderService implements Service {
 
   constructor(root: string) {
     this.#root = root;
-    this.#uploads = join(root, UPLOADS);
+    void this.#calls.run(async () => (this.#root = await followLinks(root)));
+  }
+
+  get #uploads(): string {
+    return join(this.#root, UPLOADS);
   }
 
   async put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {

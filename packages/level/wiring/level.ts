@@ -1,5 +1,5 @@
 import { type Environment, MemoryDisk } from "@kvs/env";
-import { canonicalPath, createNodeEnvironment } from "@kvs/node";
+import { createNodeEnvironment, withoutLinks } from "@kvs/node";
 import { StoreLevel, type StoreLevelOptions, type StoreOpenOptions } from "../src/store-level.ts";
 
 /** The location that means: keep everything in memory. */
@@ -32,7 +32,7 @@ export class Level<K = string, V = string> extends StoreLevel<K, V> {
     }
     const environment = createNodeEnvironment();
     if (location !== IN_MEMORY)
-      super({ ...environment, canonicalPath }, { path: location }, options);
+      super({ ...environment, canonicalPath: withoutLinks }, { path: location }, options);
     else super(inMemory(environment), { path: "memory", ...SMALL_LOG }, options);
   }
 }

@@ -15,4 +15,4 @@ export {
 export { renameFile } from "./windows-files.ts";
 export { variableKeyProvider } from "./variable-key-provider.ts";
 export { type KeySource, keyProvider, parseKeySource } from "./key-source.ts";
-export { canonicalPath, withoutLinks } from "./folder-links.ts";
+export { canonicalPath, followLinks, withoutLinks } from "./folder-links.ts";

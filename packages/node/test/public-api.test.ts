@@ -13,6 +13,7 @@ test("the package exports these names", () => {
       "createThreadedCompressors",
       "createThreadedNetwork",
       "fileKeyProvider",
+      "followLinks",
       "keyProvider",
       "newMasterKeyLine",
       "parseKeySource",

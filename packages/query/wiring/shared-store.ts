@@ -10,7 +10,7 @@
 import { existsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { type Environment, KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
-import { canonicalPath } from "@kvs/node";
+import { canonicalPath, withoutLinks } from "@kvs/node";
 import { DEFAULT_DATABASE, badArgument } from "@kvs/protocol";
 import { dataKeysOf, storePaths } from "@kvs/txn";
 import { type EmbeddedDatabase } from "../src/engine/backup-options.ts";
@@ -141,7 +141,7 @@ class SharedStore implements JoinableStore {
         ...options,
         ...storeHistoryOf(options),
         path,
-        ...(options.readOnly === true && { temporaryPath: tmpdir() }),
+        ...(options.readOnly === true && { temporaryPath: withoutLinks(tmpdir()) }),
         onFailure,
       };
       this.#opened = await opener(this.#environment, {
@@ -159,13 +159,13 @@ class SharedStore implements JoinableStore {
     });
   }
 
-  /** A wrong setting fails now, also in a process that starts the backup only when it takes a shared folder over. */
+  /** A wrong setting fails now, and links are followed now, also in a process that starts the backup only when it takes a shared folder over. */
   async #planBackup(url: string): Promise<FolderRequest["backup"]> {
     const { planBackup } = await import("./start-backup.ts");
     const plan = (): BackupPlan =>
       planBackup(this.#environment, this.#place.key, url, this.#options);
-    plan();
-    return { url, plan };
+    const unused = [plan()];
+    return { url, plan: () => unused.pop() ?? plan() };
   }
 
   isInFolder(): boolean {

@@ -8,6 +8,7 @@ import {
   parseSchedule,
 } from "@kvs/archive";
 import { type Environment, type KvsError } from "@kvs/env";
+import { withoutLinks } from "@kvs/node";
 import { type Store } from "@kvs/txn";
 import { type RunningBackup, uploadIntervalMsOf } from "../src/engine/backup-options.ts";
 import { DeletionNames } from "../src/engine/deletion-names.ts";
@@ -26,7 +27,8 @@ export function planBackup(
   options: OpenOptions,
 ): BackupPlan {
   const { backup = {}, encryption } = options;
-  const { schedule, keepFor, verifySchedule, scratchDir: scratchPath = path, takeOver } = backup;
+  const { schedule, keepFor, verifySchedule, scratchDir, takeOver } = backup;
+  const scratchPath = scratchDir === undefined ? path : withoutLinks(scratchDir);
   const {
     holdBytes = HOLD_BYTES_DEFAULT,
     keyProvider = encryption?.provider,
