@@ -22,13 +22,11 @@ test.each(["all", "narrow"])(
       console.log(path);
     }`;
 
-    const printed = execFileSync(process.execPath, [
-      ...rights,
-      "--input-type=module",
-      "-e",
-      program,
-      link,
-    ]);
+    const printed = execFileSync(
+      process.execPath,
+      [...rights, "--input-type=module", "-e", program, link],
+      { cwd: release },
+    );
 
     expect(String(printed)).toBe(`${kind === "all" ? kept : link}\n`.repeat(2));
   },
