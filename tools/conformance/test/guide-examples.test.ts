@@ -9,6 +9,8 @@ import { beforeAll, expect, test } from "vitest";
 const ROOT = join(import.meta.dirname, "../../..");
 const EXAMPLES = /^```tsx?\n(.*?)^```$/gms;
 const IMPORTS = /^import [^;]*;/gm;
+/** Without a build, the sources stand in for the declarations. They have settings of their own, under which the lint checks them. */
+const OF_SOURCES = /^(?:\.\.\/)+(?:packages|apps)\/[\w-]+\/(?:src|wiring)\//;
 
 /** The examples of docs/api.md are programs of their own, which api-page.test.ts compiles. */
 const PAGES = globSync(["README.md", "docs/*.md", "docs/operating/*.md"], { cwd: ROOT })
@@ -45,6 +47,7 @@ beforeAll(async () => {
     await writeFile(join(folder, "tsconfig.json"), JSON.stringify(readersConfig()));
     const { stdout } = spawnSync("tsc", ["--pretty", "false"], { cwd: folder, encoding: "utf8" });
     for (const complaint of stdout.split(/\n(?=\S)/).filter((each) => each.trim() !== "")) {
+      if (OF_SOURCES.test(complaint)) continue;
       const [, at, line, message] = /^(\d+)\.tsx\((\d+),\d+\): (.*)/s.exec(complaint) ?? [];
       if (message === undefined) throw new Error(complaint);
       const text = programs[Number(at)]!.split("\n")[Number(line) - 1]!.trim();
