@@ -258,14 +258,19 @@ export interface IndexOf<T> extends IndexOptions {
 }
 
 /** An inferred type may have more members than its constraint, so the unknown ones are ruled out by name. */
-type WithKnownPaths<Indexes, D> = {
+type WithKnownPaths<Indexes, D, Index = unknown> = {
   readonly [At in keyof Indexes]: Indexes[At] extends {
     readonly key: infer Key extends Readonly<Record<string, IndexOrder>>;
   }
-    ? IndexOptions & {
-        readonly key: { readonly [Name in Exclude<keyof Key, Path<D> | WildcardPath<D>>]: never };
-      }
-    : unknown;
+    ? Index &
+        IndexOptions & {
+          readonly key: {
+            readonly [
+              Name in Exclude<keyof Key, Path<D> | WildcardPath<D>>
+            ]: `the schema has no field ${Name & string}`;
+          };
+        }
+    : Index;
 };
 
 /** The names of such indexes. Types do not keep the order of members, so a compound index gets a pattern. */
@@ -574,12 +579,39 @@ export interface HasCollections {
     name: string,
     options?: LooseOptions<T, Id>,
   ): Collection<T, Id>;
+  /** Takes no call that the others refuse. It is there for the compiler's messages. */
+  collection<T extends object, Id = string, Schema = unknown, const Indexes = unknown>(
+    name: string,
+    options?: LastOptions<T, Id, Schema, Indexes>,
+  ): Collection<T, Id>;
 }
 
-/** For `any` there is nothing to check. So a class with only the last overload, as the first release had it, still fits. */
+/** For `any` there is nothing to check. So a class with only the loose overload, as the first release had it, still fits. */
 type Checked<T extends object, Id, Index extends string> = unknown extends T
   ? Collection<T, Id>
   : TypedCollection<T, Id, Index>;
+
+/**
+ * When no overload fits, the compiler reports on the last one alone. So with a zod schema that one repeats the check of the
+ * indexes, whose error then names the misspelt field.
+ */
+type LastOptions<T extends object, Id, Schema, Indexes> = unknown extends Schema
+  ? LooseOptions<T, Id>
+  : [Schema] extends [StandardSchema<infer D extends object>]
+    ? Omit<CollectionOptions<D, IdOf<D>>, "schema" | "indexes"> & {
+        readonly schema: Schema;
+        /** No call has it. Otherwise the compiler may prefer this overload for a correct call, and lose the type of the documents. */
+        readonly "~unfit": never;
+        // The first branch only lets the compiler infer `Indexes`. As a part of the type, it would allow every member that it has.
+        readonly indexes?: [Indexes] extends [never]
+          ? Indexes
+          : CheckedIndexes<Indexes, Found<D, IdOf<D>>>;
+      }
+    : LooseOptions<T, Id>;
+
+type CheckedIndexes<Indexes, D> = [Indexes] extends [readonly IndexOf<D>[]]
+  ? NoInfer<WithKnownPaths<Indexes, D, IndexOf<D>>>
+  : readonly IndexOf<D>[];
 
 /** A mistake in the options of a typed collection must not fall through to the loose one. */
 type LooseOptions<T extends object, Id> = Omit<CollectionOptions<T, Id>, "schema"> & {
