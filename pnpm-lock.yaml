@@ -120,6 +120,9 @@ catalogs:
     abstract-level:
       specifier: 3.1.1
       version: 3.1.1
+    acorn:
+      specifier: 8.19.2
+      version: 8.19.2
     ajv:
       specifier: 8.21.0
       version: 8.21.0
@@ -359,6 +362,9 @@ importers:
       abstract-level:
         specifier: 3.1.1
         version: 3.1.1
+      acorn:
+        specifier: 8.19.2
+        version: 8.19.2
       cli-progress:
         specifier: 3.12.0
         version: 3.12.0
@@ -479,6 +485,9 @@ importers:
       '@peculiar/x509':
         specifier: 'catalog:'
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      acorn:
+        specifier: 'catalog:'
+        version: 8.19.2
       cli-progress:
         specifier: 'catalog:'
         version: 3.12.0
@@ -4645,6 +4654,11 @@ packages:
   abstract-level@3.1.1:
     resolution: {integrity: sha512-CW2gKbJFTuX1feMvOrvsVMmijAOgI9kg2Ie9Dq3gOcMt/dVVoVmqNlLcEUCT13NxHFMEajcUcVBIplbyDroDiw==}
     engines: {node: '>=18'}
+
+  acorn@8.19.2:
+    resolution: {integrity: sha512-UlXz1bm+5jr58+6wbIbp2doUeFW8j+aQzLQjdP5o3jymYJ4GzQcYgqEKrMXG+4GSaQ3UB6pF6TmtxQwLmLq6gA==}
+    engines: {node: '>=0.4.0'}
+    hasBin: true
 
   agent-base@9.0.1:
     resolution: {integrity: sha512-X+DyIGm74CngI4yfZLr3L5Ck5SoH2ItAXirT5iqP92UckAY4pCeTwRDTX+RclaCtO7WkTMP+OcHIHQ4qcDxPeA==}
@@ -9718,6 +9732,8 @@ snapshots:
       level-transcoder: 1.0.1
       maybe-combine-errors: 1.0.0
       module-error: 1.0.2
+
+  acorn@8.19.2: {}
 
   agent-base@9.0.1: {}
 

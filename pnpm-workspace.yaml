@@ -58,6 +58,7 @@ catalog:
   "@opentelemetry/sdk-trace": 3.1.2
   # The last version with code generated from OTLP's own definitions. Tests decode with it what the server sends.
   otlp-definitions: npm:@opentelemetry/otlp-transformer@0.203.0
+  acorn: 8.19.2
   bson: 7.4.0
   classic-level: 3.0.0
   commander: 15.1.0

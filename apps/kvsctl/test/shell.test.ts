@@ -6,7 +6,6 @@ import { KvsError } from "@kvs/env";
 import { open } from "@kvs/query";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { type Invocation, newInvocation } from "../src/invocation.ts";
-import { CallOrder } from "../src/shell/call-order.ts";
 import { Completer } from "../src/shell/completer.ts";
 import { Evaluator, isIncomplete } from "../src/shell/evaluator.ts";
 import { History } from "../src/shell/history.ts";
@@ -78,6 +77,10 @@ describe("scripts", () => {
 
   test.each([
     ['print(1)\nuse default\nawait db.users.insert({ _id: "ada" })\nprint(2)', /3: .*DUPLICATE_ID/],
+    [
+      'print(1)\nfunction add(_id) {\n  db.users.insert({ _id })\n}\nadd("ada")\nprint(2)',
+      /5: .*DUPLICATE_ID/,
+    ],
     ["print(1)\nnothing.here", /2: ReferenceError: nothing is not defined/],
     ["print(1)\nuse default\n\nprint(1 2)", /4: SyntaxError: /],
   ])("an error ends a script with exit code 1, and names its line: %#", async (code, message) => {
@@ -88,7 +91,9 @@ describe("scripts", () => {
   });
 
   test("a write that fails and is not awaited fails the script", async () => {
-    expect(await run("shell", "--eval", 'db.users.insert({ _id: "ada" }); 1')).toMatchObject({
+    expect(
+      await run("shell", "--eval", 'db.users.insert({ _id: "ada" }).then(print); 1'),
+    ).toMatchObject({
       exitCode: 1,
       stderr: expect.stringMatching(/^kvsctl: not awaited: .*DUPLICATE_ID/) as string,
     });
@@ -172,18 +177,46 @@ describe("what a user of mongosh types", () => {
     expect(await db.collection("done").indexes()).toHaveLength(1);
   });
 
-  test("calls that are awaited together run together", async () => {
-    const order = new CallOrder();
-    const { promise: second, resolve } = Promise.withResolvers<string>();
-
-    const both = Promise.all([order.run("a", () => second, []), order.run("b", resolve, ["b"])]);
-
-    expect(await both).toEqual(["b", undefined]);
+  test.each([
+    ["const u = db.users.findOne({ age: 36 }); u.address.city", "London"],
+    ["db.users.find().toArray().length + db.users.countDocuments()", "4"],
+    ['db.users.findOne({ age: 1 }) ? "found" : "absent"', "absent"],
+    ["db.users.find().forEach((d) => db.copied.insertOne(d)); db.copied.count()", "2"],
+    ['function ageOf(_id) { return db.users.findOne({ _id }).age }; ageOf("ada") + 1', "37"],
+    ["db.users.distinct('age').filter((age) => db.users.count({ age: { $gt: age } }))", "[7]"],
+    ["let sum = 0; for (const { age } of db.users.find()) sum += age; sum", "43"],
+    ["Array.from(db.users.find(), (user) => user.age)", "[36,7]"],
+    ["[...db.users.find().map((user) => user.age)]", "[36,7]"],
+    [
+      "const c = db.users.find(); let ids = ''; while (c.hasNext()) ids += c.next()._id; [ids, c.next()]",
+      '["adabob",null]',
+    ],
+    ["const rest = db.users.find(); rest.next(); rest.hasNext(); rest.toArray().length", "1"],
+    ['try { db.users.insert({ _id: "ada" }) } catch ({ code }) { code }', "DUPLICATE_ID"],
+    [
+      'use("elsewhere"); sleep(1); db.getName() + db.getSiblingDB("default").users.count()',
+      "elsewhere2",
+    ],
+    [
+      'db.kv.put("n", 1); db.transaction((tx) => { tx.put("n", tx.kv.get("n") + 1) }); db.kv.get("n") + 1',
+      "3",
+    ],
+    [
+      'const t = db.begin(); const seen = t.collection("users").find().limit(1).count(); t.rollback(); seen + 1',
+      "2",
+    ],
+    ["Array.isArray(db.operations().list().operations)", "true"],
+  ])("%s needs no await", async (code, expected) => {
+    expect(await evaluated(code)).toEqual([expected]);
   });
 
   test.each([
-    ["db.users.findOne().age", "findOne gives a promise; write (await"],
-    ["db.users.countDocuments() > 1", "countDocuments gives a promise"],
+    [
+      "[1, 2].sort((a, b) => db.users.count({ a }) - b)",
+      "cannot wait for the database in the callback of sort",
+    ],
+    ["const late = { n: db.users.count() }; await db.users.insert(late)", "romise"],
+    ["db.users.findOne().age()", "TypeError: (…).age is not a function"],
     ["db.users.find({ filter: { age: 7 }, limt: 1 })", "did you mean limit?"],
     ['db.users.find({ comment: "x" })', "find({ filter: { comment:"],
     ["db.users.remove()", "filter"],

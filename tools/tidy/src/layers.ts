@@ -150,6 +150,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   "apps/kvsctl": [
     "@peculiar/x509",
     "reflect-metadata/lite",
+    "acorn",
     "cli-progress",
     "cli-table3",
     "commander",

@@ -5,6 +5,8 @@
  */
 import { type Runtime, Session } from "node:inspector";
 import { Script, createContext } from "node:vm";
+import { withImplicitAwait } from "./implicit-await.ts";
+import { Waiting } from "./pending.ts";
 
 /** The name of the code in stack traces. */
 const SOURCE_URL = "kvsctl-input";
@@ -23,13 +25,15 @@ export class Evaluator {
 
   constructor() {
     this.#session.connect();
+    // It stays after `close`, because a timer of the user's may still run.
+    Object.defineProperty(globalThis, "$kvs", { value: new Waiting(), configurable: true });
   }
 
-  /** @throws {Error} `ERR_SCRIPT_EXECUTION_INTERRUPTED` after a SIGINT that came before the code's first `await`. */
+  /** @throws {Error} `ERR_SCRIPT_EXECUTION_INTERRUPTED` after a SIGINT that came before the code's first wait. */
   evaluate(code: string): Promise<Outcome> {
     // As a statement, `{ a: 1 }` would be a block with a label.
     const isObject = /^\s*\{[^]*\}\s*$/.test(code) && problemOf(`(${code})`) === undefined;
-    const expression = `${isObject ? `(${code})` : code}\n//# sourceURL=${SOURCE_URL}`;
+    const expression = `${withImplicitAwait(isObject ? `(${code})` : code)}\n//# sourceURL=${SOURCE_URL}`;
     const { promise, resolve, reject } = Promise.withResolvers<Runtime.EvaluateReturnType>();
     const parameters = { expression, replMode: true, objectGroup: SOURCE_URL };
     this.#breakable["run"] = (): void =>

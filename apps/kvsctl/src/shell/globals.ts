@@ -18,6 +18,7 @@ import {
 } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { CommandFailure, callersPath } from "../invocation.ts";
+import { pending } from "./pending.ts";
 import { harmlessConsole } from "./printer.ts";
 
 const VALUE_TYPES = {
@@ -47,13 +48,13 @@ const MONGOSH_VALUES: Readonly<Record<string, (...values: never[]) => unknown>> 
     ),
 };
 
-export const HELP: string = `Type JavaScript. Promises and cursors are shown without await; to use a result, await it.
+export const HELP: string = `Type JavaScript. The shell waits for calls of the database, with or without await.
 
   db.people.find({ age: { $gt: 30 } }, { name: 1 })   as in mongosh
   db.people.find({ filter: { age: 36 }, limit: 5 })   as in the library
   db.people.updateOne({ _id: "ada" }, { $inc: { age: 1 } })
   db.people.search("ada lovelace")
-  const n = await db.people.count()
+  const n = db.people.count()
   db.kv.get("key")
 
   use NAME           switch to another database
@@ -83,7 +84,7 @@ export function installGlobals(own: Readonly<Record<string, unknown>>): () => vo
     console,
     print: (...values: unknown[]) => console.log(...values),
     printjson: (...values: unknown[]) => console.log(...values),
-    sleep: (ms: number) => sleep(ms),
+    sleep: (ms: number) => pending(sleep(ms)),
     require: createRequire(callersPath("shell.js")),
     toJson,
     fromJson,

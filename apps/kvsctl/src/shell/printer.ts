@@ -7,6 +7,7 @@ import { isKvsError } from "@kvs/env";
 import { explain } from "../explain.ts";
 import { CommandFailure } from "../invocation.ts";
 import { type Output, harmless } from "../output.ts";
+import { withoutRewriting } from "./pending.ts";
 
 const PAGE_RESULTS = 20;
 
@@ -101,7 +102,9 @@ export function harmlessConsole(): Console {
 export function describeError(error: unknown): string {
   if (isKvsError(error) || error instanceof CommandFailure || error instanceof UnfitValue)
     return harmless(explain(error));
-  return harmless(error instanceof Error ? String(error) : `uncaught ${inspect(error)}`);
+  return harmless(
+    error instanceof Error ? withoutRewriting(String(error)) : `uncaught ${inspect(error)}`,
+  );
 }
 
 function isAsyncIterable(value: unknown): value is AsyncIterable<unknown> {

@@ -16,7 +16,6 @@ import type { DataFolder } from "../data-folder.ts";
 import { type Guard, guardedDatabase } from "../guarded-database.ts";
 import { type Invocation, connectTo, folderOf } from "../invocation.ts";
 import { killOwnOperations, uniqueClientName } from "../own-operations.ts";
-import { CallOrder } from "./call-order.ts";
 import { shellDatabase } from "./shell-database.ts";
 
 /** A loop that catches every error would never let the prompt run, were its requests refused at once. */
@@ -32,7 +31,6 @@ export class ShellConnection {
   /** A database stays open after `use`, because variables may hold its collections. */
   readonly #databases = new Map<string, Database>();
   readonly #connections: ConnectedDatabase[] = [];
-  readonly #order = new CallOrder();
   #current!: Database;
   #writeCount = 0;
 
@@ -77,13 +75,11 @@ export class ShellConnection {
 
   /** Kills what runs on the server. @returns `false` if that could not be done. */
   async kill(): Promise<boolean> {
-    this.#order.forget();
     const [connection] = this.#connections;
     return connection === undefined || killOwnOperations(connection, this.#clientName);
   }
 
   async close(): Promise<void> {
-    await this.#order.settled();
     await Promise.all(this.#connections.map((connection) => connection.close()));
     await this.#folder?.close();
   }
@@ -92,7 +88,7 @@ export class ShellConnection {
     if (name !== undefined) checkDatabaseName(name);
     const database =
       this.#databases.get(name ?? "") ??
-      shellDatabase(await this.#open(name), this.#order, (other) => this.#databaseOf(other));
+      shellDatabase(await this.#open(name), (other) => this.#databaseOf(other));
     this.#databases.set(database.name, database);
     return database;
   }

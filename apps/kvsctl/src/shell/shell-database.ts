@@ -2,7 +2,7 @@
  * What the shell calls `db`: the library's database, which also takes the calls of mongosh. Where both have a call of one name,
  * arguments that the library takes keep their meaning, and the others are read as mongosh reads them.
  */
-import { inspect, isDeepStrictEqual } from "node:util";
+import { inspect, isDeepStrictEqual, types } from "node:util";
 import {
   type AggregateCursor,
   type Collection,
@@ -13,7 +13,7 @@ import {
   type IndexFields,
 } from "@kvs/protocol";
 import { CommandFailure } from "../invocation.ts";
-import { type CallOrder, isPlain } from "./call-order.ts";
+import { pending } from "./pending.ts";
 
 type Method = (...values: never[]) => unknown;
 type Methods = Readonly<Record<string, Method>>;
@@ -23,14 +23,6 @@ type Options = Record<string, unknown>;
 const CALLS_AND_COLLECTIONS: ReadonlySet<string> = new Set(
   "users operations tenants documents stats collections".split(" "),
 );
-/** The library's calls that give a promise, and wait for their turn. */
-const DATABASE_CALLS = "createCollection changeCollection renameCollection dropDatabase".split(" ");
-const COLLECTION_CALLS = (
-  "insertOne insertMany get getDocument delete drop count countDocuments estimatedDocumentCount distinct search complete " +
-  "updateOne updateMany replaceOne deleteOne deleteMany findOneAndUpdate findOneAndReplace findOneAndDelete bulkWrite " +
-  "createIndex indexes setSchema schema checkSchema dropSchema"
-).split(" ");
-const CURSOR_CALLS = ["toArray", "first", "count", "explain"];
 const READ_OPTIONS: ReadonlySet<string> = new Set(["exact", "consistency", "maxStalenessMs"]);
 
 /**
@@ -40,22 +32,21 @@ const READ_OPTIONS: ReadonlySet<string> = new Set(["exact", "consistency", "maxS
  */
 export function shellDatabase(
   database: Database,
-  order: CallOrder,
   open: (name: string) => Promise<Database>,
 ): Database {
   const collection = (...given: Parameters<Database["collection"]>): object =>
-    shellCollection(database, database.collection(...given) as Collection<object>, order);
+    shellCollection(database, database.collection(...given) as Collection<object>);
   const named = (name: string): object => collection(name);
   const own = {
     collection,
     getCollection: named,
     getName: () => database.name,
-    ...inOrder(order, {
-      ...bound(database, DATABASE_CALLS),
-      getCollectionNames: async () => (await database.collections()).map(({ name }) => name),
-      getCollectionInfos: ({ name }: { name?: string } = {}) => database.collections(name),
-      getSiblingDB: open,
-    }),
+    getCollectionNames: async () => (await database.collections()).map(({ name }) => name),
+    getCollectionInfos: ({ name }: { name?: string } = {}) => database.collections(name),
+    getSiblingDB: open,
+    begin: async (...given: []) => extended(await database.begin(...given)),
+    transaction: (...given: unknown[]) =>
+      database.transaction(...(given.map(withShellTransaction) as [never])),
   };
   Object.defineProperty(database, inspect.custom, { value: () => `[database ${database.name}]` });
   return new Proxy(extended(database, own), {
@@ -71,11 +62,7 @@ export function shellDatabase(
   });
 }
 
-function shellCollection(
-  database: Database,
-  collection: Collection<object>,
-  order: CallOrder,
-): object {
+function shellCollection(database: Database, collection: Collection<object>): object {
   const { name } = collection;
   const find = (...given: unknown[]): Cursor<object> => collection.find(...queryOf(given));
   const aggregate = (...given: object[]): AggregateCursor<object> =>
@@ -83,17 +70,14 @@ function shellCollection(
       ? collection.aggregate(given)
       : collection.aggregate(given[0] as object[], given[1]);
   return extended(collection, {
-    find: (...given: unknown[]) => shellCursor(find(...given), order),
-    aggregate: (...given: object[]) => shellCursor(aggregate(...given), order),
+    find: (...given: unknown[]) => shellCursor(find(...given)),
+    aggregate: (...given: object[]) => shellCursor(aggregate(...given)),
     getName: () => name,
     [inspect.custom]: () => `[collection ${name}]`,
-    ...inOrder(order, {
-      ...bound(collection, COLLECTION_CALLS),
-      ...documentCalls(collection),
-      ...indexCalls(collection),
-      renameCollection: (to: string, dropTarget = false) =>
-        database.renameCollection(name, to, { dropTarget }),
-    }),
+    ...documentCalls(collection),
+    ...indexCalls(collection),
+    renameCollection: (to: string, dropTarget = false) =>
+      database.renameCollection(name, to, { dropTarget }),
   });
 }
 
@@ -204,80 +188,99 @@ function projectionOf(given: Options | undefined): object {
   return isPlain(given) && Object.keys(given).length > 0 ? { projection: given } : {};
 }
 
-/** It changes the cursor itself, because `sort` and the like return that. */
-function shellCursor(cursor: Cursor<object> | AggregateCursor<object>, order: CallOrder): object {
-  const iterate = cursor[Symbol.asyncIterator].bind(cursor);
-  const all = { [Symbol.asyncIterator]: iterate };
-  const visit = async (
-    callback: (document: object) => unknown,
-    results?: unknown[],
-  ): Promise<unknown> => {
-    for await (const document of all) {
-      const result = await order.nested(() => callback(document));
-      results?.push(result);
-    }
-    return results;
+function shellCursor(cursor: Cursor<object> | AggregateCursor<object>): object {
+  const calls = readingCalls(cursor);
+  return extended(cursor, {
+    ...calls,
+    pretty: () => cursor,
+    batchSize: () => cursor,
+    ...("project" in cursor && { projection: cursor.project.bind(cursor) }),
+    size: "count" in cursor ? () => cursor.count() : calls["itcount"],
+  });
+}
+
+/** The ways in which mongosh reads a cursor. After `hasNext` or `next`, the others go on from there. */
+function readingCalls(
+  source: AsyncIterable<unknown> & { toArray?(...given: []): Promise<unknown> },
+): Methods {
+  let begun: AsyncIterator<unknown> | undefined;
+  let ahead: Promise<IteratorResult<unknown>> | undefined;
+  const peek = (): Promise<IteratorResult<unknown>> =>
+    (ahead ??= (begun ??= source[Symbol.asyncIterator]()).next());
+  const next = (): Promise<IteratorResult<unknown>> => {
+    const step = peek();
+    ahead = undefined;
+    return step;
   };
-  const calls = bound(cursor, CURSOR_CALLS);
-  const itcount = async (): Promise<number> => {
-    let count = 0;
-    await visit(() => count++);
-    return count;
+  const rest = {
+    [Symbol.asyncIterator]: () => (begun ? { next } : source[Symbol.asyncIterator]()),
   };
-  return Object.assign(
-    cursor,
-    {
-      async *[Symbol.asyncIterator]() {
-        await order.turn();
-        yield* all;
-      },
-      pretty: () => cursor,
-      batchSize: () => cursor,
-      ...("project" in cursor && { projection: cursor.project.bind(cursor) }),
-      map: (callback: (document: object) => unknown) => {
-        const toArray = (): Promise<unknown> => order.run("toArray", () => visit(callback, []), []);
-        return {
-          toArray,
-          async *[Symbol.asyncIterator]() {
-            yield* (await toArray()) as unknown[];
-          },
-        };
-      },
+  const forEach = async (callback: (result: unknown) => unknown): Promise<void> => {
+    for await (const result of rest) await callback(result);
+  };
+  return {
+    ...rest,
+    forEach,
+    hasNext: async () => (await peek()).done !== true,
+    next: async () => ((await next()).value as unknown) ?? null,
+    toArray: async (...given: []) => {
+      if (begun === undefined && source.toArray !== undefined) return source.toArray(...given);
+      const results: unknown[] = [];
+      await forEach((result) => results.push(result));
+      return results;
     },
-    inOrder(order, {
-      ...calls,
-      forEach: (callback: (document: object) => unknown) => visit(callback),
-      size: calls["count"] ?? itcount,
-      itcount,
-    }),
-  );
+    itcount: async () => {
+      let count = 0;
+      await forEach(() => count++);
+      return count;
+    },
+    map: (callback: (result: unknown) => unknown) =>
+      readingCalls({
+        async *[Symbol.asyncIterator]() {
+          for await (const result of rest) yield callback(result);
+        },
+      }),
+  };
 }
 
-function bound(owner: object, names: readonly string[]): Methods {
-  const methods = owner as Methods;
-  return Object.fromEntries(
-    names.filter((name) => name in owner).map((name) => [name, methods[name]!.bind(owner)]),
-  );
+/** An argument of `db.transaction`. */
+function withShellTransaction(given: unknown): unknown {
+  if (typeof given !== "function") return given;
+  return (transaction: object, ...rest: unknown[]): unknown =>
+    given(extended(transaction), ...rest);
 }
 
-function inOrder(order: CallOrder, methods: Methods): Methods {
-  return Object.fromEntries(
-    Object.entries(methods).map(([name, method]) => [
-      name,
-      (...values: unknown[]) => order.run(name, method, values),
-    ]),
-  );
-}
-
-/** An object with further members, which Tab finds too. The methods of `base` have private fields, so they get it as `this`. */
-function extended<T extends object>(base: T, own: object): T {
-  return new Proxy(Object.assign(Object.create(base) as T, own), {
-    get(target, name) {
-      if (Object.hasOwn(target, name)) return Reflect.get(target, name) as unknown;
-      const member: unknown = Reflect.get(base, name);
-      return typeof member === "function" ? (member.bind(base) as unknown) : member;
+/**
+ * A handle of the library with further members, which Tab finds too. The shell waits for the promises of its methods, and for
+ * those of the handles that they give. The methods of `base` have private fields, so they get it as `this`.
+ */
+function extended<T extends object>(base: T, own: object = {}): T {
+  const handle: T = new Proxy(Object.assign(Object.create(base) as T, own), {
+    get(target, name): unknown {
+      const member: unknown = Reflect.get(Object.hasOwn(target, name) ? target : base, name);
+      if (name === "kv" && member instanceof Object) return extended(member);
+      if (typeof member !== "function" || name === "constructor") return member;
+      return (...given: unknown[]): unknown => {
+        const result: unknown = member.apply(base, given);
+        if (typeof name === "symbol" || types.isProxy(result)) return result;
+        if (result instanceof Promise) return pending(result);
+        return result === base ? handle : isHandle(result) ? extended(result) : result;
+      };
     },
   });
+  return handle;
+}
+
+/** Data are lists, or plain objects without methods. */
+function isHandle(value: unknown): value is object {
+  if (isPlain(value)) return Object.values(value).some((member) => typeof member === "function");
+  return typeof value === "object" && value !== null && !(Symbol.iterator in value);
+}
+
+function isPlain(value: unknown): value is Options {
+  return (
+    typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
+  );
 }
 
 function alsoCollection(method: object, collection: object): object {

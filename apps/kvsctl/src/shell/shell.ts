@@ -6,6 +6,7 @@ import { readText } from "../json-arguments.ts";
 import type { JsonFlags, Output } from "../output.ts";
 import { Evaluator, isIncomplete, lineOf } from "./evaluator.ts";
 import { HELP, installGlobals } from "./globals.ts";
+import { pending } from "./pending.ts";
 import { Printer, describeError } from "./printer.ts";
 import { ShellConnection } from "./shell-connection.ts";
 
@@ -94,7 +95,7 @@ export class Shell {
     this.#output = output;
     this.#printer = printer;
     this.#isInteractive = isInteractive;
-    const use = (name: string): Promise<void> => this.#use(name);
+    const use = (name: string): Promise<void> => pending(this.#use(name));
     const exit = (code?: number): never => this.#exit(code);
     this.#removeGlobals = installGlobals({ db: connection.database, use, exit, quit: exit });
     process.on("unhandledRejection", this.#reportLate);

@@ -1,0 +1,181 @@
+/**
+ * The promises for which the shell waits by itself, and what the code of implicit-await.ts calls while it runs.
+ *
+ * A promise is *pending* if a call of the database has given it, or a function of the user's that had to wait for such a call.
+ * It is a real promise, which throws and asks for `await` when it is used in place of its value.
+ */
+import { inspect } from "node:util";
+import { CommandFailure } from "../invocation.ts";
+
+type Callback = (...values: unknown[]) => unknown;
+
+/** The methods of arrays that can wait for their callback, each with the answer of the callback that ends it early. */
+const VISITS: ReadonlyMap<string, boolean | undefined> = new Map<string, boolean | undefined>([
+  ...["forEach", "map", "flatMap", "filter"].map((name) => [name, undefined] as const),
+  ...["some", "find", "findIndex", "findLast", "findLastIndex"].map(
+    (name) => [name, true] as const,
+  ),
+  ["every", false],
+]);
+/** The methods of the language that call a callback at once, and would take a promise for its answer. */
+export const CALLBACK_METHODS: ReadonlySet<string> = new Set([
+  ...VISITS.keys(),
+  ..."reduce reduceRight from sort toSorted replace replaceAll groupBy parse stringify".split(" "),
+]);
+
+const ADVICE =
+  "a call of the database gives a promise here; write await before it to use its value";
+const PENDING: object = new Proxy(Object.create(Promise.prototype) as object, {
+  get(target, key): unknown {
+    if (key === inspect.custom) return () => `[${ADVICE}]`;
+    const isUse =
+      typeof key === "string"
+        ? !(key in target)
+        : key === Symbol.toPrimitive || key === Symbol.iterator;
+    if (isUse) throw new CommandFailure(ADVICE);
+    return Reflect.get(target, key);
+  },
+});
+
+/** A pending promise with the outcome of `promise`. Its error names the line of the script that has made the call. */
+export function pending<T>(promise: Promise<T>): Promise<T> {
+  const call = new Error("the call");
+  return marked(
+    promise.catch((error: unknown) => {
+      if (error instanceof Error) error.stack += `\n${call.stack}`;
+      throw error;
+    }),
+  );
+}
+
+/** The global `$kvs`. */
+export class Waiting {
+  /** The result of the latest call. The code reads it before anything else can run. */
+  held: unknown;
+
+  hold(result: unknown): boolean {
+    this.held = result;
+    return isPending(result);
+  }
+
+  value(result: unknown): unknown {
+    return result;
+  }
+
+  atOnce(result: unknown): unknown {
+    return refusePending(
+      result,
+      "a constructor, a getter, a setter, a generator, a default value or a method with super",
+    );
+  }
+
+  /** Runs the body of a function. @returns Its result, which is pending from its first wait on. */
+  run(steps: Generator, newTarget?: unknown): unknown {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    if (newTarget !== undefined) this.atOnce(step.value);
+    return marked(finish(steps, step));
+  }
+
+  /** What `for … of`, `...` and `Array.from` go through: of a cursor, its results. */
+  items(source: unknown): unknown {
+    if (typeof source !== "object" || source === null || Symbol.iterator in source) return source;
+    return "toArray" in source ? (source as { toArray: Callback }).toArray() : source;
+  }
+
+  /** An object whose method of this name stands in for that of `owner`. */
+  on(owner: unknown, name: string): unknown {
+    const method = (owner as Record<string, Callback | undefined> | undefined)?.[name];
+    // For `then`: an earlier input may have waited for what this one takes for a promise.
+    if (!CALLBACK_METHODS.has(name)) return method === undefined ? Promise.resolve(owner) : owner;
+    const source = typeof method === "function" && Function.prototype.toString.call(method);
+    if (source !== `function ${name}() { [native code] }`) return owner;
+    return { [name]: (...values: unknown[]) => callBuiltIn(owner, method!, values) };
+  }
+}
+
+/** V8 quotes the rewritten code in messages such as "… is not a function". */
+export function withoutRewriting(message: string): string {
+  return message.replaceAll(
+    /\$kvs\.\w+(?:\(\.\.\.\)| is not a function or its return value)/g,
+    "(…)",
+  );
+}
+
+async function finish(steps: Generator, first: IteratorResult<unknown>): Promise<unknown> {
+  let step = first;
+  while (step.done !== true) {
+    step = await (step.value as Promise<unknown>).then(
+      (value) => steps.next(value),
+      (error: unknown) => steps.throw(error),
+    );
+  }
+  return step.value;
+}
+
+function callBuiltIn(owner: unknown, method: Callback, values: readonly unknown[]): unknown {
+  const { name } = method;
+  const at = VISITS.has(name) || /^reduce|sort/i.test(name) ? 0 : 1;
+  if (typeof values[at] !== "function") return method.call(owner, ...values);
+  const [callback, self] = [values[at] as Callback, values[at + 1]];
+  if (owner === Array)
+    return visit(Array.from(values[0] as unknown[]), [].map as Callback, (each, index) =>
+      callback.call(self, each, index),
+    );
+  if (name === "forEach" || (VISITS.has(name) && Array.isArray(owner)))
+    return visit(owner, method, callback.bind(self));
+  function adapted(this: unknown, first: unknown, ...rest: unknown[]): unknown {
+    if (!name.startsWith("reduce"))
+      return refusePending(callback.call(this, first, ...rest), `the callback of ${name}`);
+    return isPending(first)
+      ? marked(first.then((sum) => callback(sum, ...rest)))
+      : callback(first, ...rest);
+  }
+  return method.call(owner, ...values.with(at, adapted));
+}
+
+/**
+ * Calls a method such as `filter`. From the first pending answer on, the calls of its callback are only noted. They are then made
+ * one after the other, and the method runs again with their answers.
+ */
+function visit(owner: unknown, method: Callback, callback: Callback): unknown {
+  const ending = VISITS.get(method.name);
+  const answers: unknown[] = [];
+  const later: (() => unknown)[] = [];
+  const result = method.call(owner, (...values: unknown[]) => {
+    if (later.length > 0) later.push(() => callback(...values));
+    else {
+      const answer = callback(...values);
+      if (!isPending(answer)) return (answers[answers.length] = answer);
+      later.push(() => answer);
+    }
+    return ending === false;
+  });
+  if (later.length === 0) return result;
+  const items = Array.isArray(owner) ? owner.slice() : owner;
+  const rest = async (): Promise<unknown> => {
+    for (const call of later) {
+      const answer = call();
+      answers.push(isPending(answer) ? await answer : answer);
+      if (Boolean(answers.at(-1)) === ending) break;
+    }
+    let at = 0;
+    return method.call(items, () => answers[at++]);
+  };
+  return marked(rest());
+}
+
+function refusePending(result: unknown, place: string): unknown {
+  if (!isPending(result)) return result;
+  throw new CommandFailure(
+    `the shell cannot wait for the database in ${place}; make the call before, and keep its result in a variable`,
+  );
+}
+
+function marked<T>(promise: Promise<T>): Promise<T> {
+  return Object.setPrototypeOf(promise, PENDING) as Promise<T>;
+}
+
+function isPending(value: unknown): value is Promise<unknown> {
+  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === PENDING;
+}
