@@ -48,6 +48,14 @@ interface Namespace {
   readonly collection: string;
 }
 
+/** One element of `ops`. */
+interface Entry {
+  /** `insert`, `update` or `delete`. */
+  readonly kind: string;
+  readonly statement: Members;
+  readonly namespace: Namespace;
+}
+
 /** Statements that are committed together. */
 interface Run {
   readonly namespace: Namespace;
@@ -107,14 +115,7 @@ async function runsOf(command: Command, writes: Writes, isVerbose: boolean): Pro
   const namespaces = await writes.readList(command, "nsInfo", namespaceOf);
   const runs: Run[] = [];
   await writes.readList(command, "ops", (bytes, at) => {
-    const statement = Members.within(bytes, "bulkWrite.ops");
-    const [kind = ""] = statement.names;
-    const known = MEMBERS.get(kind);
-    if (known === undefined)
-      throw mongoError("FailedToParse", "each of bulkWrite.ops is an insert, update or delete");
-    const namespace = namespaces[statement.only(known).integer(kind) ?? statement.missing(kind)];
-    if (namespace === undefined)
-      throw mongoError("BadValue", `bulkWrite.ops.${at} names no entry of nsInfo`);
+    const { kind, statement, namespace } = entryOf(bytes, at, namespaces);
     const operation = operationOf(kind, statement, members, writes);
     const last = runs.at(-1);
     const mayJoin = !isVerbose || (kind === "insert" && last?.operations[0]!.type === "insert");
@@ -122,6 +123,33 @@ async function runsOf(command: Command, writes: Writes, isVerbose: boolean): Pro
     else runs.push({ namespace, from: at, operations: [operation] });
   });
   return runs;
+}
+
+/** Reads the one entry of a `bulkWrite` within an `explain`, whose lists are no lists of the message. */
+export async function explainedEntry(
+  bytes: Uint8Array,
+  command: Members,
+  turns: Turns,
+): Promise<Entry> {
+  const listed = command.array("nsInfo") && command.value("nsInfo");
+  const namespaces: Namespace[] = [];
+  for (const each of [listed ?? command.missing("nsInfo")].flat()) {
+    namespaces.push(namespaceOf(encodeDocument(each)));
+    await turns.wait();
+  }
+  return entryOf(bytes, 0, namespaces);
+}
+
+function entryOf(bytes: Uint8Array, at: number, namespaces: readonly Namespace[]): Entry {
+  const statement = Members.within(bytes, "bulkWrite.ops");
+  const [kind = ""] = statement.names;
+  const known = MEMBERS.get(kind);
+  if (known === undefined)
+    throw mongoError("FailedToParse", "each of bulkWrite.ops is an insert, update or delete");
+  const namespace = namespaces[statement.only(known).integer(kind) ?? statement.missing(kind)];
+  if (namespace === undefined)
+    throw mongoError("BadValue", `bulkWrite.ops.${at} names no entry of nsInfo`);
+  return { kind, statement, namespace };
 }
 
 function operationOf(

@@ -12,6 +12,7 @@ import {
   objectOf,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
+import { explainedEntry } from "./bulk-write.ts";
 import { readWhole } from "./cursors.ts";
 import { mongoError } from "./errors.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
@@ -48,6 +49,7 @@ export async function explain(command: Command, scope: Scope, turns: Turns): Pro
   };
   const inner: Command = { ...command, name: members.names[0] ?? "", body };
   if (inner.name === "aggregate") return explainPipeline(inner, scope, turns, hasFigures);
+  if (inner.name === "bulkWrite") return explainBulkWrite(inner, scope, turns, hasFigures);
   const [query, collection] = [explainedQuery(inner), collectionOf(inner)];
   try {
     const found = await scope.executor.execute(
@@ -65,6 +67,28 @@ export async function explain(command: Command, scope: Scope, turns: Turns): Pro
     const request = await viewRequest(inner, scope, { ...given, explain: true });
     return explainRequest(inner, scope, request, hasFigures);
   }
+}
+
+/** The statement names its database, whatever database the `explain` was sent to. */
+async function explainBulkWrite(
+  command: Command,
+  scope: Scope,
+  turns: Turns,
+  hasFigures: boolean,
+): Promise<Reply> {
+  const members = membersOf(command);
+  const bytes = soleStatement(members, "ops");
+  const { kind, statement, namespace } = await explainedEntry(bytes, members, turns);
+  if (kind === "insert")
+    throw mongoError("IllegalOperation", "an insert has no plan; explain an update or a delete");
+  const filter = statement.document("filter") ?? statement.missing("filter");
+  const limit = statement.flag("multi") === true ? 0 : 1;
+  const query = queryOf(members, statement, { filter, limit });
+  const { database, collection } = namespace;
+  const found = await scope.within!(database, async (executor) =>
+    executor.execute({ type: "explain", collection, query }, scope.context),
+  );
+  return { explainVersion: "1", ...describe(found, `${database}.${collection}`, hasFigures) };
 }
 
 export async function explainPipeline(
@@ -119,12 +143,16 @@ function explainedQuery(command: Command): Encoded {
     return queryOf(members, members, { filter: members.document("query"), limit: 1 });
   if (name !== "update" && name !== "delete")
     throw mongoError("CommandNotFound", `${quote(name)} is no command that can be explained`);
-  const list = members.array(`${name}s`) ?? members.missing(`${name}s`);
-  const walk = new MemberWalk(list);
-  if (walk.count !== 1) throw mongoError("InvalidLength", "explain takes one statement of a write");
-  const statement = Members.within(list.subarray(walk.to), `${name}.${name}s`);
+  const statement = Members.within(soleStatement(members, `${name}s`), `${name}.${name}s`);
   const limit = statement.integer("limit") ?? (statement.flag("multi") === true ? 0 : 1);
   return queryOf(members, statement, { filter: statement.document("q"), limit });
+}
+
+function soleStatement(members: Members, name: string): Uint8Array {
+  const list = members.array(name) ?? members.missing(name);
+  const walk = new MemberWalk(list);
+  if (walk.count !== 1) throw mongoError("InvalidLength", "explain takes one statement of a write");
+  return list.subarray(walk.to);
 }
 
 /** @param later Stages of `STAGES_OF_FIND` that follow the query. */

@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from "vitest";
+import { RawClient, startWithAccounts } from "../raw-client.ts";
 import { startGateway } from "../world.ts";
 
 const world = await startGateway();
@@ -10,6 +11,11 @@ await db
 await db.collection("c").createIndexes([{ key: { a: 1 } }, { key: { b: 1 } }]);
 
 const SET = { $set: { isSeen: true } };
+const DELETE = { delete: 1, filter: { c: 1 } };
+
+function bulk(...ops: object[]): object {
+  return { bulkWrite: 1, ops, nsInfo: [{ ns: "other.c" }, { ns: "shop.c" }] };
+}
 
 test.each<[object, object]>([
   [{ filter: { $or: [{ a: 1 }, { b: 2 }] } }, { stage: "FETCH", inputStage: { stage: "OR" } }],
@@ -32,6 +38,10 @@ test.each<[object, number]>([
   [{ update: "c", updates: [{ q: { c: 1 }, u: SET }] }, 1],
   [{ update: "c", updates: [{ q: { c: 1 }, u: SET, multi: true }] }, 100],
   [{ aggregate: "c", pipeline: [{ $match: { c: 1 } }], cursor: {} }, 100],
+  [bulk(DELETE), 1],
+  [bulk({ ...DELETE, multi: true }), 100],
+  [bulk({ ...DELETE, delete: 0 }), 0],
+  [bulk({ update: 1, filter: { c: 1 }, updateMods: SET, multi: true }), 100],
 ])("%j would take %i documents, and writes none", async (explain, nReturned) => {
   expect(await db.command({ explain })).toMatchObject({ executionStats: { nReturned } });
 
@@ -76,3 +86,24 @@ test.each<[object, string]>([
   [{ explain: { update: "c" } }, "updates"],
   [{ explain: { delete: "c", deletes: [] } }, "one statement"],
 ])("%j is refused", (command, message) => expect(db.command(command)).rejects.toThrow(message));
+
+test.each<[object, number]>([
+  [bulk(), 16],
+  [bulk(DELETE, DELETE), 16],
+  [bulk({ insert: 1, document: {} }), 20],
+  [bulk({ ...DELETE, delete: 2 }), 2],
+])("explaining %j fails with MongoDB's code %i", (explain, code) =>
+  expect(db.command({ explain })).rejects.toMatchObject({ code }),
+);
+
+test("a bulkWrite is explained with the caller's rights in the database of its statement", async () => {
+  await using own = await startWithAccounts();
+  await own.addUser("ann", ["admin@shop"]);
+  const ann = await RawClient.at(own, "ann");
+
+  const allowed = await ann.ask({ explain: bulk(DELETE) });
+  const refused = await ann.ask({ explain: bulk({ ...DELETE, delete: 0 }), $db: "shop" });
+
+  expect(allowed).toMatchObject({ queryPlanner: { namespace: "shop.c" } });
+  expect(refused).toMatchObject({ code: 13 });
+});
