@@ -1,7 +1,8 @@
 /** `explain`: KVS's plans, under the names of MongoDB's stages. A write is explained by the query that finds its documents. */
-import { MemberWalk, type Turns } from "@kvs/codec";
+import { type DocumentValue, MemberWalk, type Turns, entriesIn } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import {
+  type Aggregation,
   type Encoded,
   type Explanation,
   type IndexRead,
@@ -12,10 +13,11 @@ import {
   objectOf,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
+import { memberOf } from "../hello.ts";
 import { explainedEntry } from "./bulk-write.ts";
 import { readWhole } from "./cursors.ts";
 import { mongoError } from "./errors.ts";
-import { Members, collectionOf, membersOf } from "./members.ts";
+import { Members, collectionOf, membersOf, numberIn } from "./members.ts";
 import { pipelineOf, queryOf } from "./query.ts";
 import { aggregationOf, countParts, findParts, viewRequest, withPipeline } from "./reads.ts";
 import { isViewError } from "./views.ts";
@@ -58,14 +60,18 @@ export async function explain(command: Command, scope: Scope, turns: Turns): Pro
     );
     return {
       explainVersion: "1",
-      ...describe(found, `${command.database}.${collection}`, hasFigures),
+      ...describe(
+        withOrderOfIds(found, members.value("sort")),
+        `${command.database}.${collection}`,
+        hasFigures,
+      ),
     };
   } catch (error) {
     const partsOf = READS.get(inner.name);
     if (!isViewError(error) || partsOf === undefined) throw error;
     const given = pipelineOf(membersOf(inner), partsOf(membersOf(inner)));
     const request = await viewRequest(inner, scope, { ...given, explain: true });
-    return explainRequest(inner, scope, request, hasFigures);
+    return explainRequest(inner, scope, request, { ...given, hasFigures });
   }
 }
 
@@ -99,7 +105,7 @@ export async function explainPipeline(
 ): Promise<Reply> {
   const given = { ...(await aggregationOf(command, turns)), explain: true };
   return withPipeline(command, scope, given, (request) =>
-    explainRequest(command, scope, request as RequestOf<"aggregate">, hasFigures),
+    explainRequest(command, scope, request as RequestOf<"aggregate">, { ...given, hasFigures }),
   );
 }
 
@@ -107,7 +113,7 @@ async function explainRequest(
   command: Command,
   { executor, context }: Scope,
   request: RequestOf<"aggregate">,
-  hasFigures: boolean,
+  { pipeline, hasFigures }: Aggregation & { readonly hasFigures: boolean },
 ): Promise<Reply> {
   const [found] = await readWhole(await executor.execute(request, context), command);
   const {
@@ -119,7 +125,10 @@ async function explainRequest(
   const namespace = `${command.database}.${request.collection}`;
   // Tools look for `queryPlanner` at the top to learn whether an index is used.
   if (query !== undefined && stages.every(({ name }) => STAGES_OF_FIND.has(name))) {
-    const whole = { ...query, documentsReturned: returned, timeMs };
+    const sort = pipeline
+      .map((stage) => memberOf(stage as DocumentValue, "$sort"))
+      .findLast(Boolean);
+    const whole = { ...withOrderOfIds(query, sort), documentsReturned: returned, timeMs };
     return { explainVersion: "1", ...describe(whole, namespace, hasFigures, stages) };
   }
   if (stages.length === 0) return { explainVersion: "1" };
@@ -153,6 +162,18 @@ function soleStatement(members: Members, name: string): Uint8Array {
   const walk = new MemberWalk(list);
   if (walk.count !== 1) throw mongoError("InvalidLength", "explain takes one statement of a write");
   return list.subarray(walk.to);
+}
+
+/**
+ * Documents lie in the order of their ids, so a scan serves a sort by `_id`. MongoDB reads the index `_id_` for that. Tools
+ * that refuse a `COLLSCAN` would otherwise refuse the query for the ten newest documents, which reads only ten.
+ */
+function withOrderOfIds(explanation: Explanation, sort: DocumentValue | undefined): Explanation {
+  const { plan } = explanation;
+  const [first] = entriesIn(sort);
+  if (plan.type !== "scan" || plan.sortsDocuments || first?.[0] !== "_id") return explanation;
+  const read = { index: "_id_", bounds: { _id: "all" }, isReverse: numberIn(first[1]) === -1 };
+  return { ...explanation, plan: { ...plan, type: "id", reads: [read] } };
 }
 
 /** @param later Stages of `STAGES_OF_FIND` that follow the query. */

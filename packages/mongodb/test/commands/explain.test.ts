@@ -26,6 +26,8 @@ test.each<[object, object]>([
   ],
   [{ sort: { c: 1 } }, { stage: "SORT", inputStage: { stage: "COLLSCAN" } }],
   [{ sort: { a: -1 }, limit: 1 }, { inputStage: { indexName: "a_1", direction: "backward" } }],
+  [{ sort: { _id: -1 } }, { inputStage: { indexName: "_id_", direction: "backward" } }],
+  [{ sort: { $natural: -1 } }, { stage: "COLLSCAN" }],
 ])("the plan of %j is %j", async (query, winningPlan) => {
   const found = await db.command({ explain: { find: "c", ...query }, verbosity: "queryPlanner" });
 
@@ -68,6 +70,17 @@ test.each<[object[], string[], number]>([
     expect([names, found["executionStats"].nReturned]).toEqual([expected, nReturned]);
   },
 );
+
+test("a pipeline that only sorts by _id reads its index", async () => {
+  const found = await db
+    .collection("c")
+    .aggregate([{ $sort: { _id: 1 } }, { $limit: 1 }])
+    .explain();
+
+  expect(found).toMatchObject({
+    queryPlanner: { winningPlan: { inputStage: { indexName: "_id_", direction: "forward" } } },
+  });
+});
 
 test("the stages of a pipeline have figures only if they are asked for", async () => {
   const explain = { aggregate: "c", pipeline: [{ $group: { _id: "$c" } }], cursor: {} };
