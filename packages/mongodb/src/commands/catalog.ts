@@ -27,6 +27,7 @@ import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";
 import { clusteredNameOf, indexesOf, namedIndex } from "./indexes.ts";
 import { Members, collectionOf, membersOf, batchSizeOf } from "./members.ts";
+import { stagesGiving } from "./query.ts";
 import { estimateSize } from "./statistics.ts";
 import { createSeriesIndex, seriesChanges, seriesOptions } from "./time-series.ts";
 import { checkView, isSameCollation } from "./views.ts";
@@ -318,7 +319,7 @@ async function matching(
     if (text !== undefined) return entries.filter((entry) => entry[name] === text);
   }
   const pipeline = [
-    { $documents: { $literal: entries } },
+    ...stagesGiving(entries),
     { $match: members.value("filter") },
     { $project: { name: 1 } },
   ];

@@ -16,7 +16,7 @@ import { readWhole } from "./cursors.ts";
 import { mongoError } from "./errors.ts";
 import { figuresOfUsage } from "./latencies.ts";
 import { membersOf, numberIn } from "./members.ts";
-import { optionsOfStage, requestOver, withoutUndefined } from "./query.ts";
+import { optionsOfStage, requestOver, stagesGiving, withoutUndefined } from "./query.ts";
 
 /** Lists of writes are not among them: it would take converting a whole list to learn its length. */
 const QUERY_MEMBERS = ["filter", "query", "sort", "pipeline", "indexes", "comment"];
@@ -129,7 +129,7 @@ export async function matching(
   documents: readonly DocumentObject[],
   $match: unknown,
 ): Promise<Encoded[]> {
-  const pipeline = [{ $documents: { $literal: documents } }, { $match }];
+  const pipeline = [...stagesGiving(documents), { $match }];
   const plain = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
   const request = { ...plain, isOverAnswer: true };
   const found = await readWhole(await executor.execute(request, context), command);

@@ -22,7 +22,7 @@ import { memberOf } from "../hello.ts";
 import { errorReply, mongoError, unsupported } from "./errors.ts";
 import { membersOf, numberIn } from "./members.ts";
 import { opOf, shortMembers } from "./operations.ts";
-import { withoutUndefined } from "./query.ts";
+import { stagesGiving, withoutUndefined } from "./query.ts";
 
 export const PROFILE_COLLECTION = "system.profile";
 
@@ -129,7 +129,7 @@ export class Profiler {
       showsValues ? { ...figures, ...(decodeExact(values) as DocumentObject) } : figures,
     );
     if (numberIn(memberOf(hint, "$natural") ?? null) === -1) documents.reverse();
-    const stages = [{ $documents: { $literal: documents } }, ...pipeline];
+    const stages = [...stagesGiving(documents), ...pipeline];
     const request = aggregateRequest("", { ...options, pipeline: stages });
     if (request.type === "aggregate") return { ...request, isOverAnswer: true };
     throw mongoError(

@@ -5,6 +5,7 @@ import {
   type DocumentValue,
   bsonTypeOf,
   compareValues,
+  entriesIn,
   entriesOf,
   MemberWalk,
   decodeExact,
@@ -36,6 +37,8 @@ const ONE = encodeDocument(1);
 const RANGED_TYPES: ReadonlySet<string> = new Set("int long string objectId date".split(" "));
 /** Of a part of a query that the gateway has to decode, which it does within one turn. */
 const DECODED_LIMITS = { ...QUERY_LIMITS, maxBytes: 1 << 20 };
+/** Half of the values that the database allows in one expression. */
+const STAGE_VALUES_MAX = 10_000;
 
 /**
  * A query in the form of `queryDocument`, put together from encoded parts. The database decodes and checks it, over
@@ -159,10 +162,36 @@ export function requestOver(
   const given = ["let", "collation"].filter((name) => members.filled(name) !== undefined);
   const request = aggregateRequest("", {
     ...Object.fromEntries(given.map((name) => [name, members.value(name)])),
-    pipeline: [{ $documents: { $literal: documents } }, ...rest],
+    pipeline: [...stagesGiving(documents), ...rest],
   });
   if (request.type === "aggregate") return request;
   throw mongoError("CommandNotSupported", "statistics cannot be written by $out or $merge");
+}
+
+/** The first stages of a pipeline over these documents, in their order. One `$documents` would refuse a long list. */
+export function stagesGiving(documents: readonly DocumentObject[]): object[] {
+  const parts: DocumentObject[][] = [[]];
+  let partValues = 0;
+  for (const document of documents) {
+    const values = valueCount(document);
+    if (partValues + values > STAGE_VALUES_MAX) {
+      parts.push([]);
+      partValues = 0;
+    }
+    parts.at(-1)!.push(document);
+    partValues += values;
+  }
+  return parts.map(($literal, at) => {
+    const stage = { $documents: { $literal } };
+    return at === 0 ? stage : { $unionWith: { pipeline: [stage] } };
+  });
+}
+
+function valueCount(value: DocumentValue): number {
+  const parts: DocumentValue[] = Array.isArray(value)
+    ? value
+    : entriesIn(value).map(([, part]) => part);
+  return parts.reduce<number>((count, part) => count + valueCount(part), 1);
 }
 
 function unlessZero(number: number): Uint8Array | undefined {
