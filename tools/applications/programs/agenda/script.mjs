@@ -55,6 +55,16 @@ await step("each job runs once, whichever worker takes it", async () => {
   );
 });
 
+await step("a worker's poll passes over the finished jobs", async () => {
+  const poll = () => db.collection("system.profile").findOne({ "command.query.name": "send" });
+  await db.setProfilingLevel("all");
+  await until(poll);
+  await db.setProfilingLevel("off");
+  const { keysExamined, docsExamined } = await poll();
+  const examined = keysExamined + docsExamined;
+  assert.ok(examined < FINISHED_JOBS / 100, `it examined ${examined} keys and documents`);
+});
+
 await step("a unique job that all workers save exists once", async () => {
   await jobs.createIndex({ "data.day": 1 }, { unique: true, sparse: true });
   await everyUser((user) => {

@@ -61,6 +61,7 @@ await step("users sign in by a link, and each session finds its user", async () 
 
 await step("a link that all open at once signs in one", async () => {
   const link = await new Browser().askForLink(emailOf(0));
+  assert.equal(await count("verification_tokens"), 1);
   const emails = await everyUser(async () => {
     const browser = new Browser();
     await browser.open(link);
@@ -88,6 +89,7 @@ await step("signing out ends only that session", async () => {
 });
 
 await step("users are deleted with their accounts and sessions", async () => {
+  assert.equal(await count("accounts"), USERS);
   await everyUser(async (user) => {
     await adapter.deleteUser((await adapter.getUserByEmail(emailOf(user))).id);
   });

@@ -51,6 +51,7 @@ await step("an agent waits for approval, and another continues from its checkpoi
 });
 
 await step("a thread's checkpoints are listed from the newest, and deleted", async () => {
+  assert.equal(await db.collection("checkpoints").countDocuments(), 4 * USERS);
   await everyUser(async (user) => {
     const states = await Array.fromAsync(newAgent().getStateHistory(threadOf(user)));
     assert.deepEqual(
