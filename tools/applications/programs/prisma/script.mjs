@@ -1,20 +1,38 @@
-/**
- * Prisma makes collections with validators and indexes from a contract, and authors write through its client.
- * The script calls the library behind `prisma contract emit` and `prisma db init`, because the command line installs over 1 GB.
- */
+/** Prisma's command line makes and changes collections with validators and indexes from a contract, and authors write through its client. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { defineConfig } from "@prisma/orm-mongo/config";
-import { createMongoControlClient } from "@prisma/orm-mongo/control";
+import { spawnSync } from "node:child_process";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { acc } from "@prisma/orm-mongo/query-builder";
 import mongo from "@prisma/orm-mongo/runtime";
-import { executeContractEmit } from "@prisma/orm-toolchain/cli/control-api";
 import { MongoClient } from "mongodb";
 import { USERS, database, everyUser, finish, outcomes, step, uri } from "../steps.mjs";
 
-const config = defineConfig({ contract: `${import.meta.dirname}/contract.prisma` });
-const { files } = await executeContractEmit({ config, cwd: import.meta.dirname });
-const contractJson = JSON.parse(readFileSync(files.json, "utf8"));
+/** The script writes this file, because its imports resolve only where the application is installed. */
+const CONFIG = `
+import { defineConfig } from "@prisma/orm-mongo/config";
+import { definePrismaConfig } from "prisma/config";
+const db = { connection: process.env.DATABASE_URL };
+export default definePrismaConfig({ orm: defineConfig({ contract: "./contract.prisma", db }) });
+`;
+
+/** Runs the command line, without its telemetry and its search for updates. */
+function prisma(line) {
+  const args = ["node_modules/prisma/dist/prisma.js", ...line.split(" ")];
+  const env = { ...process.env, PRISMA_DISABLE_TELEMETRY: "1", NO_UPDATE_NOTIFIER: "1" };
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: "utf8" });
+  assert.equal(status, 0, `prisma ${line}: ${stdout.trim().split("\n").at(-1)}${stderr}`);
+}
+
+/** The runner copies the first contract into this folder again for each run. */
+function changeContract(from, to) {
+  writeFileSync("contract.prisma", readFileSync("contract.prisma", "utf8").replace(from, to));
+  prisma("contract emit");
+}
+
+writeFileSync("prisma.config.ts", CONFIG);
+rmSync("migrations", { recursive: true, force: true });
+prisma("contract emit");
+const contractJson = JSON.parse(readFileSync("contract.json", "utf8"));
 const db = mongo({ contractJson, url: uri, dbName: database });
 const { users, posts } = db.orm;
 const plain = (await new MongoClient(uri).connect()).db();
@@ -22,15 +40,8 @@ const emailOf = (user) => `user${user}@example.com`;
 let authors;
 
 await step("the database is made from the contract, and is found to match it", async () => {
-  const control = createMongoControlClient({ connection: uri });
-  const made = await control.dbInit({
-    contract: contractJson,
-    mode: "apply",
-    migrationsDir: "migrations",
-  });
-  assert.ok(made.ok, JSON.stringify(made));
-  const verified = await control.schemaVerify({ contract: contractJson, strict: true });
-  assert.ok(verified.ok, JSON.stringify(verified));
+  prisma("db init");
+  prisma("db verify --strict");
 });
 
 await step("authors register and write posts", async () => {
@@ -94,5 +105,27 @@ await step("authors delete their posts", async () => {
     assert.equal(await posts.where({ authorId: authors[user]._id }).deleteAndCount(), 2);
   });
   assert.deepEqual(await posts.all(), []);
+});
+
+await step("a planned migration adds an index", async () => {
+  changeContract("@@index([authorId])", "$&\n  @@index([title])");
+  prisma("migration plan --name titles");
+  prisma("db migrate");
+  assert.ok(await plain.collection("posts").indexExists("title_1"));
+});
+
+await step("an update without a migration lets the validator take a new field", async () => {
+  const insert = () =>
+    plain.collection("users").insertOne({ email: "new", visits: 0, name: "Ada" });
+  await assert.rejects(insert(), { code: 121 });
+  changeContract("visits Int32", "$&\n  name String?");
+  prisma("db update");
+  await insert();
+});
+
+await step("the verification notices a missing index", async () => {
+  prisma("db verify --strict");
+  await plain.collection("posts").dropIndex("title_1");
+  assert.throws(() => prisma("db verify --strict"), /title/);
 });
 finish();
