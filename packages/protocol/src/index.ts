@@ -270,6 +270,7 @@ export {
   type GatewayMember,
   type GatewayPort,
   type GatewayPortOptions,
+  type GatewayRights,
   type GatewayScram,
   type GatewayUse,
 } from "./executors/gateway-host.ts";

@@ -19,6 +19,7 @@ import type {
   ShareOwned,
 } from "./executor.ts";
 import type { LocalReplica } from "./hosted-database.ts";
+import type { Grant } from "../security/accounts.ts";
 import type { Principal } from "../security/principal.ts";
 
 export interface GatewayHost {
@@ -59,6 +60,12 @@ export interface GatewayPort {
    * @param isLogOff Whether the caller waits for the log to be turned on.
    */
   noteStream(isLogOff: boolean): void;
+  /**
+   * Compiles a filter for small documents of the gateway's own, which it tests without a request and so for no account.
+   *
+   * @throws {KvsError} `QUERY_…`. So does the result, if an `$expr` fails.
+   */
+  compileFilter?(filter: unknown): (document: DocumentObject) => boolean;
   /** Refuses new commands, waits for those under way as `Server.close` does, and ends the connections. */
   close(): Promise<void>;
 }
@@ -130,6 +137,14 @@ export interface GatewayClient extends ShareOwned {
   readonly mayReadStats: boolean;
   /** Whether its roles let it read every collection of a database. */
   mayFindIn(database: string): boolean;
+  /** What roles allow in each place that one of their grants names. Show it only to those who may know the roles. */
+  rightsOfRoles?(roles: readonly string[]): GatewayRights[];
+  /**
+   * The bytes of the free pages in this node's store; `undefined` if the server's databases are a program's own.
+   *
+   * @throws {KvsError} `FORBIDDEN` without the right `compact`.
+   */
+  freePageBytes?(): number | undefined;
   /** Stands for the account, on every node. It stays when the password changes, and not when the name is used anew. */
   readonly owner: string;
   /** The longest message that the server has the memory to execute; `Infinity` if it has no limit. */
@@ -189,6 +204,11 @@ export interface GatewayClient extends ShareOwned {
   /** Logs in as the user of the certificate's common name. @throws {KvsError} `UNAUTHENTICATED`, `RATE_LIMITED`. */
   logInByCertificate(): Promise<void>;
   logOut(): void;
+}
+
+/** The operations that are allowed in one place, also by the grants for wider ones. An absent name means all. */
+export interface GatewayRights extends Pick<Grant, "database" | "collection"> {
+  readonly operations: ReadonlySet<string>;
 }
 
 export interface GatewayCommand {

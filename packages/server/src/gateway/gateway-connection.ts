@@ -19,6 +19,7 @@ import {
   type GatewayCommand,
   type GatewayCommandKind,
   type GatewayOperation,
+  type GatewayRights,
   type GatewayScram,
   type GatewayUse,
   type Principal,
@@ -28,7 +29,8 @@ import {
   protocolError,
   toKvsError,
 } from "@kvs/protocol";
-import { loggedOut } from "../access/refusals.ts";
+import { forbidden, loggedOut } from "../access/refusals.ts";
+import { GRANTED_OPERATIONS, Rights, grantsOf } from "../access/rights.ts";
 import { type Admission } from "../connection/admission.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
 import { longestRequest } from "../connection/frame-reservation.ts";
@@ -127,6 +129,26 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
     const { principal } = this;
     const need = { operation: "find", database } as const;
     return principal !== undefined && this.#host.access.authorise(principal, need);
+  }
+
+  rightsOfRoles(roles: readonly string[]): GatewayRights[] {
+    const grants = grantsOf(roles, this.#host.accounts?.roles ?? new Map());
+    return [...Map.groupBy(grants, ({ database }) => database)].flatMap(([database, own]) => {
+      const rights = new Rights(grants, database);
+      return Array.from(new Set(own.map(({ collection }) => collection)), (collection) => {
+        const allowed = GRANTED_OPERATIONS.filter((each) => rights.allows(each, collection));
+        return { database, collection, operations: new Set(allowed) };
+      });
+    });
+  }
+
+  freePageBytes(): number | undefined {
+    const { principal } = this.#requireLogin();
+    const need = { operation: "compact" } as const;
+    if (!this.#host.access.authorise(principal, need))
+      throw forbidden({ principal, database: this.#port.commonDatabase }, need);
+    const store = this.#host.cluster.storageFigures?.().store;
+    return store && store.fileBytes - store.wal.fileBytes - store.dataBytes;
   }
 
   get messageBytesMax(): number {

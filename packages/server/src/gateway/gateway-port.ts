@@ -1,3 +1,4 @@
+import { type DocumentObject } from "@kvs/codec";
 import { type ByteStream, type Listener, isKvsError, sleep } from "@kvs/env";
 import {
   type GatewayCluster,
@@ -7,6 +8,7 @@ import {
   WIRE_PATH,
   protocolError,
 } from "@kvs/protocol";
+import { compileFilter, parseFilter } from "@kvs/query/engine";
 import { CURSOR_PAUSE_MS, DRAIN_POLL_MS } from "../connection/exchange.ts";
 import { locationOf } from "../replication/location.ts";
 import { serverError } from "../server-error.ts";
@@ -105,6 +107,17 @@ export class OpenPort implements GatewayPort {
 
   noteStream(isLogOff: boolean): void {
     this.#finder.noteStream(isLogOff, () => this.#host.cluster.status());
+  }
+
+  compileFilter(filter: unknown): (document: DocumentObject) => boolean {
+    const { clock, random, timeZones } = this.#host.environment;
+    return compileFilter(parseFilter(filter), undefined, {
+      get nowMs() {
+        return Math.floor(clock.wallMs());
+      },
+      random,
+      timeZones,
+    });
   }
 
   askMembersSoon(): void {
