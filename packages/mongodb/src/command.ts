@@ -20,7 +20,14 @@ export interface Command {
     Partial<
       Pick<
         GatewayClient,
-        "mayFindIn" | "principal" | "remote" | "appName" | "shareOwner" | "newCursorCharge"
+        | "mayFindIn"
+        | "rightsOfRoles"
+        | "freePageBytes"
+        | "principal"
+        | "remote"
+        | "appName"
+        | "shareOwner"
+        | "newCursorCharge"
       >
     >;
   /** Set when the connection has closed, or the command is killed. */

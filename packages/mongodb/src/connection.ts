@@ -299,7 +299,7 @@ export class Connection {
     if (name === "saslContinue") return login.saslContinue(members);
     if (name === "authenticate") return login.authenticate(members);
     if (name === "logout") return login.logout();
-    if (name === "connectionStatus") return login.connectionStatus();
+    if (name === "connectionStatus") return login.connectionStatus(members);
     const { host, port } = this.#client.remote;
     return name === "whatsmyuri" ? { you: `${host}:${port}` } : {};
   }

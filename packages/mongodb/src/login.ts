@@ -14,6 +14,8 @@ import { type KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
 import { type GatewayClient, type GatewayScram, splitHeldRole } from "@kvs/protocol";
 import type { Reply } from "./command.ts";
 import { mongoError } from "./commands/errors.ts";
+import { numberIn } from "./commands/members.ts";
+import { privilegesOf } from "./commands/privileges.ts";
 import { memberOf } from "./hello.ts";
 
 export const SCRAM = "SCRAM-SHA-256";
@@ -84,7 +86,7 @@ export class Login {
     return {};
   }
 
-  connectionStatus(): Reply {
+  connectionStatus(members: Members): Reply {
     const { principal, roles } = this.#client;
     const db = principal?.method === "certificate" ? "$external" : "admin";
     const authenticatedUsers = principal?.type === "user" ? [{ user: principal.name, db }] : [];
@@ -92,7 +94,13 @@ export class Login {
       const { role, database = "admin" } = splitHeldRole(held);
       return { role, db: database };
     });
-    return { authInfo: { authenticatedUsers, authenticatedUserRoles } };
+    const flag = members("showPrivileges") ?? false;
+    const isAsked = flag === true || (numberIn(flag) ?? 0) !== 0;
+    const rights = isAsked ? this.#client.rightsOfRoles?.(roles) : undefined;
+    const authenticatedUserPrivileges = rights && privilegesOf(rights);
+    return {
+      authInfo: { authenticatedUsers, authenticatedUserRoles, authenticatedUserPrivileges },
+    };
   }
 
   #requireMechanism(members: Members, wanted: string): void {

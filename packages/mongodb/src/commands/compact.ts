@@ -7,7 +7,7 @@ import { collectionOf, membersOf } from "./members.ts";
 /** `compact`. All collections share their files, so it compacts the whole store, whichever one is named. */
 export async function compact(command: Command, { executor, context }: Scope): Promise<Reply> {
   const name = collectionOf(command);
-  if (membersOf(command).flag("dryRun") === true) throw unsupported("compact with dryRun");
+  const isDryRun = membersOf(command).flag("dryRun") === true;
   const [found] = await executor.execute({ type: "collections", name }, context);
   if (found === undefined) {
     throw mongoError("NamespaceNotFound", `there is no collection ${quote(name)} to compact`);
@@ -18,6 +18,14 @@ export async function compact(command: Command, { executor, context }: Scope): P
       `${quote(name)} is a view; compact its collection`,
     );
   }
+  if (isDryRun) return estimate(command);
   const { bytesFreed } = await compactStore(executor, context);
   return { bytesFreed };
+}
+
+/** Counts the pages that are free already. A compaction also removes old versions and shortens the logs. */
+function estimate({ caller }: Command): Reply {
+  const estimatedBytesFreed = caller.freePageBytes?.();
+  if (estimatedBytesFreed !== undefined) return { estimatedBytesFreed };
+  throw unsupported("compact with dryRun on the databases of a program");
 }

@@ -112,7 +112,7 @@ const ALSO_LOWER: ReadonlySet<string> = new Set(
 export interface HandlerOptions {
   readonly topology?: () => Topology;
   readonly connections?: () => GatewayConnections | undefined;
-  readonly port?: () => Pick<GatewayPort, "replica" | "noteStream"> | undefined;
+  readonly port?: () => Pick<GatewayPort, "replica" | "noteStream" | "compileFilter"> | undefined;
   /** As in `GatewayConfig`. */
   readonly parameters?: ServerParameters | undefined;
   readonly onDifference?: DifferenceListener | undefined;
@@ -145,7 +145,7 @@ export class Handlers {
     const noteStream = (isLogOff: boolean): void => options.port?.()?.noteStream(isLogOff);
     this.times = new ClusterTimes({ clock, replica, cluster: () => topology().cluster });
     this.starts = new StreamStarts(clock, replica);
-    const profiler = (this.#profiler = new Profiler(environment, replica));
+    const profiler = (this.#profiler = new Profiler(environment, () => options.port?.()));
     this.#add(WRITE, {
       insert: orOfBuckets((command, scope) => writes.insert(command, scope), buckets.insert),
       update: (command, scope) => writes.update(command, scope),
@@ -184,7 +184,7 @@ export class Handlers {
       collStats: (command, scope) => collStats(command, scope, turns),
     });
     this.#addCatalog();
-    this.#addFacts(topology, options);
+    this.#addFacts(topology, options, turns);
   }
 
   #addCatalog(): void {
@@ -210,7 +210,7 @@ export class Handlers {
     this.#add(ADMIN, { applyOps: (command, scope) => applyOps(command, scope, ofCreate) });
   }
 
-  #addFacts(topology: () => Topology, options: HandlerOptions): void {
+  #addFacts(topology: () => Topology, options: HandlerOptions, turns: TurnBudget): void {
     const { cursors, parameters } = this;
     const { otherNames = [] } = options;
     const general = GENERAL.split(" ");
@@ -222,7 +222,7 @@ export class Handlers {
       getParameter: (command) =>
         getParameter(command, parameters, options.parameters !== undefined),
       getLog,
-      usersInfo,
+      usersInfo: (command, scope) => usersInfo(command, scope, turns),
       listCommands: () => listCommands([...this.names, ...otherNames]),
       currentOp: (command, scope) => currentOp(command, scope, general),
       killOp,

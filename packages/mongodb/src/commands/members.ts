@@ -61,11 +61,14 @@ export class Members {
 
   /** Refuses options of MongoDB that KVS lacks, unless they are false or empty. */
   refuse(...names: readonly string[]): void {
-    for (const name of names) {
-      const bytes = this.stored(name);
-      if (bytes === undefined || isEmpty(bytes) || this.value(name) === false) continue;
-      throw unsupported(`the option ${name} of ${this.#place}`);
-    }
+    const given = names.find((name) => this.isGiven(name));
+    if (given !== undefined) throw unsupported(`the option ${given} of ${this.#place}`);
+  }
+
+  /** Whether a member is present, and neither false nor empty. */
+  isGiven(name: string): boolean {
+    const bytes = this.stored(name);
+    return bytes !== undefined && !isEmpty(bytes) && this.value(name) !== false;
   }
 
   stored(name: string): Uint8Array | undefined {

@@ -5,12 +5,21 @@
  * 2. What is slow is the node's threshold of slow queries, so `slowms` is shared by all databases, as in MongoDB.
  * 3. A database without a level costs a command one look-up.
  * 4. A document has the values of its command. A reader who may not read the whole database gets it without them.
+ * 5. A filter sees a document as the account that set it does. Otherwise an account could learn a value that it may not read,
+ *    by guessing it in a filter. A filter has values too, so only a reader of the whole database is shown it.
  */
-import { type DocumentObject, decodeExact, encodeDocument, toDate } from "@kvs/codec";
+import {
+  type DocumentObject,
+  type DocumentValue,
+  decodeExact,
+  encodeDocument,
+  isDocument,
+  toDate,
+} from "@kvs/codec";
 import { type Environment, isKvsError } from "@kvs/env";
 import {
   type Aggregation,
-  type LocalReplica,
+  type GatewayPort,
   type ObservedQuery,
   type PlanDescription,
   type QueryObserver,
@@ -48,8 +57,25 @@ interface Entry {
   readonly bytes: number;
 }
 
+interface Filter {
+  readonly given: DocumentValue;
+  readonly matches: (document: DocumentObject) => boolean;
+  /** Rule 5. */
+  readonly seesValues: boolean;
+}
+
+/** What a command `profile` changes. */
+interface Settings extends Record<"level" | "slowms" | "sampleRate", number | undefined> {
+  /** A document, or `"unset"`. */
+  readonly filter: DocumentValue | undefined;
+}
+
+type Port = Pick<GatewayPort, "replica" | "compileFilter">;
+
 interface Profile {
   level: number;
+  /** At level 1 it decides in place of the threshold and the sample rate. */
+  filter: Filter | undefined;
   /** The oldest first. */
   readonly entries: Entry[];
   bytes: number;
@@ -57,30 +83,28 @@ interface Profile {
 
 export class Profiler {
   readonly #environment: Environment;
-  readonly #replica: () => LocalReplica | undefined;
+  readonly #port: () => Port | undefined;
   /** By database. */
   readonly #profiles = new Map<string, Profile>();
   #sampleRate = 1;
 
-  constructor(environment: Environment, replica: () => LocalReplica | undefined) {
+  constructor(environment: Environment, port: () => Port | undefined) {
     this.#environment = environment;
-    this.#replica = replica;
+    this.#port = port;
   }
 
   /** The command `profile`. It answers with the settings from before it. A level other than 0, 1 and 2 only asks. */
   async command(command: Command, { executor, context }: Scope): Promise<Reply> {
-    const { level, slowms, sampleRate } = settingsIn(command);
+    const { database } = command;
+    const { level, slowms, sampleRate, filter } = settingsIn(command);
     const { thresholdMs } = await executor.execute({ type: "slowQueries" }, context);
-    const before = {
-      was: this.#profiles.get(command.database)?.level ?? 0,
-      slowms: thresholdMs ?? SLOW_MS,
-      sampleRate: this.#sampleRate,
-    };
-    if ((level ?? slowms ?? sampleRate) === undefined) return before;
+    const change = this.#changeOfFilter(command, filter);
+    const before = this.#describe(command, thresholdMs, change !== undefined);
+    if ((level ?? slowms ?? sampleRate ?? change) === undefined) return before;
     // Every change asks for this, because the request checks the right and is audited.
     const wanted = slowms ?? thresholdMs ?? (level === 1 ? SLOW_MS : undefined);
     await executor.execute({ type: "setSlowQueryThreshold", thresholdMs: wanted }, context);
-    if (level !== undefined) this.#setLevel(command.database, level);
+    this.#set(database, { ...change, ...(level !== undefined && { level }) });
     this.#sampleRate = sampleRate ?? this.#sampleRate;
     return before;
   }
@@ -98,23 +122,25 @@ export class Profiler {
   async drop(command: Command, { executor, context }: Scope): Promise<Reply> {
     const { thresholdMs } = await executor.execute({ type: "slowQueries" }, context);
     await executor.execute({ type: "setSlowQueryThreshold", thresholdMs }, context);
-    if ((this.#profiles.get(command.database)?.level ?? 0) > 0)
+    const profile = this.#profiles.get(command.database);
+    if ((profile?.level ?? 0) > 0)
       throw mongoError(
         "IllegalOperation",
         `set the profiling level 0 before you drop ${PROFILE_COLLECTION}`,
       );
     this.forget(command.database);
+    this.#set(command.database, { filter: profile?.filter });
     return { nIndexesWas: 0, ns: `${command.database}.${PROFILE_COLLECTION}` };
   }
 
-  /** Ends the level of a database, and removes its documents. */
+  /** Ends the level and the filter of a database, and removes its documents. */
   forget(database: string): void {
     this.#profiles.delete(database);
   }
 
   /** The request for a pipeline over `system.profile`. */
   async request(
-    { database, caller }: Command,
+    command: Command,
     { executor, context, isInTransaction }: Scope,
     { hint, pipeline, ...options }: Aggregation,
   ): Promise<RequestOf<"aggregate">> {
@@ -124,10 +150,9 @@ export class Profiler {
         `${PROFILE_COLLECTION} cannot be read in a transaction`,
       );
     await executor.execute({ type: "slowQueries" }, context); // demands the right
-    const showsValues = caller.mayFindIn?.(database) === true;
-    const documents = (this.#profiles.get(database)?.entries ?? []).map(({ figures, values }) =>
-      showsValues ? { ...figures, ...(decodeExact(values) as DocumentObject) } : figures,
-    );
+    const showsValues = maySeeValues(command);
+    const entries = this.#profiles.get(command.database)?.entries ?? [];
+    const documents = entries.map((entry) => documentOf(entry, showsValues));
     if (numberIn(memberOf(hint, "$natural") ?? null) === -1) documents.reverse();
     const stages = [...stagesGiving(documents), ...pipeline];
     const request = aggregateRequest("", { ...options, pipeline: stages });
@@ -138,16 +163,42 @@ export class Profiler {
     );
   }
 
-  #setLevel(database: string, level: number): void {
+  #describe(command: Command, thresholdMs: number | undefined, changesFilter: boolean): Reply {
+    const { level = 0, filter } = this.#profiles.get(command.database) ?? {};
+    const hasNote = changesFilter || filter !== undefined;
+    return {
+      was: level,
+      slowms: thresholdMs ?? SLOW_MS,
+      sampleRate: this.#sampleRate,
+      filter: maySeeValues(command) ? filter?.given : undefined,
+      note: hasNote ? "a filter decides in place of slowms and sampleRate" : undefined,
+    };
+  }
+
+  /** `undefined` if the filter stays as it is. @throws {KvsError} `QUERY_…`. */
+  #changeOfFilter(
+    command: Command,
+    given: Settings["filter"],
+  ): Pick<Profile, "filter"> | undefined {
+    if (given === undefined) return undefined;
+    if (given === "unset")
+      return this.#profiles.get(command.database)?.filter && { filter: undefined };
+    const matches = this.#port()?.compileFilter?.(given);
+    if (matches === undefined) throw unsupported("a filter for the profiler on this server");
+    return { filter: { given, matches, seesValues: maySeeValues(command) } };
+  }
+
+  #set(database: string, change: Partial<Pick<Profile, "level" | "filter">>): void {
     const profile = this.#profiles.get(database);
-    if (profile !== undefined) profile.level = level;
-    else if (level === 0) return;
+    const { level = 0, filter } = change;
+    if (profile !== undefined) Object.assign(profile, change);
+    else if (level === 0 && filter === undefined) return;
     else if (this.#profiles.size < DATABASES_MAX)
-      this.#profiles.set(database, { level, entries: [], bytes: 0 });
+      this.#profiles.set(database, { level, filter, entries: [], bytes: 0 });
     else
       throw unsupported(
         `profiling more than ${DATABASES_MAX} databases`,
-        `set the level 0 in another one, and drop its ${PROFILE_COLLECTION}`,
+        `set the level 0 and the filter "unset" in another one, and drop its ${PROFILE_COLLECTION}`,
       );
   }
 
@@ -157,10 +208,13 @@ export class Profiler {
     const beganMs = clock.monotonicMs();
     const note = (reply: Reply): void => {
       const millis = Math.round(clock.monotonicMs() - beganMs);
-      const isSlow = millis >= (this.#replica()?.slowQueryMs ?? Infinity);
-      if (profile.level === 1 && !(isSlow && random.chance(this.#sampleRate))) return;
+      const isSlow = millis >= (this.#port()?.replica?.slowQueryMs ?? Infinity);
+      const { level, filter } = profile;
+      if (level === 1 && filter === undefined && !(isSlow && random.chance(this.#sampleRate)))
+        return;
       const ts = toDate(Math.floor(clock.wallMs()));
-      append(profile, entryOf(command, reply, { ...queries.figures(), millis, ts }));
+      const entry = entryOf(command, reply, { ...queries.figures(), millis, ts });
+      if (level === 2 || filter === undefined || passes(entry, filter)) append(profile, entry);
     };
     try {
       const reply = await run(command, { ...scope, context: { ...scope.context, queries } });
@@ -211,20 +265,20 @@ function summaryOf({ type, reads }: PlanDescription): string {
 }
 
 /** @throws {KvsError} MongoDB's errors for members of a wrong type or value. */
-function settingsIn(
-  command: Command,
-): Record<"level" | "slowms" | "sampleRate", number | undefined> {
+function settingsIn(command: Command): Settings {
   const members = membersOf(command);
   const level = members.integer(command.name, -Infinity) ?? members.missing(command.name);
   const slowms = members.integer("slowms", -Infinity);
   const rate = members.value("sampleRate");
-  if ((members.value("filter") ?? "unset") !== "unset")
-    throw unsupported("a filter for the profiler", `filter when you read ${PROFILE_COLLECTION}`);
+  const filter = members.value("filter");
+  if (filter !== undefined && filter !== "unset" && !isDocument(filter))
+    throw mongoError("BadValue", 'profile.filter must be a document, or "unset"');
   return {
     level: level >= 0 && level <= 2 ? level : undefined,
     // People give a negative time to mean every command.
     slowms: slowms === undefined ? undefined : Math.max(0, slowms),
     sampleRate: rate === undefined ? undefined : sampleRateOf(numberIn(rate)),
+    filter,
   };
 }
 
@@ -277,6 +331,24 @@ function countsOf(name: string, reply: Reply): DocumentObject {
   const { firstBatch, nextBatch, id } = cursor as DocumentObject;
   const nreturned = ((firstBatch ?? nextBatch) as readonly unknown[] | undefined)?.length;
   return { nreturned, ...(Number(id) === 0 && { cursorExhausted: true }) };
+}
+
+function maySeeValues({ caller, database }: Command): boolean {
+  return caller.mayFindIn?.(database) === true;
+}
+
+function documentOf({ figures, values }: Entry, hasValues: boolean): DocumentObject {
+  return hasValues ? { ...figures, ...(decodeExact(values) as DocumentObject) } : figures;
+}
+
+/** A filter whose `$expr` fails does not match, as in MongoDB. Its error is not that of the command, which has taken effect. */
+function passes(entry: Entry, { matches, seesValues }: Filter): boolean {
+  try {
+    return matches(documentOf(entry, seesValues));
+  } catch (error) {
+    if (isKvsError(error)) return false;
+    throw error;
+  }
 }
 
 function append(profile: Profile, entry: Entry): void {

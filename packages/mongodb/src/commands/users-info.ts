@@ -1,22 +1,29 @@
 /** `usersInfo`, which the shell's `getUsers()` and `getUser()` send. */
-import { type DocumentObject, type DocumentValue, isDocument } from "@kvs/codec";
-import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT, splitHeldRole } from "@kvs/protocol";
+import { type DocumentObject, type DocumentValue, type Turns, isDocument } from "@kvs/codec";
+import {
+  CURSOR_BATCH_BYTES,
+  CURSOR_BATCH_DEFAULT,
+  type UserDescription,
+  splitHeldRole,
+} from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { mongoError } from "./errors.ts";
-import { membersOf, numberIn } from "./members.ts";
+import { type Members, membersOf, numberIn } from "./members.ts";
 import { matching } from "./operations.ts";
+import { privilegesOf } from "./privileges.ts";
 
 /**
  * Users belong to the whole server and log in through any database, so each database lists all of them, as users of
  * `admin`. A role that is held everywhere is shown as one of `admin`, too. It needs the right to list the accounts.
  */
-export async function usersInfo(command: Command, scope: Scope): Promise<Reply> {
+export async function usersInfo(command: Command, scope: Scope, turns: Turns): Promise<Reply> {
   const { executor, context } = scope;
   const members = membersOf(command);
-  members.refuse("showCredentials", "showPrivileges", "showAuthenticationRestrictions");
+  members.refuse("showCredentials", "showAuthenticationRestrictions");
   const filter = members.filled("filter") && members.value("filter");
   const wanted = namesIn(members.value(command.name) ?? members.missing(command.name));
+  const showsPrivileges = asksForPrivileges(members, wanted !== undefined);
   const listed = await executor.execute({ type: "accounts", of: "users" }, context);
   const users: Reply[] = [];
   try {
@@ -24,17 +31,8 @@ export async function usersInfo(command: Command, scope: Scope): Promise<Reply> 
       const step = await listed.next(CURSOR_BATCH_DEFAULT, CURSOR_BATCH_BYTES);
       for (const account of step.items) {
         if (!("hasPassword" in account) || wanted?.has(account.name) === false) continue;
-        const roles = account.roles
-          .map(splitHeldRole)
-          .map(({ role, database }) => ({ role, db: database ?? "admin" }));
-        const mechanisms = account.hasPassword ? ["SCRAM-SHA-256"] : ["external"];
-        users.push({
-          _id: `admin.${account.name}`,
-          user: account.name,
-          db: "admin",
-          roles,
-          mechanisms,
-        });
+        users.push(describe(account, command, showsPrivileges));
+        await turns.wait();
       }
       ({ isEnd } = step);
     }
@@ -43,6 +41,28 @@ export async function usersInfo(command: Command, scope: Scope): Promise<Reply> 
   } finally {
     await listed.close();
   }
+}
+
+function asksForPrivileges(members: Members, hasNames: boolean): boolean {
+  if (!members.isGiven("showPrivileges") || members.flag("showPrivileges") !== true) return false;
+  if (hasNames && members.stored("filter") === undefined) return true;
+  throw mongoError("IllegalOperation", "showPrivileges needs the names of users, and no filter");
+}
+
+function describe(account: UserDescription, { caller }: Command, showsPrivileges: boolean): Reply {
+  const roles = account.roles
+    .map(splitHeldRole)
+    .map(({ role, database }) => ({ role, db: database ?? "admin" }));
+  const mechanisms = account.hasPassword ? ["SCRAM-SHA-256"] : ["external"];
+  const user = { _id: `admin.${account.name}`, user: account.name, db: "admin", roles, mechanisms };
+  const rights = showsPrivileges ? caller.rightsOfRoles?.(account.roles) : undefined;
+  if (rights === undefined) return user;
+  return {
+    ...user,
+    inheritedRoles: roles,
+    inheritedPrivileges: privilegesOf(rights),
+    inheritedAuthenticationRestrictions: [],
+  };
 }
 
 /** `undefined` stands for all. */

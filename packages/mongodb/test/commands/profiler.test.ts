@@ -92,6 +92,47 @@ test("level 1 records a sample of the slow commands, and each change answers wit
   expect(await profileOf(db)).toEqual([]);
 });
 
+test("at level 1 a filter decides in place of slowms and sampleRate, until it is unset", async () => {
+  const db = await open("filtered");
+  const filter = { op: "query", "command.filter.a": { $gt: 1 }, $sampleRate: 1 };
+  const recordedWith = async (settings: Document): Promise<unknown[]> => {
+    await db.command(settings);
+    for (const a of [1, 2]) await db.collection("p").findOne({ a });
+    await db.setProfilingLevel("off");
+    const entries = await profileOf(db);
+    await db.dropCollection("system.profile");
+    return entries.map(({ command }) => command.filter.a);
+  };
+  const failing = { $expr: { $divide: [1, "$op"] } };
+
+  expect(await recordedWith({ profile: -1, filter })).toEqual([]);
+  expect(await recordedWith({ profile: 1, slowms: NEVER_MS, sampleRate: 0 })).toEqual([2]);
+  expect(await recordedWith({ profile: 2 })).toEqual([1, 2]);
+  expect(await db.command({ profile: -1 })).toMatchObject({ filter, note: expect.any(String) });
+  expect(await db.client.db("other").command({ profile: -1 })).not.toHaveProperty("filter");
+  expect(await recordedWith({ profile: 1, filter: failing, slowms: 0, sampleRate: 1 })).toEqual([]);
+  expect(await recordedWith({ profile: 1, filter: "unset" })).toEqual([1, 2]);
+});
+
+test("a filter neither shows values to an account that may not read them, nor tests them for it", async () => {
+  const grants = [{ access: "admin", operations: ["setSlowQueryThreshold"] }] as const;
+  await world.change({ action: "setRole", name: "tuner", grants });
+  await world.addUser("tuner", ["monitor", "tuner"]);
+  await world.addUser("watcher", ["monitor", "admin@guessed"]);
+  const [tuner, watcher] = [await open("guessed", "tuner"), await open("guessed", "watcher")];
+  const settings = { profile: 1, filter: { "command.filter.a": "secret" } };
+  await (await open("guessed")).command(settings);
+  await watcher.collection("p").findOne({ a: "secret" });
+
+  const before = await tuner.command(settings);
+  await watcher.collection("p").findOne({ a: "secret" });
+
+  expect(before).not.toHaveProperty("filter");
+  expect(await profileOf(tuner)).toHaveLength(1);
+  for (const filter of [{}, "unset"])
+    await expect(watcher.command({ profile: -1, filter })).rejects.toMatchObject({ code: 13 });
+});
+
 test("the oldest documents make room, and dropping the database ends its level", async () => {
   const db = await open("full");
   await db.setProfilingLevel("all");
@@ -160,7 +201,8 @@ test("mistakes are refused with MongoDB's numbers", async () => {
     [{ profile: 0, slowms: "a" }, 14],
     [{ profile: 2, sampleRate: 2 }, 2],
     [{ profile: 2, other: 1 }, 40_415],
-    [{ profile: 2, filter: { op: "query" } }, 115],
+    [{ profile: 2, filter: { $x: 1 } }, 2],
+    [{ profile: 2, filter: "none" }, 2],
   ];
 
   for (const [command, code] of refusals)
