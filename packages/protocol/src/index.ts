@@ -384,7 +384,12 @@ export {
   listedCollection,
   listedIndex,
 } from "./api/mongodb-listings.ts";
-export { VERSIONS_PER_MS, clusterTimeOf } from "./api/cluster-time.ts";
+export {
+  FIRST_VERSION_MS,
+  VERSIONS_PER_MS,
+  clusterTimeOf,
+  clusterTimeOfVersion,
+} from "./api/cluster-time.ts";
 export {
   CHANGES_WAIT_MS,
   type ChangeLogStatus,

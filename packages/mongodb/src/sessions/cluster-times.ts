@@ -8,16 +8,21 @@
  *    time can do no harm, nor can one from a node of commit fabda1a8, which answers with its wall clock.
  * 3. If no leader answers at once, data that have reached the time are new enough. Otherwise the read waits for one.
  */
-import { ByteSlabs, Timestamp, toDate } from "@kvs/codec";
+import { ByteSlabs, type Timestamp, toDate } from "@kvs/codec";
 import { type CancelSignal, type Clock, isKvsError, sleep, throwIfCanceled } from "@kvs/env";
-import { type GatewayCluster, type LocalReplica, VERSIONS_PER_MS } from "@kvs/protocol";
+import {
+  FIRST_VERSION_MS,
+  type GatewayCluster,
+  type LocalReplica,
+  VERSIONS_PER_MS,
+  clusterTimeOfVersion,
+} from "@kvs/protocol";
 import type { Reply } from "../command.ts";
 import { mongoError } from "../commands/errors.ts";
 import { BsonDocument, BsonWriter } from "../wire/bson-writer.ts";
 import type { ReadConcern } from "./concerns.ts";
 
-/** Versions count from 2025 on. */
-const FIRST_VERSION_SECONDS = 1_735_689_600;
+const FIRST_VERSION_SECONDS: number = FIRST_VERSION_MS / 1000;
 const VERSIONS_PER_SECOND: number = 1000 * VERSIONS_PER_MS;
 /** Where the time lies in a `$clusterTime`: after the length, the type, and the name with its end. */
 const TIME_OFFSET: number = 4 + 1 + "clusterTime".length + 1;
@@ -49,7 +54,7 @@ export class ClusterTimes {
     this.#deps = deps;
     const writer = new BsonWriter(128);
     const signature = { hash: new Uint8Array(20), keyId: 0n };
-    writer.object({ clusterTime: timeOf(0), signature });
+    writer.object({ clusterTime: clusterTimeOfVersion(0), signature });
     this.#template = writer.output.toBytes();
   }
 
@@ -63,7 +68,7 @@ export class ClusterTimes {
     const version = replica()?.version ?? versionAt(clock.wallMs());
     if (version <= this.#version) return this.#times!;
     this.#version = version;
-    const operationTime = timeOf(version);
+    const operationTime = clusterTimeOfVersion(version);
     return (this.#times = { $clusterTime: this.#signed(operationTime), operationTime });
   }
 
@@ -143,11 +148,6 @@ export function versionOf({ t, i }: Timestamp): number {
   return Math.max(0, (t - FIRST_VERSION_SECONDS) * VERSIONS_PER_SECOND + ticks);
 }
 
-export function timeOf(version: number): Timestamp {
-  const seconds = Math.floor(version / VERSIONS_PER_SECOND);
-  return new Timestamp(FIRST_VERSION_SECONDS + seconds, 1 + (version % VERSIONS_PER_SECOND));
-}
-
 export function versionAt(wallMs: number): number {
-  return Math.max(0, Math.floor(wallMs) - 1000 * FIRST_VERSION_SECONDS) * VERSIONS_PER_MS;
+  return Math.max(0, Math.floor(wallMs) - FIRST_VERSION_MS) * VERSIONS_PER_MS;
 }

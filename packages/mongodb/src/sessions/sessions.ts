@@ -12,6 +12,7 @@ import {
   type GatewayCluster,
   REQUEST_FORMATS,
   type RequestContext,
+  clusterTimeOfVersion,
   executorAt,
   protocolError,
 } from "@kvs/protocol";
@@ -23,7 +24,7 @@ import { membersOf } from "../commands/members.ts";
 import { asKilled } from "../commands/operations.ts";
 import { type ReadConcern, consistencyOf, readConcernOf, writeConcernError } from "./concerns.ts";
 import { type Numbering, failure, numberingOf, sessionOf } from "./numbering.ts";
-import { timeOf, versionOf } from "./cluster-times.ts";
+import { versionOf } from "./cluster-times.ts";
 import { isOfHistory, presentVersion } from "./past-reads.ts";
 import { Snapshots, withClusterTime } from "./snapshots.ts";
 import { type Isolation, Transactions } from "./transactions.ts";
@@ -210,7 +211,7 @@ export class Sessions {
         isInTransaction: true, // it refuses what a snapshot cannot answer, such as a change stream
       });
     const reply = await this.#runAlone(command, { ...entry, handler }, undefined, undefined);
-    return withClusterTime(reply, at ?? timeOf(version));
+    return withClusterTime(reply, at ?? clusterTimeOfVersion(version));
   }
 
   /** As in MongoDB, the refusals here leave the transaction open. */
@@ -298,7 +299,7 @@ function mayWriteWith(access: HandlerEntry["access"], { name }: Command): boolea
 
 /** @param version Of the command's last commit; 0 if it has made none. */
 function withTime(reply: Reply, version: number): TimedReply {
-  return version === 0 ? reply : { ...reply, operationTime: timeOf(version) };
+  return version === 0 ? reply : { ...reply, operationTime: clusterTimeOfVersion(version) };
 }
 
 /**

@@ -3,7 +3,7 @@ import type { KeyValue } from "./key-value.ts";
 import type { DatabaseExecutor, Executor } from "../executors/executor.ts";
 import { REQUEST_FORMATS } from "../requests/requests.ts";
 import { badArgument, describeGiven } from "./arguments.ts";
-import { VERSIONS_PER_MS } from "./cluster-time.ts";
+import { FIRST_VERSION_MS, VERSIONS_PER_MS } from "./cluster-time.ts";
 
 /**
  * A database as it was at one moment: docs/history.md. It holds nothing open between calls, so it is never closed.
@@ -31,9 +31,6 @@ export interface HistoryStatus {
   /** What they may take. Absent without a limit, and while a store of less than 64 MiB has the default one. */
   readonly maxBytes?: number;
 }
-
-/** Versions count from 2025 on. */
-const FIRST_VERSION_MS = 1_735_689_600_000;
 
 /** The version that a moment stands for. A date includes all commits of its millisecond. @throws {KvsError} `BAD_OPTION`. */
 export function versionOfMoment(moment: Date | number): number {

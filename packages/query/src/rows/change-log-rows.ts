@@ -9,22 +9,14 @@
  *
  * An offset counts the bytes that were logged before. The version of a head is that of its commit.
  */
+import { ByteReader, ByteWriter, decodeDocument, encodeUtf8 } from "@kvs/codec";
 import {
-  ByteReader,
-  ByteWriter,
-  Timestamp as ClusterTime,
-  decodeDocument,
-  encodeUtf8,
-} from "@kvs/codec";
-import { type ChangeRetention, checkedRetention, protocolError } from "@kvs/protocol";
-import {
-  type Entry,
-  type Mutation,
-  type ScanRange,
-  type Timestamp,
-  timestampFromMs,
-  timestampToMs,
-} from "@kvs/txn";
+  type ChangeRetention,
+  checkedRetention,
+  clusterTimeOfVersion,
+  protocolError,
+} from "@kvs/protocol";
+import { type Entry, type Mutation, type ScanRange, type Timestamp } from "@kvs/txn";
 import { type RowView } from "./row-access.ts";
 import { SPACE_BYTES, SPACE_CHANGES, rowKey, spaceOfRow } from "./rows.ts";
 import type { SessionTransaction } from "./session-rows.ts";
@@ -261,12 +253,6 @@ export function tokenOf({ offset, version, ordinal, phase }: Position): string {
 export function timedTokenOf(position: Position): string {
   const { t, i } = clusterTimeOfVersion(position.version);
   return TIMED_START + hex(t, 8) + hex(i, 8) + tokenOf(position) + hex(position.fragment ?? 0, 2);
-}
-
-/** The `clusterTime` of the events of a commit. */
-export function clusterTimeOfVersion(version: Timestamp): ClusterTime {
-  const seconds = Math.floor(timestampToMs(version) / 1000);
-  return new ClusterTime(seconds, 1 + version - timestampFromMs(1000 * seconds));
 }
 
 function hex(number: number, digits: number): string {

@@ -18,6 +18,7 @@ import {
   type WatchQuery,
   type WatchRequest,
   checkCollectionName,
+  clusterTimeOfVersion,
   protocolError,
 } from "@kvs/protocol";
 import { timestampToMs } from "@kvs/txn";
@@ -41,7 +42,6 @@ import { type Place } from "./log-reader.ts";
 import {
   type LoggedChange,
   type Position,
-  clusterTimeOfVersion,
   timedTokenOf,
   tokenOf,
 } from "../../rows/change-log-rows.ts";
