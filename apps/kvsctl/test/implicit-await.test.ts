@@ -55,6 +55,16 @@ test.each<[string, unknown]>([
   ["await 0; const a = get({ b: 1 }), unused = get(2); a.b + get(1) + log.length", 8],
   ["async function f(a) { if (get(a)) return 1; return 2 }; await f(0)", 2],
   ["await Promise.all([0, 1].filter((a) => get(a)))", [1]],
+  ["class A { a = 1; f = () => { return get(this.a) + 1 } }; new A().f()", 2],
+  ["await 0; [Object.keys(get({ a: 1 })), Array.isArray(get([]))]", [["a"], true]],
+  ["await 0; [new Set([1]).has(get(1)), [1].includes(get(1))]", [true, true]],
+  ["await 0; const assert = Boolean; assert(get(0))", false],
+  ["await 0; function f() { get('bad') }; try { log.push(f()) } catch { 1 }", 1],
+  ["await 0; const a = get(0), b = a; b ? 1 : 2", 2],
+  ["async function f(a) { await a }; const a = get(0); a ? 1 : 2", 2],
+  ["{ const a = get(1); await a }; { const a = get(0); a ? 1 : 2 }", 2],
+  ["await 0; function f(a) { return a ? 1 : 2 }; f(get(0))", 2],
+  ["await 0; const f = (_, a) => !a, b = get(0); f(1, b)", true],
 ])("%s waits", async (code, expected) => {
   expect(await resultOf(code)).toEqual(expected);
 });
@@ -79,6 +89,17 @@ test.each<[string, unknown]>([
   ["function* f(a = Number('1')) { yield String(a) }; [...f(), 1 .toFixed()]", ["1", "1"]],
   ["function f() { 'use strict'; return String(this) }; f()", "undefined"],
   ["function f(a) { [1].map(function () { var a }); return String(a) }; f(3)", "3"],
+  ["class A { static { this.f = () => { return String(1) } } }; A.f()", "1"],
+  ["await 0; class A { constructor() { get(1); this.a = 2 } }; new A().a", 2],
+  ["await 0; function f(a) { get(a); return a }; const b = []; b.push(f(1)); b", [1]],
+  ["await 0; let n = 0; const a = [1, 2].map((b) => { n++; get(b); return n }); a", [1, 2]],
+  ["await 0; const a = [1, 2].reduce((sum, b) => { get(b); return sum + b }, 0); [a]", [3]],
+  [
+    "function f(a) { get(1); return get(a) }; const b = ['bad'].map(f); (await Promise.allSettled(b))[0].status",
+    "rejected",
+  ],
+  ["let a; function f() { if (!a) a = get('bad') }; f(); a.catch(() => 1)", 1],
+  ["function f(a, n) { return n ? f(a, 0) : a && a.catch(() => 1) }; f(get('bad'), 1)", 1],
 ])("%s means what it does in JavaScript", async (code, expected) => {
   expect(await resultOf(code)).toEqual(expected);
 });

@@ -7,7 +7,8 @@
  *
  * 1. Only the promises that pending.ts has marked are waited for. A function that meets none stays synchronous.
  * 2. An input that has `await`, `async`, `Promise` or `.then` handles promises itself. A call in it is waited for only where the
- *    input shows that the value is wanted, so `Promise.allSettled(list)` and `withTimeout(call)` get their promises.
+ *    input shows that the value is wanted, so `Promise.allSettled(list)` and `withTimeout(call)` get their promises. A function
+ *    without `async` that had to wait gives its result there too, as it would in plain JavaScript.
  * 3. Where the language allows no wait, as in a constructor, the call throws.
  */
 import { type AnyNode, type CallExpression, type MemberExpression, parse } from "acorn";
@@ -26,6 +27,9 @@ const COLLECTING: ReadonlySet<string> = new Set([
 const TESTING = /^(?:filter|some|every|find(?:Last)?(?:Index)?)$/;
 /** Functions that have no use for a promise. */
 const TAKES_VALUES = /^(?:db|print|printjson|console|toJson|JSON|Math|String|Number|Boolean)\b/;
+/** Functions that would answer silently about the promise in place of its value. A list of promises may be meant for them. */
+const INSPECTS =
+  /^(?:Object\.(?:keys|values|entries|hasOwn)|Array\.isArray|assert(?:\.ok|\.\w*[eE]qual)?)$|\.(?:has|includes|indexOf)$/;
 /** Nodes that put values into a list or an object, and those that may take them out. */
 const CONTAINING: ReadonlySet<string> = new Set([
   "ArrayExpression",
@@ -76,16 +80,26 @@ export function withImplicitAwait(code: string): string {
 class Rewriter {
   readonly #code: string;
   readonly #parents = new Map<AnyNode, AnyNode>();
-  /** The places that read each variable. Variables of one name count as one. */
+  /** The names that each block or function declares. */
+  readonly #declared = new Map<AnyNode, Set<string>>();
+  /** The places that read each variable. This map and the next two have the keys of `#variableOf`. */
   readonly #reads: Map<string, AnyNode[]>;
+  readonly #functions = new Map<string, FunctionNode>();
+  readonly #uses = new Map<string, readonly Wanted[]>();
   readonly #handlesPromises: boolean;
 
   constructor(code: string, program: AnyNode) {
     const nodes = nodesIn(program);
     for (const node of nodes) for (const child of childrenOf(node)) this.#parents.set(child, node);
     this.#code = code;
+    for (const node of nodes) this.#declare(node);
+    for (const node of nodes) {
+      const value = node.type === "VariableDeclarator" ? node.init : node;
+      if ("id" in node && node.id && value && "params" in value)
+        this.#functions.set(this.#variableOf(node.id), value);
+    }
     const reads = nodes.filter((node) => isRead(node, this.#parents.get(node)));
-    this.#reads = Map.groupBy(reads, (node) => this.#sourceOf(node));
+    this.#reads = Map.groupBy(reads, (node) => this.#variableOf(node));
     this.#handlesPromises = this.#reads.has("Promise") || nodes.some(handlesPromise);
   }
 
@@ -96,14 +110,15 @@ class Rewriter {
       node.type === "MemberExpression"
         ? this.#memberText(node, scope)
         : this.#joined(node, (child) => this.textOf(child, inner));
-    if (node.type === "CallExpression" && this.#isWaited(node, scope)) text = waiting(text, scope);
+    if (node.type === "CallExpression") text = this.#callText(node, text, scope);
     return this.#isIterated(node) ? waiting(`$kvs.items(${text})`, scope) : text;
   }
 
   #memberText(node: MemberExpression, scope: Scope): string {
     const { object, property, computed } = node;
     const [inner, isAdapted] = [this.textOf(object, scope), this.#isAdapted(node)];
-    const owner = isAdapted ? ` $kvs.on(${inner}, "${nameOf(node)}")` : inner;
+    const keepsPromises = isAdapted && this.#wantedOfCallback(node) === "unknown";
+    const owner = isAdapted ? ` $kvs.on(${inner}, "${nameOf(node)}", ${keepsPromises})` : inner;
     const lines = this.#code.slice(object.end, property.start).replaceAll(/./g, "");
     // A call around `a?.b()` ends the optional chain, so the rest begins another.
     const isCut = (isAdapted || object.type === "CallExpression") && isOptional(object);
@@ -116,11 +131,11 @@ class Rewriter {
     const { body } = node;
     const inner = nodesIn(body);
     const parent = this.#parents.get(node)!;
-    const isAccessor = "kind" in parent && (parent.kind === "get" || parent.kind === "set");
+    const isImmediate = "kind" in parent && ["get", "set", "constructor"].includes(parent.kind);
     // A generator within the function would not see its `super` and `new.target`.
     const canYield =
       !node.generator &&
-      !isAccessor &&
+      !isImmediate &&
       !inner.some(({ type }) => type === "Super" || type === "MetaProperty");
     const scope: Scope = { keyword: node.async ? "await" : canYield ? "yield" : undefined };
     let text = this.textOf(body, scope);
@@ -130,14 +145,19 @@ class Rewriter {
     );
   }
 
-  #isWaited(call: CallExpression, { keyword }: Scope): boolean {
+  #callText(call: CallExpression, text: string, scope: Scope): string {
+    const { keyword } = scope;
     const parent = this.#parents.get(call)!;
-    if (parent.type === "CallExpression" && parent.callee === call) return false;
+    if (parent.type === "CallExpression" && parent.callee === call) return text;
     // The caller of `(x) => f(x)` waits, which spares such a function the cost of a generator.
-    if (parent.type === "ArrowFunctionExpression") return false;
+    if (parent.type === "ArrowFunctionExpression") return text;
     const isDropped = parent.type === "ExpressionStatement";
-    if (keyword === undefined && isDropped && this.#handlesPromises) return false;
-    return this.#wantedOf(call) === "value";
+    if (keyword === undefined && isDropped && this.#handlesPromises) return text;
+    const wanted = this.#wantedOf(call);
+    if (wanted === "value") return waiting(text, scope);
+    if (wanted === "promise" || keyword === undefined) return text;
+    scope.hasWait = true;
+    return ` $kvs.value($kvs.holdDelayed(${text}) ? (${keyword} $kvs.held)[0] : $kvs.held)`;
   }
 
   #isIterated(node: AnyNode): boolean {
@@ -160,9 +180,13 @@ class Rewriter {
     if (call.type !== "CallExpression" || call.callee !== member || member.object.type === "Super")
       return false;
     if (PROMISE_METHODS.has(name)) return !isOptional(call);
-    return (
-      CALLBACK_METHODS.has(name) && (!COLLECTING.has(name) || this.#wantedOf(call) === "value")
-    );
+    return CALLBACK_METHODS.has(name) && this.#wantedOfCallback(member) !== "promise";
+  }
+
+  /** What the call of a method wants of the answers of its callback. */
+  #wantedOfCallback(method: MemberExpression): Wanted {
+    const call = this.#parents.get(method) as CallExpression;
+    return COLLECTING.has(nameOf(method)) ? this.#wantedOf(call) : "value";
   }
 
   /** Rule 2. */
@@ -177,23 +201,78 @@ class Rewriter {
     if (takesPromise(parent)) return "promise";
     if (givesOn(parent, node)) return this.#wantedAt(parent, kind);
     if (CONTAINING.has(parent.type)) return this.#wantedAt(parent, "within");
-    if ("arguments" in parent && parent.callee !== node)
-      return wantedBy(this.#sourceOf(parent.callee));
+    if ("arguments" in parent && parent.callee !== node) return this.#wantedBy(parent, node, kind);
     const target = targetOf(parent, kind);
-    if (target !== undefined) return kind === "call" ? this.#wantedIn(target) : "unknown";
+    if (target !== undefined) return this.#wantedIn(target, kind);
     if (kind === "within" && UNPACKING.has(parent.type)) return this.#wantedAt(parent, kind);
     return PASSING.has(parent.type) ? "unknown" : "value";
   }
 
-  /** A variable holds a promise if it is once used as one, or is only passed on. */
-  #wantedIn(target: AnyNode): Wanted {
-    if (target.type !== "Identifier")
-      return target.type === "MemberExpression" ? "unknown" : "value";
-    const uses = (this.#reads.get(target.name) ?? []).map((read) =>
-      this.#wantedAt(read, "variable"),
-    );
+  /** What a call wants of one of its arguments. */
+  #wantedBy(call: { callee: AnyNode; arguments: AnyNode[] }, given: AnyNode, kind: Kind): Wanted {
+    const callee = this.#sourceOf(call.callee);
+    if (callee.startsWith("Promise.")) return "promise";
+    if (TAKES_VALUES.test(callee)) return "value";
+    if (kind === "within") return "unknown";
+    if (INSPECTS.test(callee)) return "value";
+    if (call.arguments.some(({ type }) => type === "SpreadElement")) return "unknown";
+    const own = this.#functions.get(this.#variableOf(call.callee));
+    const parameter = own?.params[call.arguments.indexOf(given)];
+    return parameter?.type === "Identifier" ? this.#wantedIn(parameter, "variable") : "unknown";
+  }
+
+  /**
+   * A variable holds a promise if it is once used as one, or is only passed on. A parameter or a second variable asks for the value
+   * only if all its uses do, because `(job) => job && jobs.push(job)` may be meant for promises.
+   */
+  #wantedIn(target: AnyNode, kind: Kind): Wanted {
+    if (kind === "within" || target.type === "MemberExpression") return "unknown";
+    if (target.type !== "Identifier") return "value";
+    const uses = this.#usesOf(this.#variableOf(target));
     if (uses.includes("promise")) return "promise";
-    return uses.length === 0 || uses.includes("value") ? "value" : "unknown";
+    if (kind === "call") return uses.length === 0 || uses.includes("value") ? "value" : "unknown";
+    return uses.length === 0 || uses.includes("unknown") ? "unknown" : "value";
+  }
+
+  #usesOf(variable: string): readonly Wanted[] {
+    const known = this.#uses.get(variable);
+    if (known !== undefined) return known;
+    this.#uses.set(variable, ["unknown"]); // a function may pass its parameter to itself
+    const uses = (this.#reads.get(variable) ?? []).map((read) => this.#wantedAt(read, "variable"));
+    this.#uses.set(variable, uses);
+    return uses;
+  }
+
+  #declare(node: AnyNode): void {
+    const add = (owner: AnyNode | undefined, patterns: readonly AnyNode[]): void => {
+      if (owner === undefined) return;
+      const names = this.#declared.get(owner) ?? new Set<string>();
+      for (const name of patterns.flatMap(namesIn)) names.add(name);
+      this.#declared.set(owner, names);
+    };
+    if ("params" in node) add(node, node.params);
+    if (node.type === "FunctionDeclaration") add(this.#around(node, isFunction), [node.id!]);
+    if (node.type !== "VariableDeclaration") return;
+    const patterns = node.declarations.map(({ id }) => id);
+    if (node.kind === "var") add(this.#around(node, isFunction), patterns);
+    else
+      add(
+        this.#around(node, ({ type }) => type !== "SwitchCase"),
+        patterns,
+      );
+  }
+
+  /** A text that two names share only if they mean the same variable. For a global it is the name. */
+  #variableOf(node: AnyNode): string {
+    const name = this.#sourceOf(node);
+    const owner = this.#around(node, (each) => this.#declared.get(each)?.has(name) === true);
+    return owner === undefined ? name : `${name} ${owner.type} ${owner.start}`;
+  }
+
+  /** The innermost node around this one that passes a test. */
+  #around(node: AnyNode, test: (node: AnyNode) => boolean): AnyNode | undefined {
+    const parent = this.#parents.get(node);
+    return parent === undefined || test(parent) ? parent : this.#around(parent, test);
   }
 
   /** The source of a node, with other texts for its children. */
@@ -228,10 +307,18 @@ function asGenerator(node: FunctionNode, text: string): string {
     shared === "" ? ["", ""] : [`const $kvsGiven = [${shared}];`, `var [${shared}] = $kvsGiven;`];
   const statements = node.expression ? `return ${text}` : text.slice(1, -1);
   const self = inner.some(({ type }) => type === "ThisExpression") ? "this" : "undefined";
-  const steps = `function* () {${restored}${statements}}.apply(${self}, typeof arguments === "object" ? arguments : [])`;
+  // The name is a syntax error in an arrow function of a class's field, so only a function that has it gets it.
+  const given = usesArguments(node.body) ? 'typeof arguments === "object" ? arguments : []' : "[]";
+  const steps = `function* () {${restored}${statements}}.apply(${self}, ${given})`;
   const target = node.type === "ArrowFunctionExpression" ? "" : ", new.target";
   const directive = /^\s*(["'])use strict\1/.test(statements) ? '"use strict";' : "";
   return `{${directive}${saved}return $kvs.run(${steps}${target})}`;
+}
+
+function usesArguments(node: AnyNode, parent?: AnyNode): boolean {
+  if (node.type === "Identifier") return node.name === "arguments" && isRead(node, parent);
+  if (isFunction(node) && node.type !== "ArrowFunctionExpression") return false;
+  return childrenOf(node).some((child) => usesArguments(child, node));
 }
 
 /** The text begins with a name, because a bracket would continue a line before it that has no semicolon. */
@@ -252,9 +339,8 @@ function takesPromise(node: AnyNode): boolean {
   return node.type === "AwaitExpression" || PROMISE_METHODS.has(nameOf(node));
 }
 
-function wantedBy(callee: string): Wanted {
-  if (callee.startsWith("Promise.")) return "promise";
-  return TAKES_VALUES.test(callee) ? "value" : "unknown";
+function isFunction(node: AnyNode): boolean {
+  return "params" in node;
 }
 
 /** Where a node stores a promise, if it does. */

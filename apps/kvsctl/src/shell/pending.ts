@@ -3,11 +3,21 @@
  *
  * A promise is *pending* if a call of the database has given it, or a function of the user's that had to wait for such a call.
  * It is a real promise, which throws and asks for `await` when it is used in place of its value.
+ *
+ * The promise of such a function is also *delayed*: plain JavaScript would have given the function's result in its place. So even
+ * code that keeps the promises of the database waits for a delayed one.
  */
 import { inspect } from "node:util";
 import { CommandFailure } from "../invocation.ts";
 
 type Callback = (...values: unknown[]) => unknown;
+/** The list keeps a result that is itself a promise from being waited for. */
+type Boxed = Promise<[result: unknown]>;
+/** Gives what has to be waited for in place of a result, if anything. */
+type WaitFor = (result: unknown) => Boxed | undefined;
+
+/** The member of a delayed promise that has its `Boxed`. */
+const BOXED = Symbol("boxed");
 
 /** The methods of arrays that can wait for their callback, each with the answer of the callback that ends it early. */
 const VISITS: ReadonlyMap<string, boolean | undefined> = new Map<string, boolean | undefined>([
@@ -58,6 +68,13 @@ export class Waiting {
     return isPending(result);
   }
 
+  /** As `hold`, for code that keeps promises. If it is true, `held` is a `Boxed`. */
+  holdDelayed(result: unknown): boolean {
+    const boxed = ifDelayed(result);
+    this.held = boxed ?? result;
+    return boxed !== undefined;
+  }
+
   value(result: unknown): unknown {
     return result;
   }
@@ -73,8 +90,8 @@ export class Waiting {
   run(steps: Generator, newTarget?: unknown): unknown {
     const step = steps.next();
     if (step.done === true) return step.value;
-    if (newTarget !== undefined) this.atOnce(step.value);
-    return marked(finish(steps, step));
+    if (newTarget !== undefined) this.atOnce(marked(step.value as Promise<unknown>));
+    return delayed(finish(steps, step));
   }
 
   /** What `for … of`, `...` and `Array.from` go through: of a cursor, its results. */
@@ -84,13 +101,14 @@ export class Waiting {
   }
 
   /** An object whose method of this name stands in for that of `owner`. */
-  on(owner: unknown, name: string): unknown {
+  on(owner: unknown, name: string, keepsPromises: boolean): unknown {
     const method = (owner as Record<string, Callback | undefined> | undefined)?.[name];
     // For `then`: an earlier input may have waited for what this one takes for a promise.
     if (!CALLBACK_METHODS.has(name)) return method === undefined ? Promise.resolve(owner) : owner;
     const source = typeof method === "function" && Function.prototype.toString.call(method);
     if (source !== `function ${name}() { [native code] }`) return owner;
-    return { [name]: (...values: unknown[]) => callBuiltIn(owner, method!, values) };
+    const waitFor = keepsPromises ? ifDelayed : ifPending;
+    return { [name]: (...values: unknown[]) => callBuiltIn(owner, method!, values, waitFor) };
   }
 }
 
@@ -102,7 +120,7 @@ export function withoutRewriting(message: string): string {
   );
 }
 
-async function finish(steps: Generator, first: IteratorResult<unknown>): Promise<unknown> {
+async function finish(steps: Generator, first: IteratorResult<unknown>): Boxed {
   let step = first;
   while (step.done !== true) {
     step = await (step.value as Promise<unknown>).then(
@@ -110,26 +128,33 @@ async function finish(steps: Generator, first: IteratorResult<unknown>): Promise
       (error: unknown) => steps.throw(error),
     );
   }
-  return step.value;
+  return [step.value];
 }
 
-function callBuiltIn(owner: unknown, method: Callback, values: readonly unknown[]): unknown {
+function callBuiltIn(
+  owner: unknown,
+  method: Callback,
+  values: readonly unknown[],
+  waitFor: WaitFor,
+): unknown {
   const { name } = method;
   const at = VISITS.has(name) || /^reduce|sort/i.test(name) ? 0 : 1;
   if (typeof values[at] !== "function") return method.call(owner, ...values);
   const [callback, self] = [values[at] as Callback, values[at + 1]];
   if (owner === Array)
-    return visit(Array.from(values[0] as unknown[]), [].map as Callback, (each, index) =>
+    return visit(Array.from(values[0] as unknown[]), [].map as Callback, waitFor, (each, index) =>
       callback.call(self, each, index),
     );
   if (name === "forEach" || (VISITS.has(name) && Array.isArray(owner)))
-    return visit(owner, method, callback.bind(self));
+    return visit(owner, method, waitFor, callback.bind(self));
   function adapted(this: unknown, first: unknown, ...rest: unknown[]): unknown {
     if (!name.startsWith("reduce"))
       return refusePending(callback.call(this, first, ...rest), `the callback of ${name}`);
-    return isPending(first)
-      ? marked(first.then((sum) => callback(sum, ...rest)))
-      : callback(first, ...rest);
+    const next = waitFor(first)?.then(async ([sum]): Boxed => {
+      const answer = callback(sum, ...rest);
+      return waitFor(answer) ?? [answer];
+    });
+    return next === undefined ? callback(first, ...rest) : delayed(next);
   }
   return method.call(owner, ...values.with(at, adapted));
 }
@@ -138,31 +163,49 @@ function callBuiltIn(owner: unknown, method: Callback, values: readonly unknown[
  * Calls a method such as `filter`. From the first pending answer on, the calls of its callback are only noted. They are then made
  * one after the other, and the method runs again with their answers.
  */
-function visit(owner: unknown, method: Callback, callback: Callback): unknown {
+function visit(owner: unknown, method: Callback, waitFor: WaitFor, callback: Callback): unknown {
   const ending = VISITS.get(method.name);
   const answers: unknown[] = [];
   const later: (() => unknown)[] = [];
+  let first: Boxed | undefined;
   const result = method.call(owner, (...values: unknown[]) => {
-    if (later.length > 0) later.push(() => callback(...values));
+    if (first !== undefined) later.push(() => callback(...values));
     else {
       const answer = callback(...values);
-      if (!isPending(answer)) return (answers[answers.length] = answer);
-      later.push(() => answer);
+      first = waitFor(answer);
+      if (first === undefined) return (answers[answers.length] = answer);
     }
     return ending === false;
   });
-  if (later.length === 0) return result;
+  if (first === undefined) return result;
   const items = Array.isArray(owner) ? owner.slice() : owner;
-  const rest = async (): Promise<unknown> => {
+  const rest = async ([firstAnswer]: [unknown]): Boxed => {
+    answers.push(firstAnswer);
     for (const call of later) {
-      const answer = call();
-      answers.push(isPending(answer) ? await answer : answer);
       if (Boolean(answers.at(-1)) === ending) break;
+      const answer = call();
+      const boxed = waitFor(answer);
+      answers.push(boxed === undefined ? answer : (await boxed)[0]);
     }
     let at = 0;
-    return method.call(items, () => answers[at++]);
+    return [method.call(items, () => answers[at++])];
   };
-  return marked(rest());
+  return delayed(first.then(rest));
+}
+
+function ifPending(result: unknown): Boxed | undefined {
+  return isPending(result) ? result.then((value) => [value]) : undefined;
+}
+
+function ifDelayed(result: unknown): Boxed | undefined {
+  if (!isPending(result) || !(BOXED in result)) return undefined;
+  result.catch(() => undefined); // the caller gets the error from the `Boxed`
+  return result[BOXED] as Boxed;
+}
+
+function delayed(boxed: Boxed): Promise<unknown> {
+  const promise = boxed.then(([result]) => result);
+  return marked(Object.assign(promise, { [BOXED]: boxed }));
 }
 
 function refusePending(result: unknown, place: string): unknown {
