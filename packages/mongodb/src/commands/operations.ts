@@ -11,6 +11,7 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import type { Command, CommandBody, Reply, Scope } from "../command.ts";
+import { memberOf } from "../hello.ts";
 import { requireAdmin } from "./catalog.ts";
 import { readWhole } from "./cursors.ts";
 import { mongoError } from "./errors.ts";
@@ -79,7 +80,10 @@ export function shortMembers(body: CommandBody, names: readonly string[]): Docum
     try {
       const bytes = body.stored(name);
       if (bytes === undefined || bytes.length > SHOWN_BYTES_MAX) continue;
-      members.push([name, decodeExact(bytes.slice(), { depthMax: SHOWN_DEPTH_MAX })]);
+      const value = decodeExact(bytes.slice(), { depthMax: SHOWN_DEPTH_MAX });
+      // A `bulkWrite` has the values of any database, which the right to read that of the `explain` does not cover.
+      if (name !== "explain" || memberOf(value, "bulkWrite") === undefined)
+        members.push([name, value]);
     } catch (error) {
       if (!isKvsError(error)) throw error;
     }

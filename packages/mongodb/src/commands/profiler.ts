@@ -307,8 +307,13 @@ function entryOf(command: Command, reply: Reply, measured: DocumentObject): Entr
   });
   const errMsg = (reply["errmsg"] as string | undefined)?.slice(0, TEXT_CHARACTERS_MAX);
   const own = withoutUndefined({ command: members, errMsg: errMsg?.toWellFormed() });
-  const values = encodeDocument(OF_OTHER_DATABASES.has(name) ? {} : own);
+  const values = encodeDocument(mayNameOtherDatabases(name, members) ? {} : own);
   return { figures, values, bytes: values.length + encodeDocument(figures).length };
+}
+
+/** An explained command that `shortMembers` has left out may be a `bulkWrite`. */
+function mayNameOtherDatabases(name: string, members: DocumentObject): boolean {
+  return OF_OTHER_DATABASES.has(name) || (name === "explain" && !(name in members));
 }
 
 /** The collection that a command names. The operand of `filemd5` is the id of a file, which is a user's value. */

@@ -177,12 +177,16 @@ test("the id of a file and the values for other databases are not shown to those
   for (const db of [admin, files]) await db.setProfilingLevel("all");
 
   await files.command({ filemd5: "secret" });
-  await admin.command({
+  const write = {
     bulkWrite: 1,
     ops: [{ delete: 0, filter: { $expr: { $eq: ["$a", "$$a"] } } }],
     nsInfo: [{ ns: "files.p" }],
     let: { a: "secret" },
-  });
+  };
+  await admin.command(write);
+  await admin.command({ explain: write });
+  const failing = { ...write, ops: [{ delete: 0, filter: { $secret: 1 } }] };
+  await expect(admin.command({ explain: failing })).rejects.toThrow("secret");
 
   const shown = await Promise.all(
     ["files", "admin"].map(async (name) =>
@@ -190,7 +194,7 @@ test("the id of a file and the values for other databases are not shown to those
     ),
   );
   await admin.setProfilingLevel("off");
-  expect(JSON.stringify(shown)).toMatch(/filemd5.*bulkWrite/);
+  expect(JSON.stringify(shown)).toMatch(/filemd5.*bulkWrite.*explain.*explain/);
   expect(JSON.stringify(shown)).not.toContain("secret");
 });
 
