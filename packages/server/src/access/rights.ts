@@ -7,6 +7,7 @@ import { assert } from "@kvs/env";
 import {
   type Access,
   type DataRequest,
+  type GatewayRights,
   type Grant,
   REQUEST_FORMATS,
   type Operation as RequestOperation,
@@ -132,6 +133,28 @@ export function grantsOf(
     const within = grants.filter((grant) => (grant.database ?? database) === database);
     return within.map((grant): Grant => Object.assign({}, grant, { database }));
   });
+}
+
+/** What some grants allow in each place that one of them names. An account may have thousands, so each is read for one place only. */
+export function rightsByPlace(grants: readonly Grant[]): GatewayRights[] {
+  const places = Map.groupBy(grants, placeKeyOf);
+  const allowed = new Map<string, Operation[]>();
+  for (const [key, own] of places) {
+    const { database, collection } = own[0]!;
+    const rights = new Rights(own, database);
+    const operations = GRANTED_OPERATIONS.filter((each) => rights.allows(each, collection));
+    allowed.set(key, operations);
+  }
+  return Array.from(places.values(), (own) => {
+    const { database, collection } = own[0]!;
+    const around = [{}, { database }, { collection }, { database, collection }];
+    const operations = new Set(around.flatMap((place) => allowed.get(placeKeyOf(place)) ?? []));
+    return { database, collection, operations };
+  });
+}
+
+function placeKeyOf({ database, collection }: Pick<Grant, "database" | "collection">): string {
+  return JSON.stringify([database, collection]);
 }
 
 /** What some grants allow on a connection to one database. It never changes, and remembers what it has decided. */

@@ -30,7 +30,7 @@ import {
   toKvsError,
 } from "@kvs/protocol";
 import { forbidden, loggedOut } from "../access/refusals.ts";
-import { GRANTED_OPERATIONS, Rights, grantsOf } from "../access/rights.ts";
+import { grantsOf, rightsByPlace } from "../access/rights.ts";
 import { type Admission } from "../connection/admission.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
 import { longestRequest } from "../connection/frame-reservation.ts";
@@ -132,14 +132,7 @@ export class GatewayConnection extends ManyFields implements GatewayClient {
   }
 
   rightsOfRoles(roles: readonly string[]): GatewayRights[] {
-    const grants = grantsOf(roles, this.#host.accounts?.roles ?? new Map());
-    return [...Map.groupBy(grants, ({ database }) => database)].flatMap(([database, own]) => {
-      const rights = new Rights(grants, database);
-      return Array.from(new Set(own.map(({ collection }) => collection)), (collection) => {
-        const allowed = GRANTED_OPERATIONS.filter((each) => rights.allows(each, collection));
-        return { database, collection, operations: new Set(allowed) };
-      });
-    });
+    return rightsByPlace(grantsOf(roles, this.#host.accounts?.roles ?? new Map()));
   }
 
   freePageBytes(): number | undefined {
