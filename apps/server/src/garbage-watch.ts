@@ -1,7 +1,7 @@
-import { readFileSync } from "node:fs";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { MemoryBudget } from "@kvs/env";
+import { processStatusBytes } from "@kvs/node";
 
 /** When garbage is looked for: so much of a group is left, and of a large one so many bytes. */
 const TIGHT_SHARE = 0.4;
@@ -9,7 +9,7 @@ const TIGHT_BYTES: number = 256 << 20;
 /** When it is collected as fast as it comes. Earlier, that would cost long requests a tenth of their rate. */
 const NEAR_END_SHARE = 0.25;
 const NEAR_END_BYTES: number = 128 << 20;
-/** When the memory is exhausted, if a full collection leaves no more. Requests have taken up to 60 MB more until an eviction had its effect. */
+/** The memory counts as exhausted if a full collection leaves only so much free. Requests can take 60 MB more before an eviction has its effect. */
 const EXHAUSTED_BYTES: number = 88 << 20;
 /** What requests give back is an estimate. After collections in vain it counts for less, down to this part. */
 const TRUST_MIN = 1 / 8;
@@ -63,17 +63,11 @@ export function watchedBudget(
     usage,
     collect,
     fatalBytes,
-    fileBytes,
+    fileBytes: () => processStatusBytes("RssFile") ?? 0, // 50 to 70 MB, most of it Node.js itself
   });
   setInterval(() => budget.look(), LOOK_MS).unref();
   setInterval(() => budget.lookNearEnd(), NEAR_END_LOOK_MS).unref();
   return budget;
-}
-
-/** Only Linux says so. It is 50 to 70 MB, most of it Node.js itself. */
-function fileBytes(): number {
-  const kibibytes = /^RssFile:\s*(\d+)/mu.exec(readFileSync("/proc/self/status", "latin1"))?.[1];
-  return 1024 * Number(kibibytes ?? 0);
 }
 
 /** Looks for garbage as long requests take memory and give it back, however fast the machine is. */

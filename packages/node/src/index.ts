@@ -1,4 +1,8 @@
-export { type NodeEnvironmentOptions, createNodeEnvironment } from "./node-environment.ts";
+export {
+  type NodeEnvironmentOptions,
+  createNodeEnvironment,
+  processStatusBytes,
+} from "./node-environment.ts";
 export { createStderrTrace } from "./stderr-trace.ts";
 export { createThreadedCompressors } from "./threaded-compressors.ts";
 export { createThreadedNetwork } from "./threaded-network.ts";

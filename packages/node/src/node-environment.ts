@@ -66,13 +66,17 @@ export function createNodeEnvironment(options: NodeEnvironmentOptions = {}): Env
 }
 
 function processMemory(): ProcessMemory {
-  return { residentBytes: process.memoryUsage.rss(), virtualBytes: virtualBytes() };
+  return { residentBytes: process.memoryUsage.rss(), virtualBytes: processStatusBytes("VmSize") };
 }
 
-/** Node.js has no call for it. Linux has a file, which the kernel writes without touching a disk. */
-function virtualBytes(): number | undefined {
+/**
+ * The virtual memory of this process, or the part of its resident memory that are files. Node.js has no call for either. Linux lists
+ * them in a file that the kernel writes without touching a disk, and on other systems they are `undefined`.
+ */
+export function processStatusBytes(name: "VmSize" | "RssFile"): number | undefined {
   try {
-    const kibibytes = /^VmSize:\s*(\d+)/mu.exec(readFileSync("/proc/self/status", "latin1"))?.[1];
+    const status = readFileSync("/proc/self/status", "latin1");
+    const kibibytes = new RegExp(String.raw`^${name}:\s*(\d+)`, "mu").exec(status)?.[1];
     return kibibytes === undefined ? undefined : 1024 * Number(kibibytes);
   } catch {
     return undefined;

@@ -30,6 +30,12 @@ export const clearImmediate: typeof timers.clearImmediate = unfaked(
 // oxlint-disable-next-line typescript/unbound-method -- Node's function does not use `this`
 export const nextTick: (action: () => void) => void = unfaked(process.nextTick, "nextTick");
 
+/** Makes a function whose calls resolve in order, each in a turn of the event loop of its own. */
+export function oneEachTurn(): () => Promise<void> {
+  let last = Promise.resolve();
+  return () => (last = last.then(() => new Promise((go) => void setImmediate(go))));
+}
+
 /**
  * The function that a fake has replaced before this module was loaded. Jest and vitest use `@sinonjs/fake-timers`, whose fakes
  * have a `clock` that keeps each original under its name with an underscore.

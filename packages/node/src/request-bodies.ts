@@ -22,7 +22,7 @@ import {
   type UnreadBody,
 } from "@kvs/env";
 import type { IncomingMessage } from "node:http";
-import { setImmediate } from "./real-timers.ts";
+import { oneEachTurn } from "./real-timers.ts";
 
 /** Bytes of all long bodies held at once: four of the longest. */
 const BODIES_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
@@ -52,7 +52,8 @@ export class RequestBodies {
   /** What each counts as, the oldest first. */
   readonly #unowned = new Map<ArrivingBody, number>();
   #unownedBytes = 0;
-  #lastDropTurn: Promise<void> = Promise.resolve();
+  /** Rule 3. */
+  readonly #nextDropTurn = oneEachTurn();
 
   /** @param allow Gives the allowance of a long body, or the answer that refuses it. It never fails. */
   async read(
@@ -109,12 +110,6 @@ export class RequestBodies {
     const length = reader.seenBytes;
     return length > bytesMax ? { type: "too-long", length } : { type: "no-room", reason };
   }
-
-  /** Rule 3: resolves one turn after the call before it has. */
-  readonly #nextDropTurn = (): Promise<void> =>
-    (this.#lastDropTurn = this.#lastDropTurn.then(
-      () => new Promise((go) => void setImmediate(go)),
-    ));
 
   /** Rule 1. */
   #noteUnowned(reader: ArrivingBody): void {

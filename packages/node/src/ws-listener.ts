@@ -17,7 +17,6 @@ import {
 import type * as http from "node:http";
 import { type Socket } from "node:net";
 import { type Duplex } from "node:stream";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { type WebSocket, WebSocketServer } from "ws";
 import { nodeHttp } from "./http-client.ts";
 import { headerMap, splitTarget } from "./http-message.ts";
@@ -35,6 +34,7 @@ import { answerPings, boundExchanges, exchangeTimeoutMs } from "./socket-bounds.
 import { identityOf, isTlsSocket } from "./peer-identity.ts";
 import { type Answer, type Refusal, whenAnswered } from "./port-gate.ts";
 import { PortSockets } from "./port-sockets.ts";
+import { oneEachTurn } from "./real-timers.ts";
 import { TlsPort } from "./tls-port.ts";
 import { REASON_HEADER, certificateProblemOf, printable } from "./tls-problem.ts";
 import { WsConnection, frameLimit } from "./ws-connection.ts";
@@ -108,7 +108,7 @@ class WsListener implements Listener {
   readonly #sockets: PortSockets;
   readonly #http: HttpService;
   readonly #connections = new Set<WsConnection>();
-  #freed: Promise<void> = Promise.resolve();
+  readonly #nextFreeingTurn = oneEachTurn();
   #closing: Promise<void> | undefined;
 
   constructor(server: http.Server, options: ListenOptions, context: ListenerContext) {
@@ -236,7 +236,7 @@ class WsListener implements Listener {
   #forget(connection: WsConnection): void {
     this.#connections.delete(connection);
     if (!connection.hasUnfinishedFrame) return;
-    this.#freed = this.#freed.then(() => nextTurn()).then(() => connection.freeUnfinishedFrame());
+    void this.#nextFreeingTurn().then(() => connection.freeUnfinishedFrame());
   }
 }
 

@@ -17,6 +17,7 @@ test("the package exports these names", () => {
       "keyProvider",
       "newMasterKeyLine",
       "parseKeySource",
+      "processStatusBytes",
       "readKeyFile",
       "renameFile",
       "variableKeyProvider",
