@@ -17,7 +17,7 @@ export interface Caller {
   /** Sends the reason and closes the connection, which ends its cursors and transactions. */
   end(error: KvsError): void;
   /** After `end`: frees what the connection still holds of requests and answers, without waiting for the client. */
-  discard?(): void;
+  readonly discard?: (() => void) | undefined;
   /** Calls `release` once, when the connection is closed and has no request in flight, even if the handshake failed. */
   onEnd(release: () => void): void;
 }

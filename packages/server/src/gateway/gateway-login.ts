@@ -161,7 +161,7 @@ class HeldCaller implements Caller {
   readonly origin: Caller["origin"];
   readonly database: string;
   readonly end: (error: KvsError) => void;
-  readonly #who: Who;
+  readonly discard: Caller["discard"];
   readonly #releases: (() => void)[] = [];
   #holders = 1;
 
@@ -171,11 +171,7 @@ class HeldCaller implements Caller {
     this.origin = who.origin;
     this.database = database;
     this.end = who.end;
-    this.#who = who;
-  }
-
-  discard(): void {
-    this.#who.discard?.();
+    this.discard = who.discard;
   }
 
   get isHeld(): boolean {
