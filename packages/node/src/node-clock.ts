@@ -9,8 +9,10 @@
  *    such entries are more than half of the heap.
  * 2. A wake-up is armed exactly while an entry that was not cancelled exists. It keeps the process alive while one
  *    of these is needed (`Timer.keepProcess`), and nothing else here does.
- * 3. One wake-up runs one action, so that promises settle between two actions. What is still due
- *    runs in the turns that follow.
+ * 3. Each action runs in a callback of its own, so that promises settle between two actions.
+ * 4. A wake-up runs one action. The others that are due by then run together, once input has been read. With one action in each
+ *    turn, a heartbeat behind the timeouts of a thousand connections would wait for a thousand turns, which on a busy server is
+ *    many seconds.
  */
 import { type Clock, type Timer, assert } from "@kvs/env";
 import {
@@ -24,6 +26,9 @@ import {
 const DELAY_MAX_MS = 2 ** 31 - 1;
 /** Below this many entries a sweep of cancelled ones is not worth its time. */
 const SWEEP_MIN_COUNT = 64;
+/** The most actions that run together, and the time after which the rest waits for the next turn, as other long work does. */
+const BATCH_COUNT_MAX = 256;
+const BATCH_MS = 5;
 
 /** The real clock: `performance.now` and `Date.now`, whatever the host makes of them. */
 export class NodeClock implements Clock {
@@ -113,9 +118,27 @@ export class NodeClock implements Clock {
 
   #run(): void {
     this.#wakeUp = undefined;
+    const nowMs = performance.now();
+    this.#runHead(nowMs);
+    const count = countDue(this.#heap, 0, nowMs, BATCH_COUNT_MAX);
+    if (count > 1) this.#queueBatch(count - 1, nowMs); // the next wake-up runs the first
+  }
+
+  /** Rule 4. The wake-up stays armed, and runs whatever the batch leaves. */
+  #queueBatch(count: number, dueMs: number): void {
+    let endMs: number | undefined;
+    const runOne = (): void => {
+      const nowMs = performance.now();
+      if (nowMs < (endMs ??= nowMs + BATCH_MS)) this.#runHead(dueMs);
+    };
+    for (let queued = 0; queued < count; queued++) setImmediate(runOne).unref();
+  }
+
+  /** Runs the next action if it was due at that time. */
+  #runHead(atMs: number): void {
     this.#dropCanceled();
     const head = this.#heap[0];
-    const isDue = head !== undefined && head.dueMs <= performance.now();
+    const isDue = head !== undefined && head.dueMs <= atMs;
     if (isDue) this.#need(pop(this.#heap), false);
     this.#dropCanceled();
     this.#arm(); // before the action: what it throws must not stop the others
@@ -182,6 +205,13 @@ function wakeUpNow(dueMs: number, run: () => void): WakeUp {
 
 function isEarlier(a: Entry, b: Entry): boolean {
   return a.dueMs === b.dueMs ? a.sequence < b.sequence : a.dueMs < b.dueMs;
+}
+
+/** How many entries are due in the subtree at `at`, up to `countMax`. */
+function countDue(heap: readonly Entry[], at: number, nowMs: number, countMax: number): number {
+  if (countMax === 0 || at >= heap.length || heap[at]!.dueMs > nowMs) return 0;
+  const count = 1 + countDue(heap, 2 * at + 1, nowMs, countMax - 1);
+  return count + countDue(heap, 2 * at + 2, nowMs, countMax - count);
 }
 
 function push(heap: Entry[], entry: Entry): void {

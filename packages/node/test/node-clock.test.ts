@@ -1,6 +1,6 @@
 import { AssertionFailure, sleep, yieldTurn } from "@kvs/env";
 import { spawnSync } from "node:child_process";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { NodeClock } from "../src/node-clock.ts";
 
 test("the monotonic clock never goes back and the wall clock shows whole milliseconds", () => {
@@ -102,6 +102,36 @@ test("promises settle between two timers that are due together", async () => {
   clock.schedule(1, () => ran.push("second"));
   await sleep(clock, 10);
   expect(ran).toEqual(["first", "its promise", "second"]);
+});
+
+/** Lets a thousand timers come due at once, on a clock that only their actions advance. */
+async function runCrowd(actionMs: number): Promise<{ turns: number; ran: number[] }> {
+  let [nowMs, turns] = [0, 0];
+  using _ = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  const clock = new NodeClock();
+  const ran: number[] = [];
+  for (let at = 0; at < 2000; at += 2) {
+    clock.schedule(0, () => {
+      nowMs += actionMs;
+      ran.push(at);
+      queueMicrotask(() => ran.push(at + 1));
+    });
+  }
+  for (; ran.length < 2000; turns++) await yieldTurn(clock);
+  return { turns, ran };
+}
+
+test("a thousand timers that are due together take a few turns, in order and with their promises", async () => {
+  const { turns, ran } = await runCrowd(0);
+
+  expect(turns).toBeLessThan(10);
+  expect(ran).toEqual(Array.from({ length: 2000 }, (_, at) => at));
+});
+
+test("timers whose actions take long leave turns to input", async () => {
+  const { turns } = await runCrowd(10);
+
+  expect(turns).toBeGreaterThanOrEqual(500);
 });
 
 test("what a timer throws does not keep the next timer from running", () => {
