@@ -73,6 +73,9 @@ test("connections that die give back what they have and wait for", async () => {
 
     for (const client of clients) client.connection.close("discard");
     while (world.server.connectionCount > 0) await world.sleep(1);
+
+    // What is given back counts as garbage, so the two that had nothing would each cause a collection.
+    expect(budget.givenBytes).toBeLessThan(BUDGET_BYTES);
   });
 });
 

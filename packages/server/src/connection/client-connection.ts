@@ -318,21 +318,28 @@ export class ClientConnection extends ManyFields {
     const owner = this.#outbox.owner?.name;
     const waiting = this.#takeMemory(reservedBytesFor(frameBytes, memory), owner);
     const arrive = (): void => this.#expect(frameBytes, owner);
-    if (waiting !== undefined) return waiting.then(arrive);
+    if (waiting !== undefined) return waiting.then((isTaken) => (isTaken ? arrive() : undefined));
     arrive();
     return undefined;
   }
 
-  /** Takes memory as soon as it is available, or beyond the budget if others wait for this connection's locks. */
-  #takeMemory(bytes: number, owner?: string): Promise<void> | undefined {
+  /**
+   * Takes memory as soon as it is available, or beyond the budget if others wait for this connection's locks.
+   *
+   * @returns A promise only if it has to wait. That gives false if the connection has closed first, and nothing was taken.
+   */
+  #takeMemory(bytes: number, owner?: string): Promise<boolean> | undefined {
     const memory = this.#host.environment.memory!;
     if (memory.tryTake(bytes, owner)) return undefined;
     this.#awaitedFrames++;
     this.#host.metrics.framesAwaited.add();
-    const taken = memory
-      .take(bytes, this.#waiting.signal, owner)
-      .catch(() => memory.charge(bytes, owner));
-    return taken.then(() => void this.#awaitedFrames--);
+    const overdraw = (): boolean => {
+      if (this.#state === "closed") return false;
+      memory.charge(bytes, owner);
+      return true;
+    };
+    const taken = memory.take(bytes, this.#waiting.signal, owner).then(() => true, overdraw);
+    return taken.finally(() => this.#awaitedFrames--);
   }
 
   #expect(frameBytes: number, owner: string | undefined): void {
@@ -361,8 +368,8 @@ export class ClientConnection extends ManyFields {
       return;
     }
     this.#isMemoryMissing = true;
-    void waiting.then(() => {
-      reservation.complete();
+    void waiting.then((isTaken) => {
+      if (isTaken) reservation.complete();
       this.#isMemoryMissing = false;
       if (this.#held !== undefined) this.#continue();
     });
