@@ -1888,6 +1888,9 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
+      mongodb:
+        specifier: 'catalog:'
+        version: 7.10.1(socks@2.8.11)
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.4

@@ -29,6 +29,7 @@ import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "../src/features.ts";
 import { type RunningNode, startNode } from "../src/make-data.ts";
 import { RELEASES, type Release, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
+import { upgradeWithFallbacks } from "./fallback-forms.ts";
 import {
   KVSCTL,
   PATIENCE_MS,
@@ -82,6 +83,10 @@ for (const release of RELEASES) {
       testReadReplicas();
       if (release.format === 2) testLocations();
       if (release.format === 2) testNewerIndexes();
+      if (release.format === 16) {
+        test("forms that the release knows too keep their earlier rules until the last node is upgraded", () =>
+          upgradeWithFallbacks(folder, releasedServer));
+      }
       if (release.format === 1) {
         testRefusalsOfFirstRelease();
         testValuesBesideFirstRelease();
