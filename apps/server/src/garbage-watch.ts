@@ -147,7 +147,7 @@ export class WatchedBudget extends MemoryBudget {
     const { rss, arrayBuffers, heapUsed, heapTotal } = after;
     if (among === "pages") this.#mostHeapBytes = heapTotal;
     if (this.#process.fatalBytes !== undefined) this.#fileBytes = this.#process.fileBytes?.() ?? 0;
-    if (this.#isExhausted(after) && !this.#hasSparePages(after)) this.exhaustions++;
+    if (this.#isExhausted(after) && !this.#hasSparePages(after)) this.onExhausted?.();
     this.#trust = before.rss - rss >= LOOK_BYTES ? 1 : Math.max(TRUST_MIN, this.#trust / 2);
     this.#releasedBytes = 0;
     this.#leastBytes = arrayBuffers;

@@ -141,8 +141,10 @@ test("the memory counts as exhausted only if a full collection leaves too little
       fatalBytes,
       fileBytes: () => filesMb * MIB,
     });
+    let exhaustions = 0;
+    budget.onExhausted = () => void exhaustions++;
     budget.look();
-    return budget.exhaustions;
+    return exhaustions;
   };
 
   expect(exhaustionsOf(490, 512 * MIB)).toBe(1);

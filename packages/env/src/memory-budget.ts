@@ -51,8 +51,11 @@ const SHARE = 1 / 2;
  */
 export class MemoryBudget {
   readonly limitBytes: number;
-  /** How often the process was about to run out of memory although it had collected its garbage. Whoever watches the process raises it. */
-  exhaustions = 0;
+  /**
+   * Called by whoever watches the process, when that is about to run out of memory although it has collected its garbage. The call may
+   * come from within a method of this budget.
+   */
+  onExhausted: (() => void) | undefined = undefined;
   readonly #share: number;
   readonly #heldBytes = new Map<string, number>();
   /** By owner, in the order of their turns. No queue is empty. */

@@ -67,7 +67,7 @@ test("an evicted account loses its unread answers and its unfinished uploads", a
   send(world, headOf(`GET ${SHOP}/keys/long`, loud).repeat(12));
   await until(() => memory.heldBy(LOUD) > 4 << 20);
 
-  await until(() => (memory.exhaustions++, memory.heldBy(LOUD) === 0 && lost.destroyed));
+  await until(() => (memory.onExhausted?.(), memory.heldBy(LOUD) === 0 && lost.destroyed));
 
   expect(String(await once(kept.end('"'), "data"))).toMatch(/^HTTP\/1.1 200/);
 });

@@ -617,7 +617,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       if (this.#closing === undefined) this.#monitor.sweep(nowMs);
       if (this.#closing === undefined) this.#tenants?.sweep(nowMs);
       this.#limiter.sweep();
-      this.#eviction.sweep(nowMs);
+      this.#eviction.sweep();
       this.#host.operations.sweep(nowMs);
       this.#gate.sweep(nowMs);
       this.#sweepMemory(nowMs);

@@ -28,7 +28,7 @@ async function hold(db: ConnectedDatabase, cursorCount: number): Promise<() => P
 }
 
 async function exhaust(world: AccessWorld, memory: MemoryBudget): Promise<void> {
-  memory.exhaustions++;
+  memory.onExhausted?.();
   await world.sleep(1000);
 }
 
@@ -46,6 +46,20 @@ test("when the memory is exhausted, the tenant that holds most loses what it has
     expect(await commitLoud()).not.toBe("ok");
     expect(await commitNext()).toBe("ok");
     expect(await loud.kv.get("draft")).toBeUndefined();
+  });
+});
+
+test("an eviction waits for no timer", () => {
+  const memory = new MemoryBudget(16 << 20);
+  return withAccess({ memory }, async (world) => {
+    const commit = await hold(await tenantOf(world, "loud"), 5);
+    const beforeBytes = memory.usedBytes;
+
+    memory.onExhausted?.();
+    await world.sleep(1);
+
+    expect(memory.usedBytes).toBeLessThan(beforeBytes / 2);
+    expect(await commit()).not.toBe("ok");
   });
 });
 

@@ -7,6 +7,8 @@
  * 1. An owner that holds little is never chosen, because its loss would not help.
  * 2. What an owner has lost takes a moment to come free. No other owner is chosen meanwhile.
  * 3. A server with one account or none has no owners, and evicts nobody.
+ * 4. An eviction comes at the end of the turn in which the memory was found exhausted. A timer would be too late: each turn of
+ *    such a server can read 30 MB more.
  */
 import { type Environment } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
@@ -32,8 +34,8 @@ export class Eviction {
   readonly #deps: EvictionDependencies;
   readonly #count: Counter;
   #last: { readonly owner: string; readonly atMs: number } | undefined;
-  #exhaustions = 0;
-  /** What closes the sockets of the callers that the last sweep has ended. They have until the next one to read why. */
+  #isDue = false;
+  /** What closes the sockets of the callers that an eviction has ended. They have until the next sweep or eviction to read why. */
   readonly #cuts: (() => void)[] = [];
 
   constructor(deps: EvictionDependencies) {
@@ -42,17 +44,26 @@ export class Eviction {
       "kvs_memory_evictions_total",
       "Times that a tenant or account lost its connections, because the process was about to run out of memory.",
     );
+    const { memory, clock } = deps.environment;
+    if (memory === undefined) return;
+    memory.onExhausted = () => {
+      if (!this.#isDue) clock.defer(() => this.#evictLargest(HELD_PART_MIN * memory.limitBytes));
+      this.#isDue = true;
+    };
   }
 
-  /** Evicts an owner if the memory was exhausted since the last call. Called a few times a second. */
-  sweep(nowMs: number): void {
-    const { environment, owners } = this.#deps;
-    const { memory } = environment;
+  /** Closes the sockets of evicted callers. Called a few times a second. */
+  sweep(): void {
     for (const cut of this.#cuts.splice(0)) cut();
-    if (memory === undefined || memory.exhaustions === this.#exhaustions) return;
-    this.#exhaustions = memory.exhaustions;
+  }
+
+  #evictLargest(heldBytesMin: number): void {
+    const { environment, owners } = this.#deps;
+    this.#isDue = false;
+    this.sweep();
     const largest = owners.largest();
-    if (largest === undefined || largest.bytes < HELD_PART_MIN * memory.limitBytes) return;
+    if (largest === undefined || largest.bytes < heldBytesMin) return;
+    const nowMs = environment.clock.monotonicMs();
     const last = this.#last;
     if (last !== undefined && last.owner !== largest.owner && nowMs - last.atMs < SETTLING_MS)
       return;
