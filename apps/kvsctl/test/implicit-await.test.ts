@@ -65,6 +65,9 @@ test.each<[string, unknown]>([
   ["{ const a = get(1); await a }; { const a = get(0); a ? 1 : 2 }", 2],
   ["await 0; function f(a) { return a ? 1 : 2 }; f(get(0))", 2],
   ["await 0; const f = (_, a) => !a, b = get(0); f(1, b)", true],
+  ["[0, 1]['filter']((a) => get(a))", [1]],
+  ["Array.prototype.filter.call([0, 1], (a) => get(a))", [1]],
+  ["[].map.apply([1], [(a) => get(a)])[0] + 1", 2],
 ])("%s waits", async (code, expected) => {
   expect(await resultOf(code)).toEqual(expected);
 });
@@ -100,6 +103,11 @@ test.each<[string, unknown]>([
   ],
   ["let a; function f() { if (!a) a = get('bad') }; f(); a.catch(() => 1)", 1],
   ["function f(a, n) { return n ? f(a, 0) : a && a.catch(() => 1) }; f(get('bad'), 1)", 1],
+  ["await 0; function A() { get(1); this.a = 2 }; new A().a", 2],
+  ["await 0; function f() { g() }; `(${f})()`", "(function f() { g() })()"],
+  ["await 0; const f = () => { g() }; f.toString()", "() => { g() }"],
+  ["await 0; String(() => { g() }) + (() => { h() })", "() => { g() }() => { h() }"],
+  ["await Promise.all([].map.call([1, 2], (a) => get(a))); log.join('')", "<1<2>>"],
 ])("%s means what it does in JavaScript", async (code, expected) => {
   expect(await resultOf(code)).toEqual(expected);
 });

@@ -10,6 +10,7 @@
  *    input shows that the value is wanted, so `Promise.allSettled(list)` and `withTimeout(call)` get their promises. A function
  *    without `async` that had to wait gives its result there too, as it would in plain JavaScript.
  * 3. Where the language allows no wait, as in a constructor, the call throws.
+ * 4. In an input that handles promises, a function stays as it is if the input takes its text, as for a worker, or calls it with `new`.
  */
 import { type AnyNode, type CallExpression, type MemberExpression, parse } from "acorn";
 import { CALLBACK_METHODS } from "./pending.ts";
@@ -87,6 +88,8 @@ class Rewriter {
   readonly #functions = new Map<string, FunctionNode>();
   readonly #uses = new Map<string, readonly Wanted[]>();
   readonly #handlesPromises: boolean;
+  /** Rule 4. */
+  readonly #unchanged = new Set<AnyNode>();
 
   constructor(code: string, program: AnyNode) {
     const nodes = nodesIn(program);
@@ -101,10 +104,16 @@ class Rewriter {
     const reads = nodes.filter((node) => isRead(node, this.#parents.get(node)));
     this.#reads = Map.groupBy(reads, (node) => this.#variableOf(node));
     this.#handlesPromises = this.#reads.has("Promise") || nodes.some(handlesPromise);
+    for (const node of this.#handlesPromises ? [...reads, ...nodes.filter(isFunction)] : []) {
+      const user = this.#around(node, ({ type }) => type !== "ParenthesizedExpression")!;
+      if (needsOriginal(user, node))
+        this.#unchanged.add(this.#functions.get(this.#variableOf(node)) ?? node);
+    }
   }
 
   textOf(node: AnyNode, scope: Scope): string {
-    if ("params" in node) return this.#functionText(node);
+    if ("params" in node)
+      return this.#unchanged.has(node) ? this.#sourceOf(node) : this.#functionText(node);
     const inner = node.type === "ClassBody" ? { keyword: undefined } : scope;
     let text =
       node.type === "MemberExpression"
@@ -176,22 +185,27 @@ class Rewriter {
 
   /** Whether a member is a method that is called through `$kvs.on`. */
   #isAdapted(member: MemberExpression): boolean {
-    const [call, name] = [this.#parents.get(member)!, nameOf(member)];
-    if (call.type !== "CallExpression" || call.callee !== member || member.object.type === "Super")
-      return false;
+    const [call, name] = [this.#callOf(member), nameOf(member)];
+    if (call === undefined || member.object.type === "Super") return false;
     if (PROMISE_METHODS.has(name)) return !isOptional(call);
     return CALLBACK_METHODS.has(name) && this.#wantedOfCallback(member) !== "promise";
   }
 
   /** What the call of a method wants of the answers of its callback. */
   #wantedOfCallback(method: MemberExpression): Wanted {
-    const call = this.#parents.get(method) as CallExpression;
-    return COLLECTING.has(nameOf(method)) ? this.#wantedOf(call) : "value";
+    return COLLECTING.has(nameOf(method)) ? this.#wantedOf(this.#callOf(method)!) : "value";
+  }
+
+  /** The call of a method, also one through `call` or `apply`. */
+  #callOf(method: AnyNode): CallExpression | undefined {
+    const parent = this.#parents.get(method)!;
+    if (isIndirect(parent)) return this.#callOf(parent);
+    return parent.type === "CallExpression" && parent.callee === method ? parent : undefined;
   }
 
   /** Rule 2. */
   #wantedOf(call: CallExpression): Wanted {
-    const name = nameOf(call.callee);
+    const name = nameOf(isIndirect(call.callee) ? call.callee.object : call.callee);
     if (!this.#handlesPromises || TESTING.test(name)) return "value";
     return this.#wantedAt(call, COLLECTING.has(name) ? "within" : "call");
   }
@@ -339,6 +353,19 @@ function takesPromise(node: AnyNode): boolean {
   return node.type === "AwaitExpression" || PROMISE_METHODS.has(nameOf(node));
 }
 
+function isIndirect(callee: AnyNode): callee is MemberExpression {
+  return ["call", "apply"].includes(nameOf(callee));
+}
+
+/** Whether `user` takes the text of a function, or constructs with it. */
+function needsOriginal(user: AnyNode, operand: AnyNode): boolean {
+  if (user.type === "NewExpression") return operand.end <= user.callee.end;
+  if (user.type === "BinaryExpression") return user.operator === "+";
+  if (user.type === "CallExpression")
+    return user.callee.type === "Identifier" && user.callee.name === "String";
+  return user.type === "TemplateLiteral" || nameOf(user) === "toString";
+}
+
 function isFunction(node: AnyNode): boolean {
   return "params" in node;
 }
@@ -374,10 +401,12 @@ function isOptional(node: AnyNode): boolean {
   return node.type === "CallExpression" && (node.optional || isOptional(node.callee));
 }
 
-/** The `b` of `a.b`; empty for any other node. */
+/** The `b` of `a.b` or `a["b"]`; empty for any other node. */
 function nameOf(node: AnyNode): string {
-  const isNamed = node.type === "MemberExpression" && !node.computed;
-  return isNamed && node.property.type === "Identifier" ? node.property.name : "";
+  if (node.type !== "MemberExpression") return "";
+  const { property, computed } = node;
+  if (property.type === "Literal") return String(property.value);
+  return !computed && property.type === "Identifier" ? property.name : "";
 }
 
 /** The variables that a pattern declares. */

@@ -108,7 +108,12 @@ export class Waiting {
     const source = typeof method === "function" && Function.prototype.toString.call(method);
     if (source !== `function ${name}() { [native code] }`) return owner;
     const waitFor = keepsPromises ? ifDelayed : ifPending;
-    return { [name]: (...values: unknown[]) => callBuiltIn(owner, method!, values, waitFor) };
+    const standIn: object = {
+      [name](this: unknown, ...values: unknown[]): unknown {
+        return callBuiltIn(this === standIn ? owner : this, method!, values, waitFor);
+      },
+    };
+    return standIn;
   }
 }
 
