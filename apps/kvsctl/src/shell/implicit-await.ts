@@ -104,7 +104,11 @@ class Rewriter {
     const reads = nodes.filter((node) => isRead(node, this.#parents.get(node)));
     this.#reads = Map.groupBy(reads, (node) => this.#variableOf(node));
     this.#handlesPromises = this.#reads.has("Promise") || nodes.some(handlesPromise);
-    for (const node of this.#handlesPromises ? [...reads, ...nodes.filter(isFunction)] : []) {
+    if (this.#handlesPromises) this.#findUnchanged([...reads, ...nodes.filter(isFunction)]);
+  }
+
+  #findUnchanged(operands: readonly AnyNode[]): void {
+    for (const node of operands) {
       const user = this.#around(node, ({ type }) => type !== "ParenthesizedExpression")!;
       if (needsOriginal(user, node))
         this.#unchanged.add(this.#functions.get(this.#variableOf(node)) ?? node);
