@@ -32,16 +32,13 @@ test("the error for a misspelt field of an index names the field", () => {
   const program = `import * as z from "zod";
     declare const db: import("@kvs/protocol").Database;
     const schema = z.object({ name: z.string(), age: z.number() });
-    ${keys.map((key) => `db.collection("c", { schema, indexes: [{ key: "age" }, { key: ${key}, unique: true }] });`).join("\n")}
-    ${keys.map((key) => `db.collection<z.infer<typeof schema>>("c", { strictTypes: true, indexes: [{ key: ${key} }] });`).join("\n")}`;
+    ${keys.map((key) => `db.collection("c", { schema, indexes: [{ key: "age" }, { key: ${key}, unique: true }] });`).join("\n")}`;
   const config = { extends: "../typed-program/tsconfig.sources.json", files: ["program.ts"] };
   writeFileSync(join(folder, "program.ts"), program);
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
 
   const { stdout } = spawnSync("tsc", ["-p", folder, "--pretty", "false"], { encoding: "utf8" });
 
-  expect(stdout.split(/\n(?=\S)/u)).toEqual(
-    [...keys, ...keys].map(() => expect.stringContaining("nmae")),
-  );
+  expect(stdout.split(/\n(?=\S)/u)).toEqual(keys.map(() => expect.stringContaining("nmae")));
   expect(stdout).not.toContain("~standard");
 });

@@ -569,7 +569,10 @@ export interface HasCollections {
   /** The same for a type argument. */
   collection<T extends object, Id = IdOf<T>>(
     name: string,
-    options: StrictOptions<T, Id>,
+    options: Omit<CollectionOptions<T, Id>, "indexes"> & {
+      readonly strictTypes: true;
+      readonly indexes?: readonly IndexOf<Found<T, Id>>[];
+    },
   ): Checked<T, Id, string>;
   /** Filters and updates are any objects. */
   collection<T extends object, Id = string>(
@@ -589,31 +592,22 @@ type Checked<T extends object, Id, Index extends string> = unknown extends T
   : TypedCollection<T, Id, Index>;
 
 /**
- * When no overload fits, the compiler reports on the last one alone. So with a zod schema or `strictTypes` that one repeats
- * the check of the indexes, whose error then names the misspelt field.
+ * When no overload fits, the compiler reports on the last one alone. So with a zod schema that one repeats the check of the
+ * indexes, whose error then names the misspelt field.
  */
 type LastOptions<T extends object, Id, Schema, Indexes> = unknown extends Schema
-  ? LooseOptions<T, Id> | (StrictOptions<T, Id> & Unfit)
+  ? LooseOptions<T, Id>
   : [Schema] extends [StandardSchema<infer D extends object>]
-    ? Omit<CollectionOptions<D, IdOf<D>>, "schema" | "indexes"> &
-        Unfit & {
-          readonly schema: Schema;
-          // The first branch only lets the compiler infer `Indexes`. As a part of the type, it would allow every member that it has.
-          readonly indexes?: [Indexes] extends [never]
-            ? Indexes
-            : CheckedIndexes<Indexes, Found<D, IdOf<D>>>;
-        }
+    ? Omit<CollectionOptions<D, IdOf<D>>, "schema" | "indexes"> & {
+        readonly schema: Schema;
+        /** No call has it. Otherwise the compiler may prefer this overload for a correct call, and lose the type of the documents. */
+        readonly "~unfit": never;
+        // The first branch only lets the compiler infer `Indexes`. As a part of the type, it would allow every member that it has.
+        readonly indexes?: [Indexes] extends [never]
+          ? Indexes
+          : CheckedIndexes<Indexes, Found<D, IdOf<D>>>;
+      }
     : LooseOptions<T, Id>;
-
-interface Unfit {
-  /** No call has it. Otherwise the compiler may prefer the last overload for a correct call, and lose the type of the documents. */
-  readonly "~unfit": never;
-}
-
-type StrictOptions<T extends object, Id> = Omit<CollectionOptions<T, Id>, "indexes"> & {
-  readonly strictTypes: true;
-  readonly indexes?: readonly IndexOf<Found<T, Id>>[];
-};
 
 type CheckedIndexes<Indexes, D> = [Indexes] extends [readonly IndexOf<D>[]]
   ? NoInfer<WithKnownPaths<Indexes, D, IndexOf<D>>>
