@@ -12,6 +12,8 @@
  * 2. A long body is read only once the port's handler has allowed it, and within the share of the owner that it names.
  * 3. A dropped body is read to its end, so that its sender hears the answer. It holds no memory, but what is read is garbage.
  *    Node.js reads up to 2 MB of each socket in a turn, so the dropped bodies take turns: sixty would fill a small server at once.
+ * 4. For the same reason, the long bodies together are read only a few megabytes in a turn. Beyond that, each gets one more chunk,
+ *    so a body does not wait for the others. Whoever watches the memory of the process can look at it between two turns.
  */
 import {
   type BodyAllowance,
@@ -22,7 +24,7 @@ import {
   type UnreadBody,
 } from "@kvs/env";
 import type { IncomingMessage } from "node:http";
-import { oneEachTurn } from "./real-timers.ts";
+import { oneEachTurn, setImmediate } from "./real-timers.ts";
 
 /** Bytes of all long bodies held at once: four of the longest. */
 const BODIES_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
@@ -36,6 +38,8 @@ const UNOWNED_MIN_BYTES: number = 16 << 10;
 const DROPPED_MAX_BYTES = 4 * HTTP_BODY_MAX_BYTES;
 /** How much of it is read each time that its turn comes. */
 const DROPPED_STEP_BYTES: number = 1 << 20;
+/** Rule 4. */
+const LONG_TURN_BYTES: number = 4 << 20;
 
 export const NO_BODY: Uint8Array = new Uint8Array(0);
 
@@ -54,6 +58,8 @@ export class RequestBodies {
   #unownedBytes = 0;
   /** Rule 3. */
   readonly #nextDropTurn = oneEachTurn();
+  /** What this turn has read of long bodies. It is absent until the turn reads one. */
+  #turn: { bytes: number; readonly ended: Promise<void> } | undefined;
 
   /** @param allow Gives the allowance of a long body, or the answer that refuses it. It never fails. */
   async read(
@@ -92,12 +98,16 @@ export class RequestBodies {
       return true;
     };
     const release = (): void => this.#long.give(heldBytes, owner);
-    if (holdAll()) {
-      await reader.readWhile((chunk) => {
-        const isHeld = holdAll();
-        if (isHeld) reader.keep(chunk);
-        return isHeld;
-      });
+    let isHeld = holdAll();
+    const goesOn = (): boolean => isHeld && reader.isArriving;
+    const take = (chunk: Uint8Array): boolean => {
+      isHeld = holdAll();
+      if (isHeld) reader.keep(chunk);
+      return this.#countInTurn(chunk) <= LONG_TURN_BYTES && isHeld;
+    };
+    while (goesOn()) {
+      await reader.readWhile(take);
+      if (goesOn()) await this.#turn?.ended;
     }
     if (reader.loss === undefined && heldBytes === reader.seenBytes)
       return { type: "whole", bytes: reader.takeBytes(), release };
@@ -109,6 +119,15 @@ export class RequestBodies {
     await reader.dropRest(this.#nextDropTurn);
     const length = reader.seenBytes;
     return length > bytesMax ? { type: "too-long", length } : { type: "no-room", reason };
+  }
+
+  /** Rule 4. @returns What this turn has read of all long bodies. */
+  #countInTurn(chunk: Uint8Array): number {
+    this.#turn ??= {
+      bytes: 0,
+      ended: new Promise((end) => void setImmediate(() => end((this.#turn = undefined)))),
+    };
+    return (this.#turn.bytes += chunk.length);
   }
 
   /** Rule 1. */
@@ -178,9 +197,13 @@ class ArrivingBody {
     });
   }
 
+  get isArriving(): boolean {
+    return !this.#hasEnded && this.loss === undefined;
+  }
+
   /** Gives the chunks to `goesOn` until it says no, or the body has ended or is lost. */
   readWhile(goesOn: (chunk: Uint8Array) => boolean): Promise<void> | undefined {
-    if (this.#hasEnded || this.loss !== undefined) return undefined;
+    if (!this.isArriving) return undefined;
     this.#goesOn = goesOn;
     this.#message.resume();
     return new Promise((resolve) => void (this.#wake = resolve));
@@ -209,7 +232,7 @@ class ArrivingBody {
   /** Rule 3. */
   async dropRest(nextTurn: () => Promise<void>): Promise<void> {
     this.#bytes = NO_BODY;
-    while (!this.#hasEnded && this.loss === undefined && this.seenBytes <= DROPPED_MAX_BYTES) {
+    while (this.isArriving && this.seenBytes <= DROPPED_MAX_BYTES) {
       await nextTurn();
       const bytesMax = Math.min(this.seenBytes + DROPPED_STEP_BYTES, DROPPED_MAX_BYTES);
       await this.readWhile(() => this.seenBytes <= bytesMax);

@@ -77,13 +77,14 @@ test("short bodies may use the memory of long ones until those need it", async (
   expect(await readText(second!)).toMatch(/^HTTP\/1\.1 503 /);
 });
 
-test("refused bodies are read a few megabytes in a turn, however many they are, and each sender hears its answer", async () => {
+/** Sends 32 bodies of 4 MiB at once. @returns The most that one turn has read of them, and the statuses of the answers. */
+async function afterBurst(http: HttpHandler, path: string) {
   // The sockets of the network thread cannot be watched from here.
   const listener = await new WsNetwork(noTrace).listen({
     host: "127.0.0.1",
     port: 0,
     connection: () => undefined,
-    http: handler,
+    http,
     asksAboutBodies: true,
     handshakeTimeoutMs: 600_000,
   });
@@ -93,7 +94,7 @@ test("refused bodies are read a few megabytes in a turn, however many they are, 
   subscribe("net.server.socket", note);
   onTestFinished(() => void unsubscribe("net.server.socket", note));
   const body = Buffer.alloc(4 << 20);
-  const head = `${HEAD.replace("/", "/other")}Content-Length: ${body.length}\r\n\r\n`;
+  const head = `${HEAD.replace("/", path)}Content-Length: ${body.length}\r\n\r\n`;
   const senders = await socketsTo(listener.port, 32, head);
   let [readBytes, turnBytesMax] = [0, 0];
 
@@ -104,6 +105,24 @@ test("refused bodies are read a few megabytes in a turn, however many they are, 
     [readBytes, turnBytesMax] = [bytes, Math.max(turnBytesMax, bytes - readBytes)];
   }
 
-  expect(turnBytesMax >> 20).toBeLessThan(16);
-  expect(new Set((await answers).map((answer) => answer.slice(9, 12)))).toEqual(new Set(["401"]));
+  const statuses = new Set((await answers).map((answer) => answer.slice(9, 12)));
+  return { turnMb: turnBytesMax >> 20, statuses };
+}
+
+test("refused bodies are read a few megabytes in a turn, however many they are, and each sender hears its answer", async () => {
+  const { turnMb, statuses } = await afterBurst(handler, "/other");
+
+  expect(turnMb).toBeLessThan(16);
+  expect(statuses).toEqual(new Set(["401"]));
+});
+
+test("allowed bodies are read a few megabytes in a turn too", async () => {
+  const bodyAllowance = { owner: undefined, bytesMax: HTTP_BODY_MAX_BYTES };
+  const allowing: HttpHandler = ({ unreadBody }) =>
+    unreadBody?.type === "arriving" ? { status: 100, bodyAllowance } : { status: 200 };
+
+  const { turnMb, statuses } = await afterBurst(allowing, "/");
+
+  expect(turnMb).toBeLessThan(16);
+  expect(statuses).toEqual(new Set(["200"]));
 });
