@@ -14,7 +14,7 @@
  *    turn, a heartbeat behind the timeouts of a thousand connections would wait for a thousand turns, which on a busy server is
  *    many seconds.
  */
-import { type Clock, type Timer, assert } from "@kvs/env";
+import { type Clock, TURN_BUDGET_MS, type Timer, assert } from "@kvs/env";
 import {
   clearImmediate,
   clearTimeout,
@@ -26,9 +26,8 @@ import {
 const DELAY_MAX_MS = 2 ** 31 - 1;
 /** Below this many entries a sweep of cancelled ones is not worth its time. */
 const SWEEP_MIN_COUNT = 64;
-/** The most actions that run together, and the time after which the rest waits for the next turn, as other long work does. */
+/** The most actions that run together. After `TURN_BUDGET_MS` the rest waits for the next turn, as other long work does. */
 const BATCH_COUNT_MAX = 256;
-const BATCH_MS = 5;
 
 /** The real clock: `performance.now` and `Date.now`, whatever the host makes of them. */
 export class NodeClock implements Clock {
@@ -129,7 +128,7 @@ export class NodeClock implements Clock {
     let endMs: number | undefined;
     const runOne = (): void => {
       const nowMs = performance.now();
-      if (nowMs < (endMs ??= nowMs + BATCH_MS)) this.#runHead(dueMs);
+      if (nowMs < (endMs ??= nowMs + TURN_BUDGET_MS)) this.#runHead(dueMs);
     };
     for (let queued = 0; queued < count; queued++) setImmediate(runOne).unref();
   }
