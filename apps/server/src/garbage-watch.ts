@@ -80,13 +80,15 @@ export class WatchedBudget extends MemoryBudget {
   /** Given back since the last collection. */
   #releasedBytes = 0;
   #trust = 1;
-  /** The least that buffers and heap have taken since then. */
+  /** The least that buffers, the heap and the whole process have taken since then. */
   #leastBytes = 0;
   #leastHeapBytes = 0;
+  #leastResidentBytes = Infinity;
   /** The largest size of the heap since it last returned its free pages. */
   #mostHeapBytes = 0;
   /** As of the last full collection. */
   #fileBytes = 0;
+  #wasExhausted = false;
 
   constructor(limitBytes: number, groupBytes: number, watched: WatchedProcess) {
     super(limitBytes);
@@ -119,6 +121,7 @@ export class WatchedBudget extends MemoryBudget {
       const usage = this.#process.usage();
       this.#leastBytes = Math.min(this.#leastBytes, usage.arrayBuffers); // V8 has collected some itself
       this.#leastHeapBytes = Math.min(this.#leastHeapBytes, usage.heapUsed);
+      this.#leastResidentBytes = Math.min(this.#leastResidentBytes, usage.rss);
       this.#mostHeapBytes = Math.max(this.#mostHeapBytes, usage.heapTotal);
       if (this.#groupBytes - usage.rss > freeBytesMax) return;
       if (this.#hasSparePages(usage)) this.#collectAll("pages", usage);
@@ -132,13 +135,16 @@ export class WatchedBudget extends MemoryBudget {
     this.look(this.#nearEndBytes);
   }
 
-  /** First among young objects, which is quick and often suffices. */
+  /**
+   * First among young objects, which is quick and often suffices. If the last full collection has left the memory exhausted, the
+   * heap returns its pages too. That frees about 50 MB, which an evicted owner's last write may need before it ends.
+   */
   #collect(before: Usage): void {
     const watched = this.#process;
     watched.collect("young");
     const between = watched.usage();
     this.#releasedBytes = Math.max(0, this.#releasedBytes - (before.rss - between.rss));
-    if (this.#isDue(between)) this.#collectAll("all", between);
+    if (this.#isDue(between)) this.#collectAll(this.#wasExhausted ? "pages" : "all", between);
   }
 
   #collectAll(among: "all" | "pages", before: Usage): void {
@@ -147,11 +153,13 @@ export class WatchedBudget extends MemoryBudget {
     const { rss, arrayBuffers, heapUsed, heapTotal } = after;
     if (among === "pages") this.#mostHeapBytes = heapTotal;
     if (this.#process.fatalBytes !== undefined) this.#fileBytes = this.#process.fileBytes?.() ?? 0;
-    if (this.#isExhausted(after) && !this.#hasSparePages(after)) this.onExhausted?.();
+    this.#wasExhausted = this.#isExhausted(after);
+    if (this.#wasExhausted && !this.#hasSparePages(after)) this.onExhausted?.();
     this.#trust = before.rss - rss >= LOOK_BYTES ? 1 : Math.max(TRUST_MIN, this.#trust / 2);
     this.#releasedBytes = 0;
     this.#leastBytes = arrayBuffers;
     this.#leastHeapBytes = heapUsed;
+    this.#leastResidentBytes = rss;
   }
 
   /**
@@ -178,8 +186,10 @@ export class WatchedBudget extends MemoryBudget {
       // Growth misses what was in use at the last collection.
       garbageBytes = Math.max(grownBytes, this.#releasedBytes * this.#trust);
     }
-    if (this.#isExhausted(usage)) return garbageBytes >= GARBAGE_BYTES / 2; // whatever the walk costs
-    return isCollectionDue(freeBytes, garbageBytes, { groupBytes, heapUsed });
+    if (!this.#isExhausted(usage))
+      return isCollectionDue(freeBytes, garbageBytes, { groupBytes, heapUsed });
+    // Only a collection can lead to an eviction, so any growth counts now: sockets take memory outside the heap and the buffers.
+    return Math.max(garbageBytes, rss - this.#leastResidentBytes) >= GARBAGE_BYTES / 2;
   }
 
   #note(bytes: number): void {

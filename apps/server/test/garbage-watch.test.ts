@@ -152,3 +152,38 @@ test("the memory counts as exhausted only if a full collection leaves too little
   expect(exhaustionsOf(490, 512 * MIB, 70)).toBe(0);
   expect(exhaustionsOf(490, undefined)).toBe(0);
 });
+
+test("memory that runs out beside heap and buffers is noticed", () => {
+  let rssMb = 420;
+  const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
+    usage: () => ({ rss: rssMb * MIB, arrayBuffers: 0, heapUsed: 10 * MIB, heapTotal: 0 }),
+    collect: () => undefined,
+    fatalBytes: 512 * MIB,
+  });
+  let exhaustions = 0;
+  budget.onExhausted = () => void exhaustions++;
+  const afterLook = (mb: number): number => {
+    rssMb = mb;
+    budget.lookNearEnd();
+    return exhaustions;
+  };
+
+  expect([420, 430, 440, 441, 460].map(afterLook)).toEqual([0, 0, 1, 1, 2]);
+});
+
+test("once a full collection has left the memory exhausted, the next one returns pages", () => {
+  let rssMb = 0;
+  const collections: string[] = [];
+  const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
+    usage: () => ({ rss: rssMb * MIB, arrayBuffers: 0, heapUsed: 10 * MIB, heapTotal: 0 }),
+    collect: (among) => {
+      if (among !== "young") collections.push(among);
+      if (among === "pages") rssMb = 400;
+    },
+    fatalBytes: 512 * MIB,
+  });
+
+  for (rssMb of [420, 440, 460, 440]) budget.look();
+
+  expect(collections).toEqual(["all", "pages", "all"]);
+});
