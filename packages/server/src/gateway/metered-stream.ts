@@ -122,11 +122,19 @@ export class MeteredStream extends ManyFields {
     if (memory === undefined) return undefined;
     if (reservation === undefined) {
       const owner = this.owner?.answersName;
-      return memory.fits(0, owner) ? undefined : this.#takeMemory(0, owner);
+      if (memory.fits(0, owner)) return undefined;
+      return memory.take(0, this.signal, owner).catch(() => undefined);
     }
     reservation.requireWholeFit();
-    if (reservation.missingBytes === 0) return undefined;
-    return this.#takeMemory(reservation.missingBytes).then(() => reservation.complete());
+    const { missingBytes } = reservation;
+    if (missingBytes === 0) return undefined;
+    // The last command of a client that has gone is still executed, unless the server has hung up.
+    const overdraw = (): void => {
+      if (this.isEnded) return;
+      memory.charge(missingBytes);
+      reservation.complete();
+    };
+    return memory.take(missingBytes, this.signal).then(() => reservation.complete(), overdraw);
   }
 
   /** Gives back the memory of the current message. */
@@ -192,12 +200,6 @@ export class MeteredStream extends ManyFields {
   #untilRoom(): Promise<void> {
     this.#noteProgress();
     return this.#waitFor("room");
-  }
-
-  /** Once the client has gone, the memory is taken at once: it is given back soon. */
-  #takeMemory(bytes: number, owner?: string): Promise<void> {
-    const memory = this.#environment.memory!;
-    return memory.take(bytes, this.signal, owner).catch(() => memory.charge(bytes, owner));
   }
 
   #receive(chunk: Uint8Array): void {
