@@ -72,6 +72,16 @@ test("an evicted account loses its unread answers and its unfinished uploads", a
   expect(String(await once(kept.end('"'), "data"))).toMatch(/^HTTP\/1.1 200/);
 });
 
+test("a server that has closed does not listen to its memory", async () => {
+  const memory = new MemoryBudget(16 << 20);
+  const world = await startWorld(WITH_ROOT, { memory });
+  expect(memory.onExhausted).toBeDefined();
+
+  await world[Symbol.asyncDispose]();
+
+  expect(memory.onExhausted).toBeUndefined();
+});
+
 test("the requests of an account that wait take only its share of the places", async () => {
   const memory = new MemoryBudget(16 << 20);
   await using world = await startWorld(WITH_ROOT, { memory });

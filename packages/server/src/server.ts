@@ -165,7 +165,6 @@ export class Server extends ManyFields implements AsyncDisposable {
     const operations = new OperationRegistry(environment.clock, nodeId, options.databases);
     this.#tenants = accounts && this.#makeTenants(options, accounts, operations);
     const owners = new Owners(accounts, this.#admission, environment);
-    this.#limiter = this.#makeLimiter(options, accounts, owners);
     this.#eviction = new Eviction({
       environment,
       owners,
@@ -173,6 +172,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       metrics: this.#metrics.registry,
       cutHttpOf: (owner) => this.#listener?.cutHttpOf?.(owner),
     });
+    this.#limiter = this.#makeLimiter(options, accounts, owners);
     this.#host = {
       operations,
       limiter: this.#limiter,
@@ -223,7 +223,8 @@ export class Server extends ManyFields implements AsyncDisposable {
     const meters = this.#tenants?.meters;
     const { connectionsMax } = this.#settings.limits;
     const counted = { ...options, accounts, tenants: accounts, meters, owners, connectionsMax };
-    return new Limiter(this.#environment.clock, this.#metrics.registry, counted);
+    const eviction = this.#eviction;
+    return new Limiter(this.#environment.clock, this.#metrics.registry, { ...counted, eviction });
   }
 
   #makeMonitor({ diagnostics, resourceUsage, httpGateway, version }: ServerOptions): NodeMonitor {
@@ -675,6 +676,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     const reported = this.#tenants?.close();
     if (reported !== undefined) await reported;
     this.#sweepTimer?.cancel();
+    this.#eviction.close();
     this.#access.close();
     this.#tlsListener?.close();
     await this.#databases.close().finally(() => this.#audit?.close());

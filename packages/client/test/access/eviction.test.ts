@@ -49,6 +49,27 @@ test("when the memory is exhausted, the tenant that holds most loses what it has
   });
 });
 
+test("an evicted tenant is kept out for five seconds, and told why", () => {
+  const memory = new MemoryBudget(16 << 20);
+  return withAccess({ memory }, async (world) => {
+    const commit = await hold(await tenantOf(world, "loud"), 5);
+    await tenantOf(world, "next");
+    const connectAs = (name: string) =>
+      world.connect({ user: name, password: name, connectTimeoutMs: 1000 }, name);
+
+    await exhaust(world, memory);
+
+    await expect(connectAs("loud")).rejects.toMatchObject({
+      code: "RATE_LIMITED",
+      message: expect.stringContaining("was about to run out of memory"),
+    });
+    expect(await codeOf(connectAs("next"))).toBe("ok");
+    await world.sleep(4000);
+    expect(await codeOf(connectAs("loud"))).toBe("ok");
+    await commit();
+  });
+});
+
 test("an eviction waits for no timer", () => {
   const memory = new MemoryBudget(16 << 20);
   return withAccess({ memory }, async (world) => {

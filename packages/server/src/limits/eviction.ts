@@ -5,13 +5,14 @@
  * them all. One owner can: with a large filter, thousands of connections, open transactions, cursors and unread answers at once.
  *
  * 1. An owner that holds little is never chosen, because its loss would not help.
- * 2. What an owner has lost takes a moment to come free. No other owner is chosen meanwhile.
+ * 2. What an owner has lost takes a moment to come free. Meanwhile no other owner is chosen, and the evicted one cannot connect.
+ *    Its clients would else be back within a few turns and send their uploads again, while their old sockets still hold memory.
  * 3. A server with one account or none has no owners, and evicts nobody.
  * 4. An eviction comes at the end of the turn in which the memory was found exhausted. A timer would be too late: each turn of
- *    such a server can read 30 MB more.
+ *    such a server can read 30 MB more. For the same reason the owner's uploads over HTTP are cut at once.
  */
 import { type Environment } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { type Principal, protocolError } from "@kvs/protocol";
 import { type Counter, type Metrics } from "../observe/metrics.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import { type Holding, type Owners } from "./owners.ts";
@@ -44,18 +45,38 @@ export class Eviction {
       "kvs_memory_evictions_total",
       "Times that a tenant or account lost its connections, because the process was about to run out of memory.",
     );
-    const { memory, clock } = deps.environment;
-    if (memory === undefined) return;
-    memory.onExhausted = () => {
-      if (!this.#isDue) clock.defer(() => this.#evictLargest(HELD_PART_MIN * memory.limitBytes));
-      this.#isDue = true;
-    };
+    const { memory } = deps.environment;
+    if (memory !== undefined) memory.onExhausted = this.#onExhausted;
   }
 
   /** Closes the sockets of evicted callers. Called a few times a second. */
   sweep(): void {
     for (const cut of this.#cuts.splice(0)) cut();
   }
+
+  /** Rule 2. @throws {KvsError} `RATE_LIMITED`, after which clients wait by themselves, if a new caller's owner is kept out. */
+  requireAdmitted(principal: Principal): void {
+    const { environment, owners } = this.#deps;
+    if (this.#last === undefined) return;
+    const { owner, atMs } = this.#last;
+    const retryAfterMs = Math.ceil(atMs + SETTLING_MS - environment.clock.monotonicMs());
+    if (retryAfterMs <= 0 || owners.labelOf(principal) !== owner) return;
+    const message = `${causeFor(owner)}; it may connect again in ${retryAfterMs} ms`;
+    const scope = owners.isOfTenant(principal) ? "tenant" : "caller";
+    const details = { retryAfterMs, scope, limit: "connections", max: 0 };
+    throw protocolError("RATE_LIMITED", message, { details });
+  }
+
+  close(): void {
+    const { memory } = this.#deps.environment;
+    if (memory?.onExhausted === this.#onExhausted) memory.onExhausted = undefined;
+  }
+
+  readonly #onExhausted = (): void => {
+    const { memory, clock } = this.#deps.environment;
+    if (!this.#isDue) clock.defer(() => this.#evictLargest(HELD_PART_MIN * memory!.limitBytes));
+    this.#isDue = true;
+  };
 
   #evictLargest(heldBytesMin: number): void {
     const { environment, owners } = this.#deps;
@@ -91,7 +112,10 @@ export class Eviction {
       caller.end(goodbye);
       this.#cuts.push(() => caller.discard?.());
     }
-    this.#cuts.push(() => this.#deps.cutHttpOf(owner));
+    // A request that was under way can begin its long answer after this turn, so the sweep cuts once more.
+    const cutHttp = (): void => this.#deps.cutHttpOf(owner);
+    cutHttp();
+    this.#cuts.push(cutHttp);
   }
 }
 

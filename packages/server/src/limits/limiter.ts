@@ -17,6 +17,7 @@ import { type Accounts } from "../access/account-view.ts";
 import { type Caller } from "../connection/guard.ts";
 import { type Metrics } from "../observe/metrics.ts";
 import { type Meters } from "../tenants/meters.ts";
+import { type Eviction } from "./eviction.ts";
 import { countedAddress } from "./networks.ts";
 import { type Owners } from "./owners.ts";
 import { CONNECTION_RETRY_MS, type Excess, Refusals } from "./refusals.ts";
@@ -34,6 +35,7 @@ export interface LimiterOptions {
   readonly tenants?: Pick<Accounts, "tenantOf" | "revision"> | undefined;
   readonly meters?: Meters | undefined;
   readonly owners?: Owners | undefined;
+  readonly eviction?: Pick<Eviction, "requireAdmitted"> | undefined;
   /** Of each protocol. An owner may have a share of them. Default: no limit. */
   readonly connectionsMax?: number;
 }
@@ -72,6 +74,7 @@ export class Limiter extends ManyFields {
   readonly #tenants: LimiterOptions["tenants"];
   readonly #meters: Meters | undefined;
   readonly #owners: Owners | undefined;
+  readonly #eviction: LimiterOptions["eviction"];
   readonly #connectionsMax: number;
   /** By protocol. Each connection with a throttle takes 1. The ports keep the limit itself. */
   readonly #connections = new Map<string | undefined, MemoryBudget>();
@@ -86,6 +89,7 @@ export class Limiter extends ManyFields {
     this.#tenants = options.tenants;
     this.#meters = options.meters;
     this.#owners = options.owners;
+    this.#eviction = options.eviction;
     this.#connectionsMax = options.connectionsMax ?? Number.MAX_SAFE_INTEGER;
     this.#defaults = { ...NO_LIMITS, ...checkCallerLimits(options.callerLimits ?? {}) };
     const ofAddress = { ...NO_LIMITS, ...checkCallerLimits(options.addressLimits ?? {}) };
@@ -97,11 +101,12 @@ export class Limiter extends ManyFields {
    * Counts a connection until it is over. Returns its throttle; `undefined` if no limit can ever apply to it.
    *
    * @throws {KvsError} `RATE_LIMITED` if its caller, its address or its tenant has all the connections that it may, by a
-   *   limit or by its share.
+   *   limit or by its share, or if it has just been evicted.
    */
   enter(caller: Caller, repeatsInOrder: boolean): Throttle | undefined {
     const { principal } = caller;
     if (principal.type === "node" || principal.method === "join") return undefined;
+    this.#eviction?.requireAdmitted(principal);
     const shares: Share[] = [];
     if (this.#ofAddress !== undefined) {
       const usage = this.#hold(this.#addresses, countedAddress(principal.address), caller);

@@ -98,6 +98,10 @@ export class Owners {
     return `${tenant === undefined ? NOUNS[type] : "the tenant"} ${JSON.stringify(tenant ?? name)}`;
   }
 
+  isOfTenant(principal: Principal): boolean {
+    return this.#accounts?.tenantOf(principal) !== undefined;
+  }
+
   /** The owner that holds most memory in its callers, requests, answers, queries and cursors. */
   largest(): Holding | undefined {
     let largest: Holding | undefined;
@@ -116,7 +120,7 @@ export class Owners {
   readonly guard: Guard = (inner, caller) => {
     const owner = this.hold(caller);
     if (owner === undefined) return inner;
-    const hasTenant = this.#accounts?.tenantOf(caller.principal) !== undefined;
+    const hasTenant = this.isOfTenant(caller.principal);
     const takeTurn = (): void => void (this.#turns.owner = owner);
     const pass = (executor: Executor, request: DataRequest, context: RequestContext): unknown => {
       if (owner.name === undefined) return executor.execute(request, context);

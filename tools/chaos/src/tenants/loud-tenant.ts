@@ -40,6 +40,7 @@ const REFUSALS: ReadonlySet<unknown> = new Set([
 /** Requests that get no answer for so long are taken to wait at the tenant's share. */
 const STALLED_MS: Readonly<Record<LoadSize, number>> = { full: 3000, least: 500 };
 const NATIVE_CLIENTS = 4;
+const RECONNECT_MS = 250;
 
 /** The connections of the loud tenant during one load, and what became of its requests. */
 export class LoudTenant {
@@ -68,7 +69,7 @@ export class LoudTenant {
   ): Promise<ConnectedDatabase> {
     const { name, apiKey } = this.login;
     const all = { ...PATIENCE, apiKey, directConnection: true, ...options };
-    const client = await connect(`kvs://127.0.0.1:${port}/${name}`, all);
+    const client = await this.#onceAdmitted(() => connect(`kvs://127.0.0.1:${port}/${name}`, all));
     this.#keep(() => client.close());
     return client;
   }
@@ -80,9 +81,23 @@ export class LoudTenant {
   ): Promise<MongoClient> {
     const patience = { serverSelectionTimeoutMS: LOAD_MS, connectTimeoutMS: LOAD_MS };
     const all = { maxPoolSize: 16, ...patience, ...options };
-    const driver = new MongoClient(driverUrl({ ...this.login, gatewayPort }), all);
-    this.#keep(() => driver.close());
-    return driver.connect();
+    return this.#onceAdmitted(() => {
+      const driver = new MongoClient(driverUrl({ ...this.login, gatewayPort }), all);
+      this.#keep(() => driver.close());
+      return driver.connect();
+    });
+  }
+
+  /** An evicted tenant is kept out for a while. It asks again and again, so that it leaves out none of its loads. */
+  async #onceAdmitted<T>(open: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await open();
+      } catch (error) {
+        if (this.#isClosed || !String(error).includes("may connect again")) throw error;
+        await wait(RECONNECT_MS);
+      }
+    }
   }
 
   /** Connects through each protocol. */
