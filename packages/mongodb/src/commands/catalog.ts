@@ -14,20 +14,17 @@ import {
   type CollectionDescription,
   type FoundDocument,
   type ListedOptions,
-  type RequestOf,
   type ViewOptions,
-  aggregateRequest,
   encodeCatalogOptions,
   listedCollection,
-  objectOf,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { cappedChanges, cappedOptions } from "./capped.ts";
-import { type Cursors, batchesOf, readWhole } from "./cursors.ts";
+import { type Cursors, batchesOf } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";
 import { clusteredNameOf, indexesOf, namedIndex } from "./indexes.ts";
 import { Members, collectionOf, membersOf, batchSizeOf } from "./members.ts";
-import { stagesGiving } from "./query.ts";
+import { matching } from "./query.ts";
 import { estimateSize } from "./statistics.ts";
 import { createSeriesIndex, seriesChanges, seriesOptions } from "./time-series.ts";
 import { checkView, isSameCollation } from "./views.ts";
@@ -272,7 +269,7 @@ export async function listCollections(
   const name = soleText(members.filled("filter"), "name");
   const all = await scope.executor.execute({ type: "collections", name }, scope.context);
   const described = all.map(listedCollection);
-  const found = name === undefined ? await matching(command, scope, described) : described;
+  const found = name === undefined ? await filtered(command, scope, described) : described;
   const items = found.map((each): FoundDocument => ({
     data: encodeDocument(isShort ? { name: each["name"], type: each["type"] } : each),
   }));
@@ -296,7 +293,7 @@ export async function listDatabases(command: Command, scope: Scope): Promise<Rep
     const size = bytes === undefined ? {} : { sizeOnDisk: BigInt(bytes) };
     all.push(isShort ? { name } : { name, ...size, empty: false });
   }
-  const databases = await matching(command, scope, all);
+  const databases = await filtered(command, scope, all);
   if (isShort) return { databases };
   const totalSize = databases.reduce(
     (sum, each) => sum + ((each["sizeOnDisk"] ?? 0n) as bigint),
@@ -306,9 +303,9 @@ export async function listDatabases(command: Command, scope: Scope): Promise<Rep
 }
 
 /** The entries that match the `filter` of a command. The database evaluates all but the plainest. */
-async function matching(
+async function filtered(
   command: Command,
-  { executor, context }: Scope,
+  scope: Scope,
   entries: readonly DocumentObject[],
 ): Promise<readonly DocumentObject[]> {
   const members = membersOf(command);
@@ -318,14 +315,8 @@ async function matching(
     const text = soleText(filter, name);
     if (text !== undefined) return entries.filter((entry) => entry[name] === text);
   }
-  const pipeline = [
-    ...stagesGiving(entries),
-    { $match: members.value("filter") },
-    { $project: { name: 1 } },
-  ];
-  const request = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
-  const found = await readWhole(await executor.execute(request, context), command);
-  const names = new Set(found.map((each) => objectOf(each)["name"]));
+  const found = await matching(command, scope, entries, members.value("filter"));
+  const names = new Set(found.map(({ bytes }) => (decodeExact(bytes) as DocumentObject)["name"]));
   return entries.filter(({ name }) => names.has(name));
 }
 

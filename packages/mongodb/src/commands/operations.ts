@@ -3,21 +3,18 @@ import { type DocumentObject, type DocumentValue, decodeExact, entriesOf } from 
 import { type KvsError, isKvsError } from "@kvs/env";
 import {
   type CallerDescription,
-  Encoded,
   type GatewayCommand,
   type OperationDescription,
   type RequestOf,
-  aggregateRequest,
   protocolError,
 } from "@kvs/protocol";
 import type { Command, CommandBody, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { requireAdmin } from "./catalog.ts";
-import { readWhole } from "./cursors.ts";
 import { mongoError } from "./errors.ts";
 import { figuresOfUsage } from "./latencies.ts";
 import { membersOf, numberIn } from "./members.ts";
-import { optionsOfStage, requestOver, stagesGiving, withoutUndefined } from "./query.ts";
+import { matching, optionsOfStage, requestOver, withoutUndefined } from "./query.ts";
 
 /** Lists of writes are not among them: it would take converting a whole list to learn its length. */
 const QUERY_MEMBERS = ["filter", "query", "sort", "pipeline", "indexes", "comment"];
@@ -124,20 +121,6 @@ export async function currentOp(
   if (conditions.length === 0) return { inprog: all };
   const $match = new Map(conditions.map((name) => [name, members.value(name) ?? null]));
   return { inprog: await matching(command, scope, all, $match) };
-}
-
-/** Those documents of an answer that a filter matches. */
-export async function matching(
-  command: Command,
-  { executor, context }: Scope,
-  documents: readonly DocumentObject[],
-  $match: unknown,
-): Promise<Encoded[]> {
-  const pipeline = [...stagesGiving(documents), { $match }];
-  const plain = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
-  const request = { ...plain, isOverAnswer: true };
-  const found = await readWhole(await executor.execute(request, context), command);
-  return found.map(({ data }) => new Encoded(data));
 }
 
 /** The request for a pipeline that begins with `$currentOp`. */

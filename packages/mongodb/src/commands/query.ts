@@ -19,7 +19,8 @@ import {
   type RequestOf,
   aggregateRequest,
 } from "@kvs/protocol";
-import type { Command } from "../command.ts";
+import type { Command, Scope } from "../command.ts";
+import { readWhole } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";
 import { Members, documentFrom, firstName, firstStage, membersOf } from "./members.ts";
 
@@ -166,6 +167,20 @@ export function requestOver(
   });
   if (request.type === "aggregate") return request;
   throw mongoError("CommandNotSupported", "statistics cannot be written by $out or $merge");
+}
+
+/** Those documents of an answer that a filter matches. The caller has been allowed the answer, and needs no further right. */
+export async function matching(
+  command: Command,
+  { executor, context }: Scope,
+  documents: readonly DocumentObject[],
+  $match: unknown,
+): Promise<Encoded[]> {
+  const pipeline = [...stagesGiving(documents), { $match }];
+  const plain = aggregateRequest("", { pipeline }) as RequestOf<"aggregate">;
+  const request = { ...plain, isOverAnswer: true };
+  const found = await readWhole(await executor.execute(request, context), command);
+  return found.map(({ data }) => new Encoded(data));
 }
 
 /** The first stages of a pipeline over these documents, in their order. One `$documents` would refuse a long list. */

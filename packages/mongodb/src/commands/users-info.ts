@@ -10,8 +10,8 @@ import type { Command, Reply, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
 import { mongoError } from "./errors.ts";
 import { type Members, membersOf, numberIn } from "./members.ts";
-import { matching } from "./operations.ts";
 import { privilegesOf } from "./privileges.ts";
+import { matching } from "./query.ts";
 
 /**
  * Users belong to the whole server and log in through any database, so each database lists all of them, as users of
