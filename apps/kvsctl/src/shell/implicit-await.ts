@@ -98,7 +98,7 @@ class Rewriter {
     for (const node of nodes) this.#declare(node);
     for (const node of nodes) {
       const value = node.type === "VariableDeclarator" ? node.init : node;
-      if ("id" in node && node.id && value && "params" in value)
+      if ("id" in node && node.id && value && isFunction(value))
         this.#functions.set(this.#variableOf(node.id), value);
     }
     const reads = nodes.filter((node) => isRead(node, this.#parents.get(node)));
@@ -116,7 +116,7 @@ class Rewriter {
   }
 
   textOf(node: AnyNode, scope: Scope): string {
-    if ("params" in node)
+    if (isFunction(node))
       return this.#unchanged.has(node) ? this.#sourceOf(node) : this.#functionText(node);
     const inner = node.type === "ClassBody" ? { keyword: undefined } : scope;
     let text =
@@ -268,7 +268,7 @@ class Rewriter {
       for (const name of patterns.flatMap(namesIn)) names.add(name);
       this.#declared.set(owner, names);
     };
-    if ("params" in node) add(node, node.params);
+    if (isFunction(node)) add(node, node.params);
     if (node.type === "FunctionDeclaration") add(this.#around(node, isFunction), [node.id!]);
     if (node.type !== "VariableDeclaration") return;
     const patterns = node.declarations.map(({ id }) => id);
@@ -347,7 +347,7 @@ function waiting(text: string, scope: Scope): string {
 }
 
 function handlesPromise(node: AnyNode): boolean {
-  if ("params" in node) return node.async;
+  if (isFunction(node)) return node.async;
   if (node.type === "ForOfStatement") return node.await;
   return node.type === "AwaitExpression" || PROMISE_METHODS.has(nameOf(node));
 }
@@ -370,7 +370,7 @@ function needsOriginal(user: AnyNode, operand: AnyNode): boolean {
   return user.type === "TemplateLiteral" || nameOf(user) === "toString";
 }
 
-function isFunction(node: AnyNode): boolean {
+function isFunction(node: AnyNode): node is Extract<AnyNode, { params: unknown }> {
   return "params" in node;
 }
 
@@ -397,7 +397,7 @@ function isRead(node: AnyNode, parent: AnyNode | undefined): boolean {
   if (parent.type === "AssignmentExpression") return parent.right === node;
   if (parent.type === "VariableDeclarator") return parent.init === node;
   if (parent.type === "Property") return parent.value === node;
-  return !("params" in parent) || parent.body === node;
+  return !isFunction(parent) || parent.body === node;
 }
 
 function isOptional(node: AnyNode): boolean {
