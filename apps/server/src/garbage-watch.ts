@@ -124,8 +124,9 @@ export class WatchedBudget extends MemoryBudget {
       this.#leastResidentBytes = Math.min(this.#leastResidentBytes, usage.rss);
       this.#mostHeapBytes = Math.max(this.#mostHeapBytes, usage.heapTotal);
       if (this.#groupBytes - usage.rss > freeBytesMax) return;
-      if (this.#hasSparePages(usage)) this.#collectAll("pages", usage);
-      else if (this.#isDue(usage)) this.#collect(usage);
+      if (this.#hasSparePages(usage)) {
+        if (this.#collectAll("pages", usage)) this.onExhausted?.();
+      } else if (this.#isDue(usage)) this.#collect(usage);
     } catch {
       // A process without a free file descriptor cannot read its usage. The next look may.
     }
@@ -135,31 +136,40 @@ export class WatchedBudget extends MemoryBudget {
     this.look(this.#nearEndBytes);
   }
 
-  /**
-   * First among young objects, which is quick and often suffices. If the last full collection has left the memory exhausted, the
-   * heap returns its pages too. That frees about 50 MB, which an evicted owner's last write may need before it ends.
-   */
+  /** First among young objects, which is quick and often suffices. */
   #collect(before: Usage): void {
     const watched = this.#process;
     watched.collect("young");
     const between = watched.usage();
     this.#releasedBytes = Math.max(0, this.#releasedBytes - (before.rss - between.rss));
-    if (this.#isDue(between)) this.#collectAll(this.#wasExhausted ? "pages" : "all", between);
+    if (this.#isDue(between)) this.#collectOld(between);
   }
 
-  #collectAll(among: "all" | "pages", before: Usage): void {
+  /**
+   * If a full collection leaves the memory exhausted, the heap returns its pages too, which frees about 50 MB. That carries the
+   * process over one peak, such as the write of a document of 15 MB, for which nobody should be evicted. But the heap takes those
+   * pages again within seconds. So the exhaustion is reported if it remains, or if the previous full collection has found it too.
+   */
+  #collectOld(before: Usage): void {
+    const wasExhausted = this.#wasExhausted;
+    this.#wasExhausted = this.#collectAll("all", before);
+    if (!this.#wasExhausted) return;
+    if (this.#collectAll("pages", this.#process.usage()) || wasExhausted) this.onExhausted?.();
+  }
+
+  /** @returns Whether the memory is exhausted afterwards. */
+  #collectAll(among: "all" | "pages", before: Usage): boolean {
     this.#process.collect(among);
     const after = this.#process.usage();
     const { rss, arrayBuffers, heapUsed, heapTotal } = after;
     if (among === "pages") this.#mostHeapBytes = heapTotal;
     if (this.#process.fatalBytes !== undefined) this.#fileBytes = this.#process.fileBytes?.() ?? 0;
-    this.#wasExhausted = this.#isExhausted(after);
-    if (this.#wasExhausted && !this.#hasSparePages(after)) this.onExhausted?.();
     this.#trust = before.rss - rss >= LOOK_BYTES ? 1 : Math.max(TRUST_MIN, this.#trust / 2);
     this.#releasedBytes = 0;
     this.#leastBytes = arrayBuffers;
     this.#leastHeapBytes = heapUsed;
     this.#leastResidentBytes = rss;
+    return this.#isExhausted(after);
   }
 
   /**

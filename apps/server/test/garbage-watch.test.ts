@@ -171,19 +171,23 @@ test("memory that runs out beside heap and buffers is noticed", () => {
   expect([420, 430, 440, 441, 460].map(afterLook)).toEqual([0, 0, 1, 1, 2]);
 });
 
-test("once a full collection has left the memory exhausted, the next one returns pages", () => {
-  let rssMb = 0;
-  const collections: string[] = [];
+test("one peak only makes the heap return its pages, and a second in a row counts as exhaustion", () => {
+  let [rssMb, exhaustions] = [400, 0];
   const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
     usage: () => ({ rss: rssMb * MIB, arrayBuffers: 0, heapUsed: 10 * MIB, heapTotal: 0 }),
-    collect: (among) => {
-      if (among !== "young") collections.push(among);
-      if (among === "pages") rssMb = 400;
-    },
+    collect: (among) => void (rssMb = among === "pages" ? 400 : rssMb),
     fatalBytes: 512 * MIB,
   });
+  budget.onExhausted = () => void exhaustions++;
+  const afterLook = (mb: number): number[] => {
+    rssMb = mb;
+    budget.look();
+    return [rssMb, exhaustions];
+  };
 
-  for (rssMb of [420, 440, 460, 440]) budget.look();
-
-  expect(collections).toEqual(["all", "pages", "all"]);
+  expect([400, 440, 440].map(afterLook)).toEqual([
+    [400, 0],
+    [400, 0],
+    [400, 1],
+  ]);
 });
