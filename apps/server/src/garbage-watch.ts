@@ -11,6 +11,8 @@ const NEAR_END_SHARE = 0.25;
 const NEAR_END_BYTES: number = 128 << 20;
 /** The memory counts as exhausted if a full collection leaves only so much free. Requests can take 60 MB more before an eviction has its effect. */
 const EXHAUSTED_BYTES: number = 88 << 20;
+/** With so little free, even the first such collection leads to an eviction. */
+const CRITICAL_BYTES: number = 64 << 20;
 /** What requests give back is an estimate. After collections in vain it counts for less, down to this part. */
 const TRUST_MIN = 1 / 8;
 /** How much garbage there has to be since the last time. */
@@ -148,13 +150,16 @@ export class WatchedBudget extends MemoryBudget {
   /**
    * If a full collection leaves the memory exhausted, the heap returns its pages too, which frees about 50 MB. That carries the
    * process over one peak, such as the write of a document of 15 MB, for which nobody should be evicted. But the heap takes those
-   * pages again within seconds. So the exhaustion is reported if it remains, or if the previous full collection has found it too.
+   * pages again within seconds. So the exhaustion is reported if it remains, if the previous full collection has found it too,
+   * or if it is critical.
    */
   #collectOld(before: Usage): void {
     const wasExhausted = this.#wasExhausted;
     this.#wasExhausted = this.#collectAll("all", before);
     if (!this.#wasExhausted) return;
-    if (this.#collectAll("pages", this.#process.usage()) || wasExhausted) this.onExhausted?.();
+    const peak = this.#process.usage();
+    const isSerious = wasExhausted || this.#isExhausted(peak, CRITICAL_BYTES);
+    if (this.#collectAll("pages", peak) || isSerious) this.onExhausted?.();
   }
 
   /** @returns Whether the memory is exhausted afterwards. */
@@ -182,8 +187,8 @@ export class WatchedBudget extends MemoryBudget {
     return freeBytes <= this.#nearEndBytes && spareBytes >= Math.max(GARBAGE_BYTES, heapUsed);
   }
 
-  #isExhausted({ rss }: Usage): boolean {
-    return (this.#process.fatalBytes ?? Infinity) - (rss - this.#fileBytes) <= EXHAUSTED_BYTES;
+  #isExhausted({ rss }: Usage, freeBytesMax: number = EXHAUSTED_BYTES): boolean {
+    return (this.#process.fatalBytes ?? Infinity) - (rss - this.#fileBytes) <= freeBytesMax;
   }
 
   #isDue(usage: Usage): boolean {

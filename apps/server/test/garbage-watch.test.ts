@@ -171,7 +171,8 @@ test("memory that runs out beside heap and buffers is noticed", () => {
   expect([420, 430, 440, 441, 460].map(afterLook)).toEqual([0, 0, 1, 1, 2]);
 });
 
-test("one peak only makes the heap return its pages, and a second in a row counts as exhaustion", () => {
+/** Looks at a process of each of these sizes, which shrinks to 400 MB when its heap returns pages. @returns The exhaustions so far, after each look. */
+function exhaustionsAfter(peaksMb: number[]): number[] {
   let [rssMb, exhaustions] = [400, 0];
   const budget = new WatchedBudget(150 * MIB, 512 * MIB, {
     usage: () => ({ rss: rssMb * MIB, arrayBuffers: 0, heapUsed: 10 * MIB, heapTotal: 0 }),
@@ -179,15 +180,18 @@ test("one peak only makes the heap return its pages, and a second in a row count
     fatalBytes: 512 * MIB,
   });
   budget.onExhausted = () => void exhaustions++;
-  const afterLook = (mb: number): number[] => {
-    rssMb = mb;
+  return peaksMb.map((peakMb) => {
+    rssMb = peakMb;
     budget.look();
-    return [rssMb, exhaustions];
-  };
+    expect(rssMb).toBe(400);
+    return exhaustions;
+  });
+}
 
-  expect([400, 440, 440].map(afterLook)).toEqual([
-    [400, 0],
-    [400, 0],
-    [400, 1],
-  ]);
+test("one peak only makes the heap return its pages, and a second in a row counts as exhaustion", () => {
+  expect(exhaustionsAfter([400, 440, 440])).toEqual([0, 0, 1]);
+});
+
+test("a peak that is close to the limit counts as exhaustion at once", () => {
+  expect(exhaustionsAfter([400, 450])).toEqual([0, 1]);
 });
