@@ -16,7 +16,7 @@ if (!/^[1-9]\d*$/.test(SEEDS_FACTOR)) {
 export default {
   test: {
     include: ["test/**/*.test.ts"],
-    setupFiles: [join(import.meta.dirname, "vitest.setup.ts")],
+    setupFiles: [join(import.meta.dirname, "tools/toolchain/vitest.setup.ts")],
     reporters: ["default", "json"],
     outputFile: { json: "test-report.json" },
     // Tests assert no times; this only ends what hangs, on a machine that may be busy.

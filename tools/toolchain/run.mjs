@@ -20,7 +20,7 @@ const COMMANDS = {
   verify: ["tools/tidy/src/verify.ts"],
   quick: ["tools/tidy/src/verify.ts", "--quick"],
   deep: ["tools/tidy/src/verify.ts", "--deep"],
-  rigs: ["node_modules/vitest/vitest.mjs", "run", "--config", "rigs.config.ts"],
+  rigs: ["node_modules/vitest/vitest.mjs", "run", "--config", "tools/toolchain/rigs.config.ts"],
 };
 
 const FORWARDED_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];

@@ -13,7 +13,7 @@ import {
   SERVICES,
   startService,
   useTestCredentials,
-} from "../../../rigs.services.ts";
+} from "../../../tools/toolchain/rigs.services.ts";
 import { followBackupPage } from "./backup-page.ts";
 import { openShells } from "./page-shells.ts";
 import { runKvsctl } from "./real-kvsctl.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../../tools/toolchain/rigs.config.ts";
 import { MonitoredCluster, scrape } from "./monitored-cluster.ts";
 
 const [PROMETHEUS, PROMTOOL] = [findProgram("prometheus"), findProgram("promtool")];

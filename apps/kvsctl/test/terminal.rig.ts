@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { connect } from "@kvs/client";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../../tools/toolchain/rigs.config.ts";
 import { MAIN } from "./real-kvsctl.ts";
 import { RUNAWAY_FILTER, fillRunaway, untilOperations } from "./runaway-query.ts";
 import { servedKvsctl } from "./served-kvsctl.ts";

@@ -7,7 +7,7 @@ import { connect } from "@kvs/client";
 import { newMasterKeyLine } from "@kvs/node";
 import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../../tools/toolchain/rigs.config.ts";
 import { runKvsctl } from "./real-kvsctl.ts";
 
 const VAULT = findProgram("vault");

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TLSSocket } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../../tools/toolchain/rigs.config.ts";
 import { CollectorAgent } from "../src/telemetry/collector-agent.ts";
 
 const OPENSSL = findProgram("openssl");

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../../tools/toolchain/rigs.config.ts";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const COMPOSE = findProgram("docker-compose");

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { connect } from "@kvs/client";
 import { expect, onTestFinished, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../../tools/toolchain/rigs.config.ts";
 import { ServerProcess, freePorts } from "../src/testing/server-process.ts";
 
 const [MONGODUMP, MONGORESTORE] = [findProgram("mongodump"), findProgram("mongorestore")];

@@ -15,7 +15,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../../tools/toolchain/rigs.config.ts";
 import { ServerProcess, freePorts } from "../src/testing/server-process.ts";
 
 const [NGINX, OPENSSL] = [findProgram("nginx"), findProgram("openssl")];

@@ -25,7 +25,7 @@ import {
   s3Url,
   startService,
   useTestCredentials,
-} from "../../../rigs.services.ts";
+} from "../../../tools/toolchain/rigs.services.ts";
 import { namesIn, objectStoreCases } from "./object-store-cases.ts";
 
 const BYTES = Uint8Array.of(1, 2, 3);

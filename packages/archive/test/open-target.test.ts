@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { beforeEach, expect, test, vi } from "vitest";
 import { isArchived, isLocked, readObject } from "../src/object-store.ts";
 import { openTarget } from "../wiring/index.ts";
-import { isolateCredentials } from "../../../rigs.services.ts";
+import { isolateCredentials } from "../../../tools/toolchain/rigs.services.ts";
 import { tempFolder } from "./temp-folder.ts";
 
 const STAND_INS = {

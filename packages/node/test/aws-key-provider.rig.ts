@@ -1,4 +1,4 @@
-import { findLibrary, findProgram } from "../../../rigs.config.ts";
+import { findLibrary, findProgram } from "../../../tools/toolchain/rigs.config.ts";
 import { testAwsKeys } from "./aws-key-cases.ts";
 import { startMoto } from "./key-services.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../../tools/toolchain/rigs.config.ts";
 import { recorder, startVault } from "./key-services.ts";
 import { LIFE, liveThrough } from "./vault-key-life.ts";
 

@@ -1,6 +1,6 @@
 import { delimiter, dirname } from "node:path";
 import { expect, test, vi } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../toolchain/rigs.config.ts";
 import { isRoot } from "../src/requirements.ts";
 import { tryRun } from "../src/sandbox.ts";
 import { imageOf } from "../src/scenarios/image.ts";

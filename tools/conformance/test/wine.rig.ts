@@ -5,7 +5,7 @@ import { cp, mkdtemp, open, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../toolchain/rigs.config.ts";
 import { CHECKS } from "../src/platform/checks.ts";
 
 const [WINE, WINESERVER] = [findProgram("wine"), findProgram("wineserver")];

@@ -3,7 +3,7 @@ import axe from "axe-core";
 import { join } from "node:path";
 import { type Browser, type BrowserContextOptions, type Page, chromium } from "playwright-core";
 import { afterAll, expect, onTestFinished } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../toolchain/rigs.config.ts";
 import { type Credentials } from "./servers.ts";
 
 const WIDE = { width: 1440, height: 900 };

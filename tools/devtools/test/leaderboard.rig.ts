@@ -4,7 +4,7 @@ import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { type Page, chromium } from "playwright-core";
 import { writeFile } from "node:fs/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../toolchain/rigs.config.ts";
 import { UserProject } from "../src/user-project.ts";
 import { CHROMIUM_FLAGS } from "./chromium-flags.ts";
 

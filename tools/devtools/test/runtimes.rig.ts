@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { findLibrary, findProgram } from "../../../rigs.config.ts";
+import { findLibrary, findProgram } from "../../toolchain/rigs.config.ts";
 import { UserProject, VARIABLES } from "../src/user-project.ts";
 import { Writers } from "./writers.ts";
 

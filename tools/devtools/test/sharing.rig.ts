@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { findLibrary } from "../../../rigs.config.ts";
+import { findLibrary } from "../../toolchain/rigs.config.ts";
 import { UserProject } from "../src/user-project.ts";
 import { Writers } from "./writers.ts";
 

@@ -12,7 +12,7 @@ import { connect } from "@kvs/client";
 import { ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { type Browser, type Page, chromium } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../toolchain/rigs.config.ts";
 import { UserProject } from "../src/user-project.ts";
 import { CHROMIUM_FLAGS } from "./chromium-flags.ts";
 

@@ -4,7 +4,7 @@ import { chmodSync, copyFileSync, mkdirSync, readFileSync, symlinkSync } from "n
 import { join } from "node:path";
 import { ReleasedProgram } from "@kvs/released-tool/released-program";
 import { onTestFinished } from "vitest";
-import { findLibrary } from "../../../rigs.config.ts";
+import { findLibrary } from "../../toolchain/rigs.config.ts";
 import { type Image } from "../src/container.ts";
 import { run } from "../src/run.ts";
 import { ROOT } from "./kubernetes.ts";

@@ -5,8 +5,8 @@
 import { basename, join } from "node:path";
 import type { KubernetesObject, V1Pod, V1PodList } from "@kubernetes/client-node";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
-import { CREDENTIALS, ISOLATION } from "../../../rigs.services.ts";
+import { findProgram } from "../../toolchain/rigs.config.ts";
+import { CREDENTIALS, ISOLATION } from "../../toolchain/rigs.services.ts";
 import { GATEWAY } from "../src/network.ts";
 import { buildOperatorImage, buildServerImage, unpackEarlierServerImage } from "./images.ts";
 import { INSTALL_MS, Kubernetes, POLL, canUnshare } from "./kubernetes.ts";

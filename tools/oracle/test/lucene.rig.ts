@@ -10,7 +10,7 @@ import { delimiter, join } from "node:path";
 import { type Random, createRandom, pick } from "@kvs/env";
 import { open } from "@kvs/query";
 import { expect, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../toolchain/rigs.config.ts";
 
 const JAVA = findProgram("java");
 const JARS = ["core", "analyzers-common", "queryparser"].map((name) =>

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { seeds } from "../../../vitest.config.ts";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../toolchain/rigs.config.ts";
 
 const ORACLE = fileURLToPath(new URL("../src/main.ts", import.meta.url));
 const env = { ...process.env, MONGOD_PROGRAM: findProgram("mongod") };

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { open } from "@kvs/query";
 import { MongoClient } from "mongodb";
 import { afterAll, expect, test } from "vitest";
-import { findLibrary, findProgram } from "../../../rigs.config.ts";
+import { findLibrary, findProgram } from "../../toolchain/rigs.config.ts";
 import { Mongod } from "../src/mongod.ts";
 
 const TIMEOUT_MS = 900_000;

@@ -23,13 +23,14 @@ export const RELEASES: readonly Release[] = [
 ];
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
-/** What is taken of the release. A bundler reads the settings of TypeScript. */
+/** What is taken of the release. A bundler reads the settings of TypeScript, which early releases keep in the root. */
 const PATHS = [
   "packages",
   "apps",
   "tools/conformance",
   "pnpm-workspace.yaml",
   ":(glob)tsconfig*.json",
+  ":(glob)tools/toolchain/tsconfig*.json",
 ];
 
 /** Why there is no program of a release here; `undefined` if there is one. */

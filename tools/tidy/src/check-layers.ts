@@ -11,6 +11,13 @@ import {
 import { isTestFile, listProjects, listSources, type Project } from "./project.ts";
 import { type SourceTree } from "./source-tree.ts";
 
+/** The configurations of tests, which every project may import. */
+const SHARED_FILES = new Set([
+  "vitest.config.ts",
+  "tools/toolchain/rigs.config.ts",
+  "tools/toolchain/rigs.services.ts",
+]);
+
 /** What a file may import. */
 interface Allowance {
   /** Packages of ours, by short name; `undefined` allows all. */
@@ -81,9 +88,7 @@ function judgeImport({ specifier }: Import, place: Place): string | undefined {
 
 function judgeRelative(specifier: string, { file, project }: Place): string | undefined {
   const target = posix.join(posix.dirname(file), specifier);
-  // The root's configurations of tests are shared by all.
-  const isShared = ["vitest.config.ts", "rigs.config.ts", "rigs.services.ts"].includes(target);
-  if (!target.startsWith(`${project.folder}/`) && !isShared) {
+  if (!target.startsWith(`${project.folder}/`) && !SHARED_FILES.has(target)) {
     return `imports "${specifier}" of another project: import its public entry`;
   }
   if (target === `${project.folder}/src/index.ts` && !isTestFile(project, file)) {

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { findProgram } from "../../../rigs.config.ts";
+import { findProgram } from "../../toolchain/rigs.config.ts";
 
 const ACTIONLINT = findProgram("actionlint");
 const WORKFLOW = readFileSync(

@@ -10,7 +10,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import type { ViteUserConfig } from "vitest/config";
-import config from "./vitest.config.ts";
+import config from "../../vitest.config.ts";
 
 interface Program {
   /** The environment variable that may name its file. */
@@ -69,7 +69,7 @@ const PROGRAMS = {
 
 /** Where programs and libraries are installed. */
 const RIGS_DIR = resolve(
-  process.env["RIGS_DIR"] ?? join(import.meta.dirname, "node_modules/.cache/rigs"),
+  process.env["RIGS_DIR"] ?? join(import.meta.dirname, "../../node_modules/.cache/rigs"),
 );
 
 export default {
