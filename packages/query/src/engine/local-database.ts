@@ -30,7 +30,7 @@ import { validateCollection } from "./check-indexes.ts";
 import { impliedCollection } from "./implied-collection.ts";
 import { CollectionService } from "./collection-service.ts";
 import { LongWorkSteps } from "./long-work-steps.ts";
-import { type EngineDependencies } from "./database-engine.ts";
+import type { EngineDependencies } from "./database-engine.ts";
 import { DocumentRows } from "../execution/document-rows.ts";
 import { Dump } from "./dump.ts";
 import { type Expiry } from "../rows/expiry.ts";

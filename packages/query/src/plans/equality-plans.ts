@@ -1,7 +1,7 @@
 import { type ValueTest } from "../language/filter/filter-node.ts";
 import { conditionsOf } from "./field-bounds.ts";
 import { type IndexPlan, isIdIndex } from "./index-plan.ts";
-import { type PlannedQuery } from "./plan-search.ts";
+import type { PlannedQuery } from "./plan-search.ts";
 import { type FieldKeys, type ValueBounds } from "./value-bounds.ts";
 
 /** A query for whole documents with one value at one path. */
