@@ -88,7 +88,8 @@ export function untilRoom(
   { rows, catalogs }: Pick<SeriesRows, "rows" | "catalogs">,
   space: number,
 ): Promise<void> | undefined {
-  return rows.isImplicit === true ? undefined : catalogs.backlogs.of(space)?.untilRoom(false);
+  if (rows.type === "transaction" && rows.isImplicit) return undefined;
+  return catalogs.backlogs.of(space)?.untilRoom(false);
 }
 
 /** The catalog on which a write depends. @throws {KvsError} `COLLECTION_MOVED`. */

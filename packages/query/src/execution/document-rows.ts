@@ -325,7 +325,7 @@ export class DocumentRows {
   }
 
   #withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): WriteCall | Promise<WriteCall> {
-    return this.rows.withLockKeys?.(call, keys) ?? call;
+    return this.rows.type === "store" ? this.rows.withLockKeys(call, keys) : call;
   }
 
   async fetch(collection: string, id: DocumentValue): Promise<FoundDocument | undefined> {
@@ -429,7 +429,8 @@ export class DocumentRows {
       slowQueries,
       shortcuts,
       observer,
-      transactionId: slowQueries && this.rows.transactionId,
+      transactionId:
+        slowQueries && this.rows.type === "transaction" ? this.rows.transactionId : undefined,
       traceId: span?.traceId,
       kill,
       clock,
@@ -445,7 +446,7 @@ export class DocumentRows {
         this.#spaces.collationFor(this.rows, this.#database, collection),
       isSeries: () => this.#spaces.isSeriesFor(this.rows, this.#database, collection),
       open: () => this.#open(collection),
-      untilCommit: this.rows.untilCommit,
+      untilCommit: this.rows.type === "store" ? this.rows.untilCommit : undefined,
       byId: async (id) => {
         const idKey = idKeyOf(id);
         const found = idKey && (await this.#find(collection, idKey));

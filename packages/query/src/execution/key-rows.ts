@@ -47,7 +47,6 @@ export class KeyRows {
   readonly #memory: ByteSlabs;
   /** Its number stays what it is. */
   #space: number | undefined;
-  #isInTransaction = false;
   /** The row key of a get that has ended, for the next of its length: a new one takes 7 % of a get on a server. */
   #spareRow: Uint8Array | undefined;
 
@@ -70,7 +69,6 @@ export class KeyRows {
   within(rows: RowAccess): KeyRows {
     const keys = new KeyRows(this.#database, rows, this.#spaces, this.#expiry, this.#memory);
     keys.#space = this.#space;
-    keys.#isInTransaction = true;
     return keys;
   }
 
@@ -90,7 +88,7 @@ export class KeyRows {
     else row = rowKey(space, key);
     const found = this.#rows.read(row);
     if (found instanceof Promise) return this.#whenRead(found);
-    if (!this.#isInTransaction) this.#spareRow = row;
+    if (this.#rows.type === "store") this.#spareRow = row;
     return this.visible(found);
   }
 
@@ -123,11 +121,11 @@ export class KeyRows {
     { ifVersion, ttlMs, write: number, span }: RawPutOptions & WriteOrigin,
   ): number | Promise<number> | undefined {
     const rows = this.#rows;
-    if (number === undefined) return undefined;
+    if (number === undefined || rows.type !== "store") return undefined;
     if (ifVersion !== undefined || ttlMs !== undefined) return undefined;
     if (value.length > BLIND_BYTES_MAX || row.length > KEY_BYTES_MAX) return undefined;
     if (!rows.isEnabled(NEW_VALUES) && usesNewTypes(value)) return undefined;
-    return rows.writeBlind?.(row, valueBatch(row, value, this.#memory), number, span);
+    return rows.writeBlind(row, valueBatch(row, value, this.#memory), number, span);
   }
 
   #putLater(
@@ -178,8 +176,9 @@ export class KeyRows {
         if (keys.length % KEYS_AT_ONCE_MAX === 0) await this.#rows.budget.wait();
         keys.push(rowKey(space!, key));
       }
-      const named = await this.#rows.withLockKeys?.(call, keys);
-      const written = this.#batch(keys, operations, origin, named ?? call);
+      const rows = this.#rows;
+      const named = rows.type === "store" ? await rows.withLockKeys(call, keys) : call;
+      const written = this.#batch(keys, operations, origin, named);
       onAsked();
       return written;
     });

@@ -239,7 +239,7 @@ export class ModifyDocuments {
 
   get #mayTakeSeveralCommits(): boolean {
     const { write, retryable } = this.#context;
-    const isAlone = this.#documents.rows.noteAbsentSpace === undefined; // and not within a transaction
+    const isAlone = this.#documents.rows.type === "store";
     return this.#request.atomicity === "document" && (write ?? retryable) === undefined && isAlone;
   }
 

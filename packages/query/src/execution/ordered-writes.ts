@@ -76,7 +76,7 @@ export class OrderedWrite {
 
   async capped(changes: readonly DocumentChange[], derive: Derive): Promise<DependentWrite> {
     const [rows, key] = [this.#rows, cappedStateKey(this.#order)];
-    if (rows.transactionId !== undefined) await rows.write([key], () => []); // rule 3
+    if (rows.type === "transaction") await rows.write([key], () => []); // rule 3
     const before = decodeCappedState(await rows.readForWrite(key));
     const state = { ...before, stamp: rows.random.nextUint32() };
     await this.#addAll(await this.#makeRoom(changes, state), state);
@@ -91,7 +91,7 @@ export class OrderedWrite {
         return isStale ? [] : all.mutations();
       },
     };
-    if (rows.transactionId !== undefined)
+    if (rows.type === "transaction")
       return { catalog, mutations, secondary: { ...all, keys: checked.keys } };
     const dependency = {
       key: catalog.key,

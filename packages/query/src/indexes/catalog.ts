@@ -16,7 +16,7 @@ import {
   type RequestContext,
 } from "@kvs/protocol";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
-import { type RowView } from "../rows/row-access.ts";
+import { type RowAccess, type RowView } from "../rows/row-access.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { SPACE_CATALOG, keyOfRow, rowKey, rowRange, spaceOfRow } from "../rows/rows.ts";
 import { ChoiceCache } from "../plans/choice-cache.ts";
@@ -517,6 +517,6 @@ export interface NewCatalogs {
 }
 
 /** The rows of a transaction carry its new catalogs without knowing their type. */
-export function newCatalogsOf(rows: Pick<RowView, "created">): NewCatalogs | undefined {
-  return rows.created as NewCatalogs | undefined;
+export function newCatalogsOf(rows: RowAccess | RowView): NewCatalogs | undefined {
+  return "created" in rows ? (rows.created as NewCatalogs | undefined) : undefined;
 }

@@ -106,7 +106,7 @@ export class IndexChanges implements SecondaryWrites {
   async #noteFlags(keys: readonly Uint8Array[]): Promise<void> {
     for (const [at, key] of keys.entries()) {
       if (at % SLICE_ENTRIES === SLICE_ENTRIES - 1) await this.#rows.budget.wait();
-      if (this.#rows.ensureRow !== undefined) {
+      if (this.#rows.type === "transaction") {
         await this.#rows.ensureRow(key, NOTHING);
         continue;
       }

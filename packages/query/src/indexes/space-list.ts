@@ -15,7 +15,7 @@ import { type CollectionDescription, protocolError } from "@kvs/protocol";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
 import { Catalogs } from "./catalog.ts";
 import { showValue } from "../language/show-value.ts";
-import { type RowAccess, type RowView } from "../rows/row-access.ts";
+import { type RowAccess, type RowView, type TransactionAccess } from "../rows/row-access.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import {
   FIRST_SPACE,
@@ -150,9 +150,8 @@ export class SpaceList {
     kind: SpaceKind,
     name: string,
   ): number | undefined | Promise<number | undefined> {
-    if (rows.noteAbsentSpace === undefined)
-      return this.#unlessView(this.find(database, kind, name));
-    if (kind === "collection" && rows.isReadOnly === true) {
+    if (rows.type === "store") return this.#unlessView(this.find(database, kind, name));
+    if (kind === "collection" && rows.isReadOnly) {
       const reading = Promise.resolve(rows.read(listKey(database, kind, name)));
       return reading.then((row) => spaceIn(row, name));
     }
@@ -163,7 +162,7 @@ export class SpaceList {
     const space =
       typeof found === "number"
         ? found
-        : this.#noteAbsent(found, () => rows.noteAbsentSpace!(COUNTER_ROW, make, find));
+        : this.#noteAbsent(found, () => rows.noteAbsentSpace(COUNTER_ROW, make, find));
     if (kind === "kv") return space;
     const again = (): ReturnType<SpaceList["find"]> => this.findFor(rows, database, kind, name);
     return this.#reliedOn(rows, name, this.#unlessView(space), again);
@@ -172,7 +171,7 @@ export class SpaceList {
   /** As `ensure`, for a collection that these rows write. */
   ensureFor(rows: RowAccess, database: string, name: string): number | Promise<number> {
     const space = this.ensure(database, "collection", name);
-    if (rows.dependOnName === undefined) return space;
+    if (rows.type === "store") return space;
     return this.#reliedOn(rows, name, space, () => this.ensureFor(rows, database, name));
   }
 
@@ -250,7 +249,7 @@ export class SpaceList {
 
   /** Whether the collection that has this name for these rows is a time series. */
   isSeriesFor(rows: RowAccess, database: string, name: string): boolean | Promise<boolean> {
-    if (rows.isReadOnly === true) {
+    if (rows.type === "transaction" && rows.isReadOnly) {
       const reading = rows.read(listKey(database, "collection", name));
       return Promise.resolve(reading).then((row) => readListed(row).isSeries === true);
     }
@@ -266,7 +265,7 @@ export class SpaceList {
     database: string,
     name: string,
   ): object | undefined | Promise<object | undefined> {
-    if (rows.isReadOnly === true) {
+    if (rows.type === "transaction" && rows.isReadOnly) {
       const reading = rows.read(listKey(database, "collection", name));
       return Promise.resolve(reading).then((row) => readListed(row).collation);
     }
@@ -414,7 +413,7 @@ export class SpaceList {
 
   /** Rule 4. @param again Asks for the name again. */
   #reliedOn<S extends number | undefined>(
-    rows: RowAccess,
+    rows: TransactionAccess,
     name: string,
     space: S | Promise<S>,
     again: () => S | Promise<S>,
@@ -424,7 +423,7 @@ export class SpaceList {
     if (space === undefined) return space;
     const named = this.#bySpace.get(space);
     if (named?.name !== name) return again();
-    rows.dependOnName?.(named);
+    rows.dependOnName(named);
     return space;
   }
 

@@ -7,7 +7,7 @@ import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument } from "../language/sort/sorted-runs.ts";
 import { type Plans, isScan } from "./index-plan.ts";
 import type { QueryPlan } from "./query-plan.ts";
-import { type RowAccess, type RowView } from "../rows/row-access.ts";
+import { type RowView, type StoreAccess } from "../rows/row-access.ts";
 import { type SlowQueryTable } from "../rows/slow-query-table.ts";
 import { rowFilterOf } from "./row-filter.ts";
 import { rowRange, storedDocument } from "../rows/rows.ts";
@@ -34,8 +34,8 @@ export interface DocumentSource {
   collation?(): object | undefined | Promise<object | undefined>;
   /** Whether the collection is a time series. Its ids repeat, so `byId` refuses it. */
   isSeries?(): boolean | Promise<boolean>;
-  /** As `RowAccess.untilCommit`. */
-  readonly untilCommit?: RowAccess["untilCommit"];
+  /** As `StoreAccess.untilCommit`. Absent within a transaction. */
+  readonly untilCommit?: StoreAccess["untilCommit"] | undefined;
   byId(id: DocumentValue): Promise<StoredDocument | undefined>;
   /** The collection as it is now; `undefined` if nothing was ever written into it. */
   open(): Promise<CollectionView | undefined>;

@@ -89,7 +89,7 @@ class Search {
     const keys = this.#keys;
     const gte = keys[from]!;
     const lt = (this.#spaceEnd ??= rowRange(spaceAt(gte, 0), undefined, undefined).lt);
-    const found = this.#rows.firstForWrite?.({ gte, lt });
+    const found = this.#rows.type === "store" ? this.#rows.firstForWrite({ gte, lt }) : undefined;
     if (found === undefined) return from;
     const bound = found[0]?.key ?? lt;
     const most = Math.min(keys.length, from + GAP_KEYS_MAX);

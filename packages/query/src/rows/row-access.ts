@@ -31,10 +31,13 @@ import { type SortSpace } from "../language/sort/external-sorter.ts";
 import type { Thresholds } from "./thresholds.ts";
 
 /**
- * How keys and documents reach their rows: each write by itself (`RowStore`), or within a transaction
- * (`TransactionRows`). Evaluation is the same for both.
+ * How keys and documents reach their rows: directly in the store, where each write commits by itself (`RowStore`), or within
+ * a transaction (`TransactionRows`). A write is evaluated in the same way for both.
  */
-export interface RowAccess {
+export type RowAccess = StoreAccess | TransactionAccess;
+
+/** What the store and a transaction both offer. */
+interface CommonAccess {
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones?: TimeZones | undefined;
@@ -46,13 +49,11 @@ export interface RowAccess {
   readonly slowQueries: SlowQueryTable | undefined;
   readonly shortcuts: Shortcuts;
   readonly thresholds: Thresholds;
-  /** For the log. Absent outside a transaction. */
-  readonly transactionId?: string;
   /** The newest timestamp that its reads see. */
   readonly publishedTs: Timestamp;
   /** Milliseconds since 1970, from which times to live are counted. */
   nowMs(): number;
-  /** The same, of the moment that its reads are of: what had expired by then is absent. */
+  /** The time of the moment that reads see, in milliseconds since 1970. What had expired by then is absent. */
   readMs(): number;
   /** Whether `enable` is known to have nothing to do. */
   isEnabled(feature: Feature): boolean;
@@ -61,27 +62,23 @@ export interface RowAccess {
    */
   enable(feature: Feature): Promise<void> | undefined;
   /**
-   * Notes that a caller's write begins whose rows are still to be found out: so it keeps its place among all.
+   * Reserves a place in the order of writes, for a write that does not know its rows yet.
    *
    * @param isOrdered As of `Transactions.beginCall`.
-   * @returns What `write` takes, and `end` when it has ended, however it did.
+   * @returns The call to pass to `write`. Pass it to `end` too, however the write ends.
    */
   begin(isOrdered?: boolean): WriteCall;
   end(call: WriteCall): void;
-  /** See `Transactions.withLockKeys`. Absent within a transaction. */
-  withLockKeys?(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall>;
   /** The row under this key, at once if no page has to be loaded. */
   read(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
   /** The same, for `evaluate` of `write`: as the write before has left it. */
   readForWrite(row: Uint8Array): VersionedValue | undefined | Promise<VersionedValue | undefined>;
-  /** As `Transactions.firstNewest`. Absent within a transaction. */
-  firstForWrite?(range: KeyInterval): readonly Entry[] | undefined;
   /**
    * Evaluates one write and makes it take effect: by itself, or with its transaction.
    *
    * @param keys The rows it reads and writes. No other write touches them meanwhile.
    * @param evaluate Reads what it needs, and returns the mutations; none: nothing is written.
-   * @param number That a client gave the write.
+   * @param number The number that a client gave the write, by which a repetition is recognized.
    * @param call What `begin` returned; `UNORDERED`: nobody waits for this write but for its rows.
    * @param origin The request that it belongs to.
    * @returns The commit timestamp, 0 if it is still to come, `undefined` if there was nothing to write.
@@ -94,15 +91,6 @@ export interface RowAccess {
     call?: WriteCall,
     origin?: WriteOrigin,
   ): Promise<Timestamp | undefined>;
-  /** As `Transaction.ensure`. Absent outside a transaction. */
-  ensureRow?(row: Uint8Array, value: Uint8Array): Promise<void>;
-  /** As `Transactions.writeBlind`. Absent within a transaction. */
-  writeBlind?(
-    row: Uint8Array,
-    batch: Uint8Array,
-    number: NumberedWrite,
-    span?: Span,
-  ): Promise<Timestamp> | undefined;
   /**
    * Has all reads and writes of `body` take effect together or not at all: as a serializable transaction, or within the
    * caller's. It may be called more than once.
@@ -116,27 +104,48 @@ export interface RowAccess {
   walk(options: ScanOptions): AsyncGenerator<readonly Entry[], void, undefined>;
   /** The rows as they are now, for several reads and walks that must agree. */
   view(): RowView | Promise<RowView>;
-  /** Waits until a commit after `seenTs` is published, the time is over, or the signal is set. Absent within a transaction. */
-  readonly untilCommit?:
-    | ((seenTs: Timestamp, waitMs: number, signal: CancelSignal) => Promise<void>)
-    | undefined;
-  /** The collections that its transaction creates, if there are any. The layers above read them by `newCatalogsOf`. */
-  readonly created?: object | undefined;
-  /** Whether it is a transaction that `atomically` has begun for one request. */
-  readonly isImplicit?: boolean;
-  /** Whether it is a transaction that only reads. */
-  readonly isReadOnly?: boolean;
-  /** A transaction uses the space that a name has. @throws {KvsError} as `Transaction.dependOn`. */
-  dependOnName?(name: CatalogDependency): void;
+}
+
+/** The rows of the store itself. */
+export interface StoreAccess extends CommonAccess {
+  readonly type: "store";
+  /** As `Transactions.withLockKeys`. */
+  withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall>;
+  /** As `Transactions.firstNewest`. */
+  firstForWrite(range: KeyInterval): readonly Entry[] | undefined;
+  /** As `Transactions.writeBlind`. */
+  writeBlind(
+    row: Uint8Array,
+    batch: Uint8Array,
+    number: NumberedWrite,
+    span?: Span,
+  ): Promise<Timestamp> | undefined;
+  /** Waits until a commit after `seenTs` is published, the time is over, or the signal is set. */
+  readonly untilCommit: (seenTs: Timestamp, waitMs: number, signal: CancelSignal) => Promise<void>;
+}
+
+/** The rows as one transaction sees and writes them. */
+export interface TransactionAccess extends CommonAccess {
+  readonly type: "transaction";
+  readonly transactionId: string;
+  /** Whether `atomically` has begun the transaction for one request. */
+  readonly isImplicit: boolean;
+  readonly isReadOnly: boolean;
+  /** The collections that the transaction creates, if there are any. The layers above read them by `newCatalogsOf`. */
+  readonly created: object | undefined;
+  /** As `Transaction.ensure`. */
+  ensureRow(row: Uint8Array, value: Uint8Array): Promise<void>;
+  /** Lets the transaction commit only while this name keeps its space. @throws {KvsError} as `Transaction.dependOn`. */
+  dependOnName(name: CatalogDependency): void;
   /**
-   * A transaction reads of a space that is not there yet.
+   * Notes that the transaction reads a space that does not exist yet.
    *
    * @param row Any row that may be read.
    * @param make Makes the space.
-   * @param find Looks for it again.
-   * @returns The space, if it is there now.
+   * @param find Looks for the space again.
+   * @returns The space, if it exists afterwards.
    */
-  noteAbsentSpace?(
+  noteAbsentSpace(
     row: Uint8Array,
     make: () => number | Promise<number>,
     find: () => number | undefined | Promise<number | undefined>,
@@ -181,7 +190,7 @@ export interface RowView {
     | undefined;
   /** As `Store.estimateRows`: of the newest rows, and no read of a transaction. */
   estimate(range: KeyInterval): number | Promise<number>;
-  /** As `RowAccess.created`. */
+  /** As `TransactionAccess.created`. */
   readonly created?: object | undefined;
   /** Absent in a transaction, whose own writes are not in the store. */
   readonly drawKey?: Store["drawKey"] | undefined;

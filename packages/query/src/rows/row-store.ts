@@ -34,7 +34,13 @@ import {
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
 import { ImplicitTransactions } from "./implicit-transactions.ts";
-import { type RowAccess, type RowView, type WriteOrigin, type WriteScope } from "./row-access.ts";
+import {
+  type RowAccess,
+  type RowView,
+  type StoreAccess,
+  type WriteOrigin,
+  type WriteScope,
+} from "./row-access.ts";
 import { type SlowQueryTable } from "./slow-query-table.ts";
 import { type Thresholds, thresholdsOf } from "./thresholds.ts";
 
@@ -82,7 +88,8 @@ export interface RowStoreDependencies {
  * Rows, read from a store and written one evaluated write after the other: what databases and
  * collections are made of. Writes keep out of each other's way, and out of that of transactions.
  */
-export class RowStore extends ManyFields implements RowAccess {
+export class RowStore extends ManyFields implements StoreAccess {
+  readonly type = "store";
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones: TimeZones | undefined;

@@ -19,7 +19,7 @@ import {
 } from "@kvs/txn";
 import { type SortSpace } from "../language/sort/external-sorter.ts";
 import { inChunks } from "./in-chunks.ts";
-import { type RowAccess, type RowView } from "./row-access.ts";
+import { type RowAccess, type RowView, type TransactionAccess } from "./row-access.ts";
 import type { RowStore } from "./row-store.ts";
 
 /** Keys, and bytes of values, that a write deals with between two looks at the clock. */
@@ -27,7 +27,8 @@ const SLICE_KEYS = 512;
 const SLICE_BYTES: number = 256 << 10;
 
 /** Rows as a transaction sees and writes them. */
-export class TransactionRows extends ManyFields implements RowAccess {
+export class TransactionRows extends ManyFields implements TransactionAccess {
+  readonly type = "transaction";
   readonly clock: Clock;
   readonly random: Random;
   readonly timeZones: TimeZones | undefined;
@@ -38,7 +39,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
   readonly slowQueries: RowAccess["slowQueries"];
   readonly shortcuts: RowAccess["shortcuts"];
   readonly thresholds: RowAccess["thresholds"];
-  created: RowAccess["created"] = undefined;
+  created: TransactionAccess["created"] = undefined;
   readonly #rows: RowStore;
   readonly #transaction: Transaction;
   /** Whether a write may rely on what it read without locking it first: commit checks that. */
@@ -257,9 +258,10 @@ export class TransactionRows extends ManyFields implements RowAccess {
   }
 
   /** The same rows, for a call that must not read or write before it is `admitted`. */
-  after(admitted: Promise<void>): RowAccess {
+  after(admitted: Promise<void>): TransactionAccess {
     const { clock, random, uuids, budget, sortSpace, publishedTs } = this;
     return {
+      type: "transaction",
       clock,
       random,
       timeZones: this.timeZones,
@@ -284,6 +286,7 @@ export class TransactionRows extends ManyFields implements RowAccess {
       walk: (options) => this.#walkAfter(admitted, options),
       atomically: (...given) => admitted.then(() => this.atomically(...given)),
       view: () => admitted.then(() => this.view()),
+      isImplicit: this.isImplicit,
       isReadOnly: this.isReadOnly,
       created: this.created,
       ensureRow: (row, value) => this.ensureRow(row, value),
