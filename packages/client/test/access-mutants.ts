@@ -7,7 +7,7 @@ export const mutants = [
   {
     id: "access.server-right-in-database",
     breaks: "the administrator of one database may copy all, and change the accounts",
-    file: `${ACCESS}/rights.ts`,
+    file: "packages/server/src/accounts/rights.ts",
     find: "grant.database === undefined && isCovered(grant)",
     replace: "isCovered(grant)",
     tests: {
@@ -41,7 +41,7 @@ export const mutants = [
   {
     id: "access.empty-disk-is-open",
     breaks: "a new node lets strangers read while it replays the time before the accounts",
-    file: `${ACCESS}/replicated-accounts.ts`,
+    file: "packages/server/src/replication/replicated-accounts.ts",
     find: "isInvited ? isListed : store.publishedTs > 0",
     replace: "store.publishedTs > 0",
     tests: { [REVOCATION]: "a stranger on a node with an empty disk" },
@@ -69,7 +69,7 @@ export const mutants = [
   {
     id: "access.any-collection-will-do",
     breaks: "a caller that may read one collection reads the others",
-    file: `${ACCESS}/rights.ts`,
+    file: "packages/server/src/accounts/rights.ts",
     find: 'if (scope === "anyPart") return',
     replace: 'if (scope !== "database") return',
     tests: { [TABLE]: "data show as granted" },

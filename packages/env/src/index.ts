@@ -45,6 +45,7 @@ export {
 } from "./disk.ts";
 export { type Environment, type ProcessMemory } from "./environment.ts";
 export { type Hashes, hashesOf } from "./hashes.ts";
+export { ignoreFailure } from "./ignore-failure.ts";
 export {
   type KeyContext,
   type KeyProvider,
@@ -126,4 +127,5 @@ export { type TestHooks, noTestHooks } from "./test-hooks.ts";
 export { type TimeZones } from "./time-zones.ts";
 export { TURN_BUDGET_MS, TurnBudget } from "./turn-budget.ts";
 export { type Trace, type TraceFields, type TraceLevel, noTrace } from "./trace.ts";
+export { type UntilOptions, untilTrue } from "./until-true.ts";
 export { type ValueSource } from "./value-source.ts";

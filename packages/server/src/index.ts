@@ -16,7 +16,11 @@ export {
   verifyAudit,
 } from "./audit/verify-audit.ts";
 export { type NodeBackupStatus, type StartBackup } from "./backup/node-backup.ts";
-export { type AddNodeOptions, type ClusterControl } from "./cluster-control.ts";
+export { type CheckStatus } from "./base/check-status.ts";
+export { isLoopback } from "./base/is-loopback.ts";
+export { type PeerDoor, type JoinGuard, type PeerListener } from "./base/peer-listener.ts";
+export { DEFAULT_LIMITS, type ServerLimits } from "./base/server-limits.ts";
+export { type ClusterControl } from "./nodes/cluster-control.ts";
 export {
   type CommitPage,
   type CommitSource,
@@ -24,8 +28,8 @@ export {
   type SourceCopy,
   type SourceHead,
 } from "./follow/commit-source.ts";
-export { FollowerNode, type FollowerNodeOptions } from "./follow/follower-node.ts";
-export { type History, type Position, type Timeline } from "./follow/history.ts";
+export { FollowerNode, type FollowerNodeOptions } from "./nodes/follower-node.ts";
+export { type History, type Position, type Timeline } from "./timelines/history.ts";
 export { NodeSource, type NodeSourceOptions, type SourceLogin } from "./follow/node-source.ts";
 export { type FollowerStatus, StreamFollower } from "./follow/stream-follower.ts";
 export { parseJwtKeys } from "./login/jwt-keys.ts";
@@ -35,13 +39,8 @@ export {
   type LoginMode,
   type LoginOptions,
 } from "./login/login-options.ts";
-export {
-  type CheckStatus,
-  type HealthProbe,
-  type HealthProbes,
-  type HealthReport,
-} from "./observe/health.ts";
-export { type HistogramSeries, type MetricFamily, type ValueSeries } from "./observe/metrics.ts";
+export { type HealthProbe, type HealthProbes, type HealthReport } from "./observe/health.ts";
+export { type HistogramSeries, type MetricFamily, type ValueSeries } from "./base/metrics.ts";
 export { matchesAuditFilter } from "./audit/search-audit.ts";
 export { type ResourceUsage } from "./observe/node-sample.ts";
 export {
@@ -55,30 +54,23 @@ export { type JoinOptions } from "./replication/identify.ts";
 export { type MembershipSettings } from "./replication/membership-settings.ts";
 
 export { isLocationName } from "./replication/location.ts";
+export { type AddNodeOptions } from "./replication/membership.ts";
 export { WIDE_AREA_ELECTION_TIMEOUT_MS } from "./replication/wide-area.ts";
 export { type ClusterRecovery, recoverCluster } from "./replication/recover-cluster.ts";
-export { ReplicatedNode, type ReplicatedNodeOptions } from "./replication/replicated-node.ts";
+export { ReplicatedNode, type ReplicatedNodeOptions } from "./nodes/replicated-node.ts";
 export { type StoppedNode, findStoppedNode } from "./replication/node-file.ts";
-export { Server } from "./server.ts";
-export { type ServerErrorCode } from "./server-error.ts";
-export {
-  type PeerDoor,
-  type JoinGuard,
-  type PeerListener,
-  DEFAULT_LIMITS,
-  type ServerLimits,
-  type ServerOptions,
-  isLoopback,
-} from "./server-options.ts";
+export { Server } from "./server/server.ts";
+export { type ServerErrorCode } from "./base/server-error.ts";
+export { type ServerOptions } from "./server/server-options.ts";
 export { NetworkTls, type NetworkTlsOptions } from "./tls/network-tls.ts";
 export { amongNodes } from "./tls/node-network.ts";
 export { warmUp } from "./connection/warm-up.ts";
-export { parseOrigin } from "./web-origins.ts";
+export { parseOrigin } from "./base/web-origins.ts";
 export { type NetworkRules } from "./limits/address-gate.ts";
 export { type AddressLimits } from "./limits/limiter.ts";
-export { networkFault } from "./limits/networks.ts";
-export { ReadReplica, type ReadReplicaOptions } from "./replicas/read-replica.ts";
+export { networkFault } from "./base/networks.ts";
+export { ReadReplica, type ReadReplicaOptions } from "./nodes/read-replica.ts";
 export { type OtherSite, type SiteSource } from "./standby/other-site.ts";
 export { type SiteControl } from "./standby/site-control.ts";
-export { type RoleNode, SiteNode, type SiteNodeOptions } from "./standby/site-node.ts";
+export { type RoleNode, SiteNode, type SiteNodeOptions } from "./nodes/site-node.ts";
 export { EmbeddedSessions } from "./embedded/embedded-sessions.ts";

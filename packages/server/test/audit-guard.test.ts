@@ -14,7 +14,7 @@ import { expect, test } from "vitest";
 import { type AuditRecord } from "../src/audit/audit-format.ts";
 import { auditGuard } from "../src/audit/audit-guard.ts";
 import { type AuditOptions } from "../src/audit/audit-log.ts";
-import { type ServerOptions } from "../src/server-options.ts";
+import { type ServerOptions } from "../src/server/server-options.ts";
 import { ANN, FOLDER, openLog, recordsOf, withHost } from "./audit-world.ts";
 import { type Message, type Peer } from "./peer.ts";
 import { type World, keyOf, withServer } from "./world.ts";

@@ -2,7 +2,7 @@ import { ByteWriter, decodeUtf8, encodeUtf8 } from "@kvs/codec";
 import { type ClientTls, type Environment, type TraceFields, type TlsCredentials } from "@kvs/env";
 import { simulatedCertificate, simulatedCredentials } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { askNode } from "../src/replication/ask-node.ts";
+import { askNode } from "../src/calls/ask-node.ts";
 import { NetworkTls } from "../src/tls/network-tls.ts";
 import { nodeNameOf } from "../src/tls/node-identity.ts";
 import { amongNodes } from "../src/tls/node-network.ts";

@@ -1,7 +1,7 @@
 import { type Clock } from "@kvs/env";
 import { type ClusterMember, type ClusterStatus, requestKind } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { SoleNode } from "../src/cluster-control.ts";
+import { SoleNode } from "../src/nodes/cluster-control.ts";
 import { NodeMonitor } from "../src/observe/node-monitor.ts";
 import { type ResourceUsage } from "../src/observe/node-sample.ts";
 import { ServerMetrics } from "../src/observe/server-metrics.ts";

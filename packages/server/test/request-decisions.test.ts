@@ -21,7 +21,7 @@ import {
   concernsServer,
   covers,
   grantsOf,
-} from "../src/access/rights.ts";
+} from "../src/accounts/rights.ts";
 import { auditGuard } from "../src/audit/audit-guard.ts";
 import { type AuditLog } from "../src/audit/audit-log.ts";
 import { parseAuditRules } from "../src/audit/audit-rules.ts";

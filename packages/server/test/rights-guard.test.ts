@@ -2,9 +2,9 @@ import { encodeDocument } from "@kvs/codec";
 import { type Clock } from "@kvs/env";
 import { type DatabaseExecutor, Encoded, notLeader } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { type Accounts } from "../src/access/account-view.ts";
-import { Rights, rightsKeyOf } from "../src/access/rights.ts";
 import { RightsGuard } from "../src/access/rights-guard.ts";
+import { type Accounts } from "../src/accounts/account-view.ts";
+import { Rights, rightsKeyOf } from "../src/accounts/rights.ts";
 import { ANN } from "./audit-world.ts";
 
 test.for([

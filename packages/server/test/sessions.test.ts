@@ -3,8 +3,8 @@ import { MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { FrameWriter, RequestCode } from "@kvs/protocol";
 import { expect, onTestFinished, test } from "vitest";
-import { ReplicatedNode } from "../src/replication/replicated-node.ts";
-import { Server } from "../src/server.ts";
+import { ReplicatedNode } from "../src/nodes/replicated-node.ts";
+import { Server } from "../src/server/server.ts";
 import { type Message, Peer } from "./peer.ts";
 import { keyOf } from "./world.ts";
 

@@ -5,7 +5,7 @@ import { RequestCode } from "@kvs/protocol";
 import { once } from "node:events";
 import { type Socket, connect, createServer } from "node:net";
 import { expect, test } from "vitest";
-import { Server } from "../src/server.ts";
+import { Server } from "../src/server/server.ts";
 import { EngineDatabases } from "../src/testing/engine-databases.ts";
 import { Peer } from "./peer.ts";
 import { keyOf } from "./world.ts";

@@ -2,7 +2,7 @@ import { createRandom } from "@kvs/env";
 import { type DatabaseExecutor, type Principal, notLeader } from "@kvs/protocol";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { type Caller } from "../src/connection/guard.ts";
+import { type Caller } from "../src/base/guard.ts";
 import { OperationRegistry } from "../src/operations/operation-registry.ts";
 import { TrackedExecutor } from "../src/operations/tracked-executor.ts";
 

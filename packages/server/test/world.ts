@@ -2,8 +2,8 @@ import { encodeUtf8 } from "@kvs/codec";
 import { type Environment, type MemoryBudget, sleep } from "@kvs/env";
 import { type Database, type DatabaseProvider } from "@kvs/protocol";
 import { Simulation, type SimulationOptions } from "@kvs/sim";
-import { Server } from "../src/server.ts";
-import { type ServerOptions } from "../src/server-options.ts";
+import { Server } from "../src/server/server.ts";
+import { type ServerOptions } from "../src/server/server-options.ts";
 import {
   type EngineDatabase,
   EngineDatabases,

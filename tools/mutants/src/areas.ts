@@ -96,8 +96,7 @@ export const AREAS: readonly Area[] = [
       "differing-data",
       "failing-disk",
       "expiry",
-      "replicated-node",
-    ]),
+    ]).concat(testsIn("server/test/nodes", ["replicated-node"])),
     slowTests: testsIn("server/test/replication", [
       "sessions",
       "copies",
@@ -117,7 +116,7 @@ export const AREAS: readonly Area[] = [
       "store-machine",
       "sessions",
     ]),
-    slowTests: testsIn("server/test", ["sessions", "replication/replicated-node"]),
+    slowTests: testsIn("server/test", ["sessions", "nodes/replicated-node"]),
     scenario: "cluster",
   },
   {

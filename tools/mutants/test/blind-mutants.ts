@@ -172,7 +172,7 @@ export const mutants: readonly Mutant[] = [
   {
     id: "blind.tenant-read-only-cannot-read",
     breaks: "a tenant in the state readOnly is treated as suspended, and cannot read",
-    file: "packages/server/src/tenants/tenancy.ts",
+    file: "packages/server/src/accounts/tenancy.ts",
     find: 'state === "active" || state === "readOnly"',
     replace: 'state === "active"',
     tests: {

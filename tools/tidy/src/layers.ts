@@ -71,6 +71,38 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   }),
   server: pure(["env", "codec", "txn", "archive", "raft", "query", "protocol"], {
     externals: ["zod/mini", "ipaddr.js", "jose"],
+    folders: [
+      // The base: what every part may use, and the stored rows.
+      ["base"],
+      ["tls"],
+      ["accounts"],
+      ["timelines"],
+      ["calls"],
+      // The cluster.
+      ["replication"],
+      ["follow"],
+      ["backup"],
+      ["standby"],
+      ["replicas"],
+      ["diverged"],
+      // The nodes, which assemble the parts of the cluster.
+      ["nodes"],
+      // Serving clients.
+      ["audit"],
+      ["login"],
+      ["access"],
+      ["operations"],
+      ["tenants"],
+      ["limits"],
+      ["observe"],
+      ["connection"],
+      ["gateway"],
+      ["embedded"],
+      // The top: `Server`, and the package's further entries.
+      ["server"],
+      ["entries"],
+      ["testing"],
+    ],
   }),
   client: pure(["env", "codec", "protocol"], {
     testImports: [...ABOVE_SIM, "query", "server"],

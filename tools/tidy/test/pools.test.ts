@@ -43,7 +43,7 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "requests under way, and their bytes",
-    at: ["server/src/connection/admission.ts Admission"],
+    at: ["server/src/limits/admission.ts Admission"],
     tests: [
       `${OF_CLIENT} an account that floods`,
       "client/test/access/tenants.test.ts a tenant that floods",
@@ -165,8 +165,8 @@ const SHARED: readonly SharedPool[] = [
   },
   {
     what: "databases in use",
-    at: ["server/src/open-databases.ts MemoryBudget"],
-    tests: ["server/test/open-databases.test.ts only its share of the databases"],
+    at: ["server/src/connection/open-databases.ts MemoryBudget"],
+    tests: ["server/test/connection/open-databases.test.ts only its share of the databases"],
   },
   {
     what: "what searches derive from the writes of their transactions",

@@ -8,15 +8,12 @@ import {
   type Principal,
   protocolError,
 } from "@kvs/protocol";
-import { type Caller, type Guard } from "../connection/guard.ts";
-import { FollowerNode } from "../follow/follower-node.ts";
-import { Bucket } from "../limits/usage.ts";
-import { ReadReplica } from "../replicas/read-replica.ts";
-import { ReplicatedNode } from "../replication/replicated-node.ts";
-import { Tenancy } from "../tenants/tenancy.ts";
-import { type Accounts, type UserAccount } from "./account-view.ts";
+import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
+import { type Need, Rights, grantsOf } from "../accounts/rights.ts";
+import { Tenancy } from "../accounts/tenancy.ts";
+import { type Caller, type Guard } from "../base/guard.ts";
+import { Bucket } from "../base/usage.ts";
 import { forbidden, loggedOut, noRightIn } from "./refusals.ts";
-import { type Need, Rights, grantsOf } from "./rights.ts";
 import { RightsGuard } from "./rights-guard.ts";
 
 export interface AccessDependencies {
@@ -290,15 +287,4 @@ export class Access {
       }
     });
   }
-}
-
-/**
- * The accounts of the node among these parts of a server. A program that wraps the node as a provider of databases still
- * passes it as `clusterControl` or `peers`, and must not lose the logins by that.
- */
-export function accountsOf(...deps: readonly (object | undefined)[]): Accounts | undefined {
-  return deps.find(
-    (part) =>
-      part instanceof ReplicatedNode || part instanceof FollowerNode || part instanceof ReadReplica,
-  )?.accounts;
 }

@@ -10,8 +10,8 @@ import {
   type Principal,
   protocolError,
 } from "@kvs/protocol";
-import { type Caller } from "../connection/guard.ts";
-import { type Need, type Rights, accessOf, concernsServer } from "./rights.ts";
+import { type Need, type Rights, accessOf, concernsServer } from "../accounts/rights.ts";
+import { type Caller } from "../base/guard.ts";
 
 type Asker = Pick<Caller, "principal" | "database">;
 

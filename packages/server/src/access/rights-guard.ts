@@ -27,8 +27,15 @@ import {
   type TransactionExecutor,
   type TransactionOptions,
 } from "@kvs/protocol";
-import { type Caller } from "../connection/guard.ts";
-import { type Accounts } from "./account-view.ts";
+import { type Accounts } from "../accounts/account-view.ts";
+import {
+  type Need,
+  type Reached,
+  type Rights,
+  reachedBy,
+  rightsKeyOf,
+} from "../accounts/rights.ts";
+import { type Caller } from "../base/guard.ts";
 import {
   forbidden,
   loggedOut,
@@ -37,7 +44,6 @@ import {
   shownError,
   withOutcome,
 } from "./refusals.ts";
-import { type Need, type Reached, type Rights, reachedBy, rightsKeyOf } from "./rights.ts";
 
 export interface RightsGuardDependencies {
   readonly clock: Clock;

@@ -26,7 +26,7 @@ import {
   type TransactionOptions,
   toKvsError,
 } from "@kvs/protocol";
-import { type Caller, type Guard } from "../connection/guard.ts";
+import { type Caller, type Guard } from "../base/guard.ts";
 import { member } from "./audit-format.ts";
 import { type AuditLog, type QueuedRecord, type Trail, principalMembers } from "./audit-log.ts";
 import { type AuditCategory, type AuditTarget, isAskedFor } from "./audit-rules.ts";

@@ -17,8 +17,9 @@
  */
 import { type Environment, ManyFields, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { KnownOptions, type Principal, protocolError } from "@kvs/protocol";
-import { type CheckStatus } from "../observe/health.ts";
-import { type Metrics } from "../observe/metrics.ts";
+import { type AuditEvent, type AuditSink } from "../base/audit-sink.ts";
+import { type CheckStatus } from "../base/check-status.ts";
+import { type Metrics } from "../base/metrics.ts";
 import { auditError } from "./audit-error.ts";
 import { BATCH_BYTES_MAX, member, quote, scalar, timeText } from "./audit-format.ts";
 import {
@@ -27,7 +28,6 @@ import {
   isAskedFor,
   parseAuditRules,
 } from "./audit-rules.ts";
-import { type AuditEvent, type AuditSink } from "./audit-sink.ts";
 import {
   type AuditFileOptions,
   AuditWriter,

@@ -3,20 +3,10 @@
  * cluster ignores those that came with its data.
  */
 import { type HostedDatabase } from "@kvs/protocol";
-import { type LogIndex } from "@kvs/raft";
-import { type Timestamp } from "@kvs/txn";
+import { type StreamPosition } from "../follow/raft-commit-stream.ts";
 
 const STATE_KEY = "backupWriters";
 const POSITION_KEY = "backupPosition";
-
-/**
- * A place in the cluster's log from which the commit stream can be read: `timestamp` is that of a commit, and every later
- * commit is in an entry after `index`. Committed entries have the same index on all nodes, so it holds on each of them.
- */
-export interface StreamPosition {
-  readonly timestamp: Timestamp;
-  readonly index: LogIndex;
-}
 
 interface PositionRow extends StreamPosition {
   readonly clusterId: number;

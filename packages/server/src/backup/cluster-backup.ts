@@ -23,7 +23,7 @@ import {
   storeContents,
 } from "@kvs/archive/core";
 import { CLUSTER_BACKUPS } from "@kvs/codec";
-import { KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { KvsError, ignoreFailure, isKvsError, withoutCode } from "@kvs/env";
 import {
   type BackupOverview,
   type HostedDatabase,
@@ -34,15 +34,9 @@ import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine";
 import { type LogIndex, type Term } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { historyIn } from "../follow/archive-source.ts";
-import { ignoreFailure } from "../follow/ignore.ts";
+import { RaftCommitStream, type StreamPosition } from "../follow/raft-commit-stream.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
-import {
-  type StreamPosition,
-  readPosition,
-  readWriters,
-  updateWriters,
-  writePosition,
-} from "./backup-rows.ts";
+import { readPosition, readWriters, updateWriters, writePosition } from "./backup-rows.ts";
 import { LogHold } from "./log-hold.ts";
 import {
   type NodeBackup,
@@ -50,7 +44,6 @@ import {
   type NodeBackupStatus,
   type StartBackup,
 } from "./node-backup.ts";
-import { RaftCommitStream } from "./raft-commit-stream.ts";
 import { TENANT_ACCIDENTS } from "./tenant-accidents.ts";
 import { WindowCache } from "./window-cache.ts";
 

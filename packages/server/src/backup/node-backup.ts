@@ -3,10 +3,10 @@ import type { Environment, KvsError } from "@kvs/env";
 import type { BackupOverview, TakenBackup } from "@kvs/protocol";
 import type { LogIndex, RaftNode } from "@kvs/raft";
 import type { WalGroupLog, WalLogStore } from "@kvs/raft/wal";
-import type { Timelines } from "../follow/timelines.ts";
 import type { DiskSpace } from "../replication/disk-space.ts";
 import type { ReplicaAccess } from "../replication/replica-access.ts";
 import type { ReplicaState } from "../replication/replica-state.ts";
+import type { Timelines } from "../replication/timelines.ts";
 
 /** Starts a node's part of the continuous backup. `clusterBackup` makes one. */
 export type StartBackup = (deps: NodeBackupDependencies) => NodeBackup;

@@ -49,22 +49,22 @@ import {
   writeGoodbye,
 } from "@kvs/protocol";
 import { type Access } from "../access/access.ts";
-import { type ClusterControl, withCluster } from "../cluster-control.ts";
-import { ConnectionLogin } from "../login/connection-login.ts";
-import { type Logins } from "../login/logins.ts";
+import { type Caller, type Guard, guarded } from "../base/guard.ts";
+import { type ServerLimits } from "../base/server-limits.ts";
+import { type Admission } from "../limits/admission.ts";
 import { type IdleCursors } from "../limits/idle-cursors.ts";
 import { type Limiter } from "../limits/limiter.ts";
 import { type Throttle } from "../limits/throttle.ts";
+import { ConnectionLogin } from "../login/connection-login.ts";
+import { type Logins } from "../login/logins.ts";
+import { type ClusterControl, withCluster } from "../nodes/cluster-control.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
-import { type DatabaseLease, type OpenDatabases } from "../open-databases.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
-import { type ServerLimits } from "../server-options.ts";
-import { type Admission } from "./admission.ts";
 import { AnswerCompression } from "./answer-compression.ts";
 import { CallerTraces } from "./caller-traces.ts";
 import { Exchange, shuttingDown } from "./exchange.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "./frame-reservation.ts";
-import { type Caller, type Guard, guarded } from "./guard.ts";
+import { type DatabaseLease, type OpenDatabases } from "./open-databases.ts";
 import { type AnswerFlusher, Outbox } from "./outbox.ts";
 
 /** What all connections of a server share. */

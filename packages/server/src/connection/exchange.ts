@@ -30,17 +30,17 @@ import {
   toKvsError,
   writeError,
 } from "@kvs/protocol";
+import { type ServerLimits } from "../base/server-limits.ts";
+import { type Admission } from "../limits/admission.ts";
+import { type IdleCursors } from "../limits/idle-cursors.ts";
 import { type Asked, type Throttle } from "../limits/throttle.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
-import { type ServerLimits } from "../server-options.ts";
-import { type Admission } from "./admission.ts";
 import { type CallerTraces } from "./caller-traces.ts";
-import { type IdleCursors } from "../limits/idle-cursors.ts";
+import { type ClientTransaction } from "./client-transaction.ts";
 import { CursorTable } from "./cursor-table.ts";
 import { type FrameReservation } from "./frame-reservation.ts";
-import { type Outbox } from "./outbox.ts";
 import { type AnswerWriter, type HandledRequest, type Poll, handlerOf } from "./handlers.ts";
-import { type ClientTransaction } from "./client-transaction.ts";
+import { type Outbox } from "./outbox.ts";
 import { TransactionTable } from "./transaction-table.ts";
 import { WriteFence } from "./write-fence.ts";
 

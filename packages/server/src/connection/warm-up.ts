@@ -21,15 +21,15 @@ import {
   RequestCode,
   helloDocument,
 } from "@kvs/protocol";
+import { DEFAULT_LIMITS } from "../base/server-limits.ts";
+import { Admission } from "../limits/admission.ts";
 import { Logins } from "../login/logins.ts";
+import { SoleNode } from "../nodes/cluster-control.ts";
 import { ServerMetrics } from "../observe/server-metrics.ts";
-import { SoleNode } from "../cluster-control.ts";
 import { OperationRegistry } from "../operations/operation-registry.ts";
-import { OpenDatabases } from "../open-databases.ts";
-import { DEFAULT_LIMITS } from "../server-options.ts";
-import { Admission } from "./admission.ts";
-import { AnswerFlusher } from "./outbox.ts";
 import { ClientConnection } from "./client-connection.ts";
+import { OpenDatabases } from "./open-databases.ts";
+import { AnswerFlusher } from "./outbox.ts";
 
 /** Documents of one insertion: what clients send at once. */
 const DOCUMENTS = 256;

@@ -20,15 +20,15 @@ import {
 import { type LogIndex, countOf } from "@kvs/raft";
 import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import { type StampedBatch, Store, type StoreOptions, type Timestamp } from "@kvs/txn";
-import { readHistoryFile } from "../follow/history-file.ts";
-import { type History, forkOf } from "../follow/history.ts";
-import { historyOf } from "../follow/timelines.ts";
+import { serverError } from "../base/server-error.ts";
 import { decodeCommand } from "../replication/command.ts";
 import { DATA_GROUP, logKeys } from "../replication/data-log.ts";
+import { FENCE_KEY, fenceIn } from "../replication/fence.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { NodeFile } from "../replication/node-file.ts";
-import { serverError } from "../server-error.ts";
-import { FENCE_KEY, fenceIn } from "../standby/fence.ts";
+import { historyOf } from "../replication/timelines.ts";
+import { type History, forkOf } from "../timelines/history.ts";
+import { readHistoryFile } from "../timelines/history-file.ts";
 import { type PreparedStep, PreparedSteps } from "./prepared-steps.ts";
 
 const MEMORY_BYTES: number = 64 << 20;

@@ -10,9 +10,15 @@
 import { BackupTail, type TailOptions, type TailView } from "@kvs/archive/core";
 import { encodeUtf8 } from "@kvs/codec";
 import { type CancelSignal, CancelSource, type Environment } from "@kvs/env";
+import {
+  type History,
+  type Position,
+  isAncestor,
+  reachedIn,
+  startsWith,
+} from "../timelines/history.ts";
+import { HISTORY } from "../timelines/history-schema.ts";
 import { type CommitSource, type SourceAnswer, type SourceHead } from "./commit-source.ts";
-import { HISTORY } from "./history-schema.ts";
-import { type History, type Position, isAncestor, reachedIn, startsWith } from "./history.ts";
 
 /**
  * It needs the rights to read and to list in the target. The target stays open when the source closes.

@@ -1,7 +1,7 @@
 import { type CancelSignal, type KvsError } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { type StampedBatch, type Timestamp } from "@kvs/txn";
-import { type History, type Position } from "./history.ts";
+import { type History, type Position } from "../timelines/history.ts";
 
 /**
  * What a follower pulls from: one other node, or a backup target.

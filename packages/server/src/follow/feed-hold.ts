@@ -15,9 +15,9 @@ import {
 import { type LogIndex, type RaftNode } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { type Timestamp } from "@kvs/txn";
-import type { StreamPosition } from "../backup/backup-rows.ts";
 import { type DiskSpace } from "../replication/disk-space.ts";
 import { type ReplicaState } from "../replication/replica-state.ts";
+import { type StreamPosition } from "./raft-commit-stream.ts";
 
 const LOOK_MS = 1000;
 const KEPT_MS = 60_000;

@@ -16,9 +16,9 @@ import { type CompressibleRange, type KvsError } from "@kvs/env";
 import { type FeedMessage, protocolError } from "@kvs/protocol";
 import { BATCH_BYTES_MAX, type StampedBatch, type Timestamp } from "@kvs/txn";
 import * as z from "zod/mini";
+import { type Position } from "../timelines/history.ts";
+import { HISTORY } from "../timelines/history-schema.ts";
 import { type CommitPage, type FedCommit, type SourceHead } from "./commit-source.ts";
-import { HISTORY } from "./history-schema.ts";
-import { type Position } from "./history.ts";
 
 /** A page or a chunk ends at this length. A follower's open requests times this bound what is on the way to it. */
 export const MESSAGE_BYTES: number = 128 << 10;

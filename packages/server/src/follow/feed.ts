@@ -14,7 +14,14 @@
  * 2. A stream ends when the node's history or store changes. The follower then proves its ancestry again.
  * 3. The feed only reads what is applied. No write waits for it.
  */
-import { type CancelSignal, CancelSource, type Environment, isKvsError, sleep } from "@kvs/env";
+import {
+  type CancelSignal,
+  CancelSource,
+  type Environment,
+  isKvsError,
+  sleep,
+  untilTrue,
+} from "@kvs/env";
 import {
   type Batches,
   type FeedMessage,
@@ -26,6 +33,7 @@ import {
 } from "@kvs/protocol";
 import { type Store, type Timestamp } from "@kvs/txn";
 import { type ReplicaState } from "../replication/replica-state.ts";
+import { type History, type Position, isAncestor } from "../timelines/history.ts";
 import { type CommitsAfter } from "./commit-source.ts";
 import {
   type FeedHead,
@@ -35,8 +43,6 @@ import {
   encodeChunk,
   encodeHead,
 } from "./feed-messages.ts";
-import { type History, type Position, isAncestor } from "./history.ts";
-import { untilTrue } from "./until-true.ts";
 
 /** An idle stream sends an empty page so often. Its rights are checked then, and its steps stay within their deadlines. */
 const IDLE_PAGE_MS = 5000;

@@ -10,11 +10,14 @@ import {
 } from "@kvs/env";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { type StoreOptions, type Timestamp } from "@kvs/txn";
-import { ReplicatedAccounts } from "../access/replicated-accounts.ts";
 import { hasOwnData } from "../replication/data-log.ts";
 import { type NodeFile } from "../replication/node-file.ts";
 import { openReader } from "../replication/replica-access.ts";
 import { ReplicaState, removeStore } from "../replication/replica-state.ts";
+import { ReplicatedAccounts } from "../replication/replicated-accounts.ts";
+import { historyOf } from "../replication/timelines.ts";
+import { type History, type Position } from "../timelines/history.ts";
+import { type HistoryNote } from "../timelines/history-file.ts";
 import {
   type CommitPage,
   type FedCommit,
@@ -23,9 +26,6 @@ import {
 } from "./commit-source.ts";
 import { CommitTail } from "./commit-tail.ts";
 import { damaged } from "./feed-messages.ts";
-import { type HistoryNote } from "./history-file.ts";
-import { type History, type Position } from "./history.ts";
-import { historyOf } from "./timelines.ts";
 
 /** How long a batch waits for a full disk, or for memory, before it is tried again. */
 const RETRY_MS = 100;

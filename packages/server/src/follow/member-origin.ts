@@ -1,24 +1,23 @@
 import { FOLLOWERS } from "@kvs/codec";
-import { type CancelSignal, type Environment } from "@kvs/env";
+import { type CancelSignal, type Environment, ignoreFailure } from "@kvs/env";
 import { type FollowRequest, notLeader } from "@kvs/protocol";
 import { type RaftNode } from "@kvs/raft";
 import { type WalGroupLog } from "@kvs/raft/wal";
 import { type Timestamp } from "@kvs/txn";
-import { type ReplicatedAccounts } from "../access/replicated-accounts.ts";
-import { RaftCommitStream } from "../backup/raft-commit-stream.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { hasOwnData } from "../replication/data-log.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { type ReplicaAccess } from "../replication/replica-access.ts";
 import { type ReplicaState } from "../replication/replica-state.ts";
+import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { type Roster } from "../replication/roster.ts";
+import { type Timelines } from "../replication/timelines.ts";
+import { type History } from "../timelines/history.ts";
 import { type FedCommit } from "./commit-source.ts";
 import { type CommitReader, type FeedOrigin } from "./feed.ts";
 import { FeedHold, type FeedHoldDependencies } from "./feed-hold.ts";
-import { type History } from "./history.ts";
-import { ignoreFailure } from "./ignore.ts";
 import { NodeSource } from "./node-source.ts";
-import { type Timelines } from "./timelines.ts";
+import { RaftCommitStream } from "./raft-commit-stream.ts";
 
 /** The row that makes every member keep its recent log. */
 const FOLLOWED_KEY = "followed";

@@ -9,6 +9,7 @@ import {
   type Environment,
   KvsError,
   type Timer,
+  ignoreFailure,
   isKvsError,
   scheduleUpkeep,
 } from "@kvs/env";
@@ -27,7 +28,6 @@ import {
   readError,
   readWelcome,
 } from "@kvs/protocol";
-import { ignoreFailure, nothing } from "./ignore.ts";
 
 const CONNECT_MS = 3000;
 const TICK_MS = 1000;
@@ -194,3 +194,5 @@ export class NodeLink {
 function lost(message: string): KvsError {
   return new KvsError("CONNECTION_LOST", message, { outcome: "unknown" });
 }
+
+function nothing(): void {}

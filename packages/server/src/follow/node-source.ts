@@ -5,6 +5,7 @@ import {
   type Environment,
   type KvsError,
   hashesOf,
+  ignoreFailure,
   isKvsError,
   throwIfCanceled,
 } from "@kvs/env";
@@ -22,7 +23,8 @@ import {
   saltPassword,
   scramNonce,
 } from "@kvs/protocol";
-import { isLoopback } from "../server-options.ts";
+import { isLoopback } from "../base/is-loopback.ts";
+import { type Position } from "../timelines/history.ts";
 import {
   type CommitPage,
   type CommitSource,
@@ -40,8 +42,6 @@ import {
   decodeHead,
   encodePosition,
 } from "./feed-messages.ts";
-import { type Position } from "./history.ts";
-import { ignoreFailure, nothing } from "./ignore.ts";
 import { NodeLink } from "./node-link.ts";
 
 /** The last of a follower's steps waits behind all others, each of which may be idle for some seconds. */
@@ -330,3 +330,5 @@ function impostor(): KvsError {
     "the source did not prove that it knows this user's password; it may be another server than the one that was meant";
   return protocolError("UNAUTHENTICATED", message);
 }
+
+function nothing(): void {}

@@ -21,20 +21,14 @@ import {
   CancelSource,
   type Environment,
   type KvsError,
+  ignoreFailure,
   isKvsError,
   sleep,
   throwIfCanceled,
   within,
 } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
-import { serverError } from "../server-error.ts";
-import {
-  type CommitPage,
-  type CommitSource,
-  type SourceCopy,
-  type SourceHead,
-} from "./commit-source.ts";
-import { type FollowerStore } from "./follower-store.ts";
+import { serverError } from "../base/server-error.ts";
 import {
   type History,
   type Position,
@@ -42,8 +36,14 @@ import {
   isAncestor,
   leadsTo,
   mayDiscardFor,
-} from "./history.ts";
-import { ignoreFailure } from "./ignore.ts";
+} from "../timelines/history.ts";
+import {
+  type CommitPage,
+  type CommitSource,
+  type SourceCopy,
+  type SourceHead,
+} from "./commit-source.ts";
+import { type FollowerStore } from "./follower-store.ts";
 
 /** The pause after a round without progress doubles between these. */
 const PAUSE_MS = { min: 50, max: 2000 } as const;

@@ -6,20 +6,20 @@ import {
   Mutex,
   assert,
   throwIfCanceled,
+  untilTrue,
 } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { type DatabaseEngine, removeStandaloneNote } from "@kvs/query/engine";
 import { type Store, type StoreOptions, type Timestamp, timestampToMs } from "@kvs/txn";
-import { type ReplicatedAccounts } from "../access/replicated-accounts.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { NodeFile } from "../replication/node-file.ts";
+import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
+import { type History, type Position } from "../timelines/history.ts";
 import { type CommitSource } from "./commit-source.ts";
 import { type FeedOrigin } from "./feed.ts";
 import { FollowerStore } from "./follower-store.ts";
-import { type History, type Position } from "./history.ts";
 import { type CopyProgress, type FollowerState, Puller } from "./puller.ts";
 import { SourceWatch } from "./source-watch.ts";
-import { untilTrue } from "./until-true.ts";
 
 /** A follower that has all it knows of counts as current while its last confirmation is younger than this. */
 const CURRENT_MS = 2500;

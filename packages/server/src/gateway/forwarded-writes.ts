@@ -37,9 +37,9 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import * as z from "zod/mini";
-import { plainAddress } from "../limits/networks.ts";
+import { plainAddress } from "../base/networks.ts";
 import { type Origin } from "../login/login-log.ts";
-import type { GatewayDependencies } from "./gateways.ts";
+import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 
 export const FORWARD_PATH = "/cluster/write";

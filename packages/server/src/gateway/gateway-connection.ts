@@ -30,15 +30,15 @@ import {
   toKvsError,
 } from "@kvs/protocol";
 import { forbidden, loggedOut } from "../access/refusals.ts";
-import { grantsOf, rightsByPlace } from "../access/rights.ts";
-import { type Admission } from "../connection/admission.ts";
+import { grantsOf, rightsByPlace } from "../accounts/rights.ts";
+import { plainAddress } from "../base/networks.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
 import { longestRequest } from "../connection/frame-reservation.ts";
-import { plainAddress } from "../limits/networks.ts";
+import { type DatabaseLease } from "../connection/open-databases.ts";
+import { type Admission } from "../limits/admission.ts";
 import { NOBODY, type Origin } from "../login/login-log.ts";
-import { type DatabaseLease } from "../open-databases.ts";
-import { type GatewayDependencies } from "./gateways.ts";
 import { forwardToLeader } from "./forwarded-writes.ts";
+import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
 import { MeteredStream } from "./metered-stream.ts";

@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type ClusterMember, type ClusterStatus } from "@kvs/protocol";
-import { askNode } from "../replication/ask-node.ts";
+import { askNode } from "../calls/ask-node.ts";
 
 /** Pause before a member is asked again. It doubles while the member names no gateway, which it may never do. */
 const PAUSE_MS_MIN = 200;

@@ -17,11 +17,11 @@ import {
   TRANSACTION_TIMEOUT_MS,
   hostedExecutor,
 } from "@kvs/protocol";
-import { withCluster } from "../cluster-control.ts";
-import { type Caller, guarded } from "../connection/guard.ts";
+import { type Caller, guarded } from "../base/guard.ts";
+import { type DatabaseLease } from "../connection/open-databases.ts";
 import { type Throttle } from "../limits/throttle.ts";
-import { type DatabaseLease } from "../open-databases.ts";
-import { type GatewayDependencies } from "./gateways.ts";
+import { withCluster } from "../nodes/cluster-control.ts";
+import { type GatewayDependencies } from "./gateway-dependencies.ts";
 
 /** Databases that a connection keeps between its commands. */
 const KEPT_MAX = 4;

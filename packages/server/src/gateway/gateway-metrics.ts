@@ -1,4 +1,4 @@
-import { type Counter, type Histogram, type Metrics } from "../observe/metrics.ts";
+import { type Counter, type Histogram, type Metrics } from "../base/metrics.ts";
 import { SECONDS_BOUNDS } from "../observe/server-metrics.ts";
 
 /** What a server counts of the gateway for one protocol. */

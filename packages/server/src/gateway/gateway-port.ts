@@ -9,11 +9,11 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { compileFilter, parseFilter } from "@kvs/query/engine";
+import { serverError } from "../base/server-error.ts";
 import { CURSOR_PAUSE_MS, DRAIN_POLL_MS } from "../connection/exchange.ts";
 import { locationOf } from "../replication/location.ts";
-import { serverError } from "../server-error.ts";
 import { GatewayConnection, type PortDependencies } from "./gateway-connection.ts";
-import { type GatewayDependencies } from "./gateways.ts";
+import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { GatewayFinder } from "./gateway-finder.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
 

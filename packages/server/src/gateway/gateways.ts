@@ -1,34 +1,16 @@
-import { type Environment, type HttpRequest, type HttpResponse } from "@kvs/env";
+import { type HttpRequest, type HttpResponse } from "@kvs/env";
 import {
   type ClusterStatus,
-  type DatabaseProvider,
   type GatewayHost,
   type GatewayPort,
   type GatewayPortOptions,
 } from "@kvs/protocol";
-import { type Access } from "../access/access.ts";
-import { type Accounts } from "../access/account-view.ts";
-import { type ConnectionHost } from "../connection/client-connection.ts";
 import { shuttingDown } from "../connection/exchange.ts";
-import { type AddressGate } from "../limits/address-gate.ts";
-import { type TlsListener } from "../tls/tls-listener.ts";
 import { FORWARD_PATH, ForwardedWrites } from "./forwarded-writes.ts";
+import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { ASK_BACK } from "./gateway-finder.ts";
 import { GatewayMetrics } from "./gateway-metrics.ts";
 import { OpenPort } from "./gateway-port.ts";
-
-/** What the ports of gateways share with the server's own. */
-export interface GatewayDependencies extends ConnectionHost {
-  readonly access: Access;
-  readonly provider: Pick<DatabaseProvider, "replica">;
-  readonly accounts: Accounts | undefined;
-  /** The address that the server listens on. What was decided for it about encryption and login holds for all ports. */
-  readonly listensOn: string;
-  readonly gate: AddressGate;
-  readonly tlsListener: TlsListener | undefined;
-  /** The environment in which this node dials others. */
-  readonly amongNodes: Environment;
-}
 
 /** The ports that gateways have opened on a server. */
 export class Gateways implements GatewayHost {

@@ -34,7 +34,7 @@ import {
   protocolError,
   tooLateForHttp,
 } from "@kvs/protocol";
-import { type Admission } from "../connection/admission.ts";
+import { type WebOrigins } from "../base/web-origins.ts";
 import { FREE_BYTES, overloaded, shuttingDown } from "../connection/exchange.ts";
 import {
   isBeyondShare,
@@ -42,11 +42,11 @@ import {
   reservedBytesFor,
   tooLong,
 } from "../connection/frame-reservation.ts";
+import { type Admission } from "../limits/admission.ts";
 import { type Limiter } from "../limits/limiter.ts";
 import { type Throttle } from "../limits/throttle.ts";
-import { type WebOrigins } from "../web-origins.ts";
+import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { GatewayMetrics } from "./gateway-metrics.ts";
-import { type GatewayDependencies } from "./gateways.ts";
 import { HttpCallers, type SharedCaller } from "./http-callers.ts";
 import { forwardRequest, isForwarded } from "./http-forwarding.ts";
 

@@ -13,14 +13,14 @@ import {
   toKvsError,
 } from "@kvs/protocol";
 import { loggedOut } from "../access/refusals.ts";
-import { plainAddress } from "../limits/networks.ts";
+import { plainAddress } from "../base/networks.ts";
 import { type Throttle } from "../limits/throttle.ts";
 import { basicOf, principalOfHeader } from "../login/http-login.ts";
 import { type Origin } from "../login/login-log.ts";
 import { nodesWithData } from "./forwarded-writes.ts";
+import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
-import { type GatewayDependencies } from "./gateways.ts";
 import { forwardedPrincipal } from "./http-forwarding.ts";
 
 /** A client that asks more often than this keeps its caller, and gets only one record of its login. */

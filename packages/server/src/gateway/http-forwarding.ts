@@ -20,7 +20,7 @@ import { type Principal, protocolError } from "@kvs/protocol";
 import { FORWARDED_FOR } from "../limits/trusted-proxies.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { nodesWithData } from "./forwarded-writes.ts";
-import type { GatewayDependencies } from "./gateways.ts";
+import { type GatewayDependencies } from "./gateway-dependencies.ts";
 
 const FORWARDED = "kvs-forwarded";
 const REQUEST_HEADERS = ["if-match", "if-none-match", "idempotency-key", "traceparent"];

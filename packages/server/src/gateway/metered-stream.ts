@@ -17,9 +17,9 @@ import {
   LONG_FRAME_BYTES,
   ManyFields,
 } from "@kvs/env";
+import { type ServerLimits } from "../base/server-limits.ts";
 import { FrameReservation, reservedBytesFor, tooLong } from "../connection/frame-reservation.ts";
 import { type Owner } from "../limits/owners.ts";
-import { type ServerLimits } from "../server-options.ts";
 
 const NOTHING = new Uint8Array(0);
 /** An answer is written in pieces, because only whole pieces show that a slow client reads. */

@@ -1,10 +1,10 @@
 import { type Environment, type HttpRequest, type ProxiedClient } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
-import { type AuditSink } from "../audit/audit-sink.ts";
-import { type ClusterControl } from "../cluster-control.ts";
+import { type AuditSink } from "../base/audit-sink.ts";
+import { type Counter, type Metrics } from "../base/metrics.ts";
+import { NetworkList, countedAddress, isAddress, plainAddress } from "../base/networks.ts";
 import { type Logins } from "../login/logins.ts";
-import { type Counter, type Metrics } from "../observe/metrics.ts";
-import { NetworkList, countedAddress, isAddress, plainAddress } from "./networks.ts";
+import { type ClusterControl } from "../nodes/cluster-control.ts";
 import { FORWARDED_FOR, TrustedProxies } from "./trusted-proxies.ts";
 
 /** Who may reach the port. The lists hold for clients, HTTP and other nodes alike. */

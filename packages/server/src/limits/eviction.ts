@@ -13,7 +13,7 @@
  */
 import { type Environment } from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
-import { type Counter, type Metrics } from "../observe/metrics.ts";
+import { type Counter, type Metrics } from "../base/metrics.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import { type Holding, type Owners } from "./owners.ts";
 

@@ -13,16 +13,16 @@ import {
   type TenantQuotas,
   checkCallerLimits,
 } from "@kvs/protocol";
-import { type Accounts } from "../access/account-view.ts";
-import { type Caller } from "../connection/guard.ts";
-import { type Metrics } from "../observe/metrics.ts";
+import { type Accounts } from "../accounts/account-view.ts";
+import { type Caller } from "../base/guard.ts";
+import { type Metrics } from "../base/metrics.ts";
+import { countedAddress } from "../base/networks.ts";
+import { type Usage, UsageTable } from "../base/usage.ts";
 import { type Meters } from "../tenants/meters.ts";
 import { type Eviction } from "./eviction.ts";
-import { countedAddress } from "./networks.ts";
 import { type Owners } from "./owners.ts";
 import { CONNECTION_RETRY_MS, type Excess, Refusals } from "./refusals.ts";
 import { type Share, Throttle, type ThrottleDependencies, excessOf, pay } from "./throttle.ts";
-import { type Usage, UsageTable } from "./usage.ts";
 
 /** What an address may use of a node, over all who connect from it. */
 export type AddressLimits = Omit<CallerLimits, "queryMemoryBytes">;

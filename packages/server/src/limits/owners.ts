@@ -22,10 +22,10 @@ import {
   type RequestContext,
   type ShareOwned,
 } from "@kvs/protocol";
-import { type Accounts } from "../access/account-view.ts";
-import { type Admission } from "../connection/admission.ts";
-import { type Caller, type Guard } from "../connection/guard.ts";
+import { type Accounts } from "../accounts/account-view.ts";
+import { type Caller, type Guard } from "../base/guard.ts";
 import { inTurns } from "../tenants/turn-sharing.ts";
+import { type Admission } from "./admission.ts";
 import { IdleCursors } from "./idle-cursors.ts";
 
 /** The parts of the requests, and of their bytes, that a server accepts at once. Tenants are many, and accounts often two. */

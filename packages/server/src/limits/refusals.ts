@@ -1,6 +1,6 @@
 import { type KvsError } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
-import { type Counter, type Metrics } from "../observe/metrics.ts";
+import { type Counter, type Metrics } from "../base/metrics.ts";
 
 /** Whose limit it is: that of a user, key or JWT's subject, that of an address, or that of a tenant. */
 export type Scope = "caller" | "address" | "tenant";

@@ -17,10 +17,10 @@
  */
 import { CancelSource, type Clock, sleep } from "@kvs/env";
 import { CURSOR_BATCH_BYTES, type CallerLimits, type RequestKind } from "@kvs/protocol";
+import { type Usage } from "../base/usage.ts";
 import { type Meter } from "../tenants/meters.ts";
 import { type Owner } from "./owners.ts";
 import { type Excess, type Refusals, type Scope } from "./refusals.ts";
-import { type Usage } from "./usage.ts";
 
 /** A promised request that is so late is given up, unless the order of writes depends on it. */
 const LATE_MS = 1000;

@@ -8,7 +8,7 @@
  * 3. A proxy's certificate opens the port, but it logs nobody in. Otherwise every visitor would have the proxy's rights.
  */
 import { type HttpRequest } from "@kvs/env";
-import { NetworkList, isAddress } from "./networks.ts";
+import { NetworkList, isAddress } from "../base/networks.ts";
 
 export const FORWARDED_FOR = "x-forwarded-for";
 

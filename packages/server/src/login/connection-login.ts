@@ -18,7 +18,7 @@ import {
   type Principal,
   protocolError,
 } from "@kvs/protocol";
-import { plainAddress } from "../limits/networks.ts";
+import { plainAddress } from "../base/networks.ts";
 import { NOBODY, type Origin, principalOf } from "./login-log.ts";
 import { TOKEN_MS } from "./login-token.ts";
 import { type Logins, type ScramLogin } from "./logins.ts";

@@ -7,7 +7,7 @@
 import { decodeBase64, encodeUtf8, toHex } from "@kvs/codec";
 import { type Environment, hashesOf, isKvsError } from "@kvs/env";
 import { type ScramVerifier, type Setup, protocolError, scramVerifier } from "@kvs/protocol";
-import { type Accounts } from "../access/account-view.ts";
+import { type Accounts } from "../accounts/account-view.ts";
 import { type LoginOptions } from "./login-options.ts";
 
 /** 96 bits: nobody guesses them over a network, however fast. */

@@ -1,7 +1,7 @@
 import { decodeBase64, decodeUtf8, isUtf8 } from "@kvs/codec";
 import { type HttpRequest, type KvsError, isKvsError } from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
-import { plainAddress } from "../limits/networks.ts";
+import { plainAddress } from "../base/networks.ts";
 import { HTTP_TOKEN_PREFIX } from "./http-tokens.ts";
 import { NOBODY, type Origin } from "./login-log.ts";
 import { type Logins } from "./logins.ts";

@@ -1,7 +1,7 @@
 import { type Environment, type KvsError, type PeerIdentity } from "@kvs/env";
 import { type Principal } from "@kvs/protocol";
-import { type AuditSink } from "../audit/audit-sink.ts";
-import { type Metrics } from "../observe/metrics.ts";
+import { type AuditSink } from "../base/audit-sink.ts";
+import { type Metrics } from "../base/metrics.ts";
 import { Floods } from "./login-throttle.ts";
 
 /** Where an attempt to log in comes from. */

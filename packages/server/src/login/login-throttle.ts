@@ -12,7 +12,7 @@
  * 3. Names that exist and names that do not are treated alike.
  */
 import { type Clock } from "@kvs/env";
-import { countedAddress } from "../limits/networks.ts";
+import { countedAddress } from "../base/networks.ts";
 
 const PAIR = { costMs: 3000, creditMs: 30_000 };
 const ADDRESS = { costMs: 100, creditMs: 10_000 };

@@ -29,10 +29,10 @@ import {
   protocolError,
   scramNonce,
 } from "@kvs/protocol";
-import { type Accounts, type UserAccount } from "../access/account-view.ts";
-import { type AuditSink } from "../audit/audit-sink.ts";
-import { plainAddress } from "../limits/networks.ts";
-import type { JoinGuard } from "../server-options.ts";
+import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
+import { type AuditSink } from "../base/audit-sink.ts";
+import { plainAddress } from "../base/networks.ts";
+import { type JoinGuard } from "../base/peer-listener.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
 import { FirstAdministrator, verifierOf } from "./first-administrator.ts";
 import { type HttpToken, HttpTokens } from "./http-tokens.ts";

@@ -1,7 +1,7 @@
 import { type Clock } from "@kvs/env";
 import type { NodeBackupStatus } from "../backup/node-backup.ts";
-import type { CheckStatus } from "./health.ts";
-import { type Metrics } from "./metrics.ts";
+import { type CheckStatus } from "../base/check-status.ts";
+import { type Metrics } from "../base/metrics.ts";
 
 /** Commits that wait this much longer than the upload interval mean that the target hangs or is too slow, even if no request has failed yet. */
 const LAG_WARN_MS = 10_000;

@@ -1,6 +1,7 @@
+import { type CheckStatus } from "../base/check-status.ts";
+import { type Metrics } from "../base/metrics.ts";
 import type { FollowerStatus } from "../follow/stream-follower.ts";
-import type { CheckStatus, HealthReport } from "./health.ts";
-import { type Metrics } from "./metrics.ts";
+import type { HealthReport } from "./health.ts";
 
 /** A follower that is further behind cannot keep up, or its source is cut off. */
 const LAG_WARN_MS = 10_000;

@@ -1,11 +1,9 @@
 import { type ClusterStatus, type Survival } from "@kvs/protocol";
+import { type CheckStatus } from "../base/check-status.ts";
 import type { BackupHealth, BackupReport } from "./backup-health.ts";
-import { checkSurvival } from "./survival-health.ts";
 import type { FollowerHealth, FollowerReport } from "./follower-health.ts";
 import type { StandbyHealth, StandbyReport } from "./standby-health.ts";
-
-/** The state of one resource that the server needs. */
-export type CheckStatus = "ok" | "warn" | "fail" | "unknown";
+import { checkSurvival } from "./survival-health.ts";
 
 /** Checks one resource. It may wait briefly; an exception counts as `fail`. */
 export type HealthProbe = () => CheckStatus | Promise<CheckStatus>;

@@ -15,10 +15,10 @@ import {
   type RequestOf,
 } from "@kvs/protocol";
 import { type AuditLog } from "../audit/audit-log.ts";
-import { type ClusterControl } from "../cluster-control.ts";
+import { type Metrics } from "../base/metrics.ts";
+import { type ClusterControl } from "../nodes/cluster-control.ts";
 import { ClusterEvents } from "./cluster-events.ts";
 import { type HealthReport } from "./health.ts";
-import { type Metrics } from "./metrics.ts";
 import { type ResourceUsage, type Totals, readTotals, sampleBetween } from "./node-sample.ts";
 
 const INTERVAL_MS = 5000;

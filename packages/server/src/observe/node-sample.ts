@@ -1,7 +1,7 @@
 /** A sample of a node's history is the difference between two readings of its counters. */
 import { type ClusterStatus, type NodeSample } from "@kvs/protocol";
+import { type HistogramSeries, type Labels, type Metrics } from "../base/metrics.ts";
 import type { FollowerStatus } from "../follow/stream-follower.ts";
-import { type HistogramSeries, type Labels, type Metrics } from "./metrics.ts";
 import { SECONDS_BOUNDS, lagOf } from "./server-metrics.ts";
 
 /** What only the hosting program can measure. */

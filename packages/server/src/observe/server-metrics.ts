@@ -5,8 +5,8 @@ import {
   type LiveFigures,
   type TransactionFigures,
 } from "@kvs/protocol";
-import { type ClusterControl } from "../cluster-control.ts";
-import { type Counter, type Histogram, Metrics, type Series } from "./metrics.ts";
+import { type Counter, type Histogram, Metrics, type Series } from "../base/metrics.ts";
+import { type ClusterControl } from "../nodes/cluster-control.ts";
 import { addStorageMetrics } from "./storage-metrics.ts";
 import { addSurvivalMetrics } from "./survival-health.ts";
 

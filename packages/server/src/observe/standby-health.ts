@@ -1,6 +1,6 @@
 import { type StandbyStatus } from "@kvs/protocol";
-import type { CheckStatus } from "./health.ts";
-import { type Metrics } from "./metrics.ts";
+import { type CheckStatus } from "../base/check-status.ts";
+import { type Metrics } from "../base/metrics.ts";
 
 /** The site's role in `GET /health`. The lag of a standby is in `FollowerHealth`. */
 export interface StandbyHealth extends Pick<StandbyStatus, "role" | "state" | "cause"> {

@@ -1,17 +1,6 @@
 import { type StoreStats } from "@kvs/txn";
-import { type Metrics, type Series } from "./metrics.ts";
-
-/** What a node keeps on its disk. */
-export interface StorageFigures {
-  readonly store: StoreStats;
-  /** The cluster's log. A standby node and a read replica have none. */
-  readonly raftLog?: LogFigures;
-}
-
-type LogFigures = Pick<
-  StoreStats["wal"],
-  "fileBytes" | "groupCount" | "writingMs" | "writtenBytes"
->;
+import { type Metrics, type Series } from "../base/metrics.ts";
+import { type LogFigures, type StorageFigures } from "../nodes/cluster-control.ts";
 
 /** The store's counters start anew when a snapshot from another node replaces it. Prometheus takes that for a restart. */
 export function addStorageMetrics(registry: Metrics, figures: () => StorageFigures): void {

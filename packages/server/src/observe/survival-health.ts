@@ -1,5 +1,5 @@
 import { type ClusterStatus, type Survival } from "@kvs/protocol";
-import { type Metrics, type Series } from "./metrics.ts";
+import { type Metrics, type Series } from "../base/metrics.ts";
 
 /** Warns while the cluster survives less than its layout allows. */
 export function checkSurvival({ largest, possible }: Survival): "ok" | "warn" {

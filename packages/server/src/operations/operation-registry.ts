@@ -16,7 +16,7 @@ import {
   type Principal,
   protocolError,
 } from "@kvs/protocol";
-import { type Caller } from "../connection/guard.ts";
+import { type Caller } from "../base/guard.ts";
 import { Operation, type OperationFacts } from "./operation.ts";
 import { UsageTable } from "./usage-table.ts";
 

@@ -12,7 +12,7 @@ import {
 } from "@kvs/protocol";
 import { type Access } from "../access/access.ts";
 import { forbidden } from "../access/refusals.ts";
-import { type Caller, type Guard } from "../connection/guard.ts";
+import { type Caller, type Guard } from "../base/guard.ts";
 import { type Asker, type Operation, type Subject } from "./operation.ts";
 import { type Blockage, type OperationRegistry } from "./operation-registry.ts";
 import { type RequestText, shortName, textOf, textOfRequest } from "./request-text.ts";

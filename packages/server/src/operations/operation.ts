@@ -6,7 +6,7 @@ import {
   type OperationDescription,
   type TransactionExecutor,
 } from "@kvs/protocol";
-import { type Caller } from "../connection/guard.ts";
+import { type Caller } from "../base/guard.ts";
 import { type RequestText } from "./request-text.ts";
 
 /** Who has asked, without the means to end its connection. */

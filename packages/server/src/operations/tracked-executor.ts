@@ -16,7 +16,7 @@ import {
   type TransactionExecutor,
   type UsageKind,
 } from "@kvs/protocol";
-import { type Caller } from "../connection/guard.ts";
+import { type Caller } from "../base/guard.ts";
 import { Operation, type OperationFacts, type Subject } from "./operation.ts";
 import { type OperationRegistry } from "./operation-registry.ts";
 import { textOfRequest } from "./request-text.ts";

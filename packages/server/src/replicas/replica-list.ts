@@ -1,7 +1,7 @@
 /** The read replicas as the cluster stores them. Format: docs/formats/read-replicas.md. */
 import { type ReadReplicaStatus } from "@kvs/protocol";
-import { type History } from "../follow/history.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
+import { type History } from "../timelines/history.ts";
 
 /** The list's row in the cluster's database. */
 export const REPLICAS_KEY = "replicas";

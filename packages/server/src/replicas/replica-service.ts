@@ -6,15 +6,15 @@ import {
   leaderAddressOf,
   notLeader,
 } from "@kvs/protocol";
-import { type ReplicatedAccounts } from "../access/replicated-accounts.ts";
-import { type Timelines } from "../follow/timelines.ts";
+import { type JoinGuard } from "../base/peer-listener.ts";
 import { type MemberService } from "../replication/member-service.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { type NodeFile } from "../replication/node-file.ts";
 import { type ReplicaAccess } from "../replication/replica-access.ts";
+import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { ReplicatedDatabase } from "../replication/replicated-database.ts";
 import { type Roster } from "../replication/roster.ts";
-import type { JoinGuard } from "../server-options.ts";
+import { type Timelines } from "../replication/timelines.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { type FedReplica, type FeedingMember, chooseSources } from "./choose-sources.ts";
 import {

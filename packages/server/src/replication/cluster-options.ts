@@ -1,5 +1,5 @@
 import { closestName } from "@kvs/env";
-import { serverError } from "../server-error.ts";
+import { serverError } from "../base/server-error.ts";
 
 /** The cluster that a node belongs to, as it is told when it starts. */
 export interface ClusterOptions {

@@ -9,7 +9,7 @@ import { assert } from "@kvs/env";
 import { type NumberedWrite } from "@kvs/protocol";
 import { type Term } from "@kvs/raft";
 import { type Timestamp, takeHeadroom } from "@kvs/txn";
-import { serverError } from "../server-error.ts";
+import { serverError } from "../base/server-error.ts";
 
 /** The term in which a command was evaluated, and the version that it writes. */
 export interface CommandHead {

@@ -36,8 +36,8 @@ import {
   type NodeRecord,
 } from "@kvs/protocol";
 import { type Message, type NodeId, type RaftTransport, type TransportHandlers } from "@kvs/raft";
-import { serverError } from "../server-error.ts";
-import { askNode, idOf } from "./ask-node.ts";
+import { serverError } from "../base/server-error.ts";
+import { askNode, idOf } from "../calls/ask-node.ts";
 import { type NodeFile, type NodeIdentity } from "./node-file.ts";
 import { type Roster } from "./roster.ts";
 

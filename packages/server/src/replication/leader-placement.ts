@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { type NodeId, type RaftNode } from "@kvs/raft";
-import { askNode, idOf } from "./ask-node.ts";
+import { askNode, idOf } from "../calls/ask-node.ts";
 import { type MemberEntry, type MemberList } from "./membership-store.ts";
 import { type Roster } from "./roster.ts";
 import { type SteadyMembers } from "./steady-members.ts";

@@ -1,5 +1,5 @@
 import { type NodeLocation } from "@kvs/protocol";
-import { serverError } from "../server-error.ts";
+import { serverError } from "../base/server-error.ts";
 
 const FIELDS = ["region", "zone", "preferredRegion"] as const;
 

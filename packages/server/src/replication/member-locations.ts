@@ -1,7 +1,7 @@
 import { type Environment } from "@kvs/env";
 import { type ClusterStatus, type NodeLocation } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
-import { askNode, idOf } from "./ask-node.ts";
+import { askNode, idOf } from "../calls/ask-node.ts";
 import { isSameLocation, locationOf } from "./location.ts";
 import { type MemberEntry, type MemberList } from "./membership-store.ts";
 import { type Roster } from "./roster.ts";

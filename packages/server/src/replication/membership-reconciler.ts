@@ -5,9 +5,10 @@ import {
   type NodeId,
   type RaftNode,
 } from "@kvs/raft";
-import { askNode } from "./ask-node.ts";
+import { askNode } from "../calls/ask-node.ts";
 import { whyStranger } from "./identify.ts";
 import { type MemberLocations } from "./member-locations.ts";
+import { type MembershipSettings } from "./membership-settings.ts";
 import {
   type MembershipStore,
   type MemberEntry,
@@ -16,7 +17,6 @@ import {
   dropMember,
   locateMembers,
 } from "./membership-store.ts";
-import { type MembershipSettings } from "./membership-settings.ts";
 import { type Quorum } from "./quorum.ts";
 import { type Roster } from "./roster.ts";
 import { type SteadyMembers } from "./steady-members.ts";

@@ -9,7 +9,8 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
-import { type AddNodeOptions } from "../cluster-control.ts";
+import { parseAddress } from "./cluster-options.ts";
+import { type MembershipSettings } from "./membership-settings.ts";
 import {
   type BookChange,
   type MembershipStore,
@@ -19,9 +20,7 @@ import {
   changeMember,
   entryOf,
 } from "./membership-store.ts";
-import { type MembershipSettings } from "./membership-settings.ts";
 import { type NodeFile } from "./node-file.ts";
-import { parseAddress } from "./cluster-options.ts";
 import { type Quorum } from "./quorum.ts";
 import { type Roster } from "./roster.ts";
 
@@ -33,6 +32,14 @@ const TOKEN_MS_MAX: number = 30 * 24 * 3_600_000;
 const ATTEMPT_LENGTH_MAX = 64;
 /** The shared token has no row, and always counts as unused. */
 const SHARED_TOKEN: TokenRecord = { name: "", expiresAtMs: Infinity, attempt: "" };
+
+/** Options for a join token. */
+export interface AddNodeOptions {
+  /** The name that the node must have. If absent, the node chooses. */
+  readonly name?: string | undefined;
+  /** The token's lifetime in milliseconds, up to a month. Default: an hour. */
+  readonly ttlMs?: number | undefined;
+}
 
 export interface MembershipDependencies {
   readonly environment: Environment;

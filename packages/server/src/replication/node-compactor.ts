@@ -11,8 +11,6 @@ import { type CompactionResult } from "@kvs/protocol";
 import { type LogIndex, type RaftNode } from "@kvs/raft";
 import { type WalGroupLog, type WalLogStore } from "@kvs/raft/wal";
 import { IdleLog, RECLAIM_LOOK_MS, preferredSegmentBytes } from "@kvs/txn";
-import type { NodeBackup } from "../backup/node-backup.ts";
-import type { FeedHold } from "../follow/feed-hold.ts";
 import { type MembershipStore } from "./membership-store.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { type Roster } from "./roster.ts";
@@ -37,8 +35,15 @@ export interface NodeCompactorDependencies {
   readonly roster: Roster;
   readonly book: MembershipStore;
   readonly logBytesMax: number | undefined;
-  readonly backup: NodeBackup | undefined;
-  readonly hold: Pick<FeedHold, "truncationLimit">;
+  readonly backup: (LogReader & { holdsLongLog(): boolean }) | undefined;
+  /** What the node keeps for its followers. */
+  readonly hold: LogReader;
+}
+
+/** A part of the node that still needs old entries of the log. */
+interface LogReader {
+  /** The log may be truncated up to this entry. */
+  truncationLimit(): LogIndex;
 }
 
 /** When the entry at `index` was applied, the log ended at `position`. */

@@ -3,9 +3,9 @@ import { type Environment, KvsError, Mutex, assert, isKvsError, readFullyAt } fr
 import { type Founder, type NodeRecord } from "@kvs/protocol";
 import { type StoreOptions, makeDirectory, replaceFile } from "@kvs/txn";
 import * as z from "zod/mini";
-import { serverError } from "../server-error.ts";
-import { type NextRole, type SiteRecord } from "../standby/site-record.ts";
-import { NEXT_ROLE, SITE_RECORD } from "../standby/site-schemas.ts";
+import { serverError } from "../base/server-error.ts";
+import { type NextRole, type SiteRecord } from "../timelines/site-record.ts";
+import { NEXT_ROLE, SITE_RECORD } from "../timelines/site-schemas.ts";
 
 /** A node's identity, which lasts as long as its data directory. */
 export interface NodeIdentity {

@@ -1,7 +1,7 @@
 import { type Environment, type Timer, shuffle } from "@kvs/env";
 import { type ClusterStatus, type Founder } from "@kvs/protocol";
 import { type NodeId, type RaftNode } from "@kvs/raft";
-import { askNode, idOf } from "./ask-node.ts";
+import { askNode, idOf } from "../calls/ask-node.ts";
 import { originOf } from "./founding.ts";
 import { type Quorum } from "./quorum.ts";
 import { type Roster } from "./roster.ts";

@@ -9,9 +9,9 @@ import {
 import { type Clock, type Span, isKvsError } from "@kvs/env";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol";
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
-import { type Fence, fenced } from "../standby/fence.ts";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
 import { type DiskSpace } from "./disk-space.ts";
+import { type Fence, fenced } from "./fence.ts";
 import { PassedWrites } from "./passed-writes.ts";
 import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";

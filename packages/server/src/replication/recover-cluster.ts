@@ -3,9 +3,9 @@ import { type NodeRecord } from "@kvs/protocol";
 import { encodeConfiguration, packPayloads } from "@kvs/raft";
 import { type WalGroupLog, WalLogStore } from "@kvs/raft/wal";
 import { type StoreOptions } from "@kvs/txn";
-import { serverError } from "../server-error.ts";
-import { drawClusterId } from "./identify.ts";
+import { serverError } from "../base/server-error.ts";
 import { DATA_GROUP, logKeys } from "./data-log.ts";
+import { drawClusterId } from "./identify.ts";
 import { NodeFile } from "./node-file.ts";
 
 export interface ClusterRecoveryOptions extends Pick<StoreOptions, "path" | "encryption"> {

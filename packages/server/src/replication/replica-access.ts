@@ -9,20 +9,20 @@ import {
 } from "@kvs/protocol";
 import { type RaftNode, readByLease } from "@kvs/raft";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
-import { type Timelines } from "../follow/timelines.ts";
-import { type Fence, fenced } from "../standby/fence.ts";
 import { type DiskSpace } from "./disk-space.ts";
+import { type Fence, fenced } from "./fence.ts";
 import { type PeerGate } from "./founding.ts";
 import { type Get, GetRounds } from "./get-rounds.ts";
 import { Leadership } from "./leadership.ts";
 import { CLUSTER_DATABASE } from "./membership-store.ts";
 import { PacedQuestions } from "./paced-questions.ts";
+import { type NumberingLog, type WriteAnswers, failWrite, repeatWrite } from "./repeat-write.ts";
 import { type Replica } from "./replica.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { toClientError } from "./replication-error.ts";
-import { type NumberingLog, type WriteAnswers, failWrite, repeatWrite } from "./repeat-write.ts";
 import { type Roster } from "./roster.ts";
 import { type StoreMachine } from "./store-machine.ts";
+import { type Timelines } from "./timelines.ts";
 
 /**
  * How long a follower may take to catch up for a read before the client is sent to another node. A removed node never

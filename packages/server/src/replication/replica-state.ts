@@ -1,12 +1,12 @@
 import { type Environment, KvsError, isKvsError, sleep } from "@kvs/env";
 import { Store, type StoreOptions, removeTree, restoreCopy, storePaths } from "@kvs/txn";
+import { serverError } from "../base/server-error.ts";
 import {
   HISTORY_FILE,
   type HistoryNote,
   readHistoryFile,
   writeHistoryFile,
-} from "../follow/history-file.ts";
-import { serverError } from "../server-error.ts";
+} from "../timelines/history-file.ts";
 import { type NodeFile } from "./node-file.ts";
 import { SessionFile } from "./session-table.ts";
 

@@ -26,14 +26,20 @@ import {
   type TransactionOptions,
   freshnessOf,
   givenId,
+  notLeader,
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
-import { serverError } from "../server-error.ts";
+import { serverError } from "../base/server-error.ts";
 import { CLUSTER_DATABASE } from "./membership-store.ts";
-import { reachMoment } from "./reach-moment.ts";
-import { type Replica } from "./replica.ts";
 import { type Recall, type WriteAnswers } from "./repeat-write.ts";
+import { type Replica } from "./replica.ts";
 import { toClientError } from "./replication-error.ts";
+
+/**
+ * A node that does not lead cannot know of commits that have their timestamps and are not decided yet. So without a later
+ * commit, it answers for a moment only once that lies so far back.
+ */
+const UNDECIDED_MS = 500;
 
 /**
  * Answers requests to a cluster's database on one of its nodes.
@@ -278,4 +284,25 @@ function idOf(document: object | Encoded): DocumentValue {
   const message =
     "the documents are inserted, and the ids that they were given are not known any more";
   throw serverError("SERVER_NO_ID", message, { outcome: "applied" });
+}
+
+/**
+ * Waits until this node has all commits up to a moment. Commits are applied in the order of their timestamps, so a node that
+ * has a later one is ready. Any other asks the leader, whatever staleness the read allows.
+ *
+ * @throws {KvsError} `HISTORY_OFF`, `MOMENT_IN_FUTURE`; as `Replica.confirm`.
+ */
+async function reachMoment(replica: Replica, at: Timestamp): Promise<void> {
+  const { leadership } = replica;
+  const { engine } = leadership;
+  await replica.engine.past.untilPassed(at, engine === undefined ? UNDECIDED_MS : 0);
+  if (engine !== undefined && engine.replica.version < at) {
+    try {
+      await leadership.require().settle();
+    } catch (error) {
+      // Whether its empty command took effect does not concern a read.
+      throw isKvsError(error) && error.outcome !== "none" ? notLeader(undefined) : error;
+    }
+  }
+  await replica.confirm({ maxStalenessMs: Infinity, minVersion: at });
 }

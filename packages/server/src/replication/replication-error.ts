@@ -1,6 +1,6 @@
 import { KvsError, isKvsError } from "@kvs/env";
 import { type LeaderHint, notLeader, protocolError } from "@kvs/protocol";
-import { serverError } from "../server-error.ts";
+import { serverError } from "../base/server-error.ts";
 
 /** Raft errors after which nothing has happened, so the client may retry here or on another node. */
 const ELSEWHERE = ["RAFT_NOT_LEADER", "RAFT_TRANSFERRING", "RAFT_READ_ABORTED", "RAFT_DROPPED"];

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, crc32 } from "@kvs/codec";
 import { type Environment, assert, readFullyAt } from "@kvs/env";
 import { type Timestamp, replaceFile, timestampFromMs } from "@kvs/txn";
-import { serverError } from "../server-error.ts";
+import { serverError } from "../base/server-error.ts";
 import { type Command } from "./command.ts";
 
 /** A session expires after this time without a write. */

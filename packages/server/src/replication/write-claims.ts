@@ -1,6 +1,6 @@
 import { type NumberedWrite, protocolError } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
-import { serverError } from "../server-error.ts";
+import { serverError } from "../base/server-error.ts";
 import { type SessionState, type SessionTable } from "./session-table.ts";
 
 /** How far a session may write ahead of its floor: each executed write is remembered, in 16 bytes. */

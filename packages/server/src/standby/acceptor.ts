@@ -1,12 +1,12 @@
 import { type Environment, within } from "@kvs/env";
 import { type CommitSource } from "../follow/commit-source.ts";
-import { type Position, leadsTo } from "../follow/history.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { type NodeFile } from "../replication/node-file.ts";
+import { type Position, leadsTo } from "../timelines/history.ts";
+import { type StandbyRecord } from "../timelines/site-record.ts";
 import { CatchUp } from "./catch-up.ts";
 import { canReach, forkIn, isAt } from "./promotion.ts";
 import { type PeerRequest } from "./site-peers.ts";
-import { type StandbyRecord } from "./site-record.ts";
 
 /** How long a vote waits for its node to reach the fork. A longer catch-up goes on, and serves the next ballot. */
 const REACH_MS = 4000;

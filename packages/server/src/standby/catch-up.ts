@@ -1,9 +1,9 @@
 import { CancelSource, type Environment, type Timer, withoutCode } from "@kvs/env";
 import { type CatchUpProgress } from "@kvs/protocol";
 import { type CommitSource } from "../follow/commit-source.ts";
-import { type Position } from "../follow/history.ts";
 import { type CopyProgress } from "../follow/puller.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
+import { type Position } from "../timelines/history.ts";
 import { causeOf } from "./other-site.ts";
 import { refused } from "./promotion.ts";
 

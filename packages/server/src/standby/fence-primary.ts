@@ -8,9 +8,9 @@ import {
   sleep,
 } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
-import { type Position } from "../follow/history.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
-import { FENCE_KEY, fenceIn } from "./fence.ts";
+import { FENCE_KEY, fenceIn } from "../replication/fence.ts";
+import { type Position } from "../timelines/history.ts";
 import { type OtherSiteClient, type OtherState, causeOf } from "./other-site.ts";
 import { isAt, refused, unfinished } from "./promotion.ts";
 import { type PeerState } from "./site-peers.ts";

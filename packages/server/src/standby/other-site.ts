@@ -1,7 +1,7 @@
 import { type Environment, type KvsError, isKvsError, within, withoutCode } from "@kvs/env";
 import { type AnswerTo, type StandbyRequest, type StandbyStatus } from "@kvs/protocol";
 import { type CommitSource } from "../follow/commit-source.ts";
-import { supersedes } from "../follow/history.ts";
+import { supersedes } from "../timelines/history.ts";
 import { refused } from "./promotion.ts";
 
 /** A fence may wait for a new format, and a canceled promotion for its ballots. */

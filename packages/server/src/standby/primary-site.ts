@@ -12,6 +12,12 @@ import { type DatabaseEngine } from "@kvs/query/engine";
 import { type RaftNode } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { type NodeBackup } from "../backup/node-backup.ts";
+import { FENCE_KEY, type Fence, type FenceRow } from "../replication/fence.ts";
+import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { type NodeFile } from "../replication/node-file.ts";
+import { type ReplicaAccess } from "../replication/replica-access.ts";
+import { type Roster } from "../replication/roster.ts";
+import { HISTORY_KEY, type Timelines } from "../replication/timelines.ts";
 import {
   type History,
   beginTimeline,
@@ -19,17 +25,11 @@ import {
   forkOf,
   startsWith,
   supersedes,
-} from "../follow/history.ts";
-import { HISTORY_KEY, type Timelines } from "../follow/timelines.ts";
-import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
-import { type NodeFile } from "../replication/node-file.ts";
-import { type ReplicaAccess } from "../replication/replica-access.ts";
-import { type Roster } from "../replication/roster.ts";
-import { FENCE_KEY, type Fence, type FenceRow } from "./fence.ts";
+} from "../timelines/history.ts";
+import { type Departure, type NextRole, asStandby } from "../timelines/site-record.ts";
 import { OtherSiteClient, type OtherState, causeOf } from "./other-site.ts";
 import { refused } from "./promotion.ts";
 import { type PeerAnswer, type PeerState, SitePeers } from "./site-peers.ts";
-import { type Departure, type NextRole, asStandby } from "./site-record.ts";
 import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-role.ts";
 
 /** How often a node asks the other site: while it takes writes, while it is fenced, and if that is a backup target. */

@@ -44,6 +44,8 @@
 import { type Environment, type KvsError } from "@kvs/env";
 import { type Founder, type PromotionResult } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
+import { serverError } from "../base/server-error.ts";
+import { drawClusterId } from "../replication/identify.ts";
 import {
   type History,
   type Position,
@@ -55,11 +57,9 @@ import {
   startsWith,
   supersede,
   supersedes,
-} from "../follow/history.ts";
-import { drawClusterId } from "../replication/identify.ts";
-import { serverError } from "../server-error.ts";
+} from "../timelines/history.ts";
+import { type Promotion, type StandbyRecord } from "../timelines/site-record.ts";
 import { type PeerAnswer, type PeerRequest, type PeerState } from "./site-peers.ts";
-import { type Promotion, type StandbyRecord } from "./site-record.ts";
 
 /** What a ballot is to decide, unless an earlier ballot may have decided a promotion. */
 export type Intent =

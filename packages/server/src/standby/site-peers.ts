@@ -10,14 +10,14 @@ import { type Environment, type HttpRequest, type HttpResponse, isKvsError } fro
 import { type NodeRecord } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import * as z from "zod/mini";
-import { HISTORY } from "../follow/history-schema.ts";
-import { type Position } from "../follow/history.ts";
+import { originIn } from "../base/web-origins.ts";
 import { type CopyProgress } from "../follow/puller.ts";
+import { type Position } from "../timelines/history.ts";
+import { HISTORY } from "../timelines/history-schema.ts";
+import { type NextRole, type Promotion } from "../timelines/site-record.ts";
+import { COUNT, NEXT_ROLE, PROMOTION } from "../timelines/site-schemas.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { nodeNameOf } from "../tls/node-identity.ts";
-import { originIn } from "../web-origins.ts";
-import { type NextRole, type Promotion } from "./site-record.ts";
-import { COUNT, NEXT_ROLE, PROMOTION } from "./site-schemas.ts";
 
 const SITE_PATH = "/cluster/site";
 /** A healthy node tells its state well within the first time. The second includes a short catch-up. */

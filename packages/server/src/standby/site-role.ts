@@ -1,9 +1,9 @@
 import { type Environment, type Timer, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { type NodeFile } from "../replication/node-file.ts";
+import { FIRST_EPOCH, type NextRole } from "../timelines/site-record.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { type OtherSite } from "./other-site.ts";
 import { type SiteControl } from "./site-control.ts";
-import { FIRST_EPOCH, type NextRole } from "./site-record.ts";
 
 /** A node's part in its site, for as long as the node is open in one role. */
 export interface SiteRole extends SiteControl {

@@ -11,10 +11,11 @@ import {
 import { type NodeRecord, type PromotionResult, type StandbyStatus } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { type CommitSource } from "../follow/commit-source.ts";
-import { type Position, forkOf, leadsTo } from "../follow/history.ts";
 import { NodeSource } from "../follow/node-source.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { type NodeFile } from "../replication/node-file.ts";
+import { type Position, forkOf, leadsTo } from "../timelines/history.ts";
+import { type NextRole, type Promotion, asStandby } from "../timelines/site-record.ts";
 import { Acceptor } from "./acceptor.ts";
 import { BallotBudget } from "./ballot-budget.ts";
 import { fencePrimary } from "./fence-primary.ts";
@@ -41,7 +42,6 @@ import {
   unfinished,
 } from "./promotion.ts";
 import { type PeerAnswer, type PeerRequest, type PeerState, SitePeers } from "./site-peers.ts";
-import { type NextRole, type Promotion, asStandby } from "./site-record.ts";
 import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-role.ts";
 
 const LOOK_MS = 500;

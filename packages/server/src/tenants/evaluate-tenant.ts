@@ -7,16 +7,16 @@ import {
   protocolError,
   unknownTenant,
 } from "@kvs/protocol";
-import { accountKey } from "../access/account-rows.ts";
-import { type Accounts, type UserAccount } from "../access/account-view.ts";
-import { newStamp } from "../access/evaluate-change.ts";
+import { accountKey } from "../accounts/account-rows.ts";
+import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
+import { newStamp } from "../accounts/evaluate-change.ts";
 import {
   type TenantRecord,
   type UsageRow,
   copyingUser,
   isBeingFilled,
   tenantKey,
-} from "./tenant-rows.ts";
+} from "../accounts/tenant-rows.ts";
 
 /** As many as a server holds databases open. Every node has them in memory: some 100 MB at this bound. */
 const TENANTS_MAX = 50_000;

@@ -10,10 +10,10 @@
 import { type KvsError, quote } from "@kvs/env";
 import { type DataRequest, type StorageQuota, protocolError } from "@kvs/protocol";
 import { type DatabaseEngine } from "@kvs/query/engine";
-import { type Accounts } from "../access/account-view.ts";
+import { type Accounts } from "../accounts/account-view.ts";
+import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { type Meter } from "./meters.ts";
 import { type StorageSurvey } from "./storage-survey.ts";
-import { type TenantRecord } from "./tenant-rows.ts";
 
 /** Rule 3. */
 const STEP_SHARE = 1 / 32;

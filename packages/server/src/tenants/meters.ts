@@ -1,6 +1,6 @@
 import { type TransactionExecutor } from "@kvs/protocol";
-import { type Caller } from "../connection/guard.ts";
-import { type Counts, type TenantRecord } from "./tenant-rows.ts";
+import { type Counts, type TenantRecord } from "../accounts/tenant-rows.ts";
+import { type Caller } from "../base/guard.ts";
 
 /** The counts of one tenant in a report. The id keeps them from a later tenant of the same name. */
 export interface TenantCounts extends Counts {

@@ -10,9 +10,14 @@
  */
 import { type Clock, isKvsError } from "@kvs/env";
 import { type BatchOperation } from "@kvs/protocol";
-import { type Accounts } from "../access/account-view.ts";
+import { type Accounts } from "../accounts/account-view.ts";
+import {
+  type TenantRecord,
+  USAGE_TIME_KEY,
+  byteHoursAt,
+  tenantKey,
+} from "../accounts/tenant-rows.ts";
 import { type Meters } from "./meters.ts";
-import { type TenantRecord, USAGE_TIME_KEY, byteHoursAt, tenantKey } from "./tenant-rows.ts";
 
 const MEASURE_AFTER_MS = 5000;
 /** A stored answer lasts for an hour at most, and is removed within ten minutes after that. */

@@ -23,12 +23,12 @@ import {
   type TransactionExecutor,
   protocolError,
 } from "@kvs/protocol";
-import { type Accounts } from "../access/account-view.ts";
+import { type Accounts } from "../accounts/account-view.ts";
+import { useOf } from "../accounts/tenancy.ts";
+import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { GrowthQuota, mayGrowMuch, quotaExceeded } from "./growth-quota.ts";
 import { type Meter } from "./meters.ts";
 import { type StorageSurvey } from "./storage-survey.ts";
-import { useOf } from "./tenancy.ts";
-import { type TenantRecord } from "./tenant-rows.ts";
 import { type TurnSharing, inTurns } from "./turn-sharing.ts";
 
 /** Rule 4: a tenth. */

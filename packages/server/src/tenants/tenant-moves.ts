@@ -37,13 +37,18 @@ import {
   unknownTenant,
 } from "@kvs/protocol";
 import * as z from "zod/mini";
-import { GRANTS, KEY, USER, accountKey } from "../access/account-rows.ts";
-import { type Accounts, type UserAccount } from "../access/account-view.ts";
-import { newStamp } from "../access/evaluate-change.ts";
-import { BUILT_IN_ROLES } from "../access/rights.ts";
+import { GRANTS, KEY, USER, accountKey } from "../accounts/account-rows.ts";
+import { type Accounts, type UserAccount } from "../accounts/account-view.ts";
+import { newStamp } from "../accounts/evaluate-change.ts";
+import { BUILT_IN_ROLES } from "../accounts/rights.ts";
+import {
+  type TenantMove,
+  type TenantRecord,
+  copyingUser,
+  tenantKey,
+} from "../accounts/tenant-rows.ts";
+import { MOVE } from "../accounts/tenant-schemas.ts";
 import { type FoundDatabase, beingRestored, evaluateCreate } from "./evaluate-tenant.ts";
-import { type TenantMove, type TenantRecord, copyingUser, tenantKey } from "./tenant-rows.ts";
-import { MOVE } from "./tenant-schemas.ts";
 
 type Rows = Pick<Accounts, "tenants" | "users" | "keys" | "roles">;
 

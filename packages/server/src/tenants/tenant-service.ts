@@ -31,8 +31,9 @@ import {
   protocolError,
 } from "@kvs/protocol";
 import { type Access } from "../access/access.ts";
-import { type Accounts } from "../access/account-view.ts";
-import { type Caller } from "../connection/guard.ts";
+import { type Accounts } from "../accounts/account-view.ts";
+import { type TenantRecord, byteHoursAt, stateOf, tenantKey } from "../accounts/tenant-rows.ts";
+import { type Caller } from "../base/guard.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import {
   type FoundDatabase,
@@ -45,7 +46,6 @@ import { Meters } from "./meters.ts";
 import { StorageSurvey } from "./storage-survey.ts";
 import { TenantGuard } from "./tenant-guard.ts";
 import { evaluateMove, progressOf } from "./tenant-moves.ts";
-import { type TenantRecord, byteHoursAt, stateOf, tenantKey } from "./tenant-rows.ts";
 import { TurnSharing } from "./turn-sharing.ts";
 import { USAGE_PATH, UsageReports, type UsageReportsDependencies } from "./usage-reports.ts";
 

@@ -19,10 +19,10 @@ import {
   sleep,
 } from "@kvs/env";
 import { type BatchOperation } from "@kvs/protocol";
-import { type Accounts } from "../access/account-view.ts";
-import { type ClusterControl } from "../cluster-control.ts";
+import { type Accounts } from "../accounts/account-view.ts";
+import { type ReportMark, tenantKey } from "../accounts/tenant-rows.ts";
+import { type ClusterControl } from "../nodes/cluster-control.ts";
 import { type Meters, type TenantCounts } from "./meters.ts";
-import { type ReportMark, tenantKey } from "./tenant-rows.ts";
 
 export const USAGE_PATH = "/cluster/usage";
 

@@ -20,7 +20,7 @@ import {
   quote,
 } from "@kvs/env";
 import { KnownOptions, badArgument } from "@kvs/protocol";
-import { serverError } from "../server-error.ts";
+import { serverError } from "../base/server-error.ts";
 import { nodeNameOf } from "./node-identity.ts";
 
 /** The same warning is given once in this time: a node that is refused tries four times a second. */

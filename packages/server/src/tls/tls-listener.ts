@@ -8,10 +8,10 @@ import {
   type ServerTls,
 } from "@kvs/env";
 import { type Principal, WIRE_PATH } from "@kvs/protocol";
-import { type AuditEvent, type AuditSink } from "../audit/audit-sink.ts";
-import { type CheckStatus } from "../observe/health.ts";
-import { type Metrics } from "../observe/metrics.ts";
-import { serverError } from "../server-error.ts";
+import { type AuditEvent, type AuditSink } from "../base/audit-sink.ts";
+import { type CheckStatus } from "../base/check-status.ts";
+import { type Metrics } from "../base/metrics.ts";
+import { serverError } from "../base/server-error.ts";
 import { type NetworkTls, type Refusal, type TlsEvent, prefixed } from "./network-tls.ts";
 import { nodeNameOf } from "./node-identity.ts";
 

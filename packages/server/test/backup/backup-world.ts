@@ -9,7 +9,7 @@ import { encodeUtf8 } from "@kvs/codec";
 import { type Environment, MemoryDisk, isKvsError } from "@kvs/env";
 import { Store } from "@kvs/txn";
 import { expect } from "vitest";
-import { type ClusterBackupOptions, clusterBackup } from "../../src/backup/index.ts";
+import { type ClusterBackupOptions, clusterBackup } from "../../src/entries/backup.ts";
 import { type NodeBackupStatus } from "../../src/index.ts";
 import {
   type ClusterWorld,

@@ -3,7 +3,7 @@ export const mutants = [
   {
     id: "server.backup-refused-command",
     breaks: "a command that no node has applied is in the backup",
-    file: "packages/server/src/backup/raft-commit-stream.ts",
+    file: "packages/server/src/follow/raft-commit-stream.ts",
     find: "term !== entries.term || batch.length === 0",
     replace: "batch.length === 0",
     tests: {
@@ -25,7 +25,7 @@ export const mutants = [
   {
     id: "server.backup-silent-gap",
     breaks: "a truncated log passes for a complete stream",
-    file: "packages/server/src/backup/raft-commit-stream.ts",
+    file: "packages/server/src/follow/raft-commit-stream.ts",
     find: "this.from = start;",
     replace: "this.from = start ?? { timestamp: afterTs, index: 0 };",
     tests: {

@@ -7,7 +7,7 @@ import {
   hostedExecutor,
 } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { StoppedCommits } from "../../src/backup/index.ts";
+import { StoppedCommits } from "../../src/entries/backup.ts";
 import { type ReplicatedDatabase } from "../../src/replication/replicated-database.ts";
 import { type ClusterWorld, withNodes } from "../replication/cluster-world.ts";
 import { withSites } from "../standby/sites-world.ts";

@@ -4,9 +4,9 @@ import { type Environment } from "@kvs/env";
 import { type OpenedStore, openEngine } from "@kvs/query/engine";
 import { type Store } from "@kvs/txn";
 import { expect, test } from "vitest";
-import { archiveSource } from "../../src/backup/index.ts";
-import { type Position } from "../../src/follow/history.ts";
+import { archiveSource } from "../../src/entries/backup.ts";
 import { StreamFollower } from "../../src/follow/stream-follower.ts";
+import { type Position } from "../../src/timelines/history.ts";
 import { withBackups } from "../backup/backup-world.ts";
 import { type ClusterWorld, withNodes } from "../replication/cluster-world.ts";
 

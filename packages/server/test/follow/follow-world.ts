@@ -2,15 +2,15 @@ import { type Environment } from "@kvs/env";
 import { type HostedDatabase } from "@kvs/protocol";
 import { type DiskCall, type DiskVerdict, type Simulation } from "@kvs/sim";
 import { expect } from "vitest";
-import { FollowerNode, type FollowerNodeOptions } from "../../src/follow/follower-node.ts";
 import {
   NodeSource,
   type NodeSourceOptions,
   type SourceLogin,
 } from "../../src/follow/node-source.ts";
 import { type StreamFollower } from "../../src/follow/stream-follower.ts";
-import { Server } from "../../src/server.ts";
-import { type ServerOptions } from "../../src/server-options.ts";
+import { FollowerNode, type FollowerNodeOptions } from "../../src/nodes/follower-node.ts";
+import { Server } from "../../src/server/server.ts";
+import { type ServerOptions } from "../../src/server/server-options.ts";
 import {
   type ClusterWorld,
   type ClusterWorldOptions,

@@ -1,10 +1,10 @@
 import { type KvsError } from "@kvs/env";
 import { type CallerLimits, type Principal, RequestCode, requestKind } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { type Caller } from "../../src/connection/guard.ts";
+import { type Caller } from "../../src/base/guard.ts";
+import { Metrics } from "../../src/base/metrics.ts";
 import { Limiter } from "../../src/limits/limiter.ts";
 import { type Throttle } from "../../src/limits/throttle.ts";
-import { Metrics } from "../../src/observe/metrics.ts";
 import { ANN, withHost } from "../audit-world.ts";
 import { withNodes } from "../replication/cluster-world.ts";
 

@@ -8,13 +8,13 @@ import {
 } from "@kvs/env";
 import { type ClusterStatus } from "@kvs/protocol";
 import { expect, test, vi } from "vitest";
-import { type AuditEvent } from "../../src/audit/audit-sink.ts";
+import { type AuditEvent } from "../../src/base/audit-sink.ts";
+import { Metrics } from "../../src/base/metrics.ts";
 import {
   AddressGate,
   type AddressGateDependencies,
   SPARE_SOCKETS,
 } from "../../src/limits/address-gate.ts";
-import { Metrics } from "../../src/observe/metrics.ts";
 import { withServer } from "../world.ts";
 
 interface Fixture {

@@ -2,8 +2,8 @@ import { MemoryBudget, createRandom } from "@kvs/env";
 import { type CursorCharge } from "@kvs/protocol";
 import { InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { Admission } from "../../src/connection/admission.ts";
-import { type Caller } from "../../src/connection/guard.ts";
+import { type Caller } from "../../src/base/guard.ts";
+import { Admission } from "../../src/limits/admission.ts";
 import { Owners } from "../../src/limits/owners.ts";
 
 const MIB = 1 << 20;

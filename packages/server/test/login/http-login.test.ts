@@ -1,7 +1,7 @@
 import { type HttpRequest } from "@kvs/env";
 import { type ClusterStatus, notLeader } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { type Accounts } from "../../src/access/account-view.ts";
+import { type Accounts } from "../../src/accounts/account-view.ts";
 import { HttpLogin } from "../../src/login/http-login.ts";
 import { Logins } from "../../src/login/logins.ts";
 import { withHost } from "../audit-world.ts";

@@ -1,6 +1,6 @@
 import { protocolError } from "@kvs/protocol";
 import { expect, test } from "vitest";
-import { type AuditEvent } from "../../src/audit/audit-sink.ts";
+import { type AuditEvent } from "../../src/base/audit-sink.ts";
 import { LoginLog, NOBODY, type Origin, principalOf } from "../../src/login/login-log.ts";
 import { ANN, withHost } from "../audit-world.ts";
 

@@ -9,7 +9,7 @@ import {
   scramVerifier,
 } from "@kvs/protocol";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { type Accounts } from "../../src/access/account-view.ts";
+import { type Accounts } from "../../src/accounts/account-view.ts";
 import { type Origin } from "../../src/login/login-log.ts";
 import { signToken } from "../../src/login/login-token.ts";
 import { Logins } from "../../src/login/logins.ts";

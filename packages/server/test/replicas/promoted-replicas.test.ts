@@ -1,6 +1,6 @@
 import { type Environment } from "@kvs/env";
 import { expect, test } from "vitest";
-import { ReadReplica } from "../../src/replicas/read-replica.ts";
+import { ReadReplica } from "../../src/nodes/read-replica.ts";
 import { type Sites, withSites } from "../standby/sites-world.ts";
 
 test("after a switch the new primary lists no replica of the old one, until it joins with its data", () =>

@@ -1,8 +1,8 @@
 import { type Environment, isKvsError } from "@kvs/env";
 import { type HostedDatabase, type ReadReplicaStatus } from "@kvs/protocol";
 import { type Simulation } from "@kvs/sim";
-import { ReadReplica, type ReadReplicaOptions } from "../../src/replicas/read-replica.ts";
-import { Server } from "../../src/server.ts";
+import { ReadReplica, type ReadReplicaOptions } from "../../src/nodes/read-replica.ts";
+import { Server } from "../../src/server/server.ts";
 import {
   type ClusterWorld,
   type ClusterWorldOptions,

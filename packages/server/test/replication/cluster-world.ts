@@ -8,13 +8,10 @@ import {
   type SimulationOptions,
 } from "@kvs/sim";
 import { type StoreOptions } from "@kvs/txn";
-import {
-  ReplicatedNode,
-  type ReplicatedNodeOptions,
-} from "../../src/replication/replicated-node.ts";
+import { ReplicatedNode, type ReplicatedNodeOptions } from "../../src/nodes/replicated-node.ts";
 import { type ClusterRecovery, recoverCluster } from "../../src/replication/recover-cluster.ts";
-import { type ServerOptions } from "../../src/server-options.ts";
-import { Server } from "../../src/server.ts";
+import { Server } from "../../src/server/server.ts";
+import { type ServerOptions } from "../../src/server/server-options.ts";
 import { type NetworkTls } from "../../src/tls/network-tls.ts";
 import { amongNodes } from "../../src/tls/node-network.ts";
 import { type JoinOrder, Joining } from "./joining.ts";

@@ -2,7 +2,7 @@ import { type Environment } from "@kvs/env";
 import { restoreCopy } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../vitest.config.ts";
-import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
+import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 
 /** Makes a cluster of one of the copy that a node gives, and looks at it. */

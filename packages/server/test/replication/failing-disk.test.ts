@@ -3,7 +3,7 @@ import { type RaftNode } from "@kvs/raft";
 import { type DiskVerdict, Simulation } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type DiskSpace } from "../../src/replication/disk-space.ts";
-import { type Fence } from "../../src/standby/fence.ts";
+import { type Fence } from "../../src/replication/fence.ts";
 import { Leadership } from "../../src/replication/leadership.ts";
 import { type StoreMachine } from "../../src/replication/store-machine.ts";
 import { withNodes } from "./cluster-world.ts";

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { seeds } from "../../../../vitest.config.ts";
-import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
+import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { type ClusterWorld, rolesAtChanges, withNodes } from "./cluster-world.ts";
 import { Writer, codeOf, grow, idsOf, join, roleOf } from "./growth.ts";
 

@@ -94,7 +94,7 @@ export const mutants = [
     find: "if (dependency?.refusal === undefined) listener.onProposed(timestamp);",
     replace: "listener.onCommitted(timestamp) || listener.onPublished(timestamp);",
     tests: {
-      "packages/server/test/replication/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.test.ts":
         "a leader that is cut off answers nothing",
     },
     seeds: { cluster: 1 },
@@ -102,7 +102,7 @@ export const mutants = [
   {
     id: "server.give-up-proposals",
     breaks: "a write that is not committed for long loses its locks, although its node still leads",
-    file: "packages/server/src/replication/replicated-node.ts",
+    file: "packages/server/src/nodes/replicated-node.ts",
     find: "proposalTimeoutTicks: Infinity,",
     replace: "",
     tests: {
@@ -125,7 +125,7 @@ export const mutants = [
     find: "if (this.#isAlone) return !this.isBehindAnswers;",
     replace: "return true;",
     tests: {
-      "packages/server/test/replication/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.test.ts":
         "a leader that is cut off answers nothing",
     },
     seeds: { cluster: 2 },
@@ -148,7 +148,7 @@ export const mutants = [
     find: "if (isFinal) await",
     replace: "if (false) await",
     tests: {
-      "packages/server/test/replication/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.test.ts":
         "a leader that is cut off answers nothing",
     },
   },
@@ -159,7 +159,7 @@ export const mutants = [
     find: "if (isProof(answer)) return answer;",
     replace: "if (true) return answer;",
     tests: {
-      "packages/server/test/replication/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.test.ts":
         "a leader that is cut off answers nothing",
     },
   },
@@ -170,7 +170,7 @@ export const mutants = [
     find: "await replica.read(undefined, () => {",
     replace: "await Promise.resolve().then(() => {",
     tests: {
-      "packages/server/test/replication/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.test.ts":
         "a leader that is cut off answers nothing",
     },
   },
@@ -203,7 +203,7 @@ export const mutants = [
     find: "await node.readIndex();",
     replace: "",
     tests: {
-      "packages/server/test/replication/replicated-node.test.ts":
+      "packages/server/test/nodes/replicated-node.test.ts":
         "a new leader evaluates no write before",
     },
     seeds: { cluster: 7 },

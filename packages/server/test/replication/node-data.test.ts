@@ -5,10 +5,10 @@ import { Simulation } from "@kvs/sim";
 import { encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
 import { seeds } from "../../../../vitest.config.ts";
+import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { type ClusterNode } from "../../src/replication/cluster-options.ts";
 import { NodeFile } from "../../src/replication/node-file.ts";
 import { ReplicaState } from "../../src/replication/replica-state.ts";
-import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 
 test("a node that lacks more than the log still has is sent a snapshot, and goes on from there", async () => {

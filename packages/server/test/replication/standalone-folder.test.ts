@@ -2,7 +2,7 @@ import { type Environment, createRandom } from "@kvs/env";
 import { openEngine } from "@kvs/query/engine";
 import { type DiskCall, InstantWorld, SimStorage } from "@kvs/sim";
 import { expect, test } from "vitest";
-import { ReplicatedNode } from "../../src/replication/replicated-node.ts";
+import { ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { withNodes } from "./cluster-world.ts";
 
 const STORE = { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 16 };

@@ -2,7 +2,7 @@ import { readRestoreWindow, restoreBackup } from "@kvs/archive/core";
 import { MemoryObjectStore } from "@kvs/archive/testing";
 import { type Environment } from "@kvs/env";
 import { expect, test } from "vitest";
-import { archiveSource, clusterBackup } from "../../src/backup/index.ts";
+import { archiveSource, clusterBackup } from "../../src/entries/backup.ts";
 import { type NodeBackupStatus, type OtherSite, type ReplicatedNode } from "../../src/index.ts";
 import { type Sites, type SitesOptions, withSites } from "./sites-world.ts";
 

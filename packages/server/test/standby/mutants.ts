@@ -72,7 +72,7 @@ export const mutants = [
   {
     id: "server.standby-replaces-nobody",
     breaks: "a primary on another branch than the promoted standby goes on taking writes",
-    file: "packages/server/src/follow/history.ts",
+    file: "packages/server/src/timelines/history.ts",
     find: "...(replaces.length > 0 && { replaces })",
     replace: "",
     tests: { "packages/server/test/standby/forced-promotion.test.ts": "has not yet replaced" },

@@ -15,7 +15,7 @@ import {
   type SiteRecord,
   type StandbyRecord,
   asStandby,
-} from "../../src/standby/site-record.ts";
+} from "../../src/timelines/site-record.ts";
 
 const FIRST = { id: "first", forkTs: 0 };
 const FORCED: Intent = { type: "promote", fenceTs: undefined, isForced: true };

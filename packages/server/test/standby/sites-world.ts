@@ -10,14 +10,11 @@ import {
 } from "@kvs/sim";
 import { expect } from "vitest";
 import { NodeSource } from "../../src/follow/node-source.ts";
-import {
-  ReplicatedNode,
-  type ReplicatedNodeOptions,
-} from "../../src/replication/replicated-node.ts";
-import { Server } from "../../src/server.ts";
+import { ReplicatedNode, type ReplicatedNodeOptions } from "../../src/nodes/replicated-node.ts";
+import { type RoleNode, SiteNode } from "../../src/nodes/site-node.ts";
+import { Server } from "../../src/server/server.ts";
 import { type OtherSite } from "../../src/standby/other-site.ts";
 import { type SiteControl } from "../../src/standby/site-control.ts";
-import { type RoleNode, SiteNode } from "../../src/standby/site-node.ts";
 import { NetworkTls } from "../../src/tls/network-tls.ts";
 import { amongNodes } from "../../src/tls/node-network.ts";
 

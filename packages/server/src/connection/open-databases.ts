@@ -1,0 +1,121 @@
+import { type KvsError, MemoryBudget } from "@kvs/env";
+import { type DatabaseProvider, type HostedDatabase } from "@kvs/protocol";
+import { serverError } from "../base/server-error.ts";
+
+/** An open database takes some kilobytes, and a suite of tests may use thousands once each. */
+const UNUSED_MAX = 1000;
+
+interface Entry {
+  readonly opening: Promise<HostedDatabase>;
+  leases: number;
+  /** While it has leases: the owner of the first one. */
+  owner: string | undefined;
+}
+
+/** One connection's hold on a database. It may outlive the database if a request hangs. */
+export interface DatabaseLease {
+  readonly database: HostedDatabase;
+  /** Gives the database back. Called once. */
+  release(): void;
+}
+
+/**
+ * The open databases, each shared by all of its connections.
+ *
+ * 1. A database stays open when its last connection goes: the next one comes soon.
+ * 2. The database that has been unused for the longest is closed for a new one: at the limit, and beyond `UNUSED_MAX`.
+ * 3. A failure to open is not cached: the next request tries again.
+ * 4. A database that is in use counts in the share of the owner who began to use it. Others may join at no cost.
+ */
+export class OpenDatabases {
+  readonly #provider: DatabaseProvider;
+  /** Each database with leases takes 1 of it. */
+  readonly #places: MemoryBudget;
+  readonly #entries = new Map<string, Entry>();
+  /** The names of the entries without leases, the longest unused first. */
+  readonly #unused = new Set<string>();
+  /** Databases being closed, by name: each is opened again only afterwards. */
+  readonly #closing = new Map<string, Promise<void>>();
+
+  constructor(provider: DatabaseProvider, limit: number) {
+    this.#provider = provider;
+    this.#places = new MemoryBudget(limit);
+  }
+
+  /** How many are open or being opened. */
+  get count(): number {
+    return this.#entries.size;
+  }
+
+  /**
+   * The database of this name for one more connection, which must give it back.
+   *
+   * @param owner As `MemoryBudget` takes it.
+   * @throws {KvsError} `TOO_MANY_DATABASES`, and what the provider throws.
+   */
+  async acquire(name: string, owner?: string): Promise<DatabaseLease> {
+    const isInUse = (this.#entries.get(name)?.leases ?? 0) > 0;
+    if (!isInUse && !this.#places.tryTake(1, owner)) throw tooManyDatabases(this.#places, owner);
+    const entry = this.#entries.get(name) ?? this.#add(name);
+    if (entry.leases++ === 0) {
+      entry.owner = owner;
+      this.#unused.delete(name);
+    }
+    const release = (): void => {
+      if (--entry.leases > 0) return;
+      this.#places.give(1, entry.owner);
+      if (this.#entries.get(name) === entry) this.#unused.add(name);
+    };
+    try {
+      const database = await entry.opening;
+      return { database, release };
+    } catch (error) {
+      if (this.#entries.get(name) === entry) this.#entries.delete(name);
+      release();
+      throw error;
+    }
+  }
+
+  /** Closes all databases. Later requests to them fail. */
+  async close(): Promise<void> {
+    for (const name of this.#entries.keys()) this.#close(name);
+    for (const closed of this.#closing.values()) await closed;
+  }
+
+  #add(name: string): Entry {
+    const isFull = this.#entries.size >= this.#places.limitBytes || this.#unused.size >= UNUSED_MAX;
+    // The caller has got a place, so not all entries are in use.
+    if (isFull) this.#close(this.#unused.values().next().value!);
+    const entry = { opening: this.#open(name), leases: 0, owner: undefined };
+    this.#entries.set(name, entry);
+    return entry;
+  }
+
+  async #open(name: string): Promise<HostedDatabase> {
+    await this.#closing.get(name);
+    return this.#provider.open(name);
+  }
+
+  #close(name: string): void {
+    const { opening } = this.#entries.get(name)!;
+    this.#entries.delete(name);
+    this.#unused.delete(name);
+    const closed = opening
+      .then(
+        (database) => database.close(),
+        () => undefined, // it never opened, and `acquire` has reported that
+      )
+      .finally(() => this.#closing.delete(name));
+    this.#closing.set(name, closed);
+  }
+}
+
+function tooManyDatabases(places: MemoryBudget, owner: string | undefined): KvsError {
+  const { isShare, limit } = places.reachedLimit(owner);
+  const problem = isShare
+    ? `${owner} uses its share of ${limit} databases`
+    : `${limit} databases are in use, as many as the server may hold open`;
+  const message = `${problem}; close connections, cursors or transactions in some of them`;
+  const details = { databasesMax: places.limitBytes };
+  return serverError("TOO_MANY_DATABASES", message, { retryable: true, details });
+}

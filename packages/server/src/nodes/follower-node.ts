@@ -1,0 +1,189 @@
+import { type Environment } from "@kvs/env";
+import {
+  type ClusterStatus,
+  type DatabaseProvider,
+  type HostedDatabase,
+  type LocalReplica,
+  type LiveFigures,
+  type TransactionFigures,
+  checkDatabaseName,
+  protocolError,
+} from "@kvs/protocol";
+import { type Store } from "@kvs/txn";
+import { type Accounts } from "../accounts/account-view.ts";
+import { Feed } from "../follow/feed.ts";
+import { FollowerReplica, type FollowerReplicaOptions } from "../follow/follower-replica.ts";
+import { type FollowerCheck } from "../follow/member-origin.ts";
+import {
+  type FollowerStatus,
+  StreamFollower,
+  type StreamFollowerOptions,
+} from "../follow/stream-follower.ts";
+import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { ReplicatedDatabase } from "../replication/replicated-database.ts";
+import { type SiteControl } from "../standby/site-control.ts";
+import { type ClusterControl, type StorageFigures } from "./cluster-control.ts";
+
+export interface FollowerNodeOptions extends StreamFollowerOptions, FollowerReplicaOptions {
+  readonly name: string;
+  /** What clients are told of the cluster. `own` has this node as a learner and the only member, and no leader. */
+  readonly status?: ((own: ClusterStatus) => ClusterStatus) | undefined;
+  /** As `ClusterControl.membersVersion`. */
+  readonly membersVersion?: (() => number) | undefined;
+  /** Which nodes may follow this one. It is asked before each page. Default: none; users and keys go by their rights. */
+  readonly admitsFollower?: FollowerCheck | undefined;
+}
+
+/**
+ * Serves a `StreamFollower` to a `Server`, as `ReplicatedNode` serves a member of a cluster: reads, `watch`, logins and roles.
+ *
+ * @example
+ * ```ts
+ * const node = await FollowerNode.open(environment, { name: "r1", store: { path: "data" }, sources });
+ * const server = await Server.start(environment, { databases: node, clusterControl: node, nodeId: node.name });
+ * ```
+ */
+export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisposable {
+  readonly follower: StreamFollower;
+  readonly feed: Feed;
+  readonly isLeading = false;
+  /** Set by `SiteNode` on a node of a standby. */
+  site: SiteControl | undefined;
+  readonly #environment: Environment;
+  readonly #options: FollowerNodeOptions;
+  readonly #replica: FollowerReplica;
+  #address = "";
+
+  private constructor(
+    environment: Environment,
+    follower: StreamFollower,
+    options: FollowerNodeOptions,
+  ) {
+    this.follower = follower;
+    this.#environment = environment;
+    this.#options = options;
+    this.#replica = new FollowerReplica(follower, options);
+    follower.accounts.serveBy(this.#replica);
+    const admits: FollowerCheck = (name, secret) => options.admitsFollower?.(name, secret) === true;
+    this.feed = new Feed(environment, follower.origin(admits));
+  }
+
+  /** @throws {KvsError} as `StreamFollower.open`. */
+  static async open(environment: Environment, options: FollowerNodeOptions): Promise<FollowerNode> {
+    return new FollowerNode(environment, await StreamFollower.open(environment, options), options);
+  }
+
+  get name(): string {
+    return this.#options.name;
+  }
+
+  /** Tells where this node is reached, once it is known: host and port. */
+  listensAt(address: string): void {
+    this.#address = address;
+  }
+
+  get store(): Store {
+    return this.follower.store;
+  }
+
+  storageFigures(): StorageFigures {
+    return { store: this.store.stats() };
+  }
+
+  get statePath(): string {
+    return this.follower.statePath;
+  }
+
+  /** The primary's users, roles and API keys. A server that is given this node enforces them. */
+  get accounts(): Accounts {
+    return this.follower.accounts;
+  }
+
+  get replica(): LocalReplica {
+    return this.#replica;
+  }
+
+  get membersVersion(): number {
+    return this.#options.membersVersion?.() ?? 0;
+  }
+
+  /** @throws {KvsError} `BAD_DATABASE_NAME`. */
+  async open(name: string): Promise<HostedDatabase> {
+    checkDatabaseName(name);
+    if (name === CLUSTER_DATABASE)
+      throw protocolError("BAD_DATABASE_NAME", `${name} is the cluster's own; choose another name`);
+    const { clock, random } = this.#environment;
+    const replica = this.#replica;
+    return new ReplicatedDatabase(name, {
+      clock,
+      random,
+      replica,
+      executorOf: (local, turns) => replica.executorOf(local, turns),
+    });
+  }
+
+  liveFigures(): LiveFigures {
+    return this.follower.engine.liveFigures();
+  }
+
+  transactionFigures(): TransactionFigures {
+    return this.follower.engine.transactionFigures();
+  }
+
+  followerStatus(): FollowerStatus {
+    return this.follower.status();
+  }
+
+  status(): ClusterStatus {
+    const { name } = this;
+    const unknown = { matchIndex: undefined, isActive: undefined };
+    const self = { id: 1, name, address: this.#address, isLeader: false, hasJoined: true };
+    const own: ClusterStatus = {
+      clusterId: 0,
+      nodeName: name,
+      role: "learner",
+      term: 0,
+      leaderName: undefined,
+      commitIndex: 0,
+      appliedIndex: 0,
+      nextId: 0,
+      timelineStart: this.follower.history.at(-1)?.forkTs,
+      members: [{ ...self, role: "learner", ...unknown }],
+    };
+    return this.#options.status?.(own) ?? own;
+  }
+
+  transferLeadership(): Promise<never> {
+    return this.#replica.write();
+  }
+
+  takeBackup(): Promise<never> {
+    return this.#replica.write();
+  }
+
+  addNode(): Promise<never> {
+    return this.#replica.write();
+  }
+
+  joinCluster(): Promise<never> {
+    return this.#replica.write();
+  }
+
+  leaveCluster(): Promise<never> {
+    return this.#replica.write();
+  }
+
+  /** Call it before shutting down: sends this node's followers to their other sources. */
+  async handOver(): Promise<void> {
+    this.feed.close();
+  }
+
+  close(): Promise<void> {
+    this.feed.close();
+    return this.follower.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
