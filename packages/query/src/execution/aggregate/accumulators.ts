@@ -1,4 +1,7 @@
-/** What `$group`, the buckets and the windows compute from the values of many documents. */
+/**
+ * The accumulators of `$group`, `$bucket`, `$bucketAuto` and `$setWindowFields`. Each computes one value from many
+ * documents.
+ */
 import { type DocumentValue, documentOf, entriesOf, isDocument } from "@kvs/codec";
 import { closestName, quote } from "@kvs/env";
 import { collate } from "../../language/collation/collation.ts";
@@ -22,17 +25,19 @@ import { type SortSpec } from "../../language/sort/sort-spec.ts";
 import { type StageCall, expressionOptions, heapBytes, keyBytes, keyOf } from "./stage.ts";
 import { BY_KEY } from "./stream-stages.ts";
 
-/** One field of a stage that accumulates. */
+/** One compiled output field of such a stage, for example `total: { $sum: "$price" }`. */
 export interface Accumulation {
-  /** What a document contributes. */
+  /** Computes the value that one document contributes. */
   readonly input: Evaluator;
-  /** @param id The `_id` of the group. */
+  /** Makes an empty accumulator for the group with this `_id`. */
   start(id: DocumentValue): Accumulator;
 }
 
-/** An accumulation whose `input` pays for the size of its value. */
+/** An accumulation whose `input` charges the size of each value to the evaluation's limit of work. */
 export interface WeighedAccumulation extends Accumulation {
-  /** The input as the stage's compiler knows it. */
+  /**
+   * The same input without that charge. The stage's compiler can tell whether this evaluator is a path or a constant.
+   */
   readonly given: Evaluator;
 }
 
@@ -40,16 +45,23 @@ export interface WeighedAccumulation extends Accumulation {
 export interface Accumulator {
   /** @returns By how many bytes its memory has grown. */
   add(value: Value): number;
-  /** It may share parts with the state, so it is encoded before the next `add`. */
+  /** The result may share objects with the accumulator's state, so the caller encodes it before the next `add`. */
   result(): DocumentValue;
-  /** The state, for the disk and for the parts of windows. Another accumulator takes it by `resume`. */
+  /**
+   * Returns the state, which `resume` loads into another accumulator. A group that spills to disk is saved in this way,
+   * and so are the parts from which a window is put together.
+   */
   save(): readonly DocumentValue[];
-  /** Absent if `add` of each saved value does the same. */
+  /**
+   * Merges a saved state into this one. An accumulator omits `load` if calling `add` with each saved value does the
+   * same.
+   */
   load?(saved: readonly DocumentValue[]): number | void;
 }
 
 /**
- * Has an accumulator continue as if it were given the inputs of the one that saved this state.
+ * Merges a saved state into an accumulator. The result is the same as if the accumulator had been given the inputs that
+ * led to that state.
  *
  * @returns By how many bytes its memory has grown.
  */
@@ -181,7 +193,10 @@ class List implements Accumulator {
   readonly #distinctIn: StageCall | undefined;
   #keys: Set<string | number> | undefined;
 
-  /** @param distinctIn Drops a value that equals an earlier one under the collation of this stage. */
+  /**
+   * @param distinctIn If it is given, the list drops each value that equals an earlier one under this stage's
+   *   collation.
+   */
   constructor(valuesOf: (input: Value) => readonly DocumentValue[], distinctIn?: StageCall) {
     this.#valuesOf = valuesOf;
     this.#distinctIn = distinctIn;
@@ -244,21 +259,27 @@ class Merged implements Accumulator {
   }
 }
 
-/** An accumulator that gives one value, or with `N` at the end of its name a list of up to `n`. */
+/**
+ * What `$first`, `$min`, `$top` and their like have in common: they select one value, or a list of up to `n` values if
+ * their name ends in `N`.
+ */
 interface Selection {
   readonly members: ReadonlyMap<string, DocumentValue>;
   readonly countFor: (id: DocumentValue) => number;
   readonly resultOf: (values: readonly DocumentValue[]) => DocumentValue;
 }
 
-/** @param names Its arguments beside `n`. A lone `input` without `n` is the operand itself. */
+/**
+ * @param names The operator's arguments other than `n`. An operator whose only argument is `input`, such as `$first`,
+ *   takes it directly as its operand.
+ */
 function selectionOf(call: Call, stage: StageCall, names: readonly string[]): Selection {
   if (!call.name.endsWith("N")) {
     const members = names.length > 1 ? call.members(names) : new Map([["input", call.operand]]);
     return { members, countFor: () => 1, resultOf: (values) => values[0] ?? null };
   }
   const members = call.members([...names, "n"]);
-  // Its fields are those of the group's `_id`.
+  // The expression `n` reads the fields of the group's `_id`, not those of a document.
   const n = new ExpressionCompiler(expressionOptions(stage.within)).compile(
     members.get("n")!,
     `${call.at}.n`,
@@ -308,7 +329,11 @@ function extremes(call: Call, stage: StageCall): Accumulation {
   return { input, start: (id) => new Leaders(order, countFor(id)) };
 }
 
-/** A document contributes `[output, key …]`. Each value of the key is in a list, which is empty for an empty array. */
+/**
+ * `$top`, `$bottom` and their `N` forms. A document contributes `[output, key …]`, with one key for each field of
+ * `sortBy`. Each key is wrapped in a list. That list is empty if the field holds an empty array, whose sort key is
+ * `undefined`.
+ */
 function tops(call: Call, stage: StageCall): Accumulation {
   const { members, countFor, resultOf } = selectionOf(call, stage, ["output", "sortBy"]);
   const sortBy = stage.order(members.get("sortBy"));
@@ -325,7 +350,8 @@ function tops(call: Call, stage: StageCall): Accumulation {
     resultOf: (inputs) =>
       resultOf((isBottom ? inputs.toReversed() : inputs).map((input) => (input as Input)[0])),
   };
-  // Unlike `$sort`, MongoDB reads each field as an expression, so paths meet arrays otherwise.
+  // Here MongoDB evaluates each sort field as an expression. So a path through an array may give another key than it
+  // does in `$sort`.
   const keys = sortBy.map((field): Evaluator => {
     const [valueOf, sort] = [
       call.compile(`$${field.path.text}`, "sortBy"),
@@ -340,14 +366,16 @@ function tops(call: Call, stage: StageCall): Accumulation {
 interface Order {
   readonly sort: SortSpec;
   keyOf(input: DocumentValue): SortKey;
-  /** A quick test that makes no key. If it holds, the input does not come before `last`. */
+  /**
+   * A shortcut that builds no sort key. If it returns true, the input does not sort before `last`, and can be dropped.
+   */
   isBehind?(input: DocumentValue, last: DocumentValue | undefined): boolean;
-  /** Whether of equal inputs the later one comes first. */
+  /** True if the later of two equal inputs sorts first. */
   readonly prefersLater: boolean;
   resultOf(inputs: readonly DocumentValue[]): DocumentValue;
 }
 
-/** Keeps the first few inputs of an order. `null` and missing values do not count. */
+/** Keeps the inputs that come first in an order, up to a wanted number. It ignores `null` and missing values. */
 class Leaders implements Accumulator {
   readonly #order: Order;
   readonly #wanted: number;
@@ -384,7 +412,10 @@ class Leaders implements Accumulator {
   }
 }
 
-/** The least index below `length` at which a condition holds that also holds at all later ones; else `length`. */
+/**
+ * Finds by binary search the least index below `length` at which `holds` is true, or returns `length` if there is none.
+ * Once the condition is true at an index, it must be true at all later ones.
+ */
 export function firstIndex(length: number, holds: (index: number) => boolean): number {
   let [low, high] = [0, length];
   while (low < high) {

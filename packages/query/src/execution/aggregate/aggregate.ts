@@ -24,15 +24,15 @@ import { type Pipeline, compilePipeline } from "./pipeline.ts";
 import { NO_INPUT, StageCall, type PipelineContext, givenStages } from "./stage.ts";
 import { type Writer, compileWriter } from "./write-stages.ts";
 
-/** Documents some at a time, from pipelines of one run. */
+/** The result documents of a request, in batches. They may come from several pipelines that share one `PipelineRun`. */
 export type Results = AsyncGenerator<readonly StoredDocument[], void, undefined>;
 
-/** The results of a pipeline, which begins with the first step. */
+/** A cursor over the results of a pipeline. The pipeline starts to run at the first call of `next`. */
 export class PipelineResults implements Batches<FoundDocument> {
   readonly #run: PipelineRun;
   readonly #steps: Results;
   readonly #decodes: boolean;
-  /** Documents of the latest step, and how many of them were given out. */
+  /** The latest batch from the pipeline. The first `#used` of its documents have been returned. */
   #found: readonly StoredDocument[] = [];
   #used = 0;
 
@@ -57,7 +57,8 @@ export class PipelineResults implements Batches<FoundDocument> {
           bytes += items.at(-1)!.data.length;
           continue;
         }
-        if (this.#decodes && items.length > 0) break; // whoever leaves the loop soon has not waited for more
+        // Return what is there, so that a caller that stops iterating early has not waited for a further batch.
+        if (this.#decodes && items.length > 0) break;
         const step = await this.#steps.next();
         if (step.done === true) return { items, isEnd: true };
         [this.#found, this.#used] = [step.value, 0];
@@ -72,11 +73,15 @@ export class PipelineResults implements Batches<FoundDocument> {
   async close(): Promise<void> {
     this.#run.cancel();
     this.#found = [];
-    await this.#steps.return().catch(() => undefined); // a step under way reports its own failure
+    // If a call of `next` is under way and fails, that call reports the failure.
+    await this.#steps.return().catch(() => undefined);
   }
 }
 
-/** In a function of its own, so that it does not hold the cursor whose loss it waits for. */
+/**
+ * Returns the callback that closes a run after its cursor was garbage collected. A closure made in the constructor
+ * could keep the cursor alive, and would then never be called.
+ */
 function closerOf(run: PipelineRun): () => void {
   return () => void run.close().catch(() => undefined);
 }
@@ -120,7 +125,7 @@ interface Begun {
   readonly writer: Writer | undefined;
 }
 
-/** Takes the moment that the pipeline sees, and then compiles it. */
+/** Opens the snapshot that the pipeline reads, and then compiles the pipeline. */
 export async function begin(
   request: AggregateRequest | AggregateIntoRequest,
   run: PipelineRun,
@@ -145,7 +150,7 @@ export async function begin(
   return { aggregation, writer, pipeline: await compilePipeline(stages, within, source) };
 }
 
-/** Takes the moment that a request sees, decodes its options, and sets its time limit. */
+/** Opens the snapshot that a request reads, decodes the request's options, and sets its time limit. */
 export async function openAggregation(
   collections: readonly string[],
   bytes: Uint8Array,
@@ -174,7 +179,7 @@ export async function decodeAggregation(bytes: Uint8Array, run: PipelineRun): Pr
   return Object.fromEntries(entriesOf(given)) as unknown as Aggregation;
 }
 
-/** @param own The collation of the pipeline's collection. */
+/** @param own The default collation of the pipeline's collection. It applies if the request names none. */
 export function contextOf(
   aggregation: Aggregation,
   run: PipelineRun,

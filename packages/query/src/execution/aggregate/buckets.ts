@@ -1,4 +1,7 @@
-/** Groups by ranges of a value: given ones, or ranges with about the same number of documents. */
+/**
+ * The stages that group documents by ranges of a value. `$bucket` takes the boundaries from the user. `$bucketAuto`
+ * chooses them so that each range has about the same number of documents.
+ */
 import { type DocumentValue, compareValues, entriesOf, isDocument, valueRank } from "@kvs/codec";
 import { collate } from "../../language/collation/collation.ts";
 import { asDouble, intOrLong, isNumber, toDouble } from "../../language/expression/arithmetic.ts";
@@ -148,7 +151,7 @@ function bucketAuto(call: StageCall): Stage {
 
 /** Cuts ascending values into ranges. Equal values stay together, so there may be fewer ranges than asked for. */
 class Cuts {
-  /** The number of all values, which is known before the first `add`. */
+  /** How many values there are. The sort counts them all before the first call of `add`. */
   total = 0;
   readonly #call: StageCall;
   readonly #count: number;
@@ -156,7 +159,7 @@ class Cuts {
   #ended = 0;
   #size = 0;
   #min: DocumentValue = null;
-  /** The value that its end is rounded from. */
+  /** The value from which the upper bound of the current range is rounded. */
   #last: DocumentValue = null;
 
   constructor(call: StageCall, count: number, rounding: Rounding | undefined) {
@@ -165,7 +168,7 @@ class Cuts {
     this.#rounding = rounding;
   }
 
-  /** @returns The range that ends before this value, if one does. */
+  /** Takes the next value. If that value begins a new range, the result is the range that has just ended. */
   add(value: DocumentValue): DocumentValue | undefined {
     const rounding = this.#rounding;
     if (this.#size === 0) this.#min = rounding?.(value, -1) ?? value;
@@ -197,7 +200,7 @@ class Cuts {
   }
 }
 
-/** The next preferred number strictly above (1) or below (-1) a number. Zero stays. */
+/** Rounds a number to the next preferred number that is strictly above it (1) or below it (-1). Zero stays zero. */
 type Rounding = (value: DocumentValue, direction: 1 | -1) => DocumentValue;
 
 const numbers = (list: string): number[] => list.split(" ").map(Number);
@@ -209,7 +212,7 @@ const R40 = numbers(
   "100 106 112 118 125 132 140 150 160 170 180 190 200 212 224 236 250 265 280 300 315 335 355 375 400 425 450 475 " +
     "500 530 560 600 630 670 710 750 800 850 900 950",
 );
-/** MongoDB's has only the numbers that R40 lacks, and 575 for 580. */
+/** This follows MongoDB, whose R80 has only the numbers that R40 lacks, and has 575 where the standard has 580. */
 const R80 = numbers(
   "103 109 115 122 128 136 145 155 165 175 185 195 206 218 230 243 258 272 290 307 325 345 365 387 412 437 462 487 " +
     "515 545 575 615 650 690 730 775 825 875 925 975",
@@ -258,7 +261,7 @@ function roundingOf(call: StageCall, name: Value): Rounding {
 function inSeries(series: readonly number[], number: number, direction: 1 | -1): number {
   const isBeyond = (preferred: number): boolean =>
     direction === 1 ? preferred > number : preferred >= number;
-  // Stepwise, since the rounding errors of the scale show in the result.
+  // The scale is reached by repeated multiplication or division, because its rounding errors show in the result.
   let [scale, above] = [1, Infinity];
   while (!isBeyond(series[0]! * scale * 10)) scale *= 10;
   for (; scale > 0 && isBeyond(series[0]! * scale); scale /= 10) above = series[0]! * scale;

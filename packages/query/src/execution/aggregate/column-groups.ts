@@ -1,9 +1,9 @@
 /**
  * Lets `$group` take the points of a time series by column, so that they never become documents.
  *
- * If the group's `_id` depends on the time only through `$dateTrunc`, and otherwise on fields that are constant in the bucket,
- * then it can change only at regular steps of time. It is evaluated once for each step, and the points up to the next step go to
- * the accumulators together.
+ * This works if the group's `_id` reads the time only through `$dateTrunc`, and otherwise reads only fields that are
+ * constant in the bucket. Such an `_id` can change only at regular intervals of time. It is evaluated once for each
+ * interval, and all points of the interval go to the accumulators together.
  */
 import {
   type DocumentValue,
@@ -38,30 +38,30 @@ export interface GroupsInMemory {
   grow(bytes: number): void;
 }
 
-/** One field of the stage. */
+/** The operator and the input of one accumulated field. */
 interface Input {
   readonly operator: string;
-  /** `undefined` if the input is `constant`. */
+  /** The field that the accumulator reads, or `undefined` if its input is the value in `constant`. */
   readonly path: readonly string[] | undefined;
   readonly constant: Value;
 }
 
-/** An input in one bucket. */
+/** The values that one input has for the points of one bucket. */
 type Column =
   | { readonly type: "constant"; readonly value: Value }
   | { readonly type: "long" | "date"; readonly values: Float64Array }
   | { readonly type: "number"; readonly values: Float64Array; readonly doubles: Uint8Array };
 
-/** Some points of a bucket: `indexes` in [from, to). */
+/** Some points of a bucket: those that `indexes` lists at the positions from `from` up to, but not including, `to`. */
 interface Part {
   readonly indexes: Uint16Array;
   from: number;
   to: number;
 }
 
-/** The steps of time whose groups are remembered. */
+/** The most intervals of time whose groups are cached. */
 const KNOWN_STEPS_MAX = 4096;
-/** Each input passes over a whole bucket within one turn. */
+/** The most accumulated fields. Each of them passes over a whole bucket without yielding to the event loop. */
 const INPUTS_MAX = 32;
 
 export class ColumnGrouping {
@@ -69,7 +69,10 @@ export class ColumnGrouping {
   readonly #id: Evaluator;
   readonly #key: Key;
   readonly #inputs: readonly Input[];
-  /** The accumulators for each step of time, by its start. All series share them if the `_id` has only the time. */
+  /**
+   * Caches the accumulators of each interval by the interval's start. If the `_id` depends on the time alone, the cache
+   * stays valid from one bucket to the next. Otherwise it is cleared for each bucket.
+   */
   readonly #known = new Map<number, readonly Accumulator[]>();
 
   private constructor(call: StageCall, id: Evaluator, key: Key, inputs: readonly Input[]) {
@@ -79,7 +82,10 @@ export class ColumnGrouping {
     this.#inputs = inputs;
   }
 
-  /** For one run of a stage. `undefined` unless the stage is a `$group` with such an `_id`, whose inputs are paths and numbers. */
+  /**
+   * Makes the grouping for one run of a stage. Returns `undefined` unless the stage is a `$group` whose `_id` has the
+   * form that the header describes, and whose inputs are all paths or numbers.
+   */
   static of(
     call: StageCall,
     id: Evaluator,
@@ -98,7 +104,12 @@ export class ColumnGrouping {
     return isSimple ? new ColumnGrouping(call, id, key, inputs) : undefined;
   }
 
-  /** Adds the first points of a selection to their groups. @returns How many; 0 if the bucket has other columns than it needs. */
+  /**
+   * Adds the selected points of a bucket to their groups, in order, until the groups run out of memory.
+   *
+   * @returns How many points were added. That is 0 if a column that the stage needs has an unsuitable type in this
+   *   bucket.
+   */
   take(groups: GroupsInMemory, bucket: Bucket, indexes: Uint16Array): number {
     const { dateField, constants, steps } = this.#key;
     const members = constantsOf(bucket, constants);
@@ -137,13 +148,17 @@ export class ColumnGrouping {
 
 type Members = readonly [string, DocumentValue][];
 
-/** A `$dateTrunc` changes at most at `originMs` and at whole multiples of `lengthMs` from there. */
+/**
+ * The result of a `$dateTrunc` can change only at `originMs`, and at whole multiples of `lengthMs` before and after it.
+ */
 interface Steps {
   readonly originMs: number;
   readonly lengthMs: number;
 }
 
-/** Ends a part where its dates leave the step of its first point. @returns When that step starts. */
+/**
+ * Sets `part.to` to the first point outside the interval in which the part begins. Returns the start of that interval.
+ */
 function endPart(part: Part, dates: Float64Array | undefined, steps: readonly Steps[]): number {
   const { indexes } = part;
   part.to = indexes.length;
@@ -171,7 +186,12 @@ interface Key {
   readonly constants: Set<string>;
 }
 
-/** @returns False if the expression may differ between two points although `key` says otherwise. */
+/**
+ * Records in `key` what an expression depends on.
+ *
+ * @returns False if `key` cannot describe the expression, so that two points of one interval could belong to different
+ *   groups.
+ */
 function addToKey(key: Key, expression: DocumentValue, call: StageCall): boolean {
   const [first] = entriesIn(expression);
   if (isArray(expression)) return expression.every((each) => addToKey(key, each, call));
@@ -208,7 +228,10 @@ const UNIT_MS: ReadonlyMap<unknown, number> = new Map([
 /** 2000-02-01. `$dateTrunc` counts its bins from just before, so this date has one whatever their size. */
 const AFTER_ORIGIN_MS = 949_363_200_000;
 
-/** The field that a `$dateTrunc` reads, and the length of its steps. Longer units have steps of a day, except in a time zone. */
+/**
+ * Returns the field that a `$dateTrunc` reads, and the length of its intervals. Units of a day or more get intervals of
+ * one day in UTC. In any other time zone days differ in length, so the result is `undefined`.
+ */
 function truncationOf(operand: DocumentValue): { field: string; lengthMs: number } | undefined {
   const options = new Map(entriesIn(operand));
   const date = options.get("date");
@@ -226,7 +249,7 @@ function isLiteral(value: DocumentValue): boolean {
   return typeof value === "string" ? !value.startsWith("$") : !isDocument(value) && !isArray(value);
 }
 
-/** @returns `undefined` unless each of these top-level fields is the same in all points. */
+/** Returns the values of these top-level fields, or `undefined` if a field differs between the points of the bucket. */
 function constantsOf(bucket: Bucket, names: ReadonlySet<string>): Members | undefined {
   const members: [string, DocumentValue][] = [];
   for (const name of names) {
@@ -286,7 +309,10 @@ function valueAt(column: Column, index: number): Value {
   return column.type === "date" ? toDate(value) : BigInt(value);
 }
 
-/** The one point that an accumulator needs of these, if one is enough. Of equal extremes it is the first. */
+/**
+ * For `$first`, `$last`, `$min` and `$max`, returns the one point of the part that decides the result. Among equal
+ * extremes that is the first. Returns `undefined` if the accumulator has to see every point.
+ */
 function decidingIndex(operator: string, column: Column, part: Part): number | undefined {
   const { indexes, from, to } = part;
   if (operator === "$first") return indexes[from];

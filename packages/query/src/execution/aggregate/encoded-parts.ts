@@ -38,7 +38,7 @@ export class EncodedPath {
     return value;
   }
 
-  /** What gives copies of the document with other values at the path. */
+  /** Returns a function that makes a copy of the document with another value at this path. */
   setterFor(document: Uint8Array): (value: Uint8Array) => Uint8Array {
     const [before, after]: [Uint8Array[], Uint8Array[]] = [[], []];
     let value: Uint8Array | undefined = document;
@@ -52,7 +52,10 @@ export class EncodedPath {
     return (other) => concatBytes([...before, other, ...after]);
   }
 
-  /** @param document It has a short value at the path. */
+  /**
+   * Returns a copy of the document without the member at this path. That member must exist, and its value must be
+   * short.
+   */
   removedFrom(document: Uint8Array): Uint8Array {
     const parent = new EncodedPath(this.#names.slice(0, -1));
     return parent.setterFor(document)(
@@ -61,7 +64,7 @@ export class EncodedPath {
   }
 }
 
-/** An array of documents that is to become part of one. */
+/** Builds an encoded array of documents, which will become a field of a result document. */
 export class EncodedList {
   readonly #writer = new ByteWriter({ initialBytes: 256 });
   readonly #memory: Reservation;

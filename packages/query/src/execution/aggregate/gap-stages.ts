@@ -30,7 +30,10 @@ import { BY_KEY, sorted } from "./stream-stages.ts";
 
 export const GAP_STAGES: Stages = { $densify: densify, $fill: fill };
 
-/** Documents that one `$densify` makes, as in MongoDB. It also ends a step that is too small to change a double. */
+/**
+ * The most documents that one `$densify` may add, as in MongoDB. The limit also ends the endless loop that results from
+ * a step too small to change a double.
+ */
 const MADE_MAX = 500_000;
 
 /** A value of the field that is densified. */
@@ -43,9 +46,9 @@ interface Range {
   after(point: Point): Point;
 }
 
-/** Where a document stands. */
+/** The position of a document in the series: its partition, and its value of the densified field. */
 interface Place {
-  /** The fields of `partitionByFields` that it has, under their paths. */
+  /** The document's values of `partitionByFields`, keyed by path. Missing fields are left out. */
   readonly partition: AnyDocument;
   readonly point: Point | undefined;
 }
@@ -103,7 +106,11 @@ function valueAt(root: DocumentValue, path: readonly string[]): Value {
   );
 }
 
-/** @param paths Those of the partition, and last that of the point. */
+/**
+ * Returns a function that makes the document for a missing place.
+ *
+ * @param paths The paths of the partition's fields, followed by the path of the densified field.
+ */
 function makerOf(
   { run, at, within }: StageCall,
   paths: readonly (readonly string[])[],
@@ -119,7 +126,7 @@ function makerOf(
   };
 }
 
-/** Walks through sorted places, and gives those that are missing. */
+/** Takes the places of the existing documents in sorted order, and yields the places that are missing between them. */
 class Gaps {
   readonly #call: StageCall;
   readonly #range: Range;
@@ -131,7 +138,10 @@ class Gaps {
   #next: Point | undefined;
   #made = 0;
 
-  /** @param isOnePartition Given bounds are then filled even without a document. */
+  /**
+   * @param isOnePartition True if the stage has no `partitionByFields`. Explicit bounds are then filled even if the
+   *   input is empty.
+   */
   constructor(call: StageCall, range: Range, isOnePartition: boolean) {
     this.#call = call;
     this.#range = range;
@@ -139,7 +149,7 @@ class Gaps {
       [this.#partition, this.#next] = [{}, range.bounds[0]];
   }
 
-  /** Is told every point before the walk begins. */
+  /** Records the least and the greatest point. The sort calls it for every point, before the first call of `before`. */
   note(point: Point): void {
     if (this.#least === undefined || compareValues(point, this.#least) < 0) this.#least = point;
     if (this.#greatest === undefined || compareValues(point, this.#greatest) > 0)
@@ -164,14 +174,14 @@ class Gaps {
     if (compareValues(this.#next, point) === 0) this.#next = this.#range.after(this.#next!);
   }
 
-  /** What the last partition lacks at its end. Given bounds exclude their upper one. */
+  /** Yields the places that are missing at the end of the current partition. An explicit upper bound is excluded. */
   *rest(): Iterable<Place> {
     const { bounds } = this.#range;
     if (this.#partition === undefined || bounds === "partition") return;
     yield* bounds === "full" ? this.#until(this.#greatest!, 1) : this.#until(bounds[1], 0);
   }
 
-  /** @param isEndIncluded 1 or 0. */
+  /** @param isEndIncluded 1 if `end` itself may be yielded, and 0 if not. */
   *#until(end: Point, isEndIncluded: number): Iterable<Place> {
     while (Math.sign(compareValues(this.#next, end)) < isEndIncluded) {
       if (++this.#made > MADE_MAX) {
@@ -217,7 +227,7 @@ function dateStep(call: Call, step: NumberValue, name: Value): Range["after"] {
     checkedDate(addMonths(point as Date, count * unit.months) + count * unit.ms, call);
 }
 
-/** @param step Absent for dates. */
+/** @param step The step of a numeric range, or `undefined` for a range of dates. */
 function boundsOf(call: Call, given: Value, step: NumberValue | undefined): Range["bounds"] {
   if (given === "full" || given === "partition") return given;
   if (!isArray(given) || given.length !== 2)
@@ -263,7 +273,10 @@ const METHODS: ReadonlyMap<Value, string> = new Map([
   ["linear", "$linearFill"],
 ]);
 
-/** A `$setWindowFields` for the fields with a method, and then a `$set` for those with a value. */
+/**
+ * Compiles `$fill` to two stages: `$setWindowFields` for the fields with a `method`, then `$set` for those with a
+ * `value`.
+ */
 function fill(call: StageCall): Promise<Stage> {
   const members = call.members(["output"], ["partitionBy", "partitionByFields", "sortBy"]);
   const fields = partitionFields(call, members).map(

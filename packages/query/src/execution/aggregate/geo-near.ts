@@ -29,7 +29,7 @@ const OPTIONS =
     " ",
   );
 
-/** Options that MongoDB once had, with its numbers for them. */
+/** Options that MongoDB has removed, each with the error code by which MongoDB refuses it. */
 const FORMER_LIMITS = [
   ["limit", 50_858],
   ["num", 50_857],
@@ -127,7 +127,7 @@ function nearnessOf(call: StageCall, members: Map<string, DocumentValue>): () =>
       maxDistance: numberOf(call, "maxDistance", max?.(evaluation)) ?? Infinity,
     };
   };
-  // The variables of a join have no values yet.
+  // Within a join, the variables get their values only when an outer document arrives, so the evaluation has to wait.
   if (call.within.join !== undefined) return nearness;
   const constant = nearness();
   return () => constant;

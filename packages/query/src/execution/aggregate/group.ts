@@ -1,7 +1,10 @@
 /**
- * Groups by a key, in a hash table. When that has no room, the states of its groups go into an external sort, and so
- * do the inputs of all later documents. The sort is stable: each key then begins with its state, and its inputs follow in
- * their order. So the results do not depend on the memory, but their order does.
+ * `$group`, `$count` and `$sortByCount`. Documents are grouped in a hash table.
+ *
+ * When the table runs out of memory, it spills: the state of each group goes into an external sort by the group's key,
+ * and so do the inputs of all later documents. The sort is stable, so the saved state of a key comes out first, and the
+ * later inputs of that key follow in their original order. The value of each group therefore does not depend on the
+ * available memory. The order of the groups does.
  */
 import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { quote } from "@kvs/env";
@@ -42,7 +45,7 @@ import { BY_KEY, sortedBy } from "./stream-stages.ts";
 
 export const GROUP_STAGES: Stages = { $group: group, $count: count, $sortByCount: sortByCount };
 
-/** What a group takes for each accumulator, beside the values that it holds. */
+/** The memory that a group needs for each accumulator, beside the values that the accumulator holds. */
 const ACCUMULATOR_BYTES = 240;
 
 function group(call: StageCall): Stage {
@@ -108,7 +111,7 @@ export function countName(call: StageCall): string {
   );
 }
 
-/** The names that `$count` refuses, with MongoDB's numbers. */
+/** The names that `$count` refuses, each with MongoDB's error code. */
 const COUNT_FAULTS = [
   [/^$/u, 40_157],
   [/^\$/u, 40_158],
@@ -205,7 +208,8 @@ export function grouping(fields: Grouping, groupId: GroupId): Stage {
   const { call, inputs } = fields;
   const id = groupId.evaluate;
   const { "row-grouping": ofRows, "column-groups": ofColumns } = call.run.shortcuts;
-  // A collation's key of a text takes too long for a step that cannot pause.
+  // Grouping by rows cannot pause, and computing the collation key of a text may take long. So a stage with a collation
+  // does not use it.
   const layout =
     call.within.collation || !ofRows.isOn ? undefined : layoutOf(groupId, inputs, call.compiler);
   return async function* (input) {
@@ -238,7 +242,10 @@ export function grouping(fields: Grouping, groupId: GroupId): Stage {
   };
 }
 
-/** In the sort: a state with a list for each accumulator, or inputs, each in a list that is empty if it is missing. */
+/**
+ * A record in the external sort, with one list for each accumulator. If `isState` is true, the list is the
+ * accumulator's saved state. Otherwise it holds the input from one document, and is empty if that input is missing.
+ */
 type Spilled = {
   readonly id: DocumentValue;
   readonly isState: boolean;
@@ -253,7 +260,7 @@ class GroupTable implements GroupsInMemory {
   readonly #memory: Reservation;
   readonly #groups = new Map<string | number, Group>();
   #sorter: ExternalSorter | undefined;
-  /** Of a group that was just made, until its first input is counted with it. */
+  /** The memory of a group that `groupOf` has just made. The next call of `grow` reserves it. */
   #newBytes = 0;
 
   constructor(fields: Grouping) {

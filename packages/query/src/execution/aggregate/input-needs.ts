@@ -1,4 +1,7 @@
-/** What the stage after a pipeline's query needs of its input. The query may leave the rest out. */
+/**
+ * Works out which documents and fields the first stage after a pipeline's query reads. The query may leave the rest
+ * out.
+ */
 import {
   type AnyDocument,
   type DocumentValue,
@@ -25,7 +28,10 @@ export function needOf(call: StageCall | undefined): Need {
   };
 }
 
-/** Of a `$group` by one field whose accumulators are all `$first` or `$last`, or all `$top` or `$bottom` of one order. */
+/**
+ * Recognizes a `$group` that needs only the first or last document of each group. It groups by one field, and its
+ * accumulators are either all `$first` or `$last`, or all `$top` or `$bottom` with the same `sortBy`.
+ */
 function groupsOf(call: StageCall): GroupEnds | undefined {
   const members = new Map(entriesIn(call.operand));
   const path = pathOf(members.get("_id")!);
@@ -49,8 +55,8 @@ function groupsOf(call: StageCall): GroupEnds | undefined {
 }
 
 /**
- * The paths of a `$project` that includes one field, and perhaps `_id`. Of several, an index would give another order than
- * the documents do.
+ * Returns the paths of a `$project` that includes exactly one field, and perhaps `_id`. A projection of several fields
+ * does not qualify, because an index could give those fields in another order than the document has them.
  */
 function includedBy({ operand }: StageCall): readonly string[] | undefined {
   const members = new Map(entriesIn(operand));

@@ -3,21 +3,26 @@ import { compilePath, parsePath } from "../../language/document-path.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type Stream, type PipelineContext, keyBytes, keyOf } from "./stage.ts";
 
-/** What the table takes for a document beside its bytes, and for one more position under a key. */
+/**
+ * The memory that the table needs for each document beside its bytes, and for each further position under a known key.
+ */
 const DOCUMENT_BYTES = 200;
 const POSITION_BYTES = 16;
 
-/** A path, and the values of which a document must have one there, as the filter `$eq` finds them. */
+/** A condition of a join: a document must have one of these values at this path, in the sense of the filter `$eq`. */
 export interface JoinKey {
   readonly path: string;
   readonly values: readonly DocumentValue[];
 }
 
-/** All documents of a collection, with a hash table for each of some paths. It stays until the pipeline ends. */
+/**
+ * The table of a hash join: all documents of a collection in memory, with a hash index on each of a few paths. It is
+ * kept until the pipeline ends.
+ */
 export class JoinTable {
   readonly #within: PipelineContext;
   readonly #documents: StoredDocument[] = [];
-  /** By path, and then by value: places in `#documents`, ascending. */
+  /** For each path and value, the ascending positions in `#documents` of the documents that have that value. */
   readonly #positions: ReadonlyMap<string, Map<string | number, number[]>>;
 
   constructor(within: PipelineContext, paths: readonly string[]) {
@@ -31,7 +36,8 @@ export class JoinTable {
     const [memory, slabs] = [run.memory.reserve(at), new ByteSlabs()];
     const paths = [...this.#positions.keys()].map((path) => parsePath(path, at));
     const names = new MemberNames(new Set(paths.map((path) => path.names[0]!)));
-    // The search along a path ends at the first value that has no room.
+    // Each search indexes a document's values at one path. It stops and returns true at the first value for which there
+    // is no memory.
     const searches = paths.map((path) => {
       const byValue = this.#positions.get(path.text)!;
       return compilePath(path, (value = null) => {
@@ -61,7 +67,7 @@ export class JoinTable {
    * The documents that have a value of the most selective key, each once and in the order of their ids.
    * `null` also finds those without the field.
    *
-   * @returns `undefined` if no key leads to at most so many.
+   * @returns `undefined` if every key finds more than `most` documents.
    */
   async candidates(keys: readonly JoinKey[], most: number): Promise<StoredDocument[] | undefined> {
     const { run, collation } = this.#within;

@@ -61,7 +61,10 @@ export const JOINING_STAGES: Stages = {
 
 type Members = ReadonlyMap<string, DocumentValue>;
 
-/** Gives each document the list of what is found for it. `memory` is given back before the next document. */
+/**
+ * Makes a stage that sets the field `as` of each document to the list of documents that `find` yields for it. The
+ * reservation that `find` gets is released before the next document.
+ */
 function joining(
   call: StageCall,
   as: Value,
@@ -69,7 +72,8 @@ function joining(
 ): Stage {
   const { run, at } = call;
   const field = new EncodedPath(call.outputPath(as, "as"));
-  // An `$unwind` takes the list apart again. It gets one document for each batch, so the whole list has no limit.
+  // If an `$unwind` of the list follows, the join passes on one document for each batch of matches. The whole list is
+  // then never built, so it may exceed the size of a document.
   const [next] = call.following;
   const unwind = next?.name === "$unwind" ? unwindOptions(next.operand) : {};
   const isInParts =
@@ -197,13 +201,19 @@ function localValues(evaluation: Evaluation, path: readonly string[]): readonly 
   return values.length === 0 ? [null] : values;
 }
 
-/** `JOIN_STAGE` where it has not become a part of the query. */
+/**
+ * Runs `JOIN_STAGE` as an ordinary filter. This is needed where the stage could not become part of the sub-pipeline's
+ * query.
+ */
 function joinFiltering(call: StageCall): Stage {
   const path = joinPathOf(call);
   return (input) => matching(call, joinFilter({ path, values: call.within.join!.values! }))(input);
 }
 
-/** Runs a sub-pipeline that is the same for every document only once, if its results have room. */
+/**
+ * Caches the results of a sub-pipeline that does not depend on the outer document. If the results do not fit in memory,
+ * the sub-pipeline runs again for each document.
+ */
 function remembering(
   { run, at }: StageCall,
   find: (document: StoredDocument) => Stream,
@@ -229,10 +239,10 @@ function remembering(
   };
 }
 
-/** Values that one query of a search asks for. */
+/** The most values that one query of `$graphLookup` asks for. */
 const FRONTIER_VALUES = 1000;
 
-/** A breadth-first search, so each document gets its least depth. */
+/** `$graphLookup` searches breadth first, so each document is found at its least depth. */
 function graphLookup(call: StageCall): Stage {
   const { run, within } = call;
   const members = call.members(
@@ -250,7 +260,7 @@ function graphLookup(call: StageCall): Stage {
     ? call.count(members.get("maxDepth"), 0, 40_101)
     : Infinity;
   const depthField = members.has("depthField") ? new EncodedPath(pathOf("depthField")) : undefined;
-  // Here `null` does not find a missing field.
+  // In `$graphLookup`, unlike `$lookup`, the value `null` does not match a missing field.
   const isPresent = new Map([[toPath, { $exists: true }]]);
   const restriction = filterOf(call, members.get("restrictSearchWithMatch") ?? {});
   const join: Join = { call, values: [] };
@@ -315,7 +325,8 @@ async function facet(call: StageCall): Promise<Stage> {
   const given = isDocument(call.operand) ? entriesOf(call.operand) : [];
   if (given.length === 0)
     throw call.malformed("there is no facet; give an object of pipelines", 40_169);
-  // The branches begin before their input, and `$search` sets its variable only then. So they get no copy of the scope.
+  // The branches share the outer scope instead of copying it. They start before their input does, so a copy would lack
+  // the `$$SEARCH_META` that a `$search` sets when it starts.
   const inner = { ...call.inner(), scope: call.within.scope };
   const branches: Stage[] = [];
   for (const [name, pipeline] of given) {

@@ -1,4 +1,4 @@
-/** Takes the filter of a `$match` apart, as it was written, into conditions that can move one by one. */
+/** Splits the filter of a `$match`, before it is parsed, into conditions that rewrite-stages.ts can move one by one. */
 import {
   type AnyDocument,
   type DocumentValue,
@@ -14,23 +14,28 @@ import { isArray } from "../../language/expression/evaluation.ts";
 export type Condition = readonly [name: string, operand: DocumentValue];
 
 /**
- * What reads a path. A `comparison` is a filter that answers alike for values that are equal, and for null and a missing
- * value: `$type` and `$exists` are none.
+ * The way in which a path is read. A `comparison` is a filter that cannot tell apart two equal values, nor null and a
+ * missing value. `$type` and `$exists` can, so they count as `filter`.
  */
 export type Reader = "comparison" | "filter" | "sort";
 
-/** Gives the path to read in place of a path; `undefined` if there is none. */
+/**
+ * Translates a path in a stage's output to the path to read in its input. Returns `undefined` if there is no such path.
+ */
 export type PathMap = (path: string, reader: Reader) => string | undefined;
 
-/** A filter of more conditions stays whole: its parts would exceed the `$expr`s that one filter may have. */
+/**
+ * A filter with more conditions than this is not split, because its parts could exceed the limit of `$expr`s in one
+ * filter.
+ */
 const CONDITIONS_MAX = 64;
 
 /** Operators of expressions that give the same answer each time, and no error for any value. */
 const HARMLESS = new Set("$eq $ne $gt $gte $lt $lte $cmp $and $or $not $ifNull".split(" "));
 const COMPARISONS = new Set("$eq $gt $gte $lt $lte".split(" "));
-/** A filter may take these for patterns or operators, or compare them with values of every type. */
+/** The types of values that a filter may treat as a pattern or an operator, or compare with values of every type. */
 const SPECIAL_TYPES = new Set("regex object array minKey maxKey".split(" "));
-/** The variables that do not hold the document. */
+/** Matches every variable except `$$ROOT` and `$$CURRENT`, which hold the document. */
 const VARIABLE = /^\$\$(?!ROOT\b|CURRENT\b)/u;
 
 /** The conditions that all have to hold, in their order. */
@@ -56,7 +61,7 @@ export function filterOfAll(conditions: readonly Condition[]): AnyDocument {
 }
 
 /**
- * The same condition on other paths.
+ * Rewrites a condition so that it reads the paths that `map` gives.
  *
  * @returns `undefined` if a path has no counterpart, and for a condition that has to stay where it is: one that can fail,
  *   is random, or reads the document as a whole.
@@ -117,7 +122,7 @@ function isFilterList(operand: DocumentValue): operand is readonly AnyDocument[]
   return isArray(operand) && operand.length > 0 && operand.every((each) => isDocument(each));
 }
 
-/** `undefined` if the result for any item is. */
+/** Maps every item. Returns `undefined` as soon as `map` does. */
 export function mapAll<T, R>(
   items: readonly T[],
   map: (item: T) => R | undefined,

@@ -3,16 +3,24 @@ import { type MemoryQuota } from "@kvs/protocol";
 import { type QueryMemory } from "../../language/query-memory.ts";
 import { type SortSpace } from "../../language/sort/external-sorter.ts";
 
-/** What a pipeline may hold when there is no room, too: the batches between a few stages. */
+/**
+ * A pipeline may hold this much even when the shared budget is used up. It is enough for the batches between a few
+ * stages.
+ */
 const FLOOR_BYTES: number = 2 << 20;
 /** The limit in a process that has set none. Node.js allows a heap of 2 GB or more. */
 const UNLIMITED_BYTES: number = 1 << 30;
-/** What can go to disk leaves the rest of the budget to what cannot, as sorts do. */
+/**
+ * Data that can spill to disk may fill only this share of the budget, as in sorts. The rest is kept for data that
+ * cannot.
+ */
 const SHARE_OF_ALL = 0.75;
 
 /**
- * The memory of one pipeline, beside that of its sorts. It never waits for room: a pipeline holds some already, so two
- * could wait for each other. A stage goes to disk where `tryAdd` fails, or the pipeline ends with `MEMORY_LIMIT`.
+ * Accounts for the memory of one pipeline, except that of its sorts.
+ *
+ * A pipeline never waits for memory. It holds some already, so two pipelines that waited could deadlock. When `tryAdd`
+ * fails, the stage spills to disk or does without. When `add` fails, the pipeline ends with `MEMORY_LIMIT`.
  */
 export class PipelineMemory {
   readonly #budget: QueryMemory;
@@ -87,10 +95,12 @@ export class PipelineMemory {
 
 /** The memory of one stage. Amounts are integers; a negative one gives memory back. */
 export interface Reservation {
-  /** For what has another way, such as the disk. */
+  /**
+   * Reserves memory that the stage can do without, for example by spilling to disk. Returns false if there is no room.
+   */
   tryAdd(bytes: number): boolean;
   /** @throws {KvsError} `MEMORY_LIMIT`. */
   add(bytes: number): void;
-  /** Gives all back. It may be used again. */
+  /** Releases all memory of this reservation. The reservation may be used again afterwards. */
   release(): void;
 }

@@ -34,9 +34,9 @@ import {
 } from "./stage.ts";
 import { type Sorting, countOf, cutting, filterOf, filtering, sorted } from "./stream-stages.ts";
 
-/** A query through an index that examines at most so many documents in vain is as good as a table. */
+/** An indexed query that examines at most this many documents without returning them is as good as a `JoinTable`. */
 const WASTED_DOCUMENTS_MAX = 64;
-/** Paths for which a join's table is made. Each takes memory for every document. */
+/** The most paths that a `JoinTable` indexes. Each path takes memory for every document. */
 const TABLE_PATHS_MAX = 4;
 
 /**
@@ -111,7 +111,8 @@ function pairsOf(call: StageCall): ReturnType<typeof pairOf>[] {
 function pairOf(field: SortField): readonly [string, SortDirection] {
   const { score, path, direction } = field;
   if (score === undefined) return [path.text, direction];
-  // The only score that a query has is that of `$text`. Reading another from no document throws its error.
+  // The only score that a query can sort by is that of `$text`. For any other, calling its reader without a document
+  // throws the fitting error.
   if (score !== "score" && score !== "textScore") META_READERS[score](undefined);
   return ["score", { $meta: "textScore" }];
 }
@@ -126,7 +127,10 @@ export function joinPathOf(call: StageCall): string {
   return call.outputPath(call.operand, "foreignField").join(".");
 }
 
-/** The filter for one of the values at a path. `$in` would take a regular expression as a pattern, and an object with `$` as an operator. */
+/**
+ * Returns a filter that matches any of the values at a path. Regular expressions and objects get an `$eq` each, because
+ * `$in` would treat the former as patterns, and an object with a `$` name as an operator.
+ */
 export function joinFilter({ path, values }: JoinKey): AnyDocument {
   const isSpecial = (value: DocumentValue): boolean =>
     values.length === 1 || bsonTypeOf(value) === "regex" || bsonTypeOf(value) === "object";
@@ -141,9 +145,10 @@ export function joinFilter({ path, values }: JoinKey): AnyDocument {
  * Reads the documents of a pipeline's collection. The planner gets all conditions, the sort and the limit, with the values
  * that a join has for its current document.
  *
- * Where no index serves a join, each run would read the collection again. So the runs count what they examine in vain.
- * Once that is about the size of the collection, the collection is read into a `JoinTable`, if it has room. A later run
- * takes its candidates from there, unless they are more than an earlier run had to examine.
+ * A join runs this query once for each outer document. If no index serves it, every run would scan the collection. So
+ * each run counts the documents that it examined but did not return. Once that waste reaches the size of the
+ * collection, the collection is read into a `JoinTable`, if there is memory for it. Later runs take their candidates
+ * from the table, unless the table offers more of them than the latest wasteful run examined.
  */
 export class PipelineQuery {
   /** What the next stage reads of each document. */
@@ -151,14 +156,17 @@ export class PipelineQuery {
   readonly #within: PipelineContext;
   readonly #source: DocumentSource;
   readonly #plan: QueryPlan;
-  /** Where a document must have one of the values of the join. */
+  /** The `foreignField` of the join: the path at which a document must have one of the join's current values. */
   readonly #joinPath: string | undefined;
   #explains = false;
   #latest: QueryExecution | undefined;
   #table: JoinTable | "no room" | undefined;
-  /** Documents that runs have examined in vain; infinite once a run has scanned them all. */
+  /**
+   * How many documents all runs have examined but not returned. It is infinite once a run has scanned the whole
+   * collection.
+   */
   #wasted = 0;
-  /** Documents that the latest run with such waste has examined. */
+  /** How many documents the latest wasteful run examined. */
   #examined = 0;
   #collectionRows: number | undefined;
   #isSeries: boolean | undefined;
@@ -170,7 +178,7 @@ export class PipelineQuery {
     this.#joinPath = joinPath;
   }
 
-  /** Call it before the query runs. @returns What tells afterwards how it ran. */
+  /** Turns on the recording for `explain`. Call it before the query runs, and call the returned function afterwards. */
   explaining(): () => Explanation | undefined {
     this.#explains = true;
     return () => this.#latest?.explanation;
@@ -261,11 +269,15 @@ export class PipelineQuery {
     const candidates = await this.#table.candidates(keys, this.#examined);
     if (candidates === undefined) return undefined;
     this.#within.join!.call.report.method = "hash";
-    // Where the values of the join are the only key, the table has tested them.
+    // If there is only one key, the table has already tested the join's values, and the plan need not test them again.
     return this.#resultsAmong(candidates, keys.length === 1 ? this.#plan : this.#currentPlan());
   }
 
-  /** A query sorts the names in such a value of this run, as the time series has stored them. The table would not find it. */
+  /**
+   * True if this run compares the meta field of a time series with an object whose names are not sorted. The series
+   * stores those names sorted, and a query sorts its operand to match. The table does not, so it would miss the
+   * documents.
+   */
   async #hasUnsortedMeta(): Promise<boolean> {
     this.#isSeries ??= (await this.#source.isSeries?.()) === true;
     if (!this.#isSeries) return false;
@@ -285,7 +297,10 @@ export class PipelineQuery {
     return cutting(skip, limit)(inOrder);
   }
 
-  /** The equalities of this run. The filter `$eq` finds all that the expression `$eq` does, unless the value is an array. */
+  /**
+   * Returns the equality conditions of this run, which the table can look up. Equalities in `$expr` count too: the
+   * filter `$eq` finds every document that the expression `$eq` finds, unless the value is an array.
+   */
   #keys(): JoinKey[] {
     const { filter, collation, scope } = this.#plan;
     const keys = conditionsOf(withComparisons(filter, collation, scope)).flatMap((node) => {

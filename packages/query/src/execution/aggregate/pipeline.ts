@@ -1,4 +1,7 @@
-/** Compiles a list of stages. It is rewritten first, and then those at its start that a query can answer go to the planner. */
+/**
+ * Compiles a pipeline. The stages are first reordered (rewrite-stages.ts). The leading stages that a query can answer
+ * then go to the planner (pipeline-query.ts), and each remaining stage is compiled by itself.
+ */
 import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { closestName, quote } from "@kvs/env";
 import { type StageExplanation } from "@kvs/protocol";
@@ -31,9 +34,9 @@ import { STREAM_STAGES } from "./stream-stages.ts";
 import { WINDOW_STAGES } from "./windows.ts";
 import { bytesOfAll } from "../../language/sort/sorted-runs.ts";
 
-/** As in MongoDB, but those of sub-pipelines count. */
+/** The most stages in a pipeline. The number is MongoDB's, but here the stages of sub-pipelines count too. */
 const STAGES_MAX = 1000;
-/** Sub-pipelines within each other, as in MongoDB. */
+/** The deepest nesting of sub-pipelines, as in MongoDB. */
 const NESTING_MAX = 20;
 
 const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
@@ -51,7 +54,7 @@ const STAGES: ReadonlyMap<string, Stages[string]> = new Map(
   }),
 );
 
-/** What MongoDB has and KVS refuses, with what to do instead. */
+/** The stages of MongoDB that KVS refuses, each with advice on what to use instead. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map(
   (
     [
@@ -81,14 +84,14 @@ export interface Pipeline {
   readonly stage: Stage;
   /** The query that the leading stages became, or the search of the first stage. */
   readonly query: Pick<PipelineQuery, "explaining">;
-  /** Of the stages after the query. They are filled in while it runs. */
+  /** One report for each stage after the query. The stages fill them in while the pipeline runs. */
   readonly reports: readonly StageExplanation[];
 }
 
 /**
- * Checks and compiles stages, and lets others have their turns in between.
+ * Checks and compiles stages. It may yield to the event loop between two stages.
  *
- * @param source Without one, the pipeline takes the input of its stage.
+ * @param source The collection to read. Without one, the pipeline reads the stream that its `stage` is called with.
  * @throws {KvsError} `QUERY_…`.
  */
 export async function compilePipeline(
@@ -121,7 +124,10 @@ export async function compilePipeline(
   return { stage, query: query ?? search, reports: calls.map(({ report }) => report) };
 }
 
-/** Later stages read places as the pipeline's collection does. A pipeline without one keeps the rules of its context. */
+/**
+ * Makes later `$match` stages interpret geo locations by the rules of the pipeline's collection. A pipeline without a
+ * collection keeps the rules of the enclosing pipeline.
+ */
 function filterFitting(
   { run, fitFilter }: PipelineContext,
   source: PipelineSource | undefined,
@@ -133,7 +139,7 @@ function filterFitting(
   };
 }
 
-/** MongoDB's numbers for `$out` and `$merge` within these stages. */
+/** MongoDB's error codes for an `$out` or `$merge` within each of these stages. */
 const WRITER_CODES: Readonly<Record<string, number>> = {
   $facet: 40_600,
   $lookup: 51_047,
@@ -219,7 +225,10 @@ function unknownStage(name: string, at: string): Error {
   return errorAt("QUERY_UNKNOWN_OPERATOR", at, `${quote(name)} is no stage; ${advice}`, 40_324);
 }
 
-/** The query's own count, in place of a checked `$count`, or of a `$group` that only counts all documents. */
+/**
+ * If the first stage after the query is a `$count`, or a `$group` that only counts all documents, returns a replacement
+ * that lets the query do the counting. The stage must have been compiled, so that its operand is known to be valid.
+ */
 function counting(call: StageCall, query: PipelineQuery): Stage | undefined {
   const members =
     call.name === "$count" ? [[countName(call), { $sum: 1 }] as const] : countedBy(call);
@@ -248,9 +257,12 @@ function counts([, given]: readonly [string, DocumentValue]): boolean {
   );
 }
 
-/** Counts what a stage gives, and holds the memory of each batch until the next is asked for. */
+/**
+ * Counts the documents that a stage yields, and reserves memory for each batch until the next stage asks for another.
+ */
 async function* accounted(stream: Stream, { run, report, at }: StageCall): Stream {
-  // Without a pause, the first step of the last stage calls those of all others: a thousand overflow the stack.
+  // Without this pause, the last stage's first `next` would call that of every earlier stage on one stack, and a
+  // thousand stages would overflow it.
   await Promise.resolve();
   const memory = run.memory.reserve(at);
   try {

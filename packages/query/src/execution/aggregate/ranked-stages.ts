@@ -53,7 +53,7 @@ function ranked(call: StageCall): Stage {
   return () => resultsOf(stage, setsMeta);
 }
 
-/** It is no closure, for V8 makes a new prototype for each closure of a generator. */
+/** This is a top-level function because V8 makes a new prototype for each closure of a generator function. */
 async function* resultsOf(stage: RankedStage, setsMeta: boolean): Stream {
   const { name, following, within, run, at } = stage.call;
   const isMetaOnly = name === "$searchMeta";
@@ -150,7 +150,7 @@ export class RankedStage {
   }
 }
 
-/** One run of a stage. It is a query to the list of operations, to the log of slow queries and to `explain`. */
+/** One run of a ranked stage. The list of operations, the log of slow queries and `explain` all show it as a query. */
 export class RankedRun implements ObservedQuery {
   readonly examined: QueryMeter;
   readonly #stage: RankedStage;
@@ -164,7 +164,7 @@ export class RankedRun implements ObservedQuery {
     this.#index = index;
   }
 
-  /** If this fails, the run has ended. */
+  /** Opens the search. If this throws, the run has released everything and must not be closed. */
   async open(search: RankedSearch, context: RankedContext): Promise<void> {
     this.#stage.source.observer?.begin(this);
     try {
@@ -210,7 +210,7 @@ export class RankedRun implements ObservedQuery {
     await this.#cursor!.close?.();
   }
 
-  /** The time that later stages take does not count. */
+  /** Runs one step of the search with the meter on, so that the time of later stages is not counted. */
   async #timed<T>(step: () => Promise<T>): Promise<T> {
     this.examined.start();
     try {
@@ -284,7 +284,7 @@ class StageFilter implements RankedFilter {
 
   async *documents(need: "whole" | "ids"): AsyncIterable<readonly StoredDocument[]> {
     const { source, examined } = this.#deps;
-    // Its work is part of the search, which is what the log and the list of operations show.
+    // This query is part of the search, so it gets no entry of its own in the slow log or the list of operations.
     const unobserved = { ...source, observer: undefined, slowQueries: undefined };
     const execution = new QueryExecution(this.#plan, unobserved, false);
     try {

@@ -1,17 +1,19 @@
 /**
  * Moves filters, sorts and limits towards the start of a pipeline, where they become a query that an index can serve.
  *
- * 1. A condition moves before each stage that treats documents one by one and leaves its paths alone, and before a sort.
- *    It follows a field that was only renamed. It passes a `$unionWith`, and joins the end of that stage's pipeline too.
- *    A comparison of the key of a `$group` passes that, since it keeps or drops whole groups. A condition on the unwound
- *    results of a `$lookup` moves to the end of that stage's pipeline.
+ * 1. A condition moves before a sort, and before each stage that treats documents one by one and leaves the condition's
+ *    paths alone. If a stage only renames a field, the condition takes the old name. A condition also moves before a
+ *    `$unionWith`, and a copy is appended to that stage's pipeline. A comparison with the key of a `$group` moves
+ *    before the `$group`, since it keeps or drops whole groups. A condition on the unwound results of a `$lookup` moves
+ *    to the end of the `$lookup`'s pipeline.
  * 2. A condition that can fail or is random stays where it is. Elsewhere it would see other documents.
- * 3. `$skip`, `$limit` and `$sample` move before the stages that make one document of each.
+ * 3. `$skip`, `$limit` and `$sample` move before stages that yield exactly one document for each input document.
  * 4. A `$sort` moves only if a `$limit` follows it. Without one, all documents are read anyway, and a projection before
  *    the sort makes them smaller.
  *
- * For the same input in the same order, the results are the same. A failure may disappear with the document that caused it.
- * No stage is checked here: a malformed one keeps its place in messages, and is refused when it is compiled.
+ * For the same input in the same order, the results stay the same. An error may disappear, if the document that caused
+ * it is filtered out earlier. No stage is checked here. A malformed stage is refused when it is compiled, and the
+ * message names its original position.
  */
 import { type DocumentValue, documentOf, entriesIn, isDocument } from "@kvs/codec";
 import { exactLong, isNumber } from "../../language/expression/arithmetic.ts";
@@ -27,11 +29,17 @@ import {
 import { type Effect, effectOf, groupKeysOf, unwoundJoinOf } from "./stage-effects.ts";
 import { type GivenStage, JOIN_STAGE } from "./stage.ts";
 
-/** Paths that are followed through a stage, for one list of stages: some milliseconds. Beyond that nothing more moves. */
+/**
+ * The most paths that are traced through stages for one pipeline, which takes some milliseconds. After that no
+ * condition moves.
+ */
 const STEPS_MAX = 16_384;
-/** Stages that are added to sub-pipelines. Each could get one from every later filter, and they count towards the limit of stages. */
+/**
+ * The most stages that are added to sub-pipelines. Every later filter could add one to every sub-pipeline, and the
+ * added stages count towards the limit of stages.
+ */
 const ADDED_STAGES_MAX = 32;
-/** Each rule begins at one of these. */
+/** A pipeline without any of these stages has nothing to move. */
 const MOVING_STAGES: ReadonlySet<string> = new Set([
   "$match",
   JOIN_STAGE,
@@ -40,7 +48,7 @@ const MOVING_STAGES: ReadonlySet<string> = new Set([
   "$sample",
 ]);
 
-/** A stage, with what is known of it. */
+/** A stage in the list that is being rewritten, with its effect on documents. */
 interface Place {
   stage: GivenStage;
   readonly effect: Effect | undefined;
@@ -48,7 +56,7 @@ interface Place {
   readonly filters: GivenStage[];
 }
 
-/** The stages in an order that gives the same results with less work. It changes none of those given. */
+/** Returns the stages in an order that gives the same results with less work. The given stages are not modified. */
 export function rewriteStages(given: readonly GivenStage[]): GivenStage[] {
   if (given.length < 2 || !given.some(({ name }) => MOVING_STAGES.has(name))) return [...given];
   const filtered = new FilterMoves();
@@ -65,12 +73,12 @@ function placeOf(stage: GivenStage): Place {
   return { stage, effect: effectOf(stage), filters: [] };
 }
 
-/** Conditions as they were written, and as they read at the place that they have reached. */
+/** Maps each moving condition, as the user wrote it, to the form that it has at the position it has reached. */
 type Moving = ReadonlyMap<Condition, Condition>;
 
 const NONE: Moving = new Map();
 
-/** Rules 1 and 2. */
+/** Moves the conditions of filters towards the start, by rules 1 and 2 of the header. */
 class FilterMoves {
   readonly places: Place[] = [];
   #stepsLeft = STEPS_MAX;
@@ -117,7 +125,7 @@ class FilterMoves {
     else if (staying.size > 0) this.places.push(placeOf(stageOf([...staying])));
   }
 
-  /** The conditions all of whose paths have a counterpart. */
+  /** Translates the conditions by `map`, and drops each one that has a path without a counterpart. */
   #mapped(moving: Moving, map: PathMap | undefined): Moving {
     if (map === undefined || this.#stepsLeft-- <= 0) return NONE;
     const counted: PathMap = (path, reader) =>
@@ -138,12 +146,16 @@ class FilterMoves {
     return passesAll ? (path) => path : undefined;
   }
 
-  /** The conditions on the results of a `$lookup` whose `$unwind` is at this position, as they read in its pipeline. */
+  /**
+   * If the stage at `at` unwinds the results of a `$lookup`, returns the conditions on those results, translated to the
+   * paths that they have within the `$lookup`'s pipeline.
+   */
   #intoJoin(moving: Moving, at: number): Moving {
     const lookup = this.places[at - 1]?.stage;
     const as = lookup && unwoundJoinOf(lookup, this.places[at]!.stage);
     if (as === undefined || !this.#takesStages(lookup!)) return NONE;
-    // An operator may hold an `$expr`, whose variables the `let` of the join would hide.
+    // Only conditions on fields move. A top-level operator may contain an `$expr`, and the join's `let` could shadow
+    // its variables.
     const onFields = new Map([...moving].filter(([, [name]]) => !name.startsWith("$")));
     return this.#mapped(onFields, (path) =>
       path.startsWith(`${as}.`) && path[as.length + 1] !== "$"
@@ -175,7 +187,10 @@ function isFilter(place: Place | undefined): boolean {
   return place?.stage.name === "$match" || place?.stage.name === JOIN_STAGE;
 }
 
-/** The members of a `$unionWith` or `$lookup`, a pipeline among them; `undefined` if one would hide that the stage is malformed. */
+/**
+ * Returns the members of a `$unionWith` or `$lookup`, with an empty `pipeline` added if it has none. Returns
+ * `undefined` if the stage is malformed in a way that adding a pipeline would hide.
+ */
 function membersWithPipeline({
   name,
   operand,
@@ -200,8 +215,9 @@ function addCutEarly(places: Place[], added: Place): void {
 /**
  * Rule 4. Moves the `$limit` at this position, with the skips and the sort just before it.
  *
- * The cuts cannot pass an `$unwind`, but the sort can: the stages after it then stop reading once they have enough.
- * If the `$unwind` drops no document, a further `$limit` of as many documents as the cuts read goes with the sort.
+ * `$skip` and `$limit`, the cuts, cannot move before an `$unwind`, but the sort can. The stages after the sort then
+ * stop reading once they have enough. If the `$unwind` drops no document, the sort also takes along a new `$limit` of
+ * as many documents as the cuts read.
  */
 function movePage(places: Place[], limitAt: number): void {
   let start = limitAt;

@@ -1,6 +1,7 @@
 /**
- * Lets `$group` take a document where it lies in its page, which spares its copy, its key and an evaluation. The stage's `_id`
- * is a path, a constant or an object of paths, and its inputs are paths and constants.
+ * Lets `$group` read a document directly in its page, without copying the document, building a key or evaluating
+ * expressions. This works if the `_id` is a path, a constant or an object of paths, and all inputs are paths or
+ * constants.
  *
  * Fields with the same bytes belong to the same group. So a cache finds most groups by those bytes, and decodes nothing.
  */
@@ -11,7 +12,7 @@ import { MISSING, offsetOfPath, valueEnd } from "../../plans/byte-filter.ts";
 import { type Accumulator } from "./accumulators.ts";
 import { type GroupsInMemory } from "./column-groups.ts";
 
-/** Each path walks through the document once, within one turn for a whole batch. */
+/** The most paths in a stage. Each path walks through the document once, and a whole batch is read without yielding. */
 const PATHS_MAX = 16;
 
 /** What a stage groups by. */
@@ -21,7 +22,7 @@ export interface GroupId {
   readonly members?: readonly (readonly [name: string, Evaluator])[] | undefined;
 }
 
-/** A field, or else a constant. */
+/** Where a value comes from: the field at `path`, or `constant` if there is no path. */
 interface Source {
   readonly path: readonly Uint8Array[] | undefined;
   readonly constant: Value;
@@ -31,20 +32,20 @@ interface Source {
 interface RowLayout {
   /** The parts of the `_id`, then the inputs. */
   readonly sources: readonly Source[];
-  /** Of the members of the `_id`; `undefined` if it is one value. */
+  /** The names of the members of the `_id`, or `undefined` if the `_id` is a single value. */
   readonly names: readonly string[] | undefined;
 }
 
-/** Serves one run of a stage. */
+/** Groups the encoded documents of one run of a stage. */
 export class RowGrouping {
   readonly #groups: GroupsInMemory;
   readonly #sources: readonly Source[];
   readonly #idCount: number;
   readonly #names: readonly string[] | undefined;
-  /** Where the current document has each source, or `MISSING`. */
+  /** The offset of each source's value in the current document, or `MISSING`. */
   readonly #offsets: number[];
   #cache: GroupCache | undefined;
-  /** The documents until the cache is made. */
+  /** How many more documents are grouped before the cache is made. A small input thus does not pay for the cache. */
   #uncachedLeft: number;
 
   constructor(groups: GroupsInMemory, { sources, names }: RowLayout, uncachedCount: number) {
@@ -86,7 +87,7 @@ export class RowGrouping {
     return accumulators;
   }
 
-  /** A missing value is `null`, but an object of several members leaves it out. */
+  /** Decodes the `_id`. A missing value becomes `null`, except in an object of several members, which leaves it out. */
   #idOf(bytes: Uint8Array): DocumentValue {
     const names = this.#names;
     if (names === undefined) return this.#valueOf(bytes, 0) ?? null;
@@ -115,7 +116,7 @@ export function layoutOf(
 /** `undefined` unless the expression is the path of a field, or a constant that takes no time to weigh. */
 function sourceOf(expression: Evaluator, compiler: Compiler): Source | undefined {
   const names = compiler.pathOf(expression);
-  // A text `_id` is in the key of the row.
+  // The field `_id` is excluded, because a text `_id` is stored in the row's key and not in the document's bytes.
   if (names !== undefined && names[0] !== "_id")
     return { path: names.map((name) => encodeUtf8(name)), constant: undefined };
   const constant = compiler.constantOf(expression)?.value;
@@ -125,14 +126,17 @@ function sourceOf(expression: Evaluator, compiler: Compiler): Source | undefined
 }
 
 const SLOT_BITS = 11;
-/** A UUID fits, and so do two ObjectIds. The cache takes 80 KiB. */
+/** The longest cached key, in words of 32 bits. A UUID fits, and so do two ObjectIds. The cache then takes 80 KiB. */
 const KEY_WORDS_MAX = 8;
 /** Stands for a missing field in a key. No encoded value begins with this byte. */
 const MISSING_WORD = 0xc1;
 
 /**
- * The accumulators of recent groups, by the bytes of the fields of their `_id`. A key has one slot, and replaces what was there.
- * Each field begins a new word, with its first byte lowest. Encoded values state their own lengths, so no key is the start of another.
+ * Caches the accumulators of recent groups by the encoded fields of their `_id`. Each key hashes to one slot, and
+ * evicts the key that was there.
+ *
+ * A key is packed into words, little-endian, and each field starts a new word. Encoded values state their own lengths,
+ * so no key is a prefix of another, and a slot need not store the length of its key.
  */
 class GroupCache {
   readonly #fieldCount: number;
@@ -146,7 +150,7 @@ class GroupCache {
     this.#fieldCount = fieldCount;
   }
 
-  /** @param offsets Begins with those of the fields. */
+  /** @param offsets The offsets of the fields of the `_id`. Further offsets may follow, and are ignored. */
   find(bytes: Uint8Array, offsets: readonly number[]): readonly Accumulator[] | undefined {
     const key = this.#key;
     let length = 0;

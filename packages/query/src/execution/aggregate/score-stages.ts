@@ -93,7 +93,8 @@ export function scoreStage(call: StageCall): Stage {
         return { score };
       }),
     );
-    // A sort by one key for all keeps the order, and has the disk for what does not fit in memory.
+    // `minMaxScaler` has to see every score before it yields the first. A sort by a constant key serves as the buffer:
+    // it keeps the order, and spills to disk if need be.
     const isHeld = normalization === "minMaxScaler";
     const all = isHeld ? sorted(raw, call.run, { sort: [BY_KEY], keyOf: () => [0] }) : raw;
     return withMetas(all, call, (document) => {
@@ -114,7 +115,10 @@ export function scoreStage(call: StageCall): Stage {
   };
 }
 
-/** Copies of the documents, with more in their `DocumentMeta`. The branches of a `$facet` share the originals. */
+/**
+ * Adds to the `DocumentMeta` of each document. It works on copies, because the branches of a `$facet` share the
+ * originals.
+ */
 async function* withMetas(
   input: Stream,
   { run }: StageCall,
@@ -148,12 +152,12 @@ interface Input {
 
 /** Where a document stands in one input. */
 interface Place {
-  /** Its rank for `$rankFusion`, and its score for `$scoreFusion`. */
+  /** The document's rank in `$rankFusion`, or its score in `$scoreFusion`. */
   readonly value: number;
   readonly meta: DocumentMeta | undefined;
 }
 
-/** A document that some input has found. It has no place in the others. */
+/** A document that at least one input has found. `places` has `undefined` for each input that has not found it. */
 interface Candidate {
   readonly id: DocumentValue;
   readonly places: (Place | undefined)[];
@@ -167,7 +171,7 @@ interface Fusion {
   combine(candidate: Candidate): Soon<Pick<DocumentMeta, "scoreDetails"> & { score: number }>;
 }
 
-/** MongoDB's numbers for what can be wrong with an input. */
+/** MongoDB's error codes for an input that is empty, that holds another fusion, or that changes documents. */
 interface InputCodes {
   readonly empty: number;
   readonly nested: number;
@@ -178,7 +182,11 @@ const SEARCHES: ReadonlySet<string> = new Set(["$search", "$vectorSearch"]);
 const ORDERING = ["$sort", "$sample", ...SEARCHES];
 const SELECTING = ["$match", "$skip", "$limit", "$score", ...ORDERING];
 
-/** The inputs in the order of their names. @param check Refuses stages that give no ranking of the needed kind. */
+/**
+ * Compiles the input pipelines, in the order of their names.
+ *
+ * @param check Throws if the stages of an input do not give the kind of ranking that the fusion needs.
+ */
 async function inputsOf(
   call: StageCall,
   given: { readonly pipelines: Value; readonly weights: Value; readonly codes: InputCodes },
@@ -238,7 +246,7 @@ function weightsOf(call: StageCall, given: Value, names: readonly string[]): Map
 const BY_SCORE_AND_ID: SortSpec = [{ ...BY_KEY, direction: -1 }, BY_KEY];
 const keyOfScored = (scored: StoredDocument): SortKey => [metaOf(scored)!.score, idOf(scored)];
 
-/** About what a `Candidate` takes beside its id, and a `Place` beside its highlights and details. */
+/** The approximate memory of a `Candidate` without its id, and of a `Place` without its highlights and details. */
 const PLACE_BYTES = 128;
 
 function fusing(call: StageCall, inputs: readonly Input[], begin: () => Fusion): Stage {
@@ -348,7 +356,10 @@ interface Order {
   readonly keyOf: (document: StoredDocument) => Soon<SortKey>;
 }
 
-/** `undefined` for an order whose keys are not known here, which counts as one without ties. */
+/**
+ * Returns the order of an input, or `undefined` if its sort keys are not known here. Such an input is ranked without
+ * ties.
+ */
 function orderOf({ stages, within }: Input): Order | undefined {
   const last = stages.findLast(({ name }) => ORDERING.includes(name))!;
   if (last.name === "$sort") {
@@ -471,7 +482,10 @@ type Combination = (values: readonly number[], id: DocumentValue) => Soon<number
 
 const average: Combination = (values) => values.reduce((sum, each) => sum + each) / values.length;
 
-/** The expression has the value of each input in a variable of its name, and may read the document. */
+/**
+ * Compiles `combination.expression`. It sees each input's score in a variable with that input's name, and may read the
+ * document.
+ */
 function combining(call: StageCall, inputs: readonly Input[], given: DocumentValue): Combination {
   const names = inputs.map(({ name }) => name);
   call.variables(documentOf(names.map((name) => [name, null])));
@@ -498,14 +512,17 @@ function scoreDetailsOf(input: Input, place: Place | undefined, value: number): 
   };
 }
 
-/** MongoDB's zero is an int here. */
+/** MongoDB reports a score of zero as an int, and any other score as a double. */
 function positiveOrZero(score: number): DocumentValue {
   return score > 0 ? asDouble(score) : 0;
 }
 
 // Options
 
-/** The members of an option that is an object. An absent one has none. */
+/**
+ * Checks and returns the members of an option that is an object. An absent option has no members, but `input` is
+ * required.
+ */
 function partOf(
   call: StageCall,
   members: Members,

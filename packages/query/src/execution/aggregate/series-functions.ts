@@ -55,7 +55,11 @@ function covariance(call: Call, context: Context, lostDegrees: 0 | 1): WindowFun
   };
 }
 
-/** Of the inputs that are pairs of numbers. Source: Pébay, "Formulas for Robust, One-Pass Parallel Computation of Covariances" (2008). */
+/**
+ * The covariance of those inputs that are pairs of numbers. Other inputs are ignored.
+ *
+ * Source: Pébay, "Formulas for Robust, One-Pass Parallel Computation of Covariances" (2008).
+ */
 class Covariance implements Fold<DocumentValue> {
   readonly #partition: Partition;
   readonly #lostDegrees: 0 | 1;
@@ -116,7 +120,9 @@ function isFiniteNumber(value: NumberValue): boolean {
     : Number.isFinite(toDouble(value));
 }
 
-/** The input of a function of `sortBy`, and the length of its unit. */
+/**
+ * Reads the arguments of `$derivative` and `$integral`, which treat their input as a function of the `sortBy` field.
+ */
 function curveOf(
   call: Call,
   { sortBy }: Context,
@@ -139,7 +145,12 @@ function numeric(value: Value): NumberValue | undefined {
   return isNumber(value) ? value : undefined;
 }
 
-/** @param codes MongoDB's numbers for what is no date beside a unit, a date without one, and what is neither. */
+/**
+ * Returns the `sortBy` value as a number. It must be a date if the function has a unit, and a number if it has none.
+ *
+ * @param codes MongoDB's error codes for three cases: a unit without a date, a date without a unit, and a value that is
+ *   neither a date nor a number.
+ */
 function timeOf(
   call: Call,
   value: Value,
@@ -177,7 +188,7 @@ function derivative(call: Call, context: Context): WindowFunction {
   return { input, over };
 }
 
-/** By the trapezoidal rule. */
+/** Computes `$integral` by the trapezoidal rule. */
 function integral(call: Call, context: Context): WindowFunction {
   const { input, unitMs } = curveOf(call, context);
   const bounds = boundsOf(context);
@@ -233,7 +244,7 @@ class Area implements Fold<DocumentValue> {
   }
 }
 
-/** It is computed in decimals, as in MongoDB. */
+/** Computes `$expMovingAvg` in decimal arithmetic, as MongoDB does. */
 function movingAverage(call: Call, context: Context): WindowFunction {
   checkPositional(call, context);
   const members = call.members(["input"], ["N", "alpha"]);

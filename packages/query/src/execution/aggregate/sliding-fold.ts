@@ -6,24 +6,27 @@ import { type Bounds, type Partition } from "./window-function.ts";
 /** A computation that takes the rows of a window in their order. */
 export interface Fold<T> {
   add(position: number): unknown;
-  /** Continues as if it were given the rows of another fold, which follow its own. The other stays as it is. */
+  /** Adds the rows of another fold, which directly follow the rows of this one. The other fold is not changed. */
   append(later: this): void;
   result(): T;
   /** How many values it holds, if that grows with its rows. */
   readonly size?: number;
 }
 
-/** Rows between two folds that are kept. A window of up to twice as many rows is folded anew. */
+/** A suffix is kept for every `STRIDE` rows. A window of up to twice as many rows is simply folded from scratch. */
 const STRIDE = 32;
-/** What a fold that is kept takes, and each value in it. The values themselves belong to the rows. */
+/**
+ * The memory of a kept fold, and of each reference to a value in it. The values themselves are counted with the rows.
+ */
 const FOLD_BYTES = 512;
 const VALUE_BYTES = 128;
 
 /**
- * The result for each window, for positions that ascend.
+ * Returns a function that computes the result of the window at a position. It must be called with ascending positions.
  *
- * A window that has only grown at its end continues the one before. Any other would have to take rows out, which `$max`
- * cannot do, and which leaves the rounding error of a large number in a sum for good. So it is put together from parts:
+ * If a window has only grown at its end, the previous fold continues. Any other window would have to remove rows from
+ * that fold. `$max` cannot do that, and a sum would keep the rounding error of a large number after the number has
+ * left. So such a window is put together from parts:
  *
  *     from            middle                to
  *       | rest | suffix |        back        |
@@ -62,11 +65,11 @@ class WindowParts<T> {
   readonly #start: () => Fold<T>;
   readonly #memory: Reservation;
   readonly #wait: () => Promise<void> | undefined;
-  /** The fold at `n` has the last `(n + 1) * STRIDE` rows before `#middle`. */
+  /** The fold at index `n` covers the last `(n + 1) * STRIDE` rows before `#middle`. */
   #suffixes: Fold<T>[] = [];
   #suffixBytes = 0;
   #middle = -1;
-  /** It has the rows from `#middle` to `#end`. */
+  /** The fold of the rows from `#middle` to `#end`. */
   #back: Fold<T> | undefined;
   #end = -1;
 
@@ -89,7 +92,10 @@ class WindowParts<T> {
     return fold;
   }
 
-  /** Makes the suffixes of a window, as many as have room. The rows before those are added for each window. */
+  /**
+   * Moves `#middle` to the end of a window, and builds as many of its suffixes as fit in memory. Rows that no suffix
+   * covers are added one by one for each window.
+   */
   async #divide(from: number, to: number): Promise<void> {
     this.#memory.add(-this.#suffixBytes);
     [this.#suffixes, this.#suffixBytes] = [[], 0];

@@ -8,10 +8,10 @@ import { unwindOptions } from "./stream-stages.ts";
 
 /** The effect of a stage that treats each document by itself, and keeps their order. */
 export interface Effect {
-  /** How many documents it makes of each. */
+  /** How many documents the stage yields for each input document. */
   readonly makes: "one" | "at least one" | "any number";
   /**
-   * The path of the input that tells a filter, or a sort, the same as this path of the output.
+   * Translates a path of the stage's output to the path of its input that gives a filter or a sort the same answer.
    *
    * @returns `undefined` if the stage may change what is there.
    */
@@ -27,7 +27,10 @@ export function effectOf({ name, operand }: GivenStage): Effect | undefined {
   return EFFECTS.get(name)?.(operand);
 }
 
-/** For a `$group`: the field that all documents of a group have equal values in, where `_id` or a member of it is a copy of one. */
+/**
+ * Translates paths through a `$group`. If `_id`, or a member of it, is a copy of a top-level field, then all documents
+ * of a group have equal values in that field. So a comparison with that part of the `_id` can test the field instead.
+ */
 export function groupKeysOf({ operand }: GivenStage): PathMap {
   const id = isDocument(operand) ? memberOf(operand, "_id") : undefined;
   const keys = new Map(leavesOf({ _id: id ?? null }));
@@ -38,7 +41,10 @@ export function groupKeysOf({ operand }: GivenStage): PathMap {
   };
 }
 
-/** Where an `$unwind` makes a document for each result of the `$lookup` before it, and no other: the path of that result. */
+/**
+ * Returns the `as` path of a `$lookup` if the `$unwind` after it yields exactly one document for each joined document,
+ * and nothing else. Otherwise returns `undefined`.
+ */
 export function unwoundJoinOf(lookup: GivenStage, unwind: GivenStage): string | undefined {
   if (lookup.name !== "$lookup" || unwind.name !== "$unwind") return undefined;
   const as = new Map(entriesIn(lookup.operand)).get("as");
@@ -63,7 +69,10 @@ const EFFECTS: ReadonlyMap<string, (operand: DocumentValue) => Effect> = new Map
 
 /** A name in a path that a filter may take for a position in an array. */
 const POSITION = /\.\d+(?:\.|$)/u;
-/** An expression that is a top-level field. A longer path makes an array of what it finds in one, which a filter tells apart. */
+/**
+ * Matches an expression that names a top-level field. A longer path does not count as a copy: if it passes through an
+ * array, the expression builds a new array, on which a filter may answer differently.
+ */
 const PLAIN_FIELD = /^\$[^$.]+$/u;
 
 function replacing(): Effect {
@@ -109,7 +118,8 @@ function projecting(operand: DocumentValue): Effect {
     if (!named.every(([, value]) => flagOf(value) === true)) return renamed(path, named);
     const [included] = named.find(([own]) => isWithin(path, own)) ?? [];
     if (included === undefined) return undefined;
-    // Including `a.b` drops the elements of `a` that are no objects. A sort takes those for null, and positions shift.
+    // Including `a.b` drops the elements of `a` that are not objects. That changes a sort, which treats such elements
+    // as null, and it shifts the positions of the other elements.
     const isSame = !included.includes(".") || (reader !== "sort" && !POSITION.test(included));
     return isSame ? path : undefined;
   };
@@ -145,7 +155,10 @@ function byTopName(leaves: readonly Leaf[]): ReadonlyMap<string, readonly Leaf[]
   return byName;
 }
 
-/** The path within the field that its top-level name is a copy of, if it is one. */
+/**
+ * If the stage sets the path's top-level field to a copy of another field, returns the same path within that other
+ * field.
+ */
 function renamed(path: string, [leaf]: readonly Leaf[]): string | undefined {
   const [name, value] = leaf!;
   const isCopy = !name.includes(".") && typeof value === "string" && PLAIN_FIELD.test(value);

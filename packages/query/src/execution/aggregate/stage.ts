@@ -1,6 +1,8 @@
 /**
- * What stages are written with. Documents pass from stage to stage encoded, in batches. So the memory between stages is
- * known exactly, a stage decodes only the members that it reads, and joins copy bytes.
+ * The types and helpers that all stages share.
+ *
+ * Documents pass from stage to stage encoded, in batches. So the memory between stages is known exactly, a stage
+ * decodes only the members that it reads, and joins copy bytes.
  */
 import {
   type AnyDocument,
@@ -56,13 +58,19 @@ import {
   withMeta,
 } from "../../language/document-meta.ts";
 
-/** Documents, some at a time. Whoever stops reading ends the stream, as `for await` does. */
+/** Batches of documents. A reader that stops early must end the stream, as `for await` does. */
 export interface Stream extends AsyncIterable<readonly StoredDocument[]> {
-  /** Of the query at the start of a pipeline. Call it before reading. */
+  /**
+   * Only the query at the start of a pipeline has this. It lets the next stage take documents straight from their
+   * pages, through the sink. Call it before reading the stream.
+   */
   readonly offerTo?: (sink: Sink) => void;
 }
 
-/** A compiled stage or pipeline. In a sub-pipeline it is called again for each document, after the last stream has ended. */
+/**
+ * A compiled stage or pipeline. A sub-pipeline is called once for each outer document, after its previous stream has
+ * ended.
+ */
 export type Stage = (input: Stream) => Stream;
 
 /** Compilers of stages, by name. */
@@ -76,8 +84,9 @@ export interface GivenStage {
 }
 
 /**
- * The stage that tests the `foreignField` of a `$lookup`, which is its operand, for the values of the current document.
- * A `$lookup` puts it before its pipeline. The gateway writes it itself, after the stages of a view.
+ * An internal stage that carries the equality of a `$lookup`. Its operand is the `foreignField`, and it keeps the
+ * documents that have one of the outer document's values there. A `$lookup` puts this stage at the start of its
+ * sub-pipeline, unless the sub-pipeline has one already: the MongoDB gateway places it after the stages of a view.
  */
 export const JOIN_STAGE = "$_join";
 
@@ -86,7 +95,7 @@ type Report = { -readonly [Name in keyof StageExplanation]: StageExplanation[Nam
 /** A stage that runs a sub-pipeline for each of its documents. */
 export interface Join {
   readonly call: StageCall;
-  /** What `JOIN_STAGE` looks for now; `undefined` in a join without a `foreignField`. */
+  /** The `localField` values of the current outer document, or `undefined` in a join without a `foreignField`. */
   values: readonly DocumentValue[] | undefined;
 }
 
@@ -95,19 +104,22 @@ export interface PipelineSource extends Pick<FindQuery, "hint" | "comment"> {
   readonly collection: string;
 }
 
-/** Where a pipeline stands. */
+/** The surroundings in which a pipeline or sub-pipeline is compiled and run. */
 export interface PipelineContext {
   readonly run: PipelineRun;
-  /** Absent if the pipeline takes the input of its stage. */
+  /**
+   * The collection that the pipeline reads. It is absent if the pipeline reads an input stream, as a branch of `$facet`
+   * does.
+   */
   readonly source?: PipelineSource | undefined;
-  /** Gives the filter of a `$match` that is no part of a query the rules of the collection from which its documents come. */
+  /** Applies the geo rules of the source collection to a `$match` that has not become part of the query. */
   readonly fitFilter?: ((plan: QueryPlan) => Promise<QueryPlan>) | undefined;
-  /** The names that `$meta` has anywhere in the outermost pipeline. */
+  /** The kinds of metadata that some `$meta` reads, anywhere in the outermost pipeline. */
   readonly metaNames: () => ReadonlySet<keyof DocumentMeta>;
   /** Set for the pipelines of `collection.search`, whose scores of vectors are not those of Atlas. */
   readonly hasNativeScores?: true;
   readonly collation: Collation | undefined;
-  /** It has every variable from the start. A join changes their values for each document. */
+  /** The scope holds the name of every variable from the start. A join sets their values for each outer document. */
   readonly scope: ExpressionScope & { readonly variables: Map<string, DocumentValue> };
   /** The stages whose sub-pipeline this is, the outermost first. */
   readonly parents: readonly string[];
@@ -115,7 +127,7 @@ export interface PipelineContext {
   readonly join?: Join | undefined;
   /** The report of the outermost among those stages. It counts what the queries within it examine. */
   readonly outermost?: Report | undefined;
-  /** Compiles a sub-pipeline: of a collection, or else of the input of its stage. */
+  /** Compiles a sub-pipeline that reads `collection`, or its input stream if no collection is given. */
   readonly compile: (
     stages: readonly GivenStage[],
     within: PipelineContext,
@@ -123,7 +135,9 @@ export interface PipelineContext {
   ) => Promise<Stage>;
 }
 
-/** One use of a stage. */
+/**
+ * One occurrence of a stage in a pipeline: its operand, its context, and helpers that check and compile its arguments.
+ */
 export class StageCall extends Call {
   readonly within: PipelineContext;
   readonly run: PipelineRun;
@@ -161,14 +175,18 @@ export class StageCall extends Call {
     );
   }
 
-  /** The names of a path that `read` is to decode. */
+  /** Checks a path and splits it into names, and makes `read` decode the path's top-level field. */
   path(given: Value, what: string, mongoCode?: number): readonly string[] {
     const names = this.outputPath(given, what, mongoCode);
     this.compile(`$${names[0]}`, what);
     return names;
   }
 
-  /** @param mongoCode That of a value that is no text. */
+  /**
+   * Checks a path and splits it into names.
+   *
+   * @param mongoCode MongoDB's error code for a path that is not a string.
+   */
   outputPath(given: Value, what: string, mongoCode = 14): readonly string[] {
     if (typeof given === "string") return fieldNames(given, this.at);
     throw this.malformed(
@@ -177,7 +195,7 @@ export class StageCall extends Call {
     );
   }
 
-  /** A sort whose fields `read` decodes. Stages take only 1 and -1. */
+  /** Parses a sort, and makes `read` decode its fields. In a stage, a direction is 1, -1 or a `$meta` score. */
   order(given: Value): SortSpec {
     const fields = isDocument(given) ? entriesOf(given) : [];
     if (fields.length === 0)
@@ -212,7 +230,7 @@ export class StageCall extends Call {
     throw errorAt("QUERY_UNSUPPORTED", this.at, problem, 31_138);
   }
 
-  /** A number of any type that is an integer of at least `min`. */
+  /** Checks that a value is a whole number of at least `min`, of any numeric type, and returns it. */
   count(given: Value, min: number, mongoCode: number): number {
     const count = exactLong(given);
     if (count !== undefined && count >= min) return Number(count);
@@ -259,7 +277,10 @@ export class StageCall extends Call {
     throw errorAt("QUERY_UNSUPPORTED", this.at, problem, 238);
   }
 
-  /** The context of a sub-pipeline or of expressions with more variables. `enter` gives them their values. */
+  /**
+   * Makes the context for a sub-pipeline, or for expressions with further variables. `enter` gives the variables their
+   * values.
+   */
   inner(variables: Iterable<string> = []): PipelineContext {
     const { within } = this;
     const all = new Map(within.scope.variables);
@@ -341,7 +362,10 @@ export function planWithin(
   return plan;
 }
 
-/** Bytes at which a batch is passed on: each of a thousand stages may hold one. */
+/**
+ * A batch is passed on when it reaches this size. The size is small because each of a thousand stages may hold one
+ * batch.
+ */
 const BATCH_BYTES: number = 64 << 10;
 const BATCH_DOCUMENTS = 256;
 
@@ -368,7 +392,10 @@ export class Output {
   }
 }
 
-/** A stream of what each item becomes; `undefined` drops it. An item passes its `DocumentMeta` on. */
+/**
+ * Maps each item to a document, or drops the item if `map` returns `undefined`. The document inherits the item's
+ * `DocumentMeta`.
+ */
 export async function* mapped<T>(
   input: AsyncIterable<Iterable<T>> | readonly Iterable<T>[],
   run: PipelineRun,
@@ -408,10 +435,10 @@ export async function visitAll(
   }
 }
 
-/** The input of a pipeline that reads by itself. */
+/** The empty input for a pipeline that reads a collection or makes its own documents. */
 export const NO_INPUT: Stream = { async *[Symbol.asyncIterator]() {} };
 
-/** Bytes that become characters in one call. */
+/** The most bytes that are passed as arguments to one call of `String.fromCharCode`. */
 const CALL_BYTES = 4096;
 
 /** A key for a `Map`, equal exactly for values that compare as equal. */
@@ -431,12 +458,12 @@ export function keyOf(given: DocumentValue, collation: Collation | undefined): s
   return key;
 }
 
-/** About what a held value takes. */
+/** Estimates the heap memory of a decoded value. */
 export function heapBytes(value: Value): number {
   return value === undefined ? 0 : 32 + sizeOf(value);
 }
 
-/** About what a `Map` takes for an entry with this key. */
+/** Estimates the heap memory of a `Map`'s entry with this key. */
 export function keyBytes(key: string | number): number {
   return typeof key === "string" ? 64 + key.length : 48;
 }

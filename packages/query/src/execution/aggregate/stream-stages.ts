@@ -40,7 +40,7 @@ import {
 } from "./stage.ts";
 import { metaOf, withMeta } from "../../language/document-meta.ts";
 
-/** The stages that make one document of each. */
+/** The stages that yield exactly one document for each input document. */
 const RESHAPES: readonly string[] = [
   "$set",
   "$addFields",
@@ -81,7 +81,8 @@ export function matching(call: StageCall, filter: AnyDocument): Stage {
   const plan = planWithoutIndex(call, filter);
   let stage: Stage | undefined;
   return async function* (input) {
-    // A feed may wait before its collection exists, so the rules are looked up at the first run.
+    // A change feed may be opened before its collection exists, so the collection's geo rules are looked up at the
+    // first run.
     stage ??= filtering(run, (await within.fitFilter?.(plan)) ?? plan);
     yield* stage(input);
   };
@@ -103,7 +104,7 @@ export function planWithoutIndex(call: StageCall, filter: AnyDocument): QueryPla
 export function filtering(run: PipelineRun, plan: QueryPlan): Stage {
   const execution = new QueryExecution(plan, run.noSource, false);
   return async function* (input) {
-    // An invalid shape or regular expression is an error also where no document comes.
+    // An invalid geo shape or regular expression must raise its error even if the input is empty.
     if (plan.lists.length > 0) await execution.matching([]);
     for await (const some of input) {
       const found = await execution.matching(some);
@@ -122,7 +123,10 @@ function reshape(call: StageCall): Stage {
   return (input) => mapped(input, run, (document) => run.read(document, names, change));
 }
 
-/** The members to decode for a checked `$project` that only includes fields and adds `$meta`; `undefined` for any other. */
+/**
+ * If a valid `$project` only includes fields and adds `$meta`, returns the members that have to be decoded for it.
+ * Returns `undefined` for any other projection.
+ */
 function namesKeptBy(projection: DocumentValue): MemberNames | undefined {
   const names = new Set<string>();
   for (const [path, value] of entriesIn(projection)) {
@@ -187,7 +191,10 @@ function sort(call: StageCall): Stage {
   return sortedBy(call, call.order(call.operand));
 }
 
-/** How many documents these stages read at most. They check their operands themselves. */
+/**
+ * Returns the most documents that these stages will read, judging by their leading `$skip`s and `$limit`. The operands
+ * are not checked here, because each stage checks its own.
+ */
 export function wantedBy(stages: readonly GivenStage[]): number {
   let skipped = 0;
   for (const { name, operand } of stages) {
@@ -252,7 +259,7 @@ function unwind(call: StageCall): Stage {
   return (input) => mapped(elements(input), call.run, indexed);
 }
 
-/** A document with one element in the place of its array, and the position of that. */
+/** A copy of a document in which one element replaces the array, and the index of that element. */
 type Unwound = readonly [document: Uint8Array, position: bigint | null];
 
 const NULL = encodeDocument(null);
@@ -317,7 +324,8 @@ function documents(call: StageCall): Stage {
   return async function* () {
     const evaluation = new Evaluation({}, call.within.scope);
     const list = call.array(evaluation.weigh(evaluate(evaluation)), 5_858_203);
-    memory.release(); // of the call before, in a sub-pipeline
+    // In a sub-pipeline this stage runs many times, so release the list of the previous run.
+    memory.release();
     memory.add(heapBytes(list));
     yield* mapped([list], call.run, (value) => {
       if (!isDocument(value)) throw call.needs("an array of objects", value, 40_228);

@@ -1,4 +1,7 @@
-/** What the functions of `$setWindowFields` are written with: the rows of a partition, and windows on them. */
+/**
+ * The types and helpers that the functions of `$setWindowFields` share: the rows of a partition, and the bounds of
+ * windows.
+ */
 import { type DocumentValue, compareValues, isDate } from "@kvs/codec";
 import { exactInt, isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { UNITS } from "../../language/expression/calendar.ts";
@@ -18,21 +21,24 @@ export interface Row {
   readonly document: StoredDocument;
   /** The partition's value, and then the key of `sortBy`. */
   readonly key: SortKey;
-  /** One for each field of the output. */
+  /** The document's input to the function of each output field. */
   readonly inputs: readonly Value[];
 }
 
 /** One field of the output. */
 export interface WindowFunction {
   readonly input: Evaluator;
-  /** @returns What gives the value for each position, from the first to the last. */
+  /**
+   * Returns a function that computes the field at a position. It is called for each position in order, from first to
+   * last.
+   */
   over(partition: Partition): (position: number) => Soon<Value>;
 }
 
 /** What one function sees of the rows. */
 export interface Partition {
   readonly rows: readonly Row[];
-  /** It is given back with the rows. */
+  /** The function may reserve memory here. The stage releases it when the partition ends. */
   readonly memory: Reservation;
   inputAt(position: number): Value;
 }
@@ -41,7 +47,7 @@ export interface Partition {
 export interface Context {
   readonly stage: StageCall;
   readonly sortBy: SortSpec;
-  /** As it is written beside the function. */
+  /** The `window` that the user wrote beside the function, not yet checked. */
   readonly window: Value;
 }
 
@@ -63,7 +69,7 @@ export type Bounds = (
   position: number,
 ) => readonly [from: number, to: number];
 
-/** @param holdsOwnRow Refuses a window without the row that it belongs to. */
+/** @param holdsOwnRow If true, a window that does not include the current document is refused. */
 export function boundsOf(context: Context, holdsOwnRow = false): Bounds {
   const { stage, window = {} } = context;
   const call = new Call("window", window, `${stage.at}.window`, stage.compiler);
@@ -150,7 +156,8 @@ function rangeBounds(
         unit === undefined ? 5_429_414 : 5_429_513,
       );
     const end = (bound: 0 | 1): number => {
-      if (range[bound] === "current") return position + bound; // the document itself, without its equals
+      // The bound "current" means this very document, not others with an equal sort key.
+      if (range[bound] === "current") return position + bound;
       const limit = limits[bound]?.evaluate(value, scope);
       if (limit === undefined) return bound * rows.length;
       return firstIndex(

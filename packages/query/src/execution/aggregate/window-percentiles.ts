@@ -37,7 +37,7 @@ export function windowPercentiles(call: Call, context: Context): WindowFunction 
 }
 
 /**
- * Some of the numbers of a partition, in ascending order. A change and a look-up take a logarithmic time.
+ * The numbers of the current window, which can be read by rank. Adding, removing and reading take logarithmic time.
  *
  * Source: Fenwick, "A New Data Structure for Cumulative Frequency Tables" (1994).
  */
@@ -45,7 +45,10 @@ class RankedNumbers {
   length = 0;
   /** All numbers of the partition. */
   readonly #sorted: Float64Array;
-  /** At `n`, how many are held of the `n & -n` sorted numbers that end with the `n`th. Equal numbers count at the first of them. */
+  /**
+   * A Fenwick tree. Entry `n` covers the `n & -n` sorted numbers that end with the `n`th, and counts how many of them
+   * are in the window. Equal numbers are all counted at the position of the first.
+   */
   readonly #counts: Int32Array;
 
   constructor(all: Float64Array) {

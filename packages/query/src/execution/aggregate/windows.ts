@@ -207,7 +207,8 @@ function accumulating(call: Call, context: Context): WindowFunction {
   const isMoving = entriesOf(window as AnyDocument).some(
     ([, given]) => isArray(given) && given[0] !== "unbounded",
   );
-  // In a window MongoDB gives null for a deviation that is NaN, and in a moving one the narrowest integer for a sum.
+  // Two results differ from those of `$group`, as in MongoDB. A standard deviation of NaN becomes null. In a window
+  // whose start moves, a sum of integers gets the narrowest integer type that holds it.
   const adjusted = (result: DocumentValue): DocumentValue => {
     if (call.name.startsWith("$stdDev") && Number.isNaN(result)) return null;
     return isMoving && call.name === "$sum" && typeof result === "bigint"
@@ -241,7 +242,10 @@ class Accumulated implements Fold<DocumentValue> {
     this.#adjusted = adjusted;
   }
 
-  /** `$mergeObjects` holds its values in one object. */
+  /**
+   * Counts the saved values, and also the members of the first, because `$mergeObjects` saves all its values in one
+   * object.
+   */
   get size(): number {
     const saved = this.#accumulator.save();
     return saved.length + entriesIn(saved[0]).length;

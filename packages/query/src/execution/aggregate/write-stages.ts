@@ -36,14 +36,14 @@ export interface Target {
   modify(operations: readonly Modification[]): Promise<void>;
 }
 
-/** A compiled last stage. */
+/** A compiled `$out` or `$merge`. */
 export interface Writer {
   readonly collection: string;
   /** Whether its results replace all documents of the collection. */
   readonly isOut: boolean;
   /** Checks or empties the collection, before the first results. */
   begin(target: Target): Promise<void>;
-  /** It may be called again with the same results, after their commit has failed. */
+  /** Writes a batch of results. If their commit fails, it may be called again with the same results. */
   write(results: readonly StoredDocument[], target: Target): Promise<void>;
 }
 
@@ -78,7 +78,7 @@ function insertion({ run }: StageCall, document: StoredDocument, target: Target)
 const WHEN_MATCHED: readonly Value[] = ["merge", "replace", "keepExisting", "fail"];
 const WHEN_NOT_MATCHED: readonly Value[] = ["insert", "discard", "fail"];
 
-/** What becomes of a stored document that a result matches. */
+/** Computes the new content of a stored document from that document and the result that matches it. */
 type Change = (stored: AnyDocument, result: AnyDocument) => Soon<DocumentValue>;
 
 class Merge implements Writer {
@@ -145,7 +145,11 @@ class Merge implements Writer {
     }
   }
 
-  /** The fields must name one document at most. @returns Whether they must not be null. */
+  /**
+   * Checks that a unique index covers exactly the fields `on`, so that a result matches at most one document.
+   *
+   * @returns True if that index is sparse. A result must then have a value other than null in each of the fields.
+   */
   async #requireIndex(source: DocumentSource): Promise<boolean> {
     const { within } = this.#call;
     const wanted = new Set(this.#on.map((path) => path.join(".")));
@@ -193,7 +197,10 @@ class Merge implements Writer {
     return this.#whenNotMatched === "insert" ? insertion(call, result, target) : undefined;
   }
 
-  /** `undefined` for a result that gets a new `_id`, and so matches nothing. */
+  /**
+   * Returns the filter for the document that a result matches, or `undefined` if `on` includes `_id` and the result has
+   * none. Such a result gets a new `_id`, so it matches nothing.
+   */
   #filterFor(members: AnyDocument): Map<string, object> | undefined {
     const filter = new Map<string, object>();
     for (const path of this.#on) {

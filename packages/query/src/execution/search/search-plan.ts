@@ -1,4 +1,4 @@
-/** The options of `collection.search`, checked, and the stages of pipelines that they stand for. */
+/** Checks the options of `collection.search`, and translates them to stages of pipelines. */
 import {
   type AnyDocument,
   type DocumentValue,
@@ -23,10 +23,12 @@ import type { GivenStage } from "../aggregate/stage.ts";
 /** Options as they were sent: exact values of any type. */
 export type Given<Options> = { readonly [Name in keyof Options]?: DocumentValue };
 
-/** The place of all stages in messages. Users have written no pipeline, so `search.ts` takes it out of them. */
+/**
+ * The position that error messages give for every stage. The user wrote no pipeline, so search.ts removes it from them.
+ */
 export const PLACE = "search";
 
-/** A client gathers all hits in one array. */
+/** The most hits on one page. It is bounded because a client gathers them all in one array. */
 const LIMIT_MAX = 10_000;
 const NEAREST_DEFAULT = 100;
 const NEAREST_MAX = 10_000;
@@ -80,10 +82,13 @@ const WEIGHTS = new KnownOptions<Given<{ text: 0; vector: 0 }>>("weights", {
   vector: true,
 });
 
-/** A part of the order of all hits. Its documents follow those of the parts before it, which it may have again. */
+/**
+ * One part of the ranking of all hits. Its documents rank after those of the earlier parts. It may repeat documents of
+ * those parts, and the reader skips them.
+ */
 export interface RankingPart {
   readonly stages: readonly GivenStage[];
-  /** If it has fewer documents, no later part has further ones. */
+  /** If fewer hits than this are known after the part, the matches are exhausted, and later parts need not run. */
   readonly size: number;
 }
 
@@ -94,12 +99,15 @@ export class SearchPlan {
   readonly hasVector: boolean;
   readonly skip: number;
   readonly limit: number;
-  /** The documents that match the vector. It does not depend on `skip`, so that all pages have the same matches. */
+  /**
+   * How many nearest documents count as matches of the vector. It does not depend on `skip`, so all pages have the same
+   * matches.
+   */
   readonly nearest: number;
   readonly sort: readonly (readonly [path: string, direction: DocumentValue])[];
   readonly wantsTotal: boolean;
   readonly wantsHighlights: boolean;
-  /** As `$search` takes them, each under its path. */
+  /** The facets in the form that `$search` takes, each with its path. */
   readonly facets: readonly (readonly [path: string, facet: AnyDocument])[];
   readonly #given: Given<SearchQuery>;
 
@@ -128,7 +136,10 @@ export class SearchPlan {
     return stageOf("$match", this.#given.filter ?? {});
   }
 
-  /** @param more Further members of the operand. With `facet`, the operator goes into that. */
+  /**
+   * @param more Further members of the operand of `$search`. If it has `facet`, the search operator is nested within
+   *   that.
+   */
   textStage(more: { readonly [name: string]: DocumentValue | undefined } = {}): GivenStage {
     const { index, filter, highlight } = this.#given;
     const { facet, ...others } = more;
@@ -154,7 +165,10 @@ export class SearchPlan {
     });
   }
 
-  /** A sort is of all matches, so it takes the whole ranking of the words. */
+  /**
+   * The stage that fuses the rankings by words and by vector. A sort applies to all matches, so with a sort the ranking
+   * by words is not cut off at `nearest`.
+   */
   fusionStage(): GivenStage {
     const cut = this.sort.length > 0 ? [] : [stageOf("$limit", this.nearest)];
     const [text, vector] = [[this.textStage(), ...cut], [this.vectorStage(this.nearest)]].map(
@@ -167,11 +181,13 @@ export class SearchPlan {
   }
 
   /**
-   * The order of a search with a vector and without a sort, as far as its first `end` hits. `end` decides only where it is cut:
-   * a page that asked for longer rankings would get another order, and so would repeat and lose hits of the page before it.
+   * Returns the parts that rank the first `end` hits of a search that has a vector and no sort. `end` decides only
+   * where the ranking is cut off, never its order. If a later page fused longer rankings, it would get another order,
+   * and would repeat or lose hits of the page before it.
    *
-   * With words, the fusion is followed by their other matches. A vector alone is searched for again and again, for twice as many
-   * documents each time, because an approximate search for more documents may also find nearer ones.
+   * With words, the fused hits come first, and the remaining matches of the words follow. With a vector alone, the
+   * search is repeated for twice as many documents each time. One large search would not do: it is approximate, so it
+   * may find nearer documents that the smaller search of an earlier page missed.
    */
   rankingParts(end: number): RankingPart[] {
     const cut = stageOf("$limit", end);
@@ -218,12 +234,15 @@ export function stageOf(
   return { name, operand: isDocument(operand) ? present(operand) : operand, at: PLACE };
 }
 
-/** Without the members that are `undefined`. */
+/** Returns a document of those members that are not `undefined`. */
 function present(members: object): AnyDocument {
   return documentOf(entriesOf(members as AnyDocument));
 }
 
-/** Those that the plan only passes on. A stage would refuse them, too, but under the names of Atlas Search. */
+/**
+ * Checks the options that the plan only passes on. The stages would refuse bad values too, but their messages would use
+ * the names of Atlas Search, which the user did not write.
+ */
 function checkOptions(given: Given<SearchQuery>): void {
   for (const name of ["total", "fuzzy", "prefix", "exhaustive"] as const)
     checkFlag(name, given[name]);

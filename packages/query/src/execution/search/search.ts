@@ -8,7 +8,8 @@
  * | both      | the union of those two                    | `$rankFusion`          |
  * | neither   | those of the filter                       | the plan of the filter |
  *
- * All pages are cut from one order, in which equal scores go by their ids. `SearchPlan.rankingParts` has that of a vector.
+ * All pages are cut from the same order, in which hits with equal scores are ordered by id. `SearchPlan.rankingParts`
+ * explains how a search by vector keeps that order from page to page.
  *
  * The search index sorts and counts by the fields whose values it holds. For other fields the documents are read.
  */
@@ -73,14 +74,14 @@ export async function* searchResults(request: SearchRequest, run: PipelineRun): 
   }
 }
 
-/** A stage without the option `highlight` makes none. */
+/** Highlights always count as wanted. A stage still makes them only if it has the option `highlight`. */
 const META_NAMES: ReadonlySet<keyof DocumentMeta> = new Set(["searchHighlights"]);
 const PLACE_IN_MESSAGE = new RegExp(`^at ${PLACE}\\b\\S*(?: … \\S*)?[:,] `, "u");
 
 function withoutPlace(error: unknown): unknown {
   if (!isKvsError(error) || !PLACE_IN_MESSAGE.test(withoutCode(error))) return error;
   const { code, outcome, retryable, details } = error;
-  // Such a message does not say what it is about, so it keeps the name of the option.
+  // A message that begins with "expected" does not name its subject, so it keeps the name of the option.
   const message = withoutCode(error)
     .replace(/^at \S*\.(\w+): (?=expected )/u, "$1: ")
     .replace(PLACE_IN_MESSAGE, "");
@@ -176,7 +177,8 @@ class Search {
       !hasVector &&
       this.#within.collation === undefined &&
       (await this.#indexHolds(sort.map(([path]) => path)));
-    // `$sort` keeps equal documents in the order of their scores, and the index has to be told so.
+    // `$sort` is stable, so it keeps equal documents in the order of their scores. A sort by the index needs the score
+    // as an explicit last key.
     if (!isByIndex) return [this.#firstStage(), stageOf("$sort", documentOf(sort)), ...page];
     const thenByScore = documentOf([...sort, ["$meta", { $meta: "searchScore" }]]);
     return [plan.textStage({ sort: thenByScore }), ...page];
@@ -246,7 +248,7 @@ class Search {
     };
   }
 
-  /** Of the matches of the words, and of those nearest documents that are not among them. */
+  /** Counts the union of the documents that match the words and those that are nearest to the vector. */
   async #countUnion(): Promise<Counts> {
     const plan = this.#plan;
     const { run } = this.#within;
