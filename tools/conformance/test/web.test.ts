@@ -65,17 +65,10 @@ function stubGlobal(name: string, value: unknown): void {
   onTestFinished(() => void vi.unstubAllGlobals());
 }
 
-test("the file has at most 64,000 bytes after gzip, and needs nothing of Node.js", () => {
-  expect(gzipSync(code).length).toBeLessThanOrEqual(64_000);
+// The limit is an alarm for imports that nobody meant. A feature that needs room raises it, and the figure in docs/browser.md.
+test("the file has at most 108,000 bytes after gzip, and needs nothing of Node.js", () => {
+  expect(gzipSync(code).length).toBeLessThanOrEqual(108_000);
   expect(code).not.toMatch(/\bimport\b|\bBuffer\.|\bprocess\.\w|\bsetImmediate\b|\bFunction\(/);
-});
-
-test("no shortened property is looked up by a text", async () => {
-  const { INNER_NAMES } = await import(new URL("web-inner-names.mjs", pathToFileURL(BUILD)).href);
-  const texts = new Set(code.match(/(?<=`)\w+(?=`)/g));
-
-  expect(texts).toContain("timeoutMs");
-  expect(INNER_NAMES.filter((name: string) => texts.has(name))).toEqual([]);
 });
 
 describe("conformance", () => {

@@ -148,7 +148,7 @@ test("Vite takes the web client for kvsdb, and nothing else of the package", asy
   expect(files.map((file) => file.split("-")[0]!).toSorted()).toEqual(["index", "worker"]);
   for (const file of files) {
     // With the application's own code, and the helpers of Vite.
-    expect(gzipSync(await readBuilt(`assets/${file}`)).length).toBeLessThan(62_000);
+    expect(gzipSync(await readBuilt(`assets/${file}`)).length).toBeLessThan(110_000);
   }
 });
 

@@ -204,8 +204,6 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "react",
     "react-dom/client",
     "react-dom/server",
-    "rolldown/utils",
-    "zod/mini",
   ],
   // mongodb is for its tests.
   "apps/memory-server": ["mongodb", "node:*"],
