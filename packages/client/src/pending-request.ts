@@ -1,7 +1,7 @@
 import { type Span } from "@kvs/env";
 import { type FrameReader, type RequestKind } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
-import { type RequestFrames } from "./request-frames.ts";
+import type { RequestFrames } from "./request-frames.ts";
 
 /** Decodes an answer that arrived over `channel`. */
 export type AnswerReader<T> = (reader: FrameReader, channel: Channel) => T;

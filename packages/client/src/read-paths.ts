@@ -8,7 +8,7 @@ import {
   stalenessOf,
 } from "@kvs/protocol";
 import { type ClientSettings } from "./client-options.ts";
-import { type Dispatcher } from "./dispatcher.ts";
+import type { Dispatcher } from "./dispatcher.ts";
 import { type AnswerReader } from "./pending-request.ts";
 import { type RequestFrames } from "./request-frames.ts";
 import { type ChannelPath, type RequestPath } from "./request.ts";

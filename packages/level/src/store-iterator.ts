@@ -1,7 +1,7 @@
 import { AbstractIterator, type AbstractIteratorOptions } from "abstract-level";
 import { type EntryBatch, type Snapshot, type Store } from "@kvs/txn";
 import { type ByteRange, fromTarget, toByteRange } from "./byte-range.ts";
-import { type StoreLevel } from "./store-level.ts";
+import type { StoreLevel } from "./store-level.ts";
 
 /** An entry whose key or value was not asked for has `undefined` in its place. */
 type ByteEntry = [key: Uint8Array | undefined, value: Uint8Array | undefined];

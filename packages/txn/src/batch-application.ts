@@ -15,7 +15,7 @@ import {
 } from "@kvs/btree";
 import { type Wal } from "@kvs/wal";
 import { BatchReader, MUTATION_DELETE } from "./batch-format.ts";
-import { type CommitStream } from "./commit-stream.ts";
+import type { CommitStream } from "./commit-stream.ts";
 import { type ActiveBatch, NO_START, RECORD_COMMIT } from "./engine-record.ts";
 import { type Forest, type TreeHandle } from "./forest.ts";
 import { type MiniTransaction } from "./mini-transaction.ts";

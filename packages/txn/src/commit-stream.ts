@@ -17,7 +17,7 @@ import { ByteReader, ByteSlabs, ByteWriter, COMMIT_STREAM } from "@kvs/codec";
 import { type Environment, TurnBudget, isKvsError } from "@kvs/env";
 import { type Wal, type WalRecord, type WalRetention } from "@kvs/wal";
 import { type StampedBatch } from "./batch-run.ts";
-import { type Checkpointer } from "./checkpoint.ts";
+import type { Checkpointer } from "./checkpoint.ts";
 import { RECORD_BATCH } from "./engine-record.ts";
 import { type Publisher } from "./publisher.ts";
 import { type Timestamp } from "./timestamp.ts";

@@ -1,6 +1,6 @@
 import { type Environment, assert, yieldTurn } from "@kvs/env";
 
-import { type SegmentSet } from "./segment-set.ts";
+import type { SegmentSet } from "./segment-set.ts";
 
 /** A segment that is full: its bytes change no more, unless the log is cut before its end. */
 export interface FullSegment {

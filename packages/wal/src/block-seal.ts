@@ -33,7 +33,7 @@ import {
   type SealKey,
   type SealedBlock,
 } from "./fragment-seal.ts";
-import { type Fragment } from "./log-cursor.ts";
+import type { Fragment } from "./log-cursor.ts";
 import {
   FRAGMENT_HEADER_BYTES,
   type FragmentHeader,

@@ -8,7 +8,7 @@ import { SEGMENT_HEADER_BYTES } from "./segment-format.ts";
 import { type SegmentSet } from "./segment-set.ts";
 import { assertRecordEnd } from "./tail-repair.ts";
 import { isNoSpace, truncated } from "./wal-error.ts";
-import { type WalDependencies } from "./wal.ts";
+import type { WalDependencies } from "./wal.ts";
 
 export interface HeadTruncationDependencies {
   readonly segments: SegmentSet;

@@ -1,6 +1,6 @@
 import { type DataKeys, assert } from "@kvs/env";
 
-import { type WalArchive } from "./archiver.ts";
+import type { WalArchive } from "./archiver.ts";
 
 /** Length of a segment unless told: long enough that changing segments costs nothing. */
 export const SEGMENT_BYTES_DEFAULT: number = 64 << 20;

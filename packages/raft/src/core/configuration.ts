@@ -17,9 +17,9 @@ import { assert } from "@kvs/env";
 
 import { type EntryBatch, lastIndexOf, payloadAt } from "./entry.ts";
 import { isId, type LogIndex, type NodeId } from "./ids.ts";
-import { type ConfigurationAt } from "./log.ts";
+import type { ConfigurationAt } from "./log.ts";
 import { invalidChange } from "./raft-error.ts";
-import { type RaftState } from "./raft-state.ts";
+import type { RaftState } from "./raft-state.ts";
 import { trace } from "./raft-trace.ts";
 
 /** The members of a group. Each list ascends and has no duplicates. */

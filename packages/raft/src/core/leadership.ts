@@ -6,9 +6,9 @@ import { assert } from "@kvs/env";
 
 import { isVoter, isWitness, membersOf } from "./configuration.ts";
 import { type LogIndex, type NodeId } from "./ids.ts";
-import { type SnapshotMetadata } from "./message.ts";
+import type { SnapshotMetadata } from "./message.ts";
 import { VoterSet } from "./quorum.ts";
-import { type RaftState } from "./raft-state.ts";
+import type { RaftState } from "./raft-state.ts";
 
 /**
  * How often in a tick a leader serves a learner. Were each turn's entries sent to each of 97 learners, it would spend

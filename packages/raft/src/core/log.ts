@@ -14,7 +14,7 @@
  */
 import { assert } from "@kvs/env";
 
-import { type Configuration } from "./configuration.ts";
+import type { Configuration } from "./configuration.ts";
 import { bytesOf, type EntryBatch, lastIndexOf, limitBatch, sliceBatch } from "./entry.ts";
 import { type LogIndex, type NodeId, type Term } from "./ids.ts";
 

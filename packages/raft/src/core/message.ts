@@ -4,7 +4,7 @@
  * Names follow the paper: a *request* goes out, a *response* answers it. Terms are those of the
  * sender when it sent, but for pre-votes: they carry the term that the sender would campaign in.
  */
-import { type Configuration } from "./configuration.ts";
+import type { Configuration } from "./configuration.ts";
 import { type EntryBatch } from "./entry.ts";
 import { type GroupId, type LogIndex, type NodeId, type Term } from "./ids.ts";
 

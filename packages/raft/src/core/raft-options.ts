@@ -2,9 +2,9 @@ import { type Random } from "@kvs/env";
 
 import { type Configuration, findProblem } from "./configuration.ts";
 import { type GroupId, isId, isPosition, type LogIndex, type NodeId } from "./ids.ts";
-import { type EntryReader, type LoadedLog, type LogPoint } from "./log.ts";
+import type { EntryReader, LoadedLog, LogPoint } from "./log.ts";
 import { invalidOptions } from "./raft-error.ts";
-import { type RaftObserver } from "./raft-trace.ts";
+import type { RaftObserver } from "./raft-trace.ts";
 
 /** What each setting trades is in docs/raft.md. */
 export interface RaftSettings {

@@ -14,16 +14,11 @@ import { type EntryBatch } from "./entry.ts";
 import { type GroupId, type LogIndex, NOBODY, type NodeId, type Term } from "./ids.ts";
 import { type HibernatingLeadership, Leadership } from "./leadership.ts";
 import { RaftLog } from "./log.ts";
-import {
-  type FetchRequest,
-  type NodeFormats,
-  type SnapshotMetadata,
-  type VoteResponse,
-} from "./message.ts";
+import type { FetchRequest, NodeFormats, SnapshotMetadata, VoteResponse } from "./message.ts";
 import { checkOptions, type RaftOptions, type RaftSettings } from "./raft-options.ts";
-import { type RaftObserver } from "./raft-trace.ts";
+import type { RaftObserver } from "./raft-trace.ts";
 import { NextReady } from "./ready.ts";
-import { type DropReason } from "./validate.ts";
+import type { DropReason } from "./validate.ts";
 
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
 

@@ -6,8 +6,8 @@
  */
 import { countOf } from "./entry.ts";
 import { NOBODY, type NodeId } from "./ids.ts";
-import { type Message } from "./message.ts";
-import { type RaftState } from "./raft-state.ts";
+import type { Message } from "./message.ts";
+import type { RaftState } from "./raft-state.ts";
 
 export type RaftEventName =
   | "InitState"

@@ -30,9 +30,9 @@
  */
 import { type EntryBatch } from "./entry.ts";
 import { type LogIndex, type NodeId } from "./ids.ts";
-import { type HardState, type LogPoint } from "./log.ts";
-import { type AppendResponse, type Message, type SnapshotMetadata } from "./message.ts";
-import { type RaftState } from "./raft-state.ts";
+import type { HardState, LogPoint } from "./log.ts";
+import type { AppendResponse, Message, SnapshotMetadata } from "./message.ts";
+import type { RaftState } from "./raft-state.ts";
 import { traceSend } from "./raft-trace.ts";
 
 /** A chunk of a snapshot that arrived, to be kept durably at its offset. */

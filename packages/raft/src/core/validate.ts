@@ -5,14 +5,14 @@
 import { type Configuration, decodeConfiguration, findProblem } from "./configuration.ts";
 import { countOf, type EntryBatch, lastIndexOf, payloadAt } from "./entry.ts";
 import { isId, isPosition, POSITION_MAX, TERM_JUMP_MAX } from "./ids.ts";
-import {
-  type AppendRequest,
-  type FetchResponse,
-  type Message,
-  type SnapshotMetadata,
-  type SnapshotRequest,
+import type {
+  AppendRequest,
+  FetchResponse,
+  Message,
+  SnapshotMetadata,
+  SnapshotRequest,
 } from "./message.ts";
-import { type RaftState } from "./raft-state.ts";
+import type { RaftState } from "./raft-state.ts";
 
 /** Why a message cannot be taken in at all, if it cannot. */
 export function findMessageProblem(state: RaftState, message: Message): DropReason | undefined {

@@ -8,7 +8,7 @@ import { decodeConfiguration, shareIfSame } from "../core/configuration.ts";
 import { countOf, type EntryBatch, lastIndexOf, payloadAt, sliceBatch } from "../core/entry.ts";
 import { type LogIndex } from "../core/ids.ts";
 import { type LogPoint } from "../core/log.ts";
-import { type NodeHost } from "./node-host.ts";
+import type { NodeHost } from "./node-host.ts";
 import { type Results, type StateMachine } from "./state-machine.ts";
 
 export type Applied = (slice: EntryBatch, results: Results) => void;

@@ -6,7 +6,7 @@ import { RaftCore } from "../core/raft-core.ts";
 import { completeSettings, DEFAULT_SETTINGS, type RaftSettings } from "../core/raft-options.ts";
 import { type RaftObserver } from "../core/raft-trace.ts";
 import { type GroupLog } from "../store/group-log.ts";
-import { type NodeHost } from "./node-host.ts";
+import type { NodeHost } from "./node-host.ts";
 import { chunksOf, type SnapshotStore } from "./snapshot-store.ts";
 import { type StateMachine } from "./state-machine.ts";
 

@@ -7,7 +7,7 @@ import { isKvsError } from "@kvs/env";
 import { type LogIndex } from "../core/ids.ts";
 import { type RaftCore } from "../core/raft-core.ts";
 import { type GroupOptions, KEPT_ENTRIES, SNAPSHOT_ENTRIES } from "./group-options.ts";
-import { type Snapshots } from "./snapshots.ts";
+import type { Snapshots } from "./snapshots.ts";
 
 /** Whose log it is. */
 interface ShortenerOwner {

@@ -10,8 +10,8 @@ import { type Span, isKvsError, sleep } from "@kvs/env";
 import { countOf, weightOf } from "../core/entry.ts";
 import { type Ready } from "../core/ready.ts";
 import { type GroupLog } from "../store/group-log.ts";
-import { type NodeHost } from "./node-host.ts";
-import { type Snapshots } from "./snapshots.ts";
+import type { NodeHost } from "./node-host.ts";
+import type { Snapshots } from "./snapshots.ts";
 
 /** Between two attempts to write to a full disk. */
 const RETRY_MS = 100;

@@ -4,8 +4,8 @@ import { type NodeId } from "../core/ids.ts";
 import { type Message } from "../core/message.ts";
 import { type RaftSettings } from "../core/raft-options.ts";
 import { type EntryMemory } from "./entry-memory.ts";
-import { type RaftNode } from "./raft-node.ts";
-import { type LeaseClock } from "./read-by-lease.ts";
+import type { RaftNode } from "./raft-node.ts";
+import type { LeaseClock } from "./read-by-lease.ts";
 
 /** What a node needs of the process that hosts it: `MultiRaft`. */
 export interface NodeHost {

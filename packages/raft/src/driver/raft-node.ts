@@ -33,7 +33,7 @@ import { broken, stopped } from "./driver-error.ts";
 import { type GroupOptions, makeCore, type StartPoint } from "./group-options.ts";
 import { LogFlusher } from "./log-flusher.ts";
 import { LogCompaction } from "./log-compaction.ts";
-import { type NodeHost } from "./node-host.ts";
+import type { NodeHost } from "./node-host.ts";
 import { Snapshots } from "./snapshots.ts";
 import { type Submitter, Waiters } from "./waiters.ts";
 

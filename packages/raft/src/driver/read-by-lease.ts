@@ -1,6 +1,6 @@
 import { type Clock, type Environment } from "@kvs/env";
 
-import { type RaftNode } from "./raft-node.ts";
+import type { RaftNode } from "./raft-node.ts";
 
 /** More than this is no rounding of two clocks. */
 const SLEEP_MIN_MS = 3;

@@ -22,8 +22,8 @@ import { type LogPoint } from "../core/log.ts";
 import { type SnapshotMetadata } from "../core/message.ts";
 import { type ReceivedChunk } from "../core/ready.ts";
 import { isSameSnapshot } from "../core/snapshot.ts";
-import { type Applier } from "./applier.ts";
-import { type NodeHost } from "./node-host.ts";
+import type { Applier } from "./applier.ts";
+import type { NodeHost } from "./node-host.ts";
 import {
   chunksOf,
   type DraftName,

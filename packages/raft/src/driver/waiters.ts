@@ -14,7 +14,7 @@ import { type ConfirmedRead, type Ready } from "../core/ready.ts";
 import { changeFailed, dropped, readAborted, transferFailed, undecided } from "./driver-error.ts";
 import { type EntryMemory } from "./entry-memory.ts";
 import { PROPOSAL_TIMEOUT_TICKS } from "./group-options.ts";
-import { type NodeHost } from "./node-host.ts";
+import type { NodeHost } from "./node-host.ts";
 import { type Results } from "./state-machine.ts";
 
 type Resolve<T> = (value: T) => void;

@@ -2,7 +2,7 @@ import { FreshMap, assert, fairLevel } from "@kvs/env";
 import { type Timestamp } from "../timestamp.ts";
 import { ForgottenWrites, type KeySpaces, NO_SPACES } from "./forgotten-writes.ts";
 import { type LockKeyRange, type LockKeySet, isInRange, spaceOfLockKey } from "./lock-key.ts";
-import { type ReadSet } from "./read-set.ts";
+import type { ReadSet } from "./read-set.ts";
 import { type WriteSet } from "./write-set.ts";
 
 /** Keys that the window holds at most: some 100 bytes each. Beyond it, only the groups of some keys are remembered. */

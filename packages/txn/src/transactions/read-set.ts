@@ -1,5 +1,5 @@
 import { type Timestamp } from "../timestamp.ts";
-import { type ConflictWindow } from "./conflict-window.ts";
+import type { ConflictWindow } from "./conflict-window.ts";
 import type { GuardedKeys } from "./lock-guards.ts";
 import { type LockKeyRange, isInRange, treeOfLockKey } from "./lock-key.ts";
 
