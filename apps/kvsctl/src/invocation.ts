@@ -5,9 +5,9 @@ import { closestName, isKvsError } from "@kvs/env";
 import type { Consistency, Database } from "@kvs/protocol";
 import type { OfflineFlags } from "./commands/encryption.ts";
 import { Output } from "./output.ts";
+import type { Moment } from "./time-argument.ts";
 
-/** Options that every command has. */ import type { Moment } from "./time-argument.ts";
-
+/** Options that every command has. */
 export interface GlobalOptions {
   readonly url: string;
   /** The client's option `tls` for a URL. */
@@ -43,50 +43,6 @@ export interface Invocation {
 
 export function newInvocation(options: GlobalOptions): Invocation {
   return { options, output: new Output(options.json) };
-}
-
-/**
- * Runs `body` with the database that a command reads: that of `--data-dir`, where nothing changes, or else that of the server.
- *
- * @param isOfStore Whether the command is about all databases, so that it does not matter which one is open.
- */
-export async function withSource<T>(
-  invocation: Invocation,
-  read: (database: Database) => Promise<T>,
-  { isOfStore = false }: { readonly isOfStore?: boolean } = {},
-): Promise<T> {
-  const flags = folderOf(invocation);
-  const at = invocation.options.at?.at;
-  // The past has all methods of a database, and refuses those that make no sense.
-  const body = (database: Database): Promise<T> =>
-    read(
-      at ? (database.at("version" in at ? at.version : new Date(at.timeMs)) as Database) : database,
-    );
-  if (flags === undefined) return withDatabase(invocation, body);
-  const { openFolder } = await import("./data-folder.ts"); // it loads the whole server
-  const mayBeStale = invocation.options.consistency === "local";
-  const folder = await openFolder(flags, { mayBeStale });
-  try {
-    const database = await folder.open(flags.database ?? "default");
-    const names = isOfStore ? [] : await database.databases();
-    if (names.length > 0 && !names.includes(database.name)) {
-      const advice = `--database chooses one that has some: ${names.join(", ")}`;
-      process.stderr.write(`kvsctl: the database ${database.name} has no data; ${advice}\n`);
-    }
-    return await body(database);
-  } finally {
-    await folder.close();
-  }
-}
-
-/** The folder that a command reads; `undefined` if it asks a server. */
-export function folderOf({ options }: Invocation): FolderFlags | undefined {
-  const { dataDir, ...flags } = options.folder ?? {};
-  if (dataDir !== undefined) return { dataDir, ...flags };
-  if (flags.database === undefined) return undefined;
-  throw new CommandFailure(
-    "--database goes with --data-dir; a server's database is named in --url",
-  );
 }
 
 type ConnectOptions = Pick<ClientOptions, "directConnection" | "name">;

@@ -8,13 +8,8 @@ import type {
   TimeSeriesOptions,
 } from "@kvs/protocol";
 import { askPerson } from "../ask-person.ts";
-import {
-  CommandFailure,
-  type Invocation,
-  requireName,
-  withDatabase,
-  withSource,
-} from "../invocation.ts";
+import { CommandFailure, type Invocation, requireName, withDatabase } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 import { type Output, counted } from "../output.ts";
 import { queryOptionsOf } from "./queries.ts";

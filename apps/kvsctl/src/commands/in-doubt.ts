@@ -1,5 +1,6 @@
 import type { Database } from "@kvs/protocol";
-import { type Invocation, withDatabase, withSource } from "../invocation.ts";
+import { type Invocation, withDatabase } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import type { OfflineFlags } from "./encryption.ts";
 import { withStoppedDatabase } from "./stopped-data.ts";
 

@@ -1,13 +1,8 @@
 import { type Key, fromJsonOrText, toJson, toPlain } from "@kvs/codec";
 import { durationMsOf } from "@kvs/env";
 import type { KeyRangeOptions } from "@kvs/protocol";
-import {
-  CommandFailure,
-  type Invocation,
-  noteLosses,
-  withDatabase,
-  withSource,
-} from "../invocation.ts";
+import { CommandFailure, type Invocation, noteLosses, withDatabase } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import type { JsonFlags } from "../output.ts";
 
 /** Entries shown on a terminal unless told otherwise. */

@@ -1,13 +1,8 @@
 /** `count`, `distinct`, `aggregate` and `explain`. Ctrl-C ends the process, and the server then stops the query. */
 import { type AnyDocument, entriesOf } from "@kvs/codec";
 import type { FindQuery } from "@kvs/protocol";
-import {
-  CommandFailure,
-  type Invocation,
-  noteIfMissing,
-  requireName,
-  withSource,
-} from "../invocation.ts";
+import { CommandFailure, type Invocation, noteIfMissing, requireName } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import { jsonOrFile, parseList, parseObject, parseObjectOrList } from "../json-arguments.ts";
 import type { JsonFlags } from "../output.ts";
 import { QUERY_MEMBERS, plainMembers, printDocuments, queryOf } from "./documents.ts";

@@ -1,12 +1,7 @@
 import { memberOf, toJson } from "@kvs/codec";
 import type { JsonSchema, SchemaReport, ValidationOptions } from "@kvs/protocol";
-import {
-  CommandFailure,
-  type Invocation,
-  requireName,
-  withDatabase,
-  withSource,
-} from "../invocation.ts";
+import { CommandFailure, type Invocation, requireName, withDatabase } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import { jsonOrFile, parseObject } from "../json-arguments.ts";
 
 export interface SchemaFlags {

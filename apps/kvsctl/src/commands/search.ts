@@ -2,13 +2,8 @@
 import { type AnyDocument, Binary, entriesOf, memberOf, toJson } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import type { SearchHighlight, SearchHit, SearchQuery } from "@kvs/protocol";
-import {
-  CommandFailure,
-  type Invocation,
-  missingCollection,
-  requireName,
-  withSource,
-} from "../invocation.ts";
+import { CommandFailure, type Invocation, missingCollection, requireName } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import { jsonOrFile, parseNumbers, parseObject } from "../json-arguments.ts";
 import { type Output, type Span } from "../output.ts";
 

@@ -1,5 +1,6 @@
 import type { HistoryStatus } from "@kvs/protocol";
-import { type Invocation, withSource } from "../invocation.ts";
+import type { Invocation } from "../invocation.ts";
+import { withSource } from "../with-source.ts";
 import { momentOf } from "../version-time.ts";
 
 /** Prints what the database holds. */

@@ -7,7 +7,7 @@ import type { Collection } from "@kvs/protocol";
 import { harmless } from "../output.ts";
 import type { Evaluator } from "./evaluator.ts";
 import type { ShellConnection } from "./shell-connection.ts";
-import { TOPICS } from "./shell.ts";
+import { TOPICS } from "./globals.ts";
 
 const SAMPLE_DOCUMENTS = 100;
 /** Documents that use values as names have a field for each value. */

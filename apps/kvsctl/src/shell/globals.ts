@@ -137,3 +137,6 @@ function objectIds(): () => string {
     return bytes.toString("hex");
   };
 }
+
+/** What the command `show` takes. */
+export const TOPICS: readonly string[] = "databases collections operations users roles".split(" ");

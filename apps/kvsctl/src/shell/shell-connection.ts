@@ -14,7 +14,8 @@ import { createNodeEnvironment } from "@kvs/node";
 import { type Batches, type Database, REQUEST_FORMATS, checkDatabaseName } from "@kvs/protocol";
 import type { DataFolder } from "../data-folder.ts";
 import { type Guard, guardedDatabase } from "../guarded-database.ts";
-import { type Invocation, connectTo, folderOf } from "../invocation.ts";
+import { type Invocation, connectTo } from "../invocation.ts";
+import { folderOf } from "../with-source.ts";
 import { killOwnOperations, uniqueClientName } from "../own-operations.ts";
 import { shellDatabase } from "./shell-database.ts";
 

@@ -5,14 +5,13 @@ import { CommandFailure, EXIT_INTERRUPTED, type Invocation } from "../invocation
 import { readText } from "../json-arguments.ts";
 import type { JsonFlags, Output } from "../output.ts";
 import { Evaluator, isIncomplete, lineOf } from "./evaluator.ts";
-import { HELP, installGlobals } from "./globals.ts";
+import { HELP, installGlobals, TOPICS } from "./globals.ts";
 import { pending } from "./pending.ts";
 import { Printer, describeError } from "./printer.ts";
 import { ShellConnection } from "./shell-connection.ts";
 
 /** A line that is a command of the shell, and no JavaScript. */
 const COMMAND = /^\s*(?:(use|show)(?:\s+([^\s(=.;][^\s;]*))?|(help|it|exit|quit))\s*;?\s*$/;
-export const TOPICS: readonly string[] = "databases collections operations users roles".split(" ");
 const SYNONYMS: ReadonlyMap<string | undefined, string> = new Map([
   ["dbs", "databases"],
   ["tables", "collections"],

@@ -1,0 +1,46 @@
+import type { Database } from "@kvs/protocol";
+import { type FolderFlags, type Invocation, withDatabase, CommandFailure } from "./invocation.ts";
+
+/**
+ * Runs `body` with the database that a command reads: that of `--data-dir`, where nothing changes, or else that of the server.
+ *
+ * @param isOfStore Whether the command is about all databases, so that it does not matter which one is open.
+ */
+export async function withSource<T>(
+  invocation: Invocation,
+  read: (database: Database) => Promise<T>,
+  { isOfStore = false }: { readonly isOfStore?: boolean } = {},
+): Promise<T> {
+  const flags = folderOf(invocation);
+  const at = invocation.options.at?.at;
+  // The past has all methods of a database, and refuses those that make no sense.
+  const body = (database: Database): Promise<T> =>
+    read(
+      at ? (database.at("version" in at ? at.version : new Date(at.timeMs)) as Database) : database,
+    );
+  if (flags === undefined) return withDatabase(invocation, body);
+  const { openFolder } = await import("./data-folder.ts"); // it loads the whole server
+  const mayBeStale = invocation.options.consistency === "local";
+  const folder = await openFolder(flags, { mayBeStale });
+  try {
+    const database = await folder.open(flags.database ?? "default");
+    const names = isOfStore ? [] : await database.databases();
+    if (names.length > 0 && !names.includes(database.name)) {
+      const advice = `--database chooses one that has some: ${names.join(", ")}`;
+      process.stderr.write(`kvsctl: the database ${database.name} has no data; ${advice}\n`);
+    }
+    return await body(database);
+  } finally {
+    await folder.close();
+  }
+}
+
+/** The folder that a command reads; `undefined` if it asks a server. */
+export function folderOf({ options }: Invocation): FolderFlags | undefined {
+  const { dataDir, ...flags } = options.folder ?? {};
+  if (dataDir !== undefined) return { dataDir, ...flags };
+  if (flags.database === undefined) return undefined;
+  throw new CommandFailure(
+    "--database goes with --data-dir; a server's database is named in --url",
+  );
+}
