@@ -7,7 +7,7 @@
 import { release } from "node:os";
 import { type Trace, type TraceFields, type TraceLevel } from "@kvs/env";
 import { type ProgramDiagnostics } from "@kvs/protocol";
-import { SETTINGS, type ServerConfig, type SettingName } from "./settings.ts";
+import { SETTINGS, type ServerConfig, type SettingName } from "./settings/settings.ts";
 
 /** Choices from a fixed list, and the names and addresses of nodes. */
 const SHOWN_SETTINGS: ReadonlySet<string> = new Set([

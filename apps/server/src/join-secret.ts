@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { badArgument } from "@kvs/protocol";
-import { type SettingFiles } from "./setting-files.ts";
-import { SETTINGS, type ServerConfig } from "./settings.ts";
+import { type SettingFiles } from "./settings/setting-files.ts";
+import { SETTINGS, type ServerConfig } from "./settings/settings.ts";
 
 /** The secret never expires, so it must be too long to guess: this many hexadecimal digits are 128 bits. */
 const CHARACTERS_MIN = 32;

@@ -2,7 +2,7 @@ import { type ConnectionTarget, parseConnectionUrl } from "@kvs/client";
 import { type Environment, isKvsError, withoutCode } from "@kvs/env";
 import { type NetworkTls, NodeSource, addressOf } from "@kvs/server";
 import { NO_PROXY, tlsToOtherCluster } from "./load-other-site.ts";
-import { type SettingFiles, mistake } from "./setting-files.ts";
+import { type SettingFiles, mistake } from "./settings/setting-files.ts";
 
 /**
  * Prepares the way to each node that `--across-peers-file` names. It makes no request.

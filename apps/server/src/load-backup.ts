@@ -9,10 +9,10 @@ import {
 import { keyProvider, parseKeySource } from "@kvs/node";
 import { type ReplicatedNode, type StartBackup } from "@kvs/server";
 import type { ClusterBackupOptions } from "@kvs/server/backup";
-import { BACKUP_SETTINGS, type BackupConfig } from "./backup-settings.ts";
-import { encryptionOf } from "./key-settings.ts";
-import { invalid } from "./load-config.ts";
-import { type ServerConfig } from "./settings.ts";
+import { BACKUP_SETTINGS, type BackupConfig } from "./settings/backup-settings.ts";
+import { encryptionOf } from "./settings/key-settings.ts";
+import { invalid } from "./settings/load-config.ts";
+import { type ServerConfig } from "./settings/settings.ts";
 
 export interface LoadedBackup {
   readonly start: StartBackup;

@@ -10,9 +10,9 @@ import {
   parseClusterNodes,
 } from "@kvs/server";
 import { backupKeysOf } from "./load-backup.ts";
-import { type ServerConfig } from "./settings.ts";
-import { STANDBY_SETTINGS, isClusterUrl } from "./standby-settings.ts";
-import { type SettingFiles, mistake } from "./setting-files.ts";
+import { type ServerConfig } from "./settings/settings.ts";
+import { STANDBY_SETTINGS, isClusterUrl } from "./settings/standby-settings.ts";
+import { type SettingFiles, mistake } from "./settings/setting-files.ts";
 
 export const NO_PROXY = "nodes connect to each other directly, so the URL takes no prefix";
 

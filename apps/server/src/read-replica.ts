@@ -2,7 +2,7 @@ import { type Environment } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { ReadReplica, type ReplicatedNodeOptions, type Server, addressOf } from "@kvs/server";
 import { findMembers } from "./find-members.ts";
-import { type ServerConfig } from "./settings.ts";
+import { type ServerConfig } from "./settings/settings.ts";
 
 /**
  * Opens a read replica, and has it served.

@@ -3,7 +3,7 @@ import { getHeapStatistics } from "node:v8";
 import { INDEX_CACHES_BYTES, MemoryBudget, type Trace } from "@kvs/env";
 import { groupMemoryBytes } from "@kvs/node/control-group";
 import { watchedBudget } from "./garbage-watch.ts";
-import { SETTINGS, type ServerConfig } from "./settings.ts";
+import { SETTINGS, type ServerConfig } from "./settings/settings.ts";
 
 /** What the process takes besides the page cache and requests: code, buffers, and garbage that waits to be collected. */
 const OWN_BYTES: number = 170 << 20;

@@ -1,9 +1,9 @@
 import { type Environment, isKvsError, withoutCode } from "@kvs/env";
-import { encryptionOf } from "./key-settings.ts";
+import { encryptionOf } from "./settings/key-settings.ts";
 import { backupKeysOf } from "./load-backup.ts";
-import { invalid } from "./load-config.ts";
-import { RESTORE_SETTINGS } from "./restore-settings.ts";
-import { type ServerConfig } from "./settings.ts";
+import { invalid } from "./settings/load-config.ts";
+import { RESTORE_SETTINGS } from "./settings/restore-settings.ts";
+import { type ServerConfig } from "./settings/settings.ts";
 
 /**
  * Fills a data directory without data from the backup that `--restore-from` names, or resumes that. A directory with data

@@ -27,25 +27,25 @@ import {
   addressOf,
   warmUp,
 } from "@kvs/server";
-import { auditOptionsOf } from "./audit-settings.ts";
-import { isEverywhere } from "./contradictions.ts";
+import { auditOptionsOf } from "./settings/audit-settings.ts";
+import { isEverywhere } from "./settings/contradictions.ts";
 import { RecentLog, describeProgram } from "./diagnostics.ts";
-import { withEngineSettings } from "./engine-settings.ts";
-import { consoleFilesOf, httpGatewayOf } from "./http-settings.ts";
-import { limitOptions } from "./limit-settings.ts";
+import { withEngineSettings } from "./settings/engine-settings.ts";
+import { consoleFilesOf, httpGatewayOf } from "./settings/http-settings.ts";
+import { limitOptions } from "./settings/limit-settings.ts";
 import { loadAcrossPeers } from "./load-across-peers.ts";
 import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
 import { type LoadedSite, loadOtherSite } from "./load-other-site.ts";
-import { jwtOptionsOf, loginOptionsOf } from "./login-settings.ts";
-import { loadGateway } from "./mongodb-settings.ts";
+import { jwtOptionsOf, loginOptionsOf } from "./settings/login-settings.ts";
+import { loadGateway } from "./settings/mongodb-settings.ts";
 import { startReadReplica } from "./read-replica.ts";
 import { splitMemory } from "./request-memory.ts";
 import { restoreAtStart } from "./restore-at-start.ts";
 import { compressionOf, nodeOptionsOf } from "./served-data.ts";
-import { SettingFiles } from "./setting-files.ts";
-import { type ServerConfig } from "./settings.ts";
+import { SettingFiles } from "./settings/setting-files.ts";
+import { type ServerConfig } from "./settings/settings.ts";
 import { counter, readSystemMetrics } from "./system-metrics.ts";
-import { type ServedTls, followFiles, openTls } from "./tls-settings.ts";
+import { type ServedTls, followFiles, openTls } from "./settings/tls-settings.ts";
 
 /** Free space below which health warns, and fails: 5 % and 1 % of the disk. */
 const SPACE_WARN_SHARE = 0.05;

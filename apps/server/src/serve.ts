@@ -17,15 +17,15 @@ import {
   createThreadedNetwork,
   withoutLinks,
 } from "@kvs/node";
-import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./command-line.ts";
-import { isEverywhere } from "./contradictions.ts";
+import { EXIT_FAILED, EXIT_USAGE, readCommandLine } from "./settings/command-line.ts";
+import { isEverywhere } from "./settings/contradictions.ts";
 import { RecentLog } from "./diagnostics.ts";
-import { hasConsole } from "./http-settings.ts";
-import { loadConfig } from "./load-config.ts";
+import { hasConsole } from "./settings/http-settings.ts";
+import { loadConfig } from "./settings/load-config.ts";
 import { createLog } from "./log.ts";
 import { makeMemoryBudget, splitMemory } from "./request-memory.ts";
 import { type RunningServer, explainStart, runServer } from "./run-server.ts";
-import { SETTINGS, type ServerConfig } from "./settings.ts";
+import { SETTINGS, type ServerConfig } from "./settings/settings.ts";
 import { GREETING, shellPathLine, variableLine } from "./shell-path.ts";
 import { onStopSignal } from "./signals.ts";
 import { type Telemetry, startTelemetry } from "./telemetry/telemetry.ts";

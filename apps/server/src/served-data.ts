@@ -21,9 +21,9 @@ import {
 } from "@kvs/server";
 import { findMembers } from "./find-members.ts";
 import { followSharedToken } from "./join-secret.ts";
-import { encryptionOf } from "./key-settings.ts";
-import { type SettingFiles } from "./setting-files.ts";
-import { SETTINGS, type ServerConfig } from "./settings.ts";
+import { encryptionOf } from "./settings/key-settings.ts";
+import { type SettingFiles } from "./settings/setting-files.ts";
+import { SETTINGS, type ServerConfig } from "./settings/settings.ts";
 
 /** Length of a tick of Raft: times of elections and heartbeats are rounded to it. */
 const TICK_MS = 10;

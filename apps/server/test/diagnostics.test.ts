@@ -1,8 +1,8 @@
 import { noTrace } from "@kvs/env";
 import { expect, test } from "vitest";
 import { RecentLog, describeProgram, logLineWithoutData } from "../src/diagnostics.ts";
-import { loadConfig } from "../src/load-config.ts";
-import { SETTINGS } from "../src/settings.ts";
+import { loadConfig } from "../src/settings/load-config.ts";
+import { SETTINGS } from "../src/settings/settings.ts";
 
 const HEAD = { timestamp: "2026-01-01T00:00:00.000Z", level: "WARN", component: "server" };
 

@@ -3,7 +3,7 @@ import { createNodeEnvironment } from "@kvs/node";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { loadConfig } from "../src/load-config.ts";
+import { loadConfig } from "../src/settings/load-config.ts";
 import { runServer } from "../src/run-server.ts";
 
 const PAGE = readFileSync(join(import.meta.dirname, "../../../docs/http.md"), "utf8");

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type Environment, noTrace } from "@kvs/env";
 import { expect, onTestFinished, test } from "vitest";
 import { loadAcrossPeers } from "../src/load-across-peers.ts";
-import { SettingFiles } from "../src/setting-files.ts";
+import { SettingFiles } from "../src/settings/setting-files.ts";
 
 /** The names of the peers in a file. Nothing connects, so no environment is used. */
 async function peersIn(text: string | undefined): Promise<string[]> {

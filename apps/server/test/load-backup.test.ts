@@ -8,7 +8,7 @@ import { createNodeEnvironment, keyProvider } from "@kvs/node";
 import { type HealthReport } from "@kvs/server";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loadBackup } from "../src/load-backup.ts";
-import { loadConfig } from "../src/load-config.ts";
+import { loadConfig } from "../src/settings/load-config.ts";
 import { ServerProcess } from "../src/testing/server-process.ts";
 
 // Every server is a process, and the machine may be busy.

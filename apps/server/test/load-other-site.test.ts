@@ -1,9 +1,9 @@
 import { noTrace } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
-import { type ConfigSources, loadConfig } from "../src/load-config.ts";
+import { type ConfigSources, loadConfig } from "../src/settings/load-config.ts";
 import { type LoadedSite, loadOtherSite } from "../src/load-other-site.ts";
-import { SettingFiles } from "../src/setting-files.ts";
+import { SettingFiles } from "../src/settings/setting-files.ts";
 
 async function load(flags: ConfigSources["flags"]): Promise<LoadedSite | undefined> {
   const [environment, config] = [createNodeEnvironment(), loadConfig({ variables: {}, flags })];

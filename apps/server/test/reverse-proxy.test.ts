@@ -5,7 +5,7 @@ import { createNodeEnvironment, createThreadedNetwork } from "@kvs/node";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { loadConfig } from "../src/load-config.ts";
+import { loadConfig } from "../src/settings/load-config.ts";
 import { runServer } from "../src/run-server.ts";
 
 const environment = createNodeEnvironment();

@@ -1,9 +1,9 @@
 import { KvsError, MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, test } from "vitest";
-import { loadConfig } from "../src/load-config.ts";
+import { loadConfig } from "../src/settings/load-config.ts";
 import { type RunningServer, explainStart, runServer } from "../src/run-server.ts";
-import { type ServerConfig } from "../src/settings.ts";
+import { type ServerConfig } from "../src/settings/settings.ts";
 
 test("a server runs with a configuration that has only the settings of the first release", async () => {
   const flags = {

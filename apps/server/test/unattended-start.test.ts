@@ -6,7 +6,7 @@ import { connect } from "@kvs/client";
 import { MemoryDisk } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { loadConfig } from "../src/load-config.ts";
+import { loadConfig } from "../src/settings/load-config.ts";
 import { type RunningServer, explainStart, runServer } from "../src/run-server.ts";
 import { freePorts } from "../src/testing/free-ports.ts";
 

@@ -7,17 +7,17 @@ export const mutants = [
     find: "withEngineSettings({ ...world, trace }, given)",
     replace: 'withEngineSettings({ ...world, trace }, { ...given, hotKeys: "on" })',
     tests: {
-      "apps/server/test/engine-settings.test.ts": "a reader whose hot key has changed",
+      "apps/server/test/settings/engine-settings.test.ts": "a reader whose hot key has changed",
     },
   },
   {
     id: "server.commit-delay-flag-lost",
     breaks: "--mongodb-commit-delay changes nothing",
-    file: "apps/server/src/mongodb-settings.ts",
+    file: "apps/server/src/settings/mongodb-settings.ts",
     find: "{ host, commitDelayMs, ...options }",
     replace: "{ host, ...options }",
     tests: {
-      "apps/server/test/engine-settings.test.ts": "give the gateway a commit delay",
+      "apps/server/test/settings/engine-settings.test.ts": "give the gateway a commit delay",
     },
   },
   {

@@ -9,7 +9,13 @@ import {
 import { closestName } from "@kvs/env";
 import type { FindQuery, LiveResult } from "@kvs/protocol";
 import { documentsOf, idAsText } from "../document-ids.ts";
-import { CommandFailure, type Invocation, noteIfMissing, requireName, withDatabase } from "../invocation.ts";
+import {
+  CommandFailure,
+  type Invocation,
+  noteIfMissing,
+  requireName,
+  withDatabase,
+} from "../invocation.ts";
 import { folderOf, withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 import type { JsonFlags, Output } from "../output.ts";

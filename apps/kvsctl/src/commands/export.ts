@@ -16,7 +16,13 @@ import {
   columnsOf,
   formatOf,
 } from "@kvs/transfer";
-import { CommandFailure, type Invocation, Losses, callersPath, missingCollection } from "../invocation.ts";
+import {
+  CommandFailure,
+  type Invocation,
+  Losses,
+  callersPath,
+  missingCollection,
+} from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import type { JsonFlags } from "../output.ts";
 

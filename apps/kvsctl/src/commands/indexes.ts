@@ -1,6 +1,12 @@
 import { entriesOf, toJson, toPlain } from "@kvs/codec";
 import type { IndexDescription, IndexFields, IndexOptions } from "@kvs/protocol";
-import { CommandFailure, type Invocation, noteIfMissing, requireName, withDatabase } from "../invocation.ts";
+import {
+  CommandFailure,
+  type Invocation,
+  noteIfMissing,
+  requireName,
+  withDatabase,
+} from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 

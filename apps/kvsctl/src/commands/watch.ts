@@ -10,7 +10,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { toJson } from "@kvs/codec";
 import { isKvsError, withoutCode } from "@kvs/env";
 import type { ChangeFeed, Commit, Database, DatabaseChange } from "@kvs/protocol";
-import { CUT_OFF_CODES, CommandFailure, EXIT_INTERRUPTED, type Invocation, callersPath, noteIfMissing, requireName, unreadable } from "../invocation.ts";
+import {
+  CUT_OFF_CODES,
+  CommandFailure,
+  EXIT_INTERRUPTED,
+  type Invocation,
+  callersPath,
+  noteIfMissing,
+  requireName,
+  unreadable,
+} from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 import type { JsonFlags, Output } from "../output.ts";

@@ -7,14 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { auditOptionsOf } from "../src/audit-settings.ts";
-import { loadAcrossPeers } from "../src/load-across-peers.ts";
-import { loadConfig } from "../src/load-config.ts";
-import { type RunningServer, runServer } from "../src/run-server.ts";
-import { nodeOptionsOf } from "../src/served-data.ts";
-import { SettingFiles } from "../src/setting-files.ts";
-import { SETTINGS, type ServerConfig } from "../src/settings.ts";
-import { jwtOptionsOf } from "../src/login-settings.ts";
+import { auditOptionsOf } from "../../src/settings/audit-settings.ts";
+import { loadAcrossPeers } from "../../src/load-across-peers.ts";
+import { loadConfig } from "../../src/settings/load-config.ts";
+import { type RunningServer, runServer } from "../../src/run-server.ts";
+import { nodeOptionsOf } from "../../src/served-data.ts";
+import { SettingFiles } from "../../src/settings/setting-files.ts";
+import { SETTINGS, type ServerConfig } from "../../src/settings/settings.ts";
+import { jwtOptionsOf } from "../../src/settings/login-settings.ts";
 
 /** Every setting that names a file, and when the file is read. A new one needs a row here, and a way to be renewed. */
 const FILES = {

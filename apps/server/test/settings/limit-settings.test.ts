@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@kvs/client";
 import { expect, onTestFinished, test } from "vitest";
-import { LIMIT_SETTINGS } from "../src/limit-settings.ts";
-import { ServerProcess } from "../src/testing/server-process.ts";
+import { LIMIT_SETTINGS } from "../../src/settings/limit-settings.ts";
+import { ServerProcess } from "../../src/testing/server-process.ts";
 
 test("a mistake in a list of networks, or too little memory, is refused with its cause", () => {
   const { networkAllow, limitQueryMemory } = LIMIT_SETTINGS;

@@ -1,9 +1,9 @@
 import { noTrace } from "@kvs/env";
 import { expect, test } from "vitest";
-import { loadConfig } from "../src/load-config.ts";
-import { jwtOptionsOf, loginOptionsOf } from "../src/login-settings.ts";
-import { SettingFiles } from "../src/setting-files.ts";
-import { type ServerConfig } from "../src/settings.ts";
+import { loadConfig } from "../../src/settings/load-config.ts";
+import { jwtOptionsOf, loginOptionsOf } from "../../src/settings/login-settings.ts";
+import { SettingFiles } from "../../src/settings/setting-files.ts";
+import { type ServerConfig } from "../../src/settings/settings.ts";
 
 const load = (variables: Record<string, string>): ServerConfig =>
   loadConfig({ variables, flags: {} });

@@ -3,11 +3,11 @@ import { MemoryDisk } from "@kvs/env";
 import { Gateway } from "@kvs/mongodb";
 import { createNodeEnvironment } from "@kvs/node";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { readCommandLine } from "../src/command-line.ts";
-import { withEngineSettings } from "../src/engine-settings.ts";
-import { loadConfig } from "../src/load-config.ts";
-import { runServer } from "../src/run-server.ts";
-import { type ServerConfig } from "../src/settings.ts";
+import { readCommandLine } from "../../src/settings/command-line.ts";
+import { withEngineSettings } from "../../src/settings/engine-settings.ts";
+import { loadConfig } from "../../src/settings/load-config.ts";
+import { runServer } from "../../src/run-server.ts";
+import { type ServerConfig } from "../../src/settings/settings.ts";
 
 test.each([
   [{}, [true, undefined]],

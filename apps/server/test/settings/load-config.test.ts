@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isKvsError } from "@kvs/env";
 import { expect, onTestFinished, test } from "vitest";
-import { type ConfigSources, SETTINGS, type SettingName, loadConfig } from "../src/index.ts";
+import { type ConfigSources, SETTINGS, type SettingName, loadConfig } from "../../src/index.ts";
 
 const NOTHING: ConfigSources = { variables: {}, flags: {} };
 

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { SETTINGS } from "../src/index.ts";
+import { SETTINGS } from "../../src/index.ts";
 
-const DOCUMENT = new URL("../../../docs/operating/configure.md", import.meta.url);
+const DOCUMENT = new URL("../../../../docs/operating/configure.md", import.meta.url);
 
 /** The rows of the table of settings: setting, variable, flag, default, meaning. */
 function documented(): string[][] {
