@@ -1,4 +1,4 @@
-import { type TurnBudget, assert } from "@kvs/env";
+import { type Turns, assert } from "@kvs/env";
 import { codecError, malformed, truncated } from "./codec-error.ts";
 import {
   DOCUMENT_DEPTH_MAX,
@@ -37,8 +37,7 @@ export async function checkDocumentInTurns(bytes: Uint8Array, turns: Turns): Pro
   while (!check.run(SLICE_VALUES)) await turns.wait();
 }
 
-/** Who says when others are to have their turn. */
-export type Turns = Pick<TurnBudget, "wait">;
+export type { Turns };
 
 /** Values looked at between two looks at the clock. Each name in a new `NameTable` may cost two page faults: 7 ms in all. */
 export const SLICE_VALUES = 1024;

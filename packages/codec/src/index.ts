@@ -1,4 +1,12 @@
 export { type Base64Alphabet, decodeBase64, encodeBase64 } from "./base64.ts";
+export {
+  checkDocumentSoon,
+  decodeExactListedSoon,
+  decodeExactMembersSoon,
+  decodeExactSoon,
+  isShortDocument,
+  usesNewTypesSoon,
+} from "./by-size.ts";
 export { ByteReader } from "./byte-reader.ts";
 export { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "./byte-slabs.ts";
 export { ByteWriter, type ByteWriterOptions, WRITER_MAX_BYTES } from "./byte-writer.ts";

@@ -123,9 +123,11 @@ export {
   type Tracer,
   endWith,
 } from "./span.ts";
+export { DONE, type Soon, type Steps, andThen, awaited, finish } from "./steps.ts";
 export { type TestHooks, noTestHooks } from "./test-hooks.ts";
 export { type TimeZones } from "./time-zones.ts";
 export { TURN_BUDGET_MS, TurnBudget } from "./turn-budget.ts";
+export { EngineTurns, type Turns } from "./turns.ts";
 export { type Trace, type TraceFields, type TraceLevel, noTrace } from "./trace.ts";
 export { type UntilOptions, untilTrue } from "./until-true.ts";
 export { type ValueSource } from "./value-source.ts";

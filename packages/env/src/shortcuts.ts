@@ -53,6 +53,10 @@ export const SHORTCUTS = {
     savedPercent: 46,
     does: "builds an index from sorted runs of entries, without locks",
   },
+  "short-document": {
+    savedPercent: undefined,
+    does: "handles a document of up to 32 KiB without the code that can pause",
+  },
   "commit-at-once": {
     savedPercent: 36,
     does: "takes a write to the log within its call, if nothing makes it wait",

@@ -457,6 +457,7 @@ export {
   QUERY_LIMITS,
   decodeQuery,
   decodeQueryInTurns,
+  decodeQuerySoon,
   givenScalar,
   noDocumentValue,
   noFilter,

@@ -125,6 +125,7 @@ test("the package exports these names", () => {
       "decodeOptions",
       "decodeQuery",
       "decodeQueryInTurns",
+      "decodeQuerySoon",
       "decodeRules",
       "deliverDecisions",
       "describeGiven",

@@ -131,6 +131,13 @@ export const BEST_CASES: Readonly<Record<ShortcutName, BestCase>> = {
     pairs: 11,
     prepare: onThings(MANY, [], buildIndex),
   },
+  "short-document": {
+    does: "a pipeline that computes a field of 1,000 documents",
+    calls: 1,
+    prepare: onThings(FEW, [], (things) =>
+      things.aggregate([{ $project: { next: { $add: ["$n", 1] } } }]).toArray(),
+    ),
+  },
   "commit-at-once": {
     does: "a store's write that changes nothing",
     place: "store",

@@ -5,6 +5,7 @@ import {
   type Turns,
   decodeExact,
   decodeExactInTurns,
+  decodeExactSoon,
   documentOf,
   entriesOf,
   hasValuesAtMost,
@@ -14,7 +15,7 @@ import {
   toExact,
   toPlain,
 } from "@kvs/codec";
-import { KvsError, describeValue, isKvsError } from "@kvs/env";
+import { KvsError, type Soon, andThen, describeValue, isKvsError } from "@kvs/env";
 import type { FindQuery } from "../api/cursor.ts";
 import { FIND_QUERY } from "../api/known-options.ts";
 import { QUERY_BYTES_MAX, QUERY_DEPTH_MAX, QUERY_VALUES_MAX } from "../wire/limits.ts";
@@ -170,13 +171,19 @@ export function decodeQuery(bytes: Uint8Array): FindQuery {
 
 /** As `decodeQuery`, over as many turns as it takes. */
 export async function decodeQueryInTurns(bytes: Uint8Array, turns: Turns): Promise<FindQuery> {
-  const limits = { ...QUERY_LIMITS, valuesMax: QUERY_VALUES_MAX };
-  const document = await decodeExactInTurns(bytes, limits, turns);
-  if (document === undefined) throw tooManyValues();
-  return toQuery(document);
+  return toQuery(await decodeExactInTurns(bytes, COUNTED_LIMITS, turns));
 }
 
-function toQuery(document: DocumentValue): FindQuery {
+/** As `decodeQuery`, for a query of any length. Returns a promise only for a long one. */
+export function decodeQuerySoon(bytes: Uint8Array, turns: Turns): Soon<FindQuery> {
+  return andThen(decodeExactSoon(bytes, COUNTED_LIMITS, turns), toQuery);
+}
+
+const COUNTED_LIMITS = { ...QUERY_LIMITS, valuesMax: QUERY_VALUES_MAX };
+
+/** @param document `undefined` if it has too many values to be decoded. */
+function toQuery(document: DocumentValue | undefined): FindQuery {
+  if (document === undefined) throw tooManyValues();
   const isObject =
     typeof document === "object" &&
     document !== null &&

@@ -81,6 +81,7 @@ export class IndexPacker {
     this.#hasTinyLimits = hooks.buggify("query.tiny-packs");
     this.#slice = this.#hasTinyLimits ? { ...slice, documents: TINY.documents } : slice;
     this.#turns = {
+      shortDocument: rows.budget.shortDocument,
       wait: () => {
         if (this.#isStopped) throw stopped();
         return rows.budget.wait();

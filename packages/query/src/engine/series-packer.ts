@@ -108,6 +108,7 @@ export class SeriesPacker {
     this.#limits = limitsOf(hooks);
     this.#expiredMs = rows.clock.monotonicMs();
     this.#turns = {
+      shortDocument: rows.budget.shortDocument,
       wait: () => {
         if (this.#isStopped) throw stopped();
         return rows.budget.wait();

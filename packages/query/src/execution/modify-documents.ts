@@ -1,5 +1,14 @@
 import { type DocumentValue, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
-import { KvsError, isKvsError, throwIfCanceled } from "@kvs/env";
+import {
+  KvsError,
+  type Soon,
+  type Steps,
+  andThen,
+  awaited,
+  finish,
+  isKvsError,
+  throwIfCanceled,
+} from "@kvs/env";
 import {
   Encoded,
   type FindQuery,
@@ -22,7 +31,6 @@ import {
 } from "@kvs/txn";
 import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
 import { type CompiledUpdate, type UpdateContext } from "../language/update/compile-update.ts";
-import { type Steps, awaited, finish } from "../language/update/effort.ts";
 import { type DocumentSource } from "../plans/collection-view.ts";
 import {
   duplicateId,
@@ -560,15 +568,15 @@ export class ModifyDocuments {
     for (const key of keys) {
       if (matched > 0) yield documents.rows.budget.wait();
       throwIfCanceled(this.#context.kill);
-      const row = yield* settled(documents.rows.readForWrite(key));
-      if (row === undefined || !(yield* settled(matches(key, row.value)))) {
+      const row = yield* awaited(documents.rows.readForWrite(key));
+      if (row === undefined || !(yield* awaited(matches(key, row.value)))) {
         if (isLast)
           return yield* awaited(this.#evaluateUnmatched(batch, row !== undefined, changes));
         continue;
       }
       documents.part?.requireRoom(changes.length, bytes);
       matched++;
-      const change = yield* settled(this.#changeOf(operation, key, row));
+      const change = yield* awaited(this.#changeOf(operation, key, row));
       returned = this.#toReturn(key, row.value, change);
       if (change === undefined) continue;
       changes.push(change);
@@ -750,17 +758,6 @@ function bytesOf(mutations: readonly Mutation[]): number {
   for (const each of mutations)
     bytes += each.key.length + (each.type === "put" ? each.value.length : 0);
   return bytes;
-}
-
-/** A value, or a promise of it if something had to be waited for. */
-type Soon<T> = T | Promise<T>;
-
-function* settled<T>(value: Soon<T>): Steps<T> {
-  return value instanceof Promise ? yield* awaited(value) : value;
-}
-
-function andThen<T, R>(value: Soon<T>, next: (value: T) => Soon<R>): Soon<R> {
-  return value instanceof Promise ? value.then(next) : next(value);
 }
 
 /** A malformed update is an error whatever the collection holds. */

@@ -137,6 +137,10 @@ export class QueryExecution extends ManyFields implements Turns {
     this.#isCanceled = true;
   }
 
+  get shortDocument(): Turns["shortDocument"] {
+    return this.#source.turns.shortDocument;
+  }
+
   /** Lets others have their turn. @throws {KvsError} `CANCELED`, `QUERY_TIME_LIMIT`. */
   wait(): Promise<void> | undefined {
     this.#check();

@@ -13,6 +13,7 @@ import {
   encodeDocument,
   encodeDocumentInto,
   isEncodedObject,
+  isShortDocument,
   prependMember,
   takeMember,
   takeMemberInTurns,
@@ -20,6 +21,7 @@ import {
   tryWriteFlatWithout,
   writeWithoutMember,
 } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import {
   type InsertRequest,
   type UuidSource,
@@ -181,6 +183,11 @@ export async function splitInTurns(bytes: Uint8Array, turns: Turns): Promise<Spl
   return { id: idAt(walk), rest: (await takeMemberInTurns(bytes, "_id", turns)).rest };
 }
 
+/** As `splitChecked`, for a document of any length. Returns a promise only for a long one. */
+export function splitCheckedSoon(bytes: Uint8Array, turns: Turns): Soon<SplitDocument> {
+  return isShortDocument(bytes.length, turns) ? splitChecked(bytes) : splitInTurns(bytes, turns);
+}
+
 /** A longer one is not decoded: it could take all memory, and no key holds it. */
 function idAt(walk: MemberWalk): DocumentValue {
   if (walk.to - walk.from <= SHORT_DOCUMENT_BYTES) return walk.exactValue();
@@ -193,6 +200,13 @@ function idAt(walk: MemberWalk): DocumentValue {
 function requireObject(bytes: Uint8Array): void {
   if (isEncodedObject(bytes)) return;
   throw protocolError("BAD_OPTION", "a document is an object, with names and values");
+}
+
+/** As `splitReplacement`, for a document of any length. Returns a promise only for a long one. */
+export function splitReplacementSoon(bytes: Uint8Array, turns: Turns): Soon<SplitDocument> {
+  return isShortDocument(bytes.length, turns)
+    ? splitReplacement(bytes)
+    : splitReplacementInTurns(bytes, turns);
 }
 
 /** Checks an encoded replacement. @throws {KvsError} as `split` and `checkReplacement`. */

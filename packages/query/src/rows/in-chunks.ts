@@ -1,4 +1,4 @@
-import { type TurnBudget } from "@kvs/env";
+import { type Turns } from "@kvs/env";
 import { type Entry } from "@kvs/txn";
 
 /** Rows of the first step of a walk, and of the longest: some 1 ms of work on small documents. */
@@ -9,7 +9,7 @@ const CHUNK_BYTES: number = 256 << 10;
 
 /** Rows some at a time: few at first, then more. Lets the event loop run in between. */
 export async function* inChunks<Step>(
-  turns: TurnBudget,
+  turns: Turns,
   scan: AsyncIterable<Step>,
   rowsOf: (step: Step) => Iterable<Entry>,
 ): AsyncGenerator<readonly Entry[], void, undefined> {

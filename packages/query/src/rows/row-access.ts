@@ -2,11 +2,11 @@ import { type Feature } from "@kvs/codec";
 import {
   type CancelSignal,
   type Clock,
+  type EngineTurns,
   type Random,
   type Shortcuts,
   type Span,
   type TimeZones,
-  type TurnBudget,
   type ValueSource,
 } from "@kvs/env";
 import { type NumberedWrite, type RequestContext, type UuidSource } from "@kvs/protocol";
@@ -44,7 +44,7 @@ interface CommonAccess {
   readonly valueSource?: ValueSource | undefined;
   readonly uuids: UuidSource;
   /** What evaluation may take of one turn. */
-  readonly budget: TurnBudget;
+  readonly budget: EngineTurns;
   readonly sortSpace: SortSpace;
   readonly slowQueries: SlowQueryTable | undefined;
   readonly shortcuts: Shortcuts;

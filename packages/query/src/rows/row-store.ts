@@ -2,6 +2,7 @@ import { ByteSlabs, COMMIT_STREAM, FIRST_FORMAT, type Feature } from "@kvs/codec
 import {
   type CancelSignal,
   type Clock,
+  EngineTurns,
   IndexCaches,
   type LastId,
   ManyFields,
@@ -96,7 +97,7 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly valueSource: ValueSource | undefined;
   readonly uuids: UuidSource;
   /** What evaluation may take of one turn. */
-  readonly budget: TurnBudget;
+  readonly budget: EngineTurns;
   readonly sortSpace: SortSpace;
   readonly indexCaches: IndexCaches;
   readonly slowQueries: SlowQueryTable | undefined;
@@ -104,6 +105,7 @@ export class RowStore extends ManyFields implements StoreAccess {
   readonly thresholds: Thresholds;
   readonly trace: Trace;
   readonly transactions: Transactions;
+  readonly #sharedBudget: TurnBudget;
   readonly #rows: RowSource;
   readonly #own = new ImplicitTransactions(this);
   readonly #copies = new ByteSlabs();
@@ -120,7 +122,8 @@ export class RowStore extends ManyFields implements StoreAccess {
     this.random = deps.valueSource?.random ?? deps.random;
     this.valueSource = deps.valueSource;
     this.timeZones = deps.timeZones;
-    this.budget = TurnBudget.of(deps.clock);
+    this.#sharedBudget = TurnBudget.of(deps.clock);
+    this.budget = new EngineTurns(this.#sharedBudget, deps.shortcuts["short-document"]);
     this.sortSpace = deps.sortSpace;
     this.indexCaches = deps.indexCaches ?? new IndexCaches();
     this.slowQueries = deps.slowQueries;
@@ -266,7 +269,7 @@ export class RowStore extends ManyFields implements StoreAccess {
     call?: WriteCall,
     origin?: WriteOrigin,
   ): Promise<Timestamp | undefined> {
-    const { owner } = this.budget;
+    const { owner } = this.#sharedBudget;
     const written = this.transactions.write(
       keys.map((key) => ({ key })),
       () => {

@@ -1,5 +1,5 @@
 import { type Feature } from "@kvs/codec";
-import { type Clock, ManyFields, type Random, type TimeZones, type TurnBudget } from "@kvs/env";
+import { type Clock, type EngineTurns, ManyFields, type Random, type TimeZones } from "@kvs/env";
 import { type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
   type DependentWrite,
@@ -34,7 +34,7 @@ export class TransactionRows extends ManyFields implements TransactionAccess {
   readonly timeZones: TimeZones | undefined;
   readonly valueSource: RowAccess["valueSource"];
   readonly uuids: UuidSource;
-  readonly budget: TurnBudget;
+  readonly budget: EngineTurns;
   readonly sortSpace: SortSpace;
   readonly slowQueries: RowAccess["slowQueries"];
   readonly shortcuts: RowAccess["shortcuts"];

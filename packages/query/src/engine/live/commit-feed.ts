@@ -11,7 +11,7 @@
  *    and take turns. A collection is in the queue of the owner whose query was its first.
  */
 import { ByteSlabs, SHORT_LIVED_SLAB_BYTES } from "@kvs/codec";
-import { MemoryBudget, type TurnBudget, yieldTurn } from "@kvs/env";
+import { MemoryBudget, TurnBudget, yieldTurn } from "@kvs/env";
 import { BatchReader, MAIN_TREE, MUTATION_DELETE, type Timestamp } from "@kvs/txn";
 import { type RowSource, type RowStore } from "../../rows/row-store.ts";
 import { SPACE_BYTES, SPACE_CATALOG, SPACE_LIST, spaceAt } from "../../rows/rows.ts";
@@ -183,7 +183,7 @@ export class CommitFeed {
     if (queue === undefined) {
       queue = { commits: [], deliveredTs: commit.beforeTs, waiting: [] };
       this.#queues.set(owner, queue);
-      void this.#deliver(owner, queue, this.#rows.budget);
+      void this.#deliver(owner, queue, TurnBudget.of(this.#rows.clock));
     }
     queue.commits.push([subscription, commit]);
     return commit;

@@ -3,6 +3,7 @@
  * chooses them so that each range has about the same number of documents.
  */
 import { type DocumentValue, compareValues, entriesOf, isDocument, valueRank } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import { collate } from "../../language/collation/collation.ts";
 import { asDouble, intOrLong, isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import {
@@ -15,7 +16,6 @@ import { type SortKey } from "../../language/sort/sort-key.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { firstIndex } from "./accumulators.ts";
 import { COUNT, type Group, Grouping, grouping, thenSorted } from "./group.ts";
-import { type Soon } from "./pipeline-run.ts";
 import { type Stage, type StageCall, type Stages, mapped } from "./stage.ts";
 import { BY_KEY, sorted } from "./stream-stages.ts";
 

@@ -9,7 +9,7 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { type Soon, quote } from "@kvs/env";
 import { collate } from "../../language/collation/collation.ts";
 import {
   type NumberValue,
@@ -24,7 +24,6 @@ import { Call, errorAt } from "../../language/expression/operator.ts";
 import { compileReshape } from "../../language/expression/reshape.ts";
 import { type SortKey } from "../../language/sort/sort-key.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
-import { type Soon } from "./pipeline-run.ts";
 import { type GivenStage, type Stage, type StageCall, type Stages, mapped } from "./stage.ts";
 import { BY_KEY, sorted } from "./stream-stages.ts";
 

@@ -7,7 +7,7 @@
  * available memory. The order of the groups does.
  */
 import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { type Soon, quote } from "@kvs/env";
 import { collate } from "../../language/collation/collation.ts";
 import { isNumber } from "../../language/expression/arithmetic.ts";
 import {
@@ -28,7 +28,6 @@ import {
 } from "./accumulators.ts";
 import { ColumnGrouping, type GroupsInMemory } from "./column-groups.ts";
 import { type Reservation } from "./pipeline-memory.ts";
-import { type Soon } from "./pipeline-run.ts";
 import { type GroupId, RowGrouping, layoutOf } from "./row-grouping.ts";
 import {
   type Stage,

@@ -3,18 +3,11 @@ import {
   DOCUMENT_MAX_BYTES,
   type DocumentValue,
   type MemberNames,
-  MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   type Turns,
-  checkDocument,
-  checkDocumentInTurns,
-  decodeExactInto,
-  decodeExactMembers,
-  decodeExactMembersInTurns,
-  decodedSizeInTurns,
+  checkDocumentSoon,
   encodeDocument,
 } from "@kvs/codec";
-import { KvsError, ManyFields, type Shortcuts, isKvsError } from "@kvs/env";
+import { KvsError, ManyFields, type Shortcuts, type Soon, finish, isKvsError } from "@kvs/env";
 import { type MemoryLimits, type RequestContext, protocolError } from "@kvs/protocol";
 import { CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
@@ -29,16 +22,14 @@ import {
   sizeOf,
 } from "../../language/sort/external-sorter.ts";
 import { type SortSpec } from "../../language/sort/sort-spec.ts";
-import { type StoredDocument, exactInTurns, headOf } from "../../language/sort/sorted-runs.ts";
-import { type UpdateContext, finish } from "../../language/update/effort.ts";
+import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
+import { type UpdateContext } from "../../language/update/effort.ts";
 import { writeInTurns } from "../../language/update/pipeline-update.ts";
 import { Rewrite } from "../../language/update/rewrite.ts";
 import { PipelineMemory } from "./pipeline-memory.ts";
 import { metaOf, withMeta } from "../../language/document-meta.ts";
 import type { Thresholds } from "../../rows/thresholds.ts";
-
-/** A value, or a promise of it if something had to be waited for. */
-export type Soon<T> = T | Promise<T>;
+import { type Decoding, withMembers } from "../../language/stored-members.ts";
 
 /** Sorts that are under way at once, as in the branches of a `$facet`. Each takes a megabyte even when there is no room. */
 const SORTS_MAX = 32;
@@ -55,6 +46,7 @@ export class PipelineRun extends ManyFields implements Turns {
   readonly memory: PipelineMemory;
   readonly meter: QueryMeter;
   readonly scope: UpdateContext;
+  readonly shortDocument: Turns["shortDocument"];
   /** 0 for no limit. */
   maxTimeMS = 0;
   /** Whether the answer is an explanation. */
@@ -66,6 +58,7 @@ export class PipelineRun extends ManyFields implements Turns {
   readonly #documents: DocumentRows;
   readonly #context: Pick<RequestContext, keyof MemoryLimits | "queries" | "span">;
   readonly #space: SortSpace;
+  readonly #decoding: Decoding;
   readonly #sources = new Map<string, DocumentSource>();
   readonly #sorters = new Set<ExternalSorter>();
   /** Its first query, and the latest of a sub-pipeline. */
@@ -86,6 +79,8 @@ export class PipelineRun extends ManyFields implements Turns {
     this.#documents = documents;
     this.#context = { memoryBytes, memoryQuota, queries, span };
     this.#space = limitedSpace(rows.sortSpace, this.#context);
+    this.#decoding = { turns: this, decoding: this.#space.decoding };
+    this.shortDocument = rows.budget.shortDocument;
     this.memory = new PipelineMemory(this.#space);
     this.meter = new QueryMeter(rows.clock);
     const nowMs = Math.floor((rows.valueSource ?? rows).nowMs());
@@ -214,35 +209,10 @@ export class PipelineRun extends ManyFields implements Turns {
     names: MemberNames | undefined,
     use: (members: AnyDocument) => Soon<T>,
   ): Soon<T> {
-    const { data } = document;
-    if (data.length > SHORT_DOCUMENT_BYTES) return this.#readInTurns(document, names, use);
-    const head = headOf(document);
-    const members = names ? decodeExactMembers(data, names, head) : decodeExactInto(data, head);
-    return use(withMeta(members, metaOf(document)));
-  }
-
-  async #readInTurns<T>(
-    document: StoredDocument,
-    names: MemberNames | undefined,
-    use: (members: AnyDocument) => Soon<T>,
-  ): Promise<T> {
-    const { data } = document;
-    const { decoding } = this.#space;
-    const body = async (): Promise<T> =>
-      use(
-        withMeta(
-          await (names === undefined
-            ? exactInTurns(document, this)
-            : decodeExactMembersInTurns(data, names, this, headOf(document))),
-          metaOf(document),
-        ),
-      );
-    if (decoding === undefined) return body();
-    if (names === undefined) return decoding.run(await decodedSizeInTurns(data, this), body);
-    let bytes = 0;
-    for (const walk = new MemberWalk(data, names); await walk.findInTurns(this);)
-      bytes += await decodedSizeInTurns(data.subarray(walk.from, walk.to), this);
-    return decoding.run(bytes, body);
+    const meta = metaOf(document);
+    const useWithMeta =
+      meta === undefined ? use : (members: AnyDocument) => use(withMeta(members, meta));
+    return withMembers(document, names ?? "all", this.#decoding, useWithMeta);
   }
 
   /** @throws {KvsError} `QUERY_RESULT_TOO_LARGE`, `CODEC_TOO_DEEP`. */
@@ -275,10 +245,7 @@ export class PipelineRun extends ManyFields implements Turns {
   checked(data: Uint8Array, at: string): Soon<StoredDocument> {
     if (data.length > DOCUMENT_MAX_BYTES) throw resultTooLarge(at);
     const document = { id: undefined, data };
-    if (data.length > SHORT_DOCUMENT_BYTES)
-      return checkDocumentInTurns(data, this).then(() => document);
-    checkDocument(data);
-    return document;
+    return checkDocumentSoon(data, this)?.then(() => document) ?? document;
   }
 
   /** A sorter that ends with `endSort`, or with the pipeline. @throws {KvsError} `QUERY_TOO_LARGE`. */

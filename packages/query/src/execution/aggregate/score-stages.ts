@@ -7,7 +7,7 @@
  * Reciprocal rank fusion is from Cormack, Clarke and Büttcher, SIGIR 2009. The rules and error numbers are MongoDB's.
  */
 import { type DocumentValue, documentOf, entriesOf, isDocument, memberOf } from "@kvs/codec";
-import { closestName, quote } from "@kvs/env";
+import { type Soon, closestName, quote } from "@kvs/env";
 import {
   type DocumentMeta,
   asDouble,
@@ -25,7 +25,6 @@ import { type SortSpec, withScores } from "../../language/sort/sort-spec.ts";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { idOf } from "../../rows/document-id.ts";
 import type { Reservation } from "./pipeline-memory.ts";
-import type { Soon } from "./pipeline-run.ts";
 import {
   type GivenStage,
   NO_INPUT,

@@ -15,7 +15,7 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { type Soon, quote } from "@kvs/env";
 import { type Explanation, type FindQuery, type StageExplanation } from "@kvs/protocol";
 import { type Collation, collate } from "../../language/collation/collation.ts";
 import {
@@ -48,7 +48,7 @@ import { type Sink } from "../../plans/plan-reader.ts";
 import { sizeOf } from "../../language/sort/external-sorter.ts";
 import { type SortSpec, byScore, parseSort } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
-import { type PipelineRun, type Soon } from "./pipeline-run.ts";
+import { type PipelineRun } from "./pipeline-run.ts";
 import {
   type DocumentMeta,
   SCORE_NAMES,

@@ -11,6 +11,7 @@ import {
   isDocument,
   isEncodedArray,
 } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import { QueryExecution } from "../query-execution.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";
 import { parsePath } from "../../language/document-path.ts";
@@ -24,7 +25,7 @@ import { type SortField, type SortSpec, withScores } from "../../language/sort/s
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
 import { EncodedPath } from "./encoded-parts.ts";
 import { refuseNear } from "./geo-near.ts";
-import { type PipelineRun, type Soon } from "./pipeline-run.ts";
+import { type PipelineRun } from "./pipeline-run.ts";
 import {
   type GivenStage,
   type Stage,

@@ -3,6 +3,7 @@
  * windows.
  */
 import { type DocumentValue, compareValues, isDate } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import { exactInt, isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { UNITS } from "../../language/expression/calendar.ts";
 import { compileExpression } from "../../language/expression/compile-expression.ts";
@@ -13,7 +14,6 @@ import { type SortSpec } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { firstIndex } from "./accumulators.ts";
 import { type Reservation } from "./pipeline-memory.ts";
-import { type Soon } from "./pipeline-run.ts";
 import { type StageCall } from "./stage.ts";
 
 /** A document of a partition. */

@@ -9,7 +9,7 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { type Soon, quote } from "@kvs/env";
 import { collate } from "../../language/collation/collation.ts";
 import { exactInt, intOrLong } from "../../language/expression/arithmetic.ts";
 import { type Evaluation, type Value, isArray } from "../../language/expression/evaluation.ts";
@@ -20,7 +20,6 @@ import { type SortSpec } from "../../language/sort/sort-spec.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type Accumulator, compileAccumulation, resume } from "./accumulators.ts";
 import { type Reservation } from "./pipeline-memory.ts";
-import { type Soon } from "./pipeline-run.ts";
 import { SERIES_FUNCTIONS } from "./series-functions.ts";
 import { type Fold, folding } from "./sliding-fold.ts";
 import {

@@ -10,6 +10,7 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import { type Modification, protocolError } from "@kvs/protocol";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { duplicateId, idOf } from "../../rows/document-id.ts";
@@ -25,7 +26,6 @@ import { compileReshape } from "../../language/expression/reshape.ts";
 import { showValue } from "../../language/show-value.ts";
 import { type StoredDocument, wholeBytes } from "../../language/sort/sorted-runs.ts";
 import { EncodedPath } from "./encoded-parts.ts";
-import { type Soon } from "./pipeline-run.ts";
 import { type StageCall, expressionOptions, givenStages, planWithin, heapBytes } from "./stage.ts";
 
 /** The collection that a pipeline writes, as one commit sees it. */

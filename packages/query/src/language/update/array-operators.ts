@@ -12,13 +12,14 @@ import {
   isEncodedArray,
   memberOf,
 } from "@kvs/codec";
+import { type Steps, awaited } from "@kvs/env";
 import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { type Collation, collate } from "../collation/collation.ts";
 import { indexOfName, parsePath } from "../document-path.ts";
 import { isNumber, toDouble } from "../expression/arithmetic.ts";
 import { RUN_ITEMS, sortInTurns } from "../sort/sort-in-turns.ts";
 import { type ElementTest, parsePullCondition, refuseUndefined } from "./conditions.ts";
-import { STEP_WORK, type Steps, awaited } from "./effort.ts";
+import { STEP_WORK } from "./effort.ts";
 import { type Operand, type Operation, type Place, describeGiven, wrongType } from "./operation.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, describeType, updateError } from "./update-error.ts";

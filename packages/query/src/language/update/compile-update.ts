@@ -1,6 +1,7 @@
+import { type Steps, finish } from "@kvs/env";
 import { givenMembers } from "@kvs/protocol";
 import { withId } from "./document-id.ts";
-import { Effort, type Steps, type UpdateContext, finish } from "./effort.ts";
+import { Effort, type UpdateContext } from "./effort.ts";
 import { isSame } from "./field-operators.ts";
 import { describeGiven } from "./operation.ts";
 import { OperatorUpdate, type UpdateOptions } from "./operator-update.ts";

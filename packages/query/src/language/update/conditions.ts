@@ -1,6 +1,6 @@
 /** The conditions within an update, on elements of arrays: those of `$pull`, and array filters. */
 import { DOCUMENT_DEPTH_MAX, type DocumentObject, isEncodedObject } from "@kvs/codec";
-import { KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { KvsError, type Steps, awaited, isKvsError, withoutCode } from "@kvs/env";
 import { givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 import { type DocumentQuestion } from "../document-path.ts";
@@ -11,7 +11,7 @@ import { FIELD_OPERATORS } from "../filter/parse-operand.ts";
 import { parseFilter } from "../filter/parse-filter.ts";
 import { isExpression } from "../filter/regular-expression.ts";
 import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../filter/sliced-filter.ts";
-import { STEP_WORK, type Steps, awaited } from "./effort.ts";
+import { STEP_WORK } from "./effort.ts";
 import { type Operand, describeGiven, tooDeep } from "./operation.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, malformed, updateError } from "./update-error.ts";

@@ -1,6 +1,7 @@
 /** What updates guarantee of `_id`: it is the first member, and it never changes. */
 import { MemberWalk, compareValues, encodeDocument } from "@kvs/codec";
-import { type Effort, type Steps } from "./effort.ts";
+import { type Steps } from "@kvs/env";
+import { type Effort } from "./effort.ts";
 import { isSame } from "./field-operators.ts";
 import { Rewrite } from "./rewrite.ts";
 import { Mongo, updateError } from "./update-error.ts";

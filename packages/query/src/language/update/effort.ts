@@ -7,7 +7,7 @@ import {
   decodeExactInTurns,
   decodedSizeInTurns,
 } from "@kvs/codec";
-import { type Random } from "@kvs/env";
+import { type Random, type Steps, awaited } from "@kvs/env";
 import { COLLATION_COST } from "../collation/collation.ts";
 import type { DecodingMemory } from "../decoding-memory.ts";
 import { PAUSE_WORK } from "../element-stack.ts";
@@ -23,37 +23,6 @@ export interface UpdateContext extends ExpressionScope {
   readonly decoding?: DecodingMemory | undefined;
   /** Takes the paths that are changed. Absent while the change log is off. */
   readonly trace?: UpdateTrace | undefined;
-}
-
-/**
- * Work that may pause. It yields what it waits for, and `finish` drives it. Async functions would cost every small
- * update a promise at each level of its paths; with generators the same code ends synchronously unless it must wait.
- *
- * Declare generators at the top level or as methods. Each closure of one gets a prototype of its own, which takes 15 µs.
- */
-export type Steps<T = void> = Generator<Promise<unknown> | undefined, T, unknown>;
-
-/** Steps that have ended, for a function that has done its work at once. */
-export const DONE: Steps = (function* () {})();
-
-/** Runs steps to their end: at once, unless one of them waits. */
-export function finish<T>(steps: Steps<T>): T | Promise<T> {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-    if (step.value !== undefined) return finishInTurns(steps, step.value);
-  }
-}
-
-async function finishInTurns<T>(steps: Steps<T>, first: Promise<unknown>): Promise<T> {
-  let step = steps.next(await first);
-  while (step.done !== true) step = steps.next(await step.value);
-  return step.value;
-}
-
-/** `await` among steps. A rejection ends all of them, and runs none of their `catch` or `finally` blocks. */
-export function* awaited<T>(promise: Promise<T>): Steps<T> {
-  return (yield promise) as T;
 }
 
 /** The work for one document, in visited bytes times the cost of each: some ten seconds. */

@@ -11,6 +11,7 @@ import {
   isEncodedObject,
   toDate,
 } from "@kvs/codec";
+import { type Steps } from "@kvs/env";
 import { type Collation, collate } from "../collation/collation.ts";
 import {
   type NumberValue,
@@ -19,7 +20,7 @@ import {
   multiplyNumbers,
   toDouble,
 } from "../expression/arithmetic.ts";
-import { type Effort, type Steps } from "./effort.ts";
+import { type Effort } from "./effort.ts";
 import { type Operand, type Operation, describeGiven, pathOf, wrongType } from "./operation.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, describeType, updateError } from "./update-error.ts";

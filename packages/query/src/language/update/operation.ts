@@ -9,11 +9,10 @@ import {
   isEncodedObject,
   toExact,
 } from "@kvs/codec";
-import { type KvsError, describeValue, isKvsError, withoutCode } from "@kvs/env";
+import { type KvsError, type Steps, describeValue, isKvsError, withoutCode } from "@kvs/env";
 import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 
-import { type Steps } from "./effort.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, describeType, malformed, updateError } from "./update-error.ts";
 

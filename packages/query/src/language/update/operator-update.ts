@@ -5,7 +5,7 @@ import {
   SHORT_DOCUMENT_BYTES,
   checkDocument,
 } from "@kvs/codec";
-import { closestName, isKvsError, quote } from "@kvs/env";
+import { type Steps, awaited, closestName, isKvsError, quote } from "@kvs/env";
 import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
 import { type FilterNode, fieldsOf } from "../filter/filter-node.ts";
@@ -14,7 +14,7 @@ import { SlicedFilter, costOf } from "../filter/sliced-filter.ts";
 import { parseAddToSet, parsePop, parsePull, parsePullAll, parsePush } from "./array-operators.ts";
 import { type ElementTest, parseArrayFilters } from "./conditions.ts";
 import { refuseOtherId } from "./document-id.ts";
-import { type Steps, type UpdateContext, awaited } from "./effort.ts";
+import { type UpdateContext } from "./effort.ts";
 import {
   parseArithmetic,
   parseBit,

@@ -9,10 +9,10 @@ import {
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
+import { type Steps, isKvsError } from "@kvs/env";
 import { givenMembers } from "@kvs/protocol";
 import { type Reshape, compileReshape } from "../expression/reshape.ts";
-import { STEP_WORK, type Steps, type UpdateContext } from "./effort.ts";
+import { STEP_WORK, type UpdateContext } from "./effort.ts";
 import { tooDeep } from "./operation.ts";
 import { type UpdateOptions } from "./operator-update.ts";
 import { Rewrite, tooLarge } from "./rewrite.ts";

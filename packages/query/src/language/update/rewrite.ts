@@ -7,7 +7,8 @@ import {
   encodeDocumentInto,
   rewriteCount,
 } from "@kvs/codec";
-import { DONE, Effort, type Steps, type UpdateContext } from "./effort.ts";
+import { DONE, type Steps } from "@kvs/env";
+import { Effort, type UpdateContext } from "./effort.ts";
 import { Mongo, updateError } from "./update-error.ts";
 
 /** Bytes copied between two looks at the clock. */

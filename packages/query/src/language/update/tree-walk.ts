@@ -1,6 +1,7 @@
 import { MemberWalk, encodeDocument, isEncodedArray, isEncodedObject } from "@kvs/codec";
+import { type Steps } from "@kvs/env";
 import { type ElementTest } from "./conditions.ts";
-import { STEP_WORK, type Steps } from "./effort.ts";
+import { STEP_WORK } from "./effort.ts";
 import { type Operation, type Place, describeEncoded, pathOf } from "./operation.ts";
 import { type Rewrite } from "./rewrite.ts";
 import { Mongo, updateError } from "./update-error.ts";

@@ -1,6 +1,7 @@
 import { type DocumentValue, compareValues, encodeDocument } from "@kvs/codec";
+import { type Steps } from "@kvs/env";
 import { type FilterNode } from "../filter/filter-node.ts";
-import { type Steps, type UpdateContext } from "./effort.ts";
+import { type UpdateContext } from "./effort.ts";
 import { parseSet } from "./field-operators.ts";
 import { Operand, type OperandScope } from "./operation.ts";
 import { Rewrite } from "./rewrite.ts";

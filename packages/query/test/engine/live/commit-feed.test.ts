@@ -1,5 +1,5 @@
 import { ByteWriter } from "@kvs/codec";
-import { type Environment, TurnBudget, sleep } from "@kvs/env";
+import { type Environment, sleep } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim";
 import { encodeBatch } from "@kvs/txn";
 import { expect, test } from "vitest";
@@ -15,7 +15,7 @@ import { newStorage } from "../../fixture.ts";
 /** A feed whose queues have room for ten rows, and a way to publish a row in a space. */
 function feedOf({ clock }: Environment): { feed: CommitFeed; publish: (space: number) => void } {
   const thresholds = { liveWaitingBytes: 10_000 };
-  const rows = { clock, budget: TurnBudget.of(clock), publishedTs: 0, thresholds };
+  const rows = { clock, publishedTs: 0, thresholds };
   let hear: (batch: Uint8Array, timestamp: number) => void;
   const source = { onBatch: (listener: typeof hear) => void (hear = listener) };
   const publish = (space: number): void => {

@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import { type Soon, type Steps, andThen, awaited, finish } from "../src/steps.ts";
+
+function* sum(values: readonly Soon<number>[]): Steps<number> {
+  let total = 0;
+  for (const value of values) {
+    yield undefined;
+    total += yield* awaited(value);
+  }
+  return total;
+}
+
+test("steps that wait for nothing end without a promise", () => {
+  expect(finish(sum([1, 2, 3]))).toBe(6);
+});
+
+test("steps go on after a promise with its value", async () => {
+  await expect(finish(sum([1, Promise.resolve(2), 3, Promise.resolve(4)]))).resolves.toBe(10);
+});
+
+test("a rejection ends the steps", async () => {
+  await expect(finish(sum([1, Promise.reject(new Error("no"))]))).rejects.toThrow("no");
+});
+
+test("andThen makes a promise only of a promise", async () => {
+  expect(andThen(1, String)).toBe("1");
+  await expect(andThen(Promise.resolve(1), String)).resolves.toBe("1");
+});
