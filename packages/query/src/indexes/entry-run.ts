@@ -121,15 +121,14 @@ export class EntryRun extends ManyFields {
     const index = this.#index;
     this.#isAllPlain = false;
     const means = { turns, decoding: sortSpace.decoding };
-    const isWhole = await withIndexedMembers(
-      storedDocument(key, row),
-      this.#names,
-      means,
-      (members) => this.#addAll(this.#keys.entries(index, members, keyOfRow(key), this.#flags)),
-    ).catch((error: unknown) => {
+    let isWhole = false;
+    try {
+      isWhole = await withIndexedMembers(storedDocument(key, row), this.#names, means, (members) =>
+        this.#addAll(this.#keys.entries(index, members, keyOfRow(key), this.#flags)),
+      );
+    } catch (error) {
       if (!isKvsError(error, "INDEX_BAD_DOCUMENT", "MEMORY_LIMIT")) throw error;
-      return false;
-    });
+    }
     if (!isWhole) this.#leftOut.push(this.documentCount - 1);
   }
 

@@ -1,5 +1,5 @@
-import { type AnyDocument, type MemberNames, SHORT_DOCUMENT_BYTES, compareBytes } from "@kvs/codec";
-import { KvsError, assert } from "@kvs/env";
+import { type AnyDocument, type MemberNames, compareBytes } from "@kvs/codec";
+import { KvsError, type Soon, andThen, assert } from "@kvs/env";
 import { type SecondaryWrites, type Mutation } from "@kvs/txn";
 import { describeIdOf, keyDetails } from "../rows/document-id.ts";
 import { type RowAccess } from "../rows/row-access.ts";
@@ -69,7 +69,7 @@ export class IndexChanges implements SecondaryWrites {
   }
 
   /** Decodes a document, and compares it for the indexes from this one on. Returns no promise if none of the steps does. */
-  #compareFrom(first: number, change: DocumentChange): Promise<void> | undefined {
+  #compareFrom(first: number, change: DocumentChange): Soon<void> {
     const compareAll = (
       from: number,
       before: AnyDocument | undefined,
@@ -87,10 +87,10 @@ export class IndexChanges implements SecondaryWrites {
       return this.#withMembers(key, change.before, (before) =>
         compareAll(first, before, undefined),
       );
-    const withBefore = (before: AnyDocument | undefined): Promise<void> | undefined =>
+    const withBefore = (before: AnyDocument | undefined): Soon<void> =>
       this.#withMembers(key, change.value, (after) => compareAll(first, before, after));
     const before = this.#withMembers(key, change.before, (members) => members);
-    return before instanceof Promise ? before.then(withBefore) : withBefore(before);
+    return andThen(before, withBefore);
   }
 
   /** Returns no promise where the entries need neither a feature that is off nor a flag. */
@@ -129,15 +129,12 @@ export class IndexChanges implements SecondaryWrites {
   #withMembers<T>(
     key: Uint8Array,
     row: Uint8Array | undefined,
-    use: (members: AnyDocument | undefined) => T,
-  ): T | Promise<Awaited<T>> {
+    use: (members: AnyDocument | undefined) => Soon<T>,
+  ): Soon<T> {
     if (row === undefined) return use(undefined);
-    const document = storedDocument(key, row);
-    if (document.data.length <= SHORT_DOCUMENT_BYTES)
-      return use(indexedMembers(document, this.#names));
     const { budget: turns, sortSpace } = this.#rows;
     const means = { turns, decoding: sortSpace.decoding };
-    return withIndexedMembers(document, this.#names, means, use as () => Awaited<T>);
+    return withIndexedMembers(storedDocument(key, row), this.#names, means, use);
   }
 
   async #keepsMembers(index: Index, change: DocumentChange): Promise<boolean> {

@@ -1,19 +1,18 @@
 import {
   type AnyDocument,
+  type DocumentValue,
   MemberNames,
   MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   type Turns,
   compareBytes,
   decodeExactInto,
   decodeExactMembers,
-  decodeExactMembersInTurns,
-  decodedSizeInTurns,
 } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import { idOf } from "../rows/document-id.ts";
-import { type DecodingMemory } from "../language/decoding-memory.ts";
-import { type StoredDocument, exactInTurns, headOf } from "../language/sort/sorted-runs.ts";
+import { type StoredDocument, headOf } from "../language/sort/sorted-runs.ts";
 import type { Index } from "./index-kind.ts";
+import { type Decoding, withMembers } from "../language/stored-members.ts";
 
 /** The top-level members that these indexes read. */
 export function namesOf(indexes: readonly Index[]): MemberNames | "all" {
@@ -29,32 +28,26 @@ export function namesOf(indexes: readonly Index[]): MemberNames | "all" {
 export function indexedMembers(document: StoredDocument, names: MemberNames | "all"): AnyDocument {
   return names === "all"
     ? decodeExactInto(document.data, headOf(document))
-    : decodeExactMembers(document.data, names, { _id: idOf(document) });
+    : decodeExactMembers(document.data, names, headWithId(document));
 }
 
-/** Calls `use` with them. A long document is decoded over several turns, once there is memory. @throws {KvsError} `MEMORY_LIMIT`. */
-export async function withIndexedMembers<T>(
+/** As `withMembers`, for the members that indexes read. @throws {KvsError} `MEMORY_LIMIT`. */
+export function withIndexedMembers<T>(
   document: StoredDocument,
   names: MemberNames | "all",
-  { turns, decoding }: { readonly turns: Turns; readonly decoding: DecodingMemory | undefined },
-  use: (members: AnyDocument) => T | Promise<T>,
-): Promise<T> {
-  const { data } = document;
-  if (data.length <= SHORT_DOCUMENT_BYTES) return use(indexedMembers(document, names));
-  await turns.wait();
-  const body = async (): Promise<T> =>
-    use(
-      await (names === "all"
-        ? exactInTurns(document, turns)
-        : decodeExactMembersInTurns(data, names, turns, { _id: idOf(document) })),
-    );
-  if (decoding === undefined) return body();
-  if (names === "all") return decoding.run(await decodedSizeInTurns(data, turns), body);
-  let bytes = 0;
-  for (const walk = new MemberWalk(data, names); await walk.findInTurns(turns);)
-    bytes += await decodedSizeInTurns(data.subarray(walk.from, walk.to), turns);
-  return decoding.run(bytes, body);
+  { turns, decoding }: Decoding,
+  use: (members: AnyDocument) => Soon<T>,
+): Soon<T> {
+  return withMembers(document, names, { turns, decoding, headOf: headWithId }, use);
 }
+
+/** An index may read the `_id` without naming it among its members. */
+function headWithId(document: StoredDocument): Record<string, DocumentValue> {
+  return { _id: idOf(document) };
+}
+
+/** So many bytes are compared between two looks at the clock. */
+const SLICE_BYTES: number = 32 << 10;
 
 /** Whether two encoded documents have the same bytes in these members, in the same order. */
 export async function haveSameMembers(
@@ -70,8 +63,8 @@ export async function haveSameMembers(
     const own = left.subarray(ofLeft.memberFrom, ofLeft.to);
     const other = right.subarray(ofRight.memberFrom, ofRight.to);
     if (own.length !== other.length) return false;
-    for (let at = 0; at < own.length; at += SHORT_DOCUMENT_BYTES) {
-      const to = at + SHORT_DOCUMENT_BYTES;
+    for (let at = 0; at < own.length; at += SLICE_BYTES) {
+      const to = at + SLICE_BYTES;
       if (compareBytes(own.subarray(at, to), other.subarray(at, to)) !== 0) return false;
       await turns.wait();
     }

@@ -16,6 +16,7 @@ test("a flag that was only proposed when it was read is written again, whatever 
   const rows = {
     publishedTs: 1,
     shortcuts,
+    sortSpace: {},
     budget: { wait: () => undefined },
     readForWrite: () => {
       void Promise.resolve().then(() => (rows.publishedTs = 3));
@@ -39,7 +40,11 @@ async function changesBetween(
 ): Promise<string[]> {
   const ordered = compileIndex({ key: [["a", 1]], name: "i" }, FIRST_SPACE + 1, "ready");
   const index = { ...ordered, writeFields: undefined };
-  const rows = { shortcuts, budget: { wait: () => undefined } } as unknown as RowAccess;
+  const rows = {
+    shortcuts,
+    sortSpace: {},
+    budget: { wait: () => undefined },
+  } as unknown as RowAccess;
   const changes = new IndexChanges(rows, [index], namesOf([index]));
   const key = rowKey(FIRST_SPACE, encodeKey("a"));
   const [old, value] = [1, 2].map((a) =>

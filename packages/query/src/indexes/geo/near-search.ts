@@ -225,7 +225,7 @@ function nearestFinder(
   { decoding }: SortSpace,
 ): (document: StoredDocument) => Promise<NearestLocation | undefined> {
   let names: MemberNames | undefined;
-  return (document) =>
+  return async (document) =>
     withIndexedMembers(
       document,
       (names ??= new MemberNames(new Set([path.names[0]!]))),

@@ -1,8 +1,8 @@
-import { type MemberNames, SHORT_DOCUMENT_BYTES, type Turns } from "@kvs/codec";
+import { type MemberNames, type Turns } from "@kvs/codec";
+import { type Soon, andThen } from "@kvs/env";
 import type { Entry, Mutation } from "@kvs/txn";
-import { keyOfRow, rowKey, rowRange, storedDocument } from "../../rows/rows.ts";
+import { keyOfRow, rowKey, rowRange } from "../../rows/rows.ts";
 import { behindKey } from "../../plans/range-reader.ts";
-import { indexedMembers } from "../indexed-members.ts";
 import type { PackedIndex } from "./packed-view.ts";
 import type { CheckResult, HeldDocument, PackedDocument, PackedRows } from "./packing.ts";
 import {
@@ -60,28 +60,16 @@ export class PackedSnapshot {
   }
 
   /** Answers at once for a short document whose page is cached: promises would cost the packer more than the read. */
-  documentOf(idKey: Uint8Array): SizedDocument | Promise<SizedDocument> {
+  documentOf(idKey: Uint8Array): Soon<SizedDocument> {
     const key = rowKey(this.#space, idKey);
-    const row = this.#rows.read(key);
-    if (row === undefined || row instanceof Promise || row.value.length > SHORT_DOCUMENT_BYTES)
-      return this.#documentInTurns(idKey, key, row);
-    const stored = storedDocument(key, row.value);
-    const members = indexedMembers(stored, this.#names);
-    const bytes = row.value.length;
-    return this.#index.partial?.matches(members) === false
-      ? { idKey, members: undefined, stored: undefined, bytes }
-      : { idKey, members, stored, bytes };
-  }
-
-  async #documentInTurns(
-    idKey: Uint8Array,
-    key: Uint8Array,
-    reading: ReturnType<ReadRows["read"]>,
-  ): Promise<SizedDocument> {
-    const row = await reading;
-    const held = row && (await this.#held({ key, value: row.value }));
-    const bytes = row?.value.length ?? 0;
-    return { idKey, members: held?.members, stored: held?.stored, bytes };
+    return andThen(this.#rows.read(key), (row) =>
+      andThen(row && this.#held({ key, value: row.value }), (held) => ({
+        idKey,
+        members: held?.members,
+        stored: held?.stored,
+        bytes: row?.value.length ?? 0,
+      })),
+    );
   }
 
   /** The documents of the oldest pending rows, and the deletion of these rows. A row that does not fit keeps its other ids. */

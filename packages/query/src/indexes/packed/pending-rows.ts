@@ -11,6 +11,7 @@
  * Format: docs/formats/pending-rows.md.
  */
 import { ByteReader, ByteWriter, type MemberNames, type Turns } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import type { Entry, KeyInterval, Mutation, ScanRange, VersionedValue } from "@kvs/txn";
 import type { RowView } from "../../rows/row-access.ts";
 import { SPACE_BYTES, keyOfRow, rowKey, rowRange, storedDocument } from "../../rows/rows.ts";
@@ -77,7 +78,7 @@ export function heldDocument(
   names: MemberNames | "all",
   { key, value }: Pick<Entry, "key" | "value">,
   turns: Turns,
-): Promise<HeldDocument | undefined> {
+): Soon<HeldDocument | undefined> {
   const stored = storedDocument(key, value);
   return withIndexedMembers(stored, names, { turns, decoding: undefined }, (members) =>
     partial?.matches(members) === false ? undefined : { idKey: keyOfRow(key), members, stored },

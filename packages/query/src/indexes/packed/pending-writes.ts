@@ -1,14 +1,10 @@
-import { type AnyDocument, type MemberNames, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
+import { type MemberNames, isShortDocument } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import type { Mutation, SecondaryWrites } from "@kvs/txn";
 import type { RowAccess } from "../../rows/row-access.ts";
 import { SPACE_BYTES, storedDocument } from "../../rows/rows.ts";
 import type { DocumentChange } from "../../rows/write-parts.ts";
-import {
-  haveSameMembers,
-  indexedMembers,
-  namesOf,
-  withIndexedMembers,
-} from "../indexed-members.ts";
+import { haveSameMembers, namesOf, withIndexedMembers } from "../indexed-members.ts";
 import type { Backlogs } from "./backlog.ts";
 import type { PackedIndex } from "./packed-view.ts";
 import { decodedNames, encodeIdKeys } from "./pending-rows.ts";
@@ -81,19 +77,14 @@ export class PendingWrites implements SecondaryWrites {
     { packed, partial }: PackedIndex,
     { key, value }: DocumentChange & { readonly type: "put" },
     names: MemberNames | "all",
-  ): Promise<void> | undefined {
-    const isShort = value.length <= SHORT_DOCUMENT_BYTES;
-    if (isShort && (packed.validate === undefined || packed.acceptsShort === true))
-      return undefined;
-    const stored = storedDocument(key, value);
-    const validate = (members: AnyDocument): void => {
-      if (partial?.matches(members) !== false) packed.validate?.(members, stored);
-    };
+  ): Soon<void> {
     const { budget: turns, sortSpace } = this.#rows;
-    if (!isShort)
-      return withIndexedMembers(stored, names, { turns, decoding: sortSpace.decoding }, validate);
-    validate(indexedMembers(stored, names));
-    return undefined;
+    const acceptsShort = packed.validate === undefined || packed.acceptsShort === true;
+    if (acceptsShort && isShortDocument(value.length, turns)) return undefined;
+    const stored = storedDocument(key, value);
+    return withIndexedMembers(stored, names, { turns, decoding: sortSpace.decoding }, (members) => {
+      if (partial?.matches(members) !== false) packed.validate?.(members, stored);
+    });
   }
 
   #addRow({ space }: PackedIndex, rowKeys: readonly Uint8Array[], bytes: number): void {

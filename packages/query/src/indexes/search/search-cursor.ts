@@ -6,6 +6,7 @@
  * 3. Only the documents that are returned are read, and those that a `filter` must test.
  */
 import { type AnyDocument, type DocumentValue, Long, documentOf, toHex } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import {
   type AnalyzedDocument,
   type FixedStatistics,
@@ -333,10 +334,7 @@ class SearchCursor implements RankedCursor {
     return completions.result();
   }
 
-  #withValues<T>(
-    document: StoredDocument,
-    use: (values: DocumentValues) => Promise<T>,
-  ): Promise<T> {
+  #withValues<T>(document: StoredDocument, use: (values: DocumentValues) => Promise<T>): Soon<T> {
     const { index } = this.#search.translation;
     const { turns, sortSpace } = this.#context;
     return withIndexedMembers(
