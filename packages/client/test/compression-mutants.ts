@@ -7,7 +7,7 @@ export const mutants = [
   {
     id: "compression.requests-together",
     breaks: "the requests of a frame share a compression",
-    file: "packages/protocol/src/wire/request-ranges.ts",
+    file: "packages/protocol/src/requests/request-ranges.ts",
     find: "left === 1 ? frame.length : afterValue(frame, from, 1);",
     replace: "frame.length;",
     tests: { [FILE]: ALONE },
@@ -15,7 +15,7 @@ export const mutants = [
   {
     id: "compression.every-request",
     breaks: "requests about accounts are compressed",
-    file: "packages/protocol/src/wire/request-ranges.ts",
+    file: "packages/protocol/src/requests/request-ranges.ts",
     find: 'requestFormat(code)?.scope === "data"',
     replace: "true",
     tests: { [FILE]: NEVER },

@@ -35,7 +35,7 @@ export {
   type IndexState,
   type IndexSyntax,
   vectorPartNames,
-} from "./api/index-options.ts";
+} from "./requests/index-options.ts";
 export {
   type FieldOperators,
   type Filter,
@@ -89,19 +89,13 @@ export {
   checkFlag,
 } from "./api/write-options.ts";
 export { CallerStackExecutor, rejectWithCallerStack } from "./api/caller-stack.ts";
-export { type Cursor, type FindQuery, type Hint } from "./api/cursor.ts";
-export {
-  type Backups,
-  type Database,
-  type DatabaseStats,
-  ExecutorDatabase,
-  type TransactionFigures,
-} from "./api/database.ts";
-export { type ItemWriter, NOTHING, NUMBER } from "./wire/answer-formats.ts";
+export type { Cursor } from "./api/cursor.ts";
+export { type Backups, type Database, ExecutorDatabase } from "./api/database.ts";
+export type { DatabaseStats, TransactionFigures, HistoryStatus } from "./data/database-stats.ts";
+export { type ItemWriter, NOTHING, NUMBER } from "./requests/answer-formats.ts";
 export {
   type Batch,
   type Batches,
-  type BeginOptions,
   type CursorCharge,
   type DatabaseExecutor,
   type Executor,
@@ -116,7 +110,6 @@ export {
   type RequestContext,
   type RequestMethods,
   type RowWitness,
-  type ShareOwned,
   type TransactionExecutor,
   type WitnessedRow,
 } from "./executors/executor.ts";
@@ -143,7 +136,7 @@ export {
   returnNotice,
   survivalText,
 } from "./api/cluster-advice.ts";
-export { type Access, type Operation, type Target } from "./requests/targets.ts";
+export type { Operation, Target } from "./requests/targets.ts";
 export {
   type BackupOverview,
   type NodeEvent,
@@ -176,9 +169,9 @@ export {
   type SearchOptions,
   type SearchQuery,
   type SearchResult,
-} from "./api/search.ts";
+} from "./data/search.ts";
 export { type AggregateCursor } from "./api/aggregate-cursor.ts";
-export { type AccessRequest, type Authorize, authorized } from "./security/authorized.ts";
+export { type AccessRequest, type Authorize, authorized } from "./executors/authorized.ts";
 export {
   Encoded,
   EncodedKey,
@@ -186,16 +179,18 @@ export {
   type FoundDocument,
   keyBytes,
   objectOf,
-} from "./requests/encoded.ts";
+  type RawEntry,
+  type RawRange,
+  type RawScanEntry,
+} from "./data/encoded.ts";
 export {
   badArgument,
   batchTooLarge,
   checkInteger,
   checkListener,
-  checkSavepoint,
   describeGiven,
   refuseCallback,
-} from "./api/arguments.ts";
+} from "./base/arguments.ts";
 export {
   checkCountFilter,
   givenId,
@@ -212,7 +207,7 @@ export type {
   PipelineExplanation,
   PlanDescription,
   StageExplanation,
-} from "./api/explanation.ts";
+} from "./data/explanation.ts";
 export { FrameReader } from "./wire/frame-reader.ts";
 export { checkFrame } from "./wire/frame-scan.ts";
 export { FrameWriter } from "./wire/frame-writer.ts";
@@ -235,28 +230,25 @@ export {
   type HttpExchange,
   type HttpGateway,
   tooLateForHttp,
-} from "./executors/http-gateway.ts";
-export { hostedExecutor } from "./executors/hosted-executor.ts";
+} from "./hosting/http-gateway.ts";
+export { hostedExecutor } from "./hosting/hosted-executor.ts";
 export { PassedTransaction } from "./executors/passed-transaction.ts";
-export {
-  type DatabaseProvider,
-  type HostedDatabase,
-  type HostedLockWait,
-  type LocalReplica,
-  type HostedReplica,
-  type HostedTransaction,
-  type LiveFigures,
-  type RawAccess,
-  type RawBatch,
-  type RawCondition,
-  type RawCursor,
-  type RawEntry,
-  type RawOperation,
-  type RawPutOptions,
-  type RawRange,
-  type RawReads,
-  type RawScanEntry,
-} from "./executors/hosted-database.ts";
+export type {
+  DatabaseProvider,
+  HostedDatabase,
+  HostedLockWait,
+  LocalReplica,
+  HostedReplica,
+  HostedTransaction,
+  LiveFigures,
+  RawAccess,
+  RawBatch,
+  RawCondition,
+  RawCursor,
+  RawOperation,
+  RawPutOptions,
+  RawReads,
+} from "./api/hosted-database.ts";
 export {
   type GatewayClient,
   type GatewayCommand,
@@ -273,7 +265,7 @@ export {
   type GatewayRights,
   type GatewayScram,
   type GatewayUse,
-} from "./executors/gateway-host.ts";
+} from "./hosting/gateway-host.ts";
 export {
   CLUSTER_VERSION,
   type Invitation,
@@ -286,11 +278,7 @@ export {
   readInvitation,
   readJoinRequest,
 } from "./wire/join-messages.ts";
-export {
-  type Freshness,
-  type NumberedWrite,
-  type RetryableWrite,
-} from "./requests/numbered-write.ts";
+export { type Freshness, type NumberedWrite, type RetryableWrite } from "./data/numbered-write.ts";
 export { type KeyBounds, keyBounds } from "./api/key-bounds.ts";
 export {
   ExecutorKeyValue,
@@ -304,17 +292,15 @@ export {
   type ValueEntry,
   type VersionCondition,
 } from "./api/key-value.ts";
+export { KnownOptions, type OptionNames } from "./base/known-options.ts";
 export {
   COLLECTION_OPTIONS,
   DELETE_OPTIONS,
-  FIND_QUERY,
-  KnownOptions,
-  type OptionNames,
   PUT_OPTIONS,
   SCAN_OPTIONS,
   UPDATE_OPTIONS,
   checkOperation,
-} from "./api/known-options.ts";
+} from "./api/call-options.ts";
 export {
   BATCH_BYTES_MAX,
   BATCH_OPERATIONS_MAX,
@@ -343,7 +329,7 @@ export {
   TRANSACTION_TIMEOUT_MS_MAX,
   TTL_MS_MAX,
   WIRE_PATH,
-} from "./wire/limits.ts";
+} from "./base/limits.ts";
 export { RawView, pipelineTargets } from "./api/deprecated.ts";
 export { type LeaderHint, leaderAddressOf, notLeader } from "./wire/not-leader.ts";
 export {
@@ -372,12 +358,7 @@ export {
   type WatchOptions,
   encodeWatch,
 } from "./api/change-feed.ts";
-export {
-  type HistoryStatus,
-  type PastDatabase,
-  executorAt,
-  versionOfMoment,
-} from "./api/past-database.ts";
+export { type PastDatabase, executorAt, versionOfMoment } from "./api/past-database.ts";
 export {
   type ListedCollection,
   SEARCH_INDEX_TYPES,
@@ -407,29 +388,28 @@ export {
   type FollowRequest,
   type NodeClaim,
 } from "./requests/follow-requests.ts";
-export {
-  type CallerDescription,
-  type CollectionUsage,
-  type ConnectionDescription,
-  type ConnectionList,
-  ExecutorOperations,
-  type LockWaitDescription,
-  type OperationDescription,
-  type OperationList,
-  type Operations,
-  type SlowQuery,
-  type SlowQueryList,
-  type TopList,
-  type Usage,
-  type UsageKind,
-} from "./api/operations.ts";
-export { checkCollectionName, checkDatabaseName } from "./api/names.ts";
+export { ExecutorOperations, type Operations } from "./api/operations.ts";
+export type {
+  CallerDescription,
+  CollectionUsage,
+  ConnectionDescription,
+  ConnectionList,
+  LockWaitDescription,
+  OperationDescription,
+  OperationList,
+  SlowQuery,
+  SlowQueryList,
+  TopList,
+  Usage,
+  UsageKind,
+} from "./data/operation-lists.ts";
+export { checkCollectionName, checkDatabaseName } from "./base/names.ts";
 export {
   type PrepareOptions,
   type PreparedTransaction,
   checkGlobalId,
   checkPrepareOptions,
-} from "./api/prepared-transaction.ts";
+} from "./data/prepared-transaction.ts";
 export {
   type AcrossOptions,
   type TransactionsOf,
@@ -452,7 +432,7 @@ export {
   acrossGlobalId,
   acrossPartOf,
 } from "./requests/across-requests.ts";
-export { type ProtocolErrorCode, protocolError } from "./protocol-error.ts";
+export { type ProtocolErrorCode, protocolError } from "./base/protocol-error.ts";
 export {
   QUERY_LIMITS,
   decodeQuery,
@@ -473,29 +453,31 @@ export {
   givenMembers,
   plainLimit,
   sortPairs,
-} from "./api/query-spelling.ts";
+  type FindQuery,
+  type Hint,
+  FIND_QUERY,
+} from "./data/query-spelling.ts";
 export {
   type Consistency,
   type ReadOptions,
   checkReadOptions,
   freshnessOf,
   stalenessOf,
-} from "./api/read-options.ts";
+} from "./data/read-options.ts";
 export { type TransactionRunner, runTransaction } from "./api/run-transaction.ts";
-export {
-  type Isolation,
-  type RetryOptions,
-  type Savepoint,
-  type Transaction,
-  type TransactionOptions,
-} from "./api/transaction.ts";
+export { type Savepoint, type Transaction, checkSavepoint } from "./api/transaction.ts";
 export {
   checkTransactionOptions,
   readTransactionOptions,
   transactionOptionsDocument,
-} from "./api/transaction-options.ts";
+  type Isolation,
+  type RetryOptions,
+  type TransactionOptions,
+  type BeginOptions,
+  type ShareOwned,
+} from "./data/transaction-options.ts";
 export { UuidSource } from "./api/uuid.ts";
-export type { Principal } from "./security/principal.ts";
+export type { Principal } from "./base/principal.ts";
 export {
   SCRAM_ITERATIONS,
   SCRAM_ITERATIONS_MAX,
@@ -510,13 +492,14 @@ export {
   scramNonce,
   scramVerifier,
 } from "./security/scram.ts";
-export {
-  type AccountAction,
-  type AccountChange,
-  type ApiKeyDescription,
-  type Grant,
-  type RoleDescription,
-  type UserDescription,
+export type {
+  AccountAction,
+  AccountChange,
+  ApiKeyDescription,
+  Grant,
+  RoleDescription,
+  UserDescription,
+  Access,
 } from "./security/accounts.ts";
 export { type ApiKeyParts, makeApiKey, parseApiKey } from "./security/api-key.ts";
 export {
@@ -560,7 +543,7 @@ export {
   type Tenants,
   unknownTenant,
 } from "./api/tenants.ts";
-export { requestRanges } from "./wire/request-ranges.ts";
+export { requestRanges } from "./requests/request-ranges.ts";
 export { type TakenBackup, takeFullBackup } from "./requests/cluster-requests.ts";
 export { type CompactionResult, compactStore } from "./requests/store-requests.ts";
 export {

@@ -63,7 +63,18 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     areas: [{ folder: "src/core/", imports: ["env"], externals: [] }],
   }),
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
-  protocol: pure(["env", "codec"], { externals: ["msgpackr/pack", "zod/mini"] }),
+  protocol: pure(["env", "codec"], {
+    externals: ["msgpackr/pack", "zod/mini"],
+    folders: [
+      ["base"],
+      ["data"],
+      ["security"],
+      ["wire"],
+      ["requests", "executors"],
+      ["api"],
+      ["hosting"],
+    ],
+  }),
   query: pure(["env", "codec", "txn", "archive", "protocol", "search", "vector", "geo", "series"], {
     externals: ["zod", "decimal.js", "re2js", "@noble/hashes/legacy.js", "@noble/hashes/sha2.js"],
     areas: [wiring("env", "codec", "txn", "archive", "protocol")],

@@ -263,7 +263,7 @@ const SHARED: readonly SharedPool[] = [
 
 /** Bounds that need no share, each with the reason. */
 const NO_POOL: Readonly<Record<Place, string>> = {
-  "protocol/src/wire/limits.ts CURSORS_MAX TRANSACTIONS_MAX": "of one connection",
+  "protocol/src/base/limits.ts CURSORS_MAX TRANSACTIONS_MAX": "of one connection",
   "http/src/transactions.ts TRANSACTIONS_MAX": "of one account",
   "http/src/event-streams.ts OWN_STREAMS_MAX": "of one account",
   "mongodb/src/sessions/transaction-parts.ts DATABASES_MAX": "of one transaction",

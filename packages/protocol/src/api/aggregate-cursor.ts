@@ -1,7 +1,7 @@
 import { type Aggregation, aggregateRequest } from "../requests/aggregate.ts";
-import { refuseCallback } from "./arguments.ts";
+import { refuseCallback } from "../base/arguments.ts";
 import { readAll, readFirst, stepsOf } from "./cursor.ts";
-import type { FoundDocument } from "../requests/encoded.ts";
+import type { FoundDocument } from "../data/encoded.ts";
 import {
   type Batches,
   type Executor,
@@ -9,9 +9,9 @@ import {
   PLAIN,
   type RequestContext,
 } from "../executors/executor.ts";
-import type { PipelineExplanation } from "./explanation.ts";
+import type { PipelineExplanation } from "../data/explanation.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /**
  * The results of a pipeline, which runs when the cursor is used. Use it once, as a `Cursor`. A pipeline that ends in

@@ -1,5 +1,5 @@
 import type { Batches } from "../executors/executor.ts";
-import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
+import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../base/limits.ts";
 
 /** Reads a list of administration to its end. */
 export async function allItems<T>(batches: Batches<T>): Promise<T[]> {

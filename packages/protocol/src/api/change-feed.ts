@@ -9,7 +9,7 @@ import {
   toExact,
 } from "@kvs/codec";
 import { type CancelSignal, CancelSource, isKvsError, throwIfCanceled } from "@kvs/env";
-import { badArgument, describeGiven } from "./arguments.ts";
+import { badArgument, describeGiven } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import {
   CHANGES_WAIT_MS,
@@ -19,10 +19,10 @@ import {
   readChanges,
 } from "../requests/change-requests.ts";
 import type { Stored } from "./collection.ts";
-import { Encoded, objectOf } from "../requests/encoded.ts";
+import { Encoded, objectOf } from "../data/encoded.ts";
 import type { Executor } from "../executors/executor.ts";
-import { KnownOptions } from "./known-options.ts";
-import { CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
+import { KnownOptions } from "../base/known-options.ts";
+import { CURSOR_BATCH_DEFAULT } from "../base/limits.ts";
 import { QUERY_LIMITS, checkMember } from "../requests/query-document.ts";
 import { checkFlag } from "./write-options.ts";
 

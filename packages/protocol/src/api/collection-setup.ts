@@ -1,14 +1,18 @@
 /** The options of `collection()`: what they ask for, and the executor that sees to it before the first call. */
 import { compareBytes, encodeDocument, toExact } from "@kvs/codec";
-import { badArgument, describeGiven } from "./arguments.ts";
+import { badArgument, describeGiven } from "../base/arguments.ts";
 import { type Collection, type CollectionOptions, ExecutorCollection } from "./collection.ts";
-import type { Encoded } from "../requests/encoded.ts";
+import type { Encoded } from "../data/encoded.ts";
 import { withEncodedQuery } from "./collection-writes.ts";
 import { type Executor, PLAIN, type RequestContext } from "../executors/executor.ts";
-import { type IndexDefinition, type IndexDescription, indexDefinition } from "./index-options.ts";
-import { COLLECTION_OPTIONS } from "./known-options.ts";
+import {
+  type IndexDefinition,
+  type IndexDescription,
+  indexDefinition,
+} from "../requests/index-options.ts";
+import { COLLECTION_OPTIONS } from "./call-options.ts";
 import type { LiveReaders } from "./live-query.ts";
-import { checkCollectionName } from "./names.ts";
+import { checkCollectionName } from "../base/names.ts";
 import type { AnswerTo, DataRequest } from "../requests/requests.ts";
 import { checkAgainst, encodeRules, withOutcome } from "../requests/schema-rules.ts";
 import { checkFlag } from "./write-options.ts";

@@ -8,18 +8,17 @@ import {
 import { isKvsError } from "@kvs/env";
 import { exact } from "../executors/exact-reads.ts";
 import { type Executor, PLAIN } from "../executors/executor.ts";
-import { Encoded, objectOf } from "../requests/encoded.ts";
+import { Encoded, objectOf } from "../data/encoded.ts";
 import type { Atomicity, Modification, ModifyAnswer, ModifyRequest } from "../requests/modify.ts";
 import { QUERY_LIMITS, queryDocument } from "../requests/query-document.ts";
-import { BATCH_OPERATIONS_MAX } from "../wire/limits.ts";
-import { batchTooLarge } from "./arguments.ts";
+import { BATCH_OPERATIONS_MAX } from "../base/limits.ts";
+import { batchTooLarge } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import type { Collection, Stored } from "./collection.ts";
 import type { CollectionDescription } from "../requests/catalog-requests.ts";
-import type { FindQuery } from "./cursor.ts";
+import type { FindQuery } from "../data/query-spelling.ts";
 import { isQueryForFilter, listOf } from "./document-input.ts";
 import { modifyInParts } from "./in-parts.ts";
-import { refuseWrappedFilter } from "./wrapped-filter.ts";
 import {
   BULK_OPTIONS,
   type BulkOperation,
@@ -32,6 +31,7 @@ import {
   bulkResult,
   checkFlag,
 } from "./write-options.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /** The arguments of a method that writes by a filter. */
 type WriteCall = readonly [
@@ -187,4 +187,35 @@ export function withEncodedQuery<T extends Pick<Modification, "query">>(operatio
   const { query } = operation;
   if (query === undefined || query instanceof Encoded) return operation;
   return { ...operation, query: new Encoded(encodeDocument(queryDocument(query), QUERY_LIMITS)) };
+}
+
+/**
+ * Refuses the filter of a write if no document has a member named `filter`, and some document matches what it wraps.
+ *
+ * `find` takes `{filter: …}`, so people give the same to `deleteMany` and its siblings. There it asks for documents with a
+ * member named `filter`, and the write silently changes nothing. Such documents exist, as saved searches for example, so the
+ * shape alone is no mistake. The collection's content decides.
+ *
+ * @param given A filter of which `isQueryForFilter` is true.
+ * @param exists Whether the collection has a document that matches.
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+async function refuseWrappedFilter(
+  call: string,
+  given: object,
+  exists: (filter: object) => Promise<boolean>,
+): Promise<void> {
+  const { filter = {} } = given as FindQuery;
+  try {
+    if ((await exists({ filter: { $exists: true } })) || !(await exists(filter))) return;
+  } catch (error) {
+    // What is wrapped may be no filter, and the caller may lack the right to read. The write reports any other failure.
+    if (isKvsError(error) && !error.retryable) return;
+    throw error;
+  }
+  const [name = "owner"] = Object.keys(filter);
+  const message =
+    `${call} takes the filter itself: {${name.slice(0, 40)}: …}, not {filter: …} as find does; ` +
+    "a member named filter is compared with {filter: {$eq: …}}";
+  throw protocolError("BAD_OPTION", message);
 }

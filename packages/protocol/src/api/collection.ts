@@ -2,9 +2,9 @@ import { type DocumentObject, type DocumentValue, encodeDocument, toPlain } from
 import { exactReads } from "../executors/exact-reads.ts";
 import type { LiveReaders } from "./live-query.ts";
 import { type Executor, OpenBatches, PLAIN, type RequestContext } from "../executors/executor.ts";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import type { Aggregation } from "../requests/aggregate.ts";
-import { Encoded, objectOf } from "../requests/encoded.ts";
+import { Encoded, objectOf } from "../data/encoded.ts";
 import { noFilter } from "../requests/query-document.ts";
 import {
   type JsonSchema,
@@ -16,7 +16,7 @@ import {
   withOutcome,
 } from "../requests/schema-rules.ts";
 import { searchRequest } from "../requests/search.ts";
-import { BATCH_OPERATIONS_MAX } from "../wire/limits.ts";
+import { BATCH_OPERATIONS_MAX } from "../base/limits.ts";
 import { type AggregateCursor, PipelineCursor } from "./aggregate-cursor.ts";
 import {
   badArgument,
@@ -24,7 +24,7 @@ import {
   checkInteger,
   describeGiven,
   refuseCallback,
-} from "./arguments.ts";
+} from "../base/arguments.ts";
 import { CallerStackExecutor } from "./caller-stack.ts";
 import {
   type ChangeFeed,
@@ -33,7 +33,8 @@ import {
   type WatchOptions,
 } from "./change-feed.ts";
 import { CollectionWrites } from "./collection-writes.ts";
-import { type Cursor, ExecutorCursor, type FindQuery, readAll } from "./cursor.ts";
+import { type Cursor, ExecutorCursor, readAll } from "./cursor.ts";
+import { type FindQuery, FIND_QUERY } from "../data/query-spelling.ts";
 import {
   checkCountFilter,
   checkDocumentInput,
@@ -48,16 +49,15 @@ import {
   type IndexFields,
   type IndexOptions,
   indexDefinition,
-} from "./index-options.ts";
+} from "../requests/index-options.ts";
 import {
   AGGREGATE_OPTIONS,
   DELETE_OPTIONS,
-  FIND_QUERY,
   UPDATE_OPTIONS,
   VALIDATION_OPTIONS,
-} from "./known-options.ts";
+} from "./call-options.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
-import { type ReadOptions, checkReadOptions } from "./read-options.ts";
+import { type ReadOptions, checkReadOptions } from "../data/read-options.ts";
 import type {
   CompleteOptions,
   Completion,
@@ -66,7 +66,7 @@ import type {
   SearchOptions,
   SearchQuery,
   SearchResult,
-} from "./search.ts";
+} from "../data/search.ts";
 import {
   type BulkOperation,
   type BulkOptions,

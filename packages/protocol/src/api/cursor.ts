@@ -1,50 +1,31 @@
 import type { DocumentObject } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
-import { refuseCallback } from "./arguments.ts";
+import { refuseCallback } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
-import { type FoundDocument, objectOf } from "../requests/encoded.ts";
+import { type FoundDocument, objectOf } from "../data/encoded.ts";
 import {
   type Batches,
   type Executor,
   OpenBatches,
   type RequestContext,
 } from "../executors/executor.ts";
-import type { Explanation } from "./explanation.ts";
-import { FIND_QUERY } from "./known-options.ts";
-import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../wire/limits.ts";
+import type { Explanation } from "../data/explanation.ts";
+import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../base/limits.ts";
 import { type LiveOptions, type LiveReaders, type LiveResult, liveResults } from "./live-query.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { TAIL_WAIT_MS } from "../requests/query-requests.ts";
 import { noFilter } from "../requests/query-document.ts";
-import type { CollationOptions, ProjectionSpec, Sort, SortDirection } from "./query-spelling.ts";
+import {
+  type CollationOptions,
+  type ProjectionSpec,
+  type Sort,
+  type SortDirection,
+  type FindQuery,
+  type Hint,
+  FIND_QUERY,
+} from "../data/query-spelling.ts";
 import type { Projected } from "./typed-collection.ts";
-
-/** A query in MongoDB's syntax. */
-export interface FindQuery {
-  /** Accepts a JavaScript `RegExp` wherever MongoDB accepts a regular expression. */
-  readonly filter?: object;
-  readonly sort?: Sort;
-  readonly skip?: number;
-  /** 0 is no limit, and -5 is 5. */
-  readonly limit?: number;
-  readonly projection?: ProjectionSpec;
-  /** How filter and sort compare texts. Default: by their bytes. */
-  readonly collation?: CollationOptions;
-  /** Variables for `$expr`, projections and pipelines of updates. Their values are expressions that read no field. */
-  readonly let?: object;
-  /** The index to use: its name or its fields. `{ $natural: 1 }` reads every document. */
-  readonly hint?: Hint;
-  /** Fails with `QUERY_TIME_LIMIT` once the database has worked longer on the query. Default: 0, no limit. */
-  readonly maxTimeMS?: number;
-  /** Names the query in the log of slow queries. */
-  readonly comment?: unknown;
-}
-
-export type Hint =
-  | string
-  | Readonly<Record<string, 1 | -1 | "hashed" | "2dsphere" | "2d">>
-  | readonly (readonly [string, 1 | -1 | "hashed" | "2dsphere" | "2d"])[];
 
 /**
  * The documents that a query finds, as of the moment of the first step. Use it once: as an async

@@ -26,37 +26,28 @@ import type { Collection } from "./collection.ts";
 import { type CompactionResult, compactStore } from "../requests/store-requests.ts";
 import type { LiveReaders } from "./live-query.ts";
 import type { HasCollections } from "./typed-collection.ts";
-import {
-  type BeginOptions,
-  type DatabaseExecutor,
-  type Executor,
-  PLAIN,
-} from "../executors/executor.ts";
-import type { HostedDatabase } from "../executors/hosted-database.ts";
+import { type DatabaseExecutor, type Executor, PLAIN } from "../executors/executor.ts";
+import type { HostedDatabase } from "./hosted-database.ts";
 import { ExecutorKeyValue, type KeyValue } from "./key-value.ts";
-import { CURSOR_BATCH_BYTES } from "../wire/limits.ts";
+import { CURSOR_BATCH_BYTES } from "../base/limits.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
-import { checkCollectionName } from "./names.ts";
-import {
-  type HistoryStatus,
-  type PastDatabase,
-  executorAt,
-  versionOfMoment,
-} from "./past-database.ts";
-import { type PreparedTransaction, checkGlobalId } from "./prepared-transaction.ts";
-import { protocolError } from "../protocol-error.ts";
+import { checkCollectionName } from "../base/names.ts";
+import { type PastDatabase, executorAt, versionOfMoment } from "./past-database.ts";
+import { type PreparedTransaction, checkGlobalId } from "../data/prepared-transaction.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { RawView } from "./deprecated.ts";
 import { type TransactionRunner, runTransaction } from "./run-transaction.ts";
-import { checkTransactionOptions } from "./transaction-options.ts";
 import {
-  ExecutorTransaction,
+  checkTransactionOptions,
   type Isolation,
   type RetryOptions,
-  type Transaction,
   type TransactionOptions,
-} from "./transaction.ts";
+  type BeginOptions,
+} from "../data/transaction-options.ts";
+import { ExecutorTransaction, type Transaction } from "./transaction.ts";
 import type { Users } from "./users.ts";
 import { checkFlag } from "./write-options.ts";
+import type { DatabaseStats } from "../data/database-stats.ts";
 
 /**
  * A database: ordered keys with values, and collections of documents. The interface is the same when embedded (`open`
@@ -174,46 +165,6 @@ export interface Backups {
    *   damaged; errors of the disk.
    */
   copy(): AsyncIterable<Uint8Array>;
-}
-
-/** Statistics of a database. Counts may lag behind by the writes under way. */
-export interface DatabaseStats {
-  readonly name: string;
-  /** Names of the collections, sorted. */
-  readonly collections: readonly string[];
-  /** The newest version that readers see. */
-  readonly version: number;
-  /** Bytes of all files, log included; for a database in memory, of its virtual files. */
-  readonly diskBytes: number;
-  /** Bytes of the page cache in use. */
-  readonly memoryBytes: number;
-  /** Bytes of log that recovery would read. */
-  readonly logBytes: number;
-  readonly openCursors: number;
-  /** Covers all databases of the same store. */
-  readonly transactions: TransactionFigures;
-  /** Absent if history is off. */
-  readonly history?: HistoryStatus;
-}
-
-/** Statistics of a store's transactions. Counters start when the store opens. */
-export interface TransactionFigures {
-  readonly open: number;
-  /** Milliseconds since the oldest open one began; 0 if there is none. */
-  readonly oldestMs: number;
-  /** Keys that are locked, and calls that wait for one. */
-  readonly locks: number;
-  readonly waits: number;
-  readonly committed: number;
-  readonly rolledBack: number;
-  readonly conflicts: number;
-  readonly deadlocks: number;
-  /** Prepared transactions that wait for a decision. */
-  readonly inDoubt: number;
-  /** Milliseconds since the oldest of them was prepared; 0 if there is none. */
-  readonly inDoubtOldestMs: number;
-  /** Memory that the writes of open transactions take, where it is counted. */
-  readonly writeBytes?: number;
 }
 
 export interface ExecutorDatabaseDependencies {

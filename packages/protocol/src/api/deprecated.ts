@@ -3,19 +3,17 @@ import { type Collection, ExecutorCollection } from "./collection.ts";
 import { type Executor, OpenBatches, PLAIN, type RequestContext } from "../executors/executor.ts";
 import type { AggregateIntoRequest, AggregateRequest } from "../requests/aggregate.ts";
 import { type AnswerTo, type DataRequest, REQUEST_FORMATS } from "../requests/requests.ts";
-import type { Access } from "../requests/targets.ts";
-import { Encoded } from "../requests/encoded.ts";
+import type { Access } from "../security/accounts.ts";
+import { Encoded, type RawEntry, type RawRange } from "../data/encoded.ts";
 import type {
   RawAccess,
   RawCondition,
   RawCursor,
-  RawEntry,
   RawOperation,
   RawPutOptions,
-  RawRange,
-} from "../executors/hosted-database.ts";
-import { checkCollectionName } from "./names.ts";
-import type { NumberedWrite } from "../requests/numbered-write.ts";
+} from "./hosted-database.ts";
+import { checkCollectionName } from "../base/names.ts";
+import type { NumberedWrite } from "../data/numbered-write.ts";
 
 /**
  * Implements the released `RawAccess` over an executor. `ExecutorDatabase` and `ExecutorTransaction` extend it because

@@ -1,8 +1,8 @@
 import { type DocumentValue, bsonTypeOf, isDocument, toExact, utf8Length } from "@kvs/codec";
 import { KvsError, describeValue } from "@kvs/env";
-import { describeGiven } from "./arguments.ts";
-import { FIND_QUERY } from "./known-options.ts";
-import { protocolError } from "../protocol-error.ts";
+import { describeGiven } from "../base/arguments.ts";
+import { FIND_QUERY } from "../data/query-spelling.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /**
  * Checks the arguments of a collection's methods. The database runs these checks, and so does the client before it

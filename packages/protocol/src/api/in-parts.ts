@@ -1,6 +1,6 @@
 import type { DocumentValue } from "@kvs/codec";
 import { isKvsError, KvsError } from "@kvs/env";
-import type { FindQuery } from "./cursor.ts";
+import type { FindQuery } from "../data/query-spelling.ts";
 import type { Atomicity, Modification, ModifyAnswer } from "../requests/modify.ts";
 
 /** Documents of one commit. A part that is too large all the same is halved. */

@@ -1,19 +1,19 @@
 import { type DocumentValue, type Key, type KeyPart, decodeDocument, decodeKey } from "@kvs/codec";
-import { batchTooLarge, checkInteger, refuseCallback } from "./arguments.ts";
+import { batchTooLarge, checkInteger, refuseCallback } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import { type Executor, OpenBatches, PLAIN } from "../executors/executor.ts";
 import { listOf } from "./document-input.ts";
-import type { RawEntry } from "../executors/hosted-database.ts";
+import type { RawEntry } from "../data/encoded.ts";
 import { keyBounds } from "./key-bounds.ts";
-import { DELETE_OPTIONS, PUT_OPTIONS, SCAN_OPTIONS, checkOperation } from "./known-options.ts";
+import { DELETE_OPTIONS, PUT_OPTIONS, SCAN_OPTIONS, checkOperation } from "./call-options.ts";
 import {
   BATCH_OPERATIONS_MAX,
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_DEFAULT,
   TTL_MS_MAX,
-} from "../wire/limits.ts";
+} from "../base/limits.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
-import { type ReadOptions, checkReadOptions, stalenessOf } from "./read-options.ts";
+import { type ReadOptions, checkReadOptions, stalenessOf } from "../data/read-options.ts";
 
 /** Ordered keys, each with a value: anything a document may hold. */
 export interface KeyValue {

@@ -3,7 +3,7 @@ import type { DocumentObject } from "@kvs/codec";
 import { type CancelSignal, CancelSource, type Clock, isKvsError } from "@kvs/env";
 import { exact } from "../executors/exact-reads.ts";
 import type { Executor, RequestContext } from "../executors/executor.ts";
-import { objectOf } from "../requests/encoded.ts";
+import { objectOf } from "../data/encoded.ts";
 import {
   LIVE_WAIT_MS,
   type LiveAnswer,
@@ -13,7 +13,7 @@ import {
 } from "../requests/live-requests.ts";
 import type { QueryFields } from "../requests/query-requests.ts";
 import { withEncodedQuery } from "./collection-writes.ts";
-import { KnownOptions } from "./known-options.ts";
+import { KnownOptions } from "../base/known-options.ts";
 import { type Difference, differenceOf, resultOf } from "./live-difference.ts";
 
 /** The result of a live query at one version. Later results share its documents, so do not change them. */

@@ -2,7 +2,7 @@
  * Calls that people know from MongoDB's driver, mongoose, level and Redis, and that have another name here. Each throws
  * `BAD_OPTION` with what to write, where JavaScript would only say that it is not a function. The types do not have them.
  */
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /** Gives the objects of a class a method for each misnamed call, unless the class has one of that name. */
 export function adviseOnMisnamedCalls(prototype: object, owner: Owner): void {

@@ -1,7 +1,7 @@
 /** Collections and indexes as MongoDB describes them: in the gateway's listings, and in the events of change streams. */
 import { type DocumentObject, UUID } from "@kvs/codec";
 import type { CollectionDescription } from "../requests/catalog-requests.ts";
-import { INDEX_SYNTAX, type IndexDescription } from "./index-options.ts";
+import { INDEX_SYNTAX, type IndexDescription } from "../requests/index-options.ts";
 
 /** The `type` of a search index in MongoDB's commands, by the order of its fields in KVS. It is listed with no other index. */
 export const SEARCH_INDEX_TYPES: ReadonlyMap<unknown, "search" | "vectorSearch"> = new Map([

@@ -2,7 +2,7 @@ import type { Database } from "./database.ts";
 import type { KeyValue } from "./key-value.ts";
 import type { DatabaseExecutor, Executor } from "../executors/executor.ts";
 import { REQUEST_FORMATS } from "../requests/requests.ts";
-import { badArgument, describeGiven } from "./arguments.ts";
+import { badArgument, describeGiven } from "../base/arguments.ts";
 import { FIRST_VERSION_MS, VERSIONS_PER_MS } from "./cluster-time.ts";
 
 /**
@@ -15,21 +15,6 @@ export interface PastDatabase extends Pick<
   "name" | "collection" | "collections" | "databases"
 > {
   readonly kv: Pick<KeyValue, "get" | "getEntry" | "scan">;
-}
-
-/** The past that a node can read. */
-export interface HistoryStatus {
-  /** The setting `history`, in milliseconds. */
-  readonly windowMs: number;
-  /** The oldest moment that is kept, as a version and in milliseconds since 1970. */
-  readonly oldestVersion: number;
-  readonly oldestMs: number;
-  /** Whether the limit in bytes has removed a part of the window. Only `stats` has this and the next two, and not for a tenant. */
-  readonly isShortened?: boolean;
-  /** What the old versions took on the disk when they were last counted. Absent before the first count. */
-  readonly bytes?: number;
-  /** What they may take. Absent without a limit, and while a store of less than 64 MiB has the default one. */
-  readonly maxBytes?: number;
 }
 
 /** The version that a moment stands for. A date includes all commits of its millisecond. @throws {KvsError} `BAD_OPTION`. */

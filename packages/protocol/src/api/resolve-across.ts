@@ -6,7 +6,7 @@
  * in question says so.
  */
 import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
-import { badArgument, describeGiven } from "./arguments.ts";
+import { badArgument, describeGiven } from "../base/arguments.ts";
 import type { Database, ExecutorDatabase } from "./database.ts";
 import { PLAIN } from "../executors/executor.ts";
 import {

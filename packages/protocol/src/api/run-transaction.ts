@@ -1,7 +1,12 @@
 import { type Clock, KvsError, type Random, isKvsError, sleep } from "@kvs/env";
-import type { Isolation, RetryOptions, Transaction, TransactionOptions } from "./transaction.ts";
-import { badArgument, describeGiven } from "./arguments.ts";
-import { checkRetryOptions } from "./transaction-options.ts";
+import type { Transaction } from "./transaction.ts";
+import { badArgument, describeGiven } from "../base/arguments.ts";
+import {
+  checkRetryOptions,
+  type Isolation,
+  type RetryOptions,
+  type TransactionOptions,
+} from "../data/transaction-options.ts";
 
 const DEADLINE_MS_DEFAULT = 30_000;
 /** The longest pause before the second try; it doubles with each. */

@@ -1,7 +1,7 @@
 import { decodeBase64, toHex } from "@kvs/codec";
 import { type Environment, hashesOf, isKvsError, quote } from "@kvs/env";
 import { type Executor, PLAIN } from "../executors/executor.ts";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import type { TenantChanged } from "../requests/tenant-requests.ts";
 import { type ScramVerifier, saltPassword, scramKeys, scramVerifier } from "../security/scram.ts";
 import {
@@ -13,7 +13,7 @@ import {
 } from "../security/tenants.ts";
 import { allItems } from "./all-items.ts";
 import { CallerStackExecutor } from "./caller-stack.ts";
-import { KnownOptions } from "./known-options.ts";
+import { KnownOptions } from "../base/known-options.ts";
 import { checkPassword } from "./users.ts";
 
 /**

@@ -32,11 +32,11 @@ import {
   sleep,
   withoutCode,
 } from "@kvs/env";
-import { badArgument, describeGiven } from "./arguments.ts";
+import { badArgument, describeGiven } from "../base/arguments.ts";
 import type { Database, ExecutorDatabase } from "./database.ts";
 import { type Executor, PLAIN } from "../executors/executor.ts";
 import { PassedTransaction } from "../executors/passed-transaction.ts";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import {
   type AcrossKey,
   type AcrossOutcome,
@@ -54,13 +54,8 @@ import {
   resolveParts,
 } from "./resolve-across.ts";
 import { runTransaction } from "./run-transaction.ts";
-import type {
-  ExecutorTransaction,
-  Isolation,
-  RetryOptions,
-  Transaction,
-  TransactionOptions,
-} from "./transaction.ts";
+import type { ExecutorTransaction, Transaction } from "./transaction.ts";
+import type { Isolation, RetryOptions, TransactionOptions } from "../data/transaction-options.ts";
 
 /** How long the client tries to learn a decision, and to deliver it. Several elections fit in. */
 const DELIVERY_MS = 30_000;

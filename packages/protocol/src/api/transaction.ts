@@ -1,12 +1,12 @@
 import { type DocumentValue, type Key, decodeDocument } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
-import { checkSavepoint } from "./arguments.ts";
+import { describeGiven, badArgument } from "../base/arguments.ts";
 import { CallerStackExecutor } from "./caller-stack.ts";
 import { type Collection, ExecutorCollection } from "./collection.ts";
 import type { HasCollections } from "./typed-collection.ts";
 import { type Executor, PLAIN, type TransactionExecutor } from "../executors/executor.ts";
-import { Encoded } from "../requests/encoded.ts";
-import type { HostedTransaction, RawEntry } from "../executors/hosted-database.ts";
+import { Encoded, type RawEntry } from "../data/encoded.ts";
+import type { HostedTransaction } from "./hosted-database.ts";
 import {
   ExecutorKeyValue,
   type KeyOperation,
@@ -16,40 +16,15 @@ import {
   type ValueEntry,
 } from "./key-value.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
-import { checkCollectionName } from "./names.ts";
-import type { NumberedWrite } from "../requests/numbered-write.ts";
-import { type PrepareOptions, checkGlobalId, checkPrepareOptions } from "./prepared-transaction.ts";
+import { checkCollectionName } from "../base/names.ts";
+import type { NumberedWrite } from "../data/numbered-write.ts";
+import {
+  type PrepareOptions,
+  checkGlobalId,
+  checkPrepareOptions,
+} from "../data/prepared-transaction.ts";
 import { RawView } from "./deprecated.ts";
-import type { ReadOptions } from "./read-options.ts";
-
-/**
- * What a transaction sees of others.
- *
- * - `read-committed`: each call sees what was committed before it. Writes of one key wait for each
- *   other; two calls may see different things.
- * - `snapshot`: all reads see one snapshot. A key that another wrote since cannot be written.
- * - `serializable`: as if all had run one after the other, in an order that agrees with real time.
- */
-export type Isolation = "read-committed" | "snapshot" | "serializable";
-
-export interface TransactionOptions {
-  /** Default: `serializable`. */
-  readonly isolation?: Isolation;
-  /** Whether a write locks its key at once, or at commit. Default: `pessimistic`. */
-  readonly mode?: "pessimistic" | "optimistic";
-  /** A read-only transaction never waits, and never fails because of other transactions. Default: false. */
-  readonly readOnly?: boolean;
-  /** The idle time in milliseconds after which it is rolled back, 1 to 3,600,000. Default: 60,000. */
-  readonly timeoutMs?: number;
-}
-
-/** How `transaction` retries after a conflict. */
-export interface RetryOptions extends TransactionOptions {
-  /** No new attempt begins after this many milliseconds. Default: 30,000. */
-  readonly deadlineMs?: number;
-  /** The most attempts. Default: as many as the deadline allows. */
-  readonly attempts?: number;
-}
+import type { ReadOptions } from "../data/read-options.ts";
 
 /** A moment of a transaction to go back to with `rollbackTo`. */
 export interface Savepoint {
@@ -211,4 +186,12 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   [Symbol.asyncDispose](): Promise<void> {
     return this.rollback();
   }
+}
+
+/** @throws {KvsError} `BAD_OPTION` unless the value has the shape of a savepoint. */
+export function checkSavepoint(savepoint: unknown): void {
+  const { transaction, mark } = (savepoint ?? {}) as Partial<Savepoint>;
+  if (typeof transaction === "string" && Number.isSafeInteger(mark)) return;
+  const message = `rollbackTo takes what savepoint returned, not ${describeGiven(savepoint)}`;
+  throw badArgument("savepoint", message);
 }

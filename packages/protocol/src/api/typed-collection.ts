@@ -12,18 +12,18 @@ import type {
   Stored,
   Written,
 } from "./collection.ts";
-import type { Cursor, FindQuery } from "./cursor.ts";
-import type { IndexOptions, IndexOrder } from "./index-options.ts";
-import type { CollationOptions, SortDirection } from "./query-spelling.ts";
-import type { ReadOptions } from "./read-options.ts";
+import type { Cursor } from "./cursor.ts";
+import type { IndexOptions, IndexOrder } from "../requests/index-options.ts";
+import type { CollationOptions, SortDirection, FindQuery } from "../data/query-spelling.ts";
+import type { ReadOptions } from "../data/read-options.ts";
 import type {
   CompleteOptions,
   Completion,
   Counting,
   SearchOptions,
   SearchResult,
-} from "./search.ts";
-import type { StandardSchema } from "./standard-schema.ts";
+} from "../data/search.ts";
+import type { StandardSchema } from "../data/standard-schema.ts";
 import type {
   BulkOptions,
   BulkResult,

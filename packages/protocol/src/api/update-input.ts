@@ -1,7 +1,7 @@
 import { isDocument } from "@kvs/codec";
-import { describeGiven } from "./arguments.ts";
-import { QUERY_DEPTH_MAX } from "../wire/limits.ts";
-import { protocolError } from "../protocol-error.ts";
+import { describeGiven } from "../base/arguments.ts";
+import { QUERY_DEPTH_MAX } from "../base/limits.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { noDocumentValue } from "../requests/query-document.ts";
 
 /** Operators whose operands are stored as they are. Within these, a member that is `undefined` is absent, as on insert. */

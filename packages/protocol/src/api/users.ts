@@ -10,13 +10,13 @@ import type {
   UserDescription,
 } from "../security/accounts.ts";
 import { makeApiKey, parseApiKey } from "../security/api-key.ts";
-import { badArgument } from "./arguments.ts";
+import { badArgument } from "../base/arguments.ts";
 import type { CallerLimits } from "../security/caller-limits.ts";
 import { CallerStackExecutor } from "./caller-stack.ts";
 import { type Executor, PLAIN } from "../executors/executor.ts";
-import { KnownOptions } from "./known-options.ts";
+import { KnownOptions } from "../base/known-options.ts";
 import { allItems } from "./all-items.ts";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { type ScramVerifier, saltPassword, scramKeys, scramVerifier } from "../security/scram.ts";
 
 /**

@@ -7,10 +7,10 @@ import {
   toPlain,
 } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
-import { badArgument, checkInteger, describeGiven } from "./arguments.ts";
-import type { FindQuery } from "./cursor.ts";
+import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
+import type { FindQuery } from "../data/query-spelling.ts";
 import { checkDocumentInput, checkReplacement } from "./document-input.ts";
-import { KnownOptions, type OptionNames } from "./known-options.ts";
+import { KnownOptions, type OptionNames } from "../base/known-options.ts";
 import {
   CHANGE_LIMITS,
   type Modification,
@@ -19,7 +19,7 @@ import {
   type PlacedId,
   hasModified,
 } from "../requests/modify.ts";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { noFilter } from "../requests/query-document.ts";
 import { refuseUndefined } from "./update-input.ts";
 

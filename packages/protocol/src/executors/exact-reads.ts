@@ -1,8 +1,8 @@
 import { type DocumentObject, decodeExact, decodeExactInto } from "@kvs/codec";
-import { FOUND_LIMITS, type FoundDocument } from "../requests/encoded.ts";
+import { FOUND_LIMITS, type FoundDocument } from "../data/encoded.ts";
 import { type Batches, type Executor, OpenBatches } from "./executor.ts";
 import { type AnswerTo, REQUEST_FORMATS } from "../requests/requests.ts";
-import { DOCUMENT, DOCUMENTS } from "../wire/answer-formats.ts";
+import { DOCUMENT, DOCUMENTS } from "../requests/answer-formats.ts";
 
 /** Passes requests on, and decodes the documents that they find to exact values: see `DocumentReadOptions.exact`. */
 export function exactReads(inner: Executor): Executor {

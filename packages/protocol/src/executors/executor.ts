@@ -1,8 +1,8 @@
-import type { PlanDescription } from "../api/explanation.ts";
+import type { PlanDescription } from "../data/explanation.ts";
 import type { CancelSignal, KvsError, Span } from "@kvs/env";
-import type { NumberedWrite, RetryableWrite } from "../requests/numbered-write.ts";
-import type { Principal } from "../security/principal.ts";
-import type { ReadOptions } from "../api/read-options.ts";
+import type { NumberedWrite, RetryableWrite } from "../data/numbered-write.ts";
+import type { Principal } from "../base/principal.ts";
+import type { ReadOptions } from "../data/read-options.ts";
 import type {
   AnswerTo,
   Answers,
@@ -10,7 +10,7 @@ import type {
   RequestOf,
   RequestType,
 } from "../requests/requests.ts";
-import type { TransactionOptions } from "../api/transaction.ts";
+import type { BeginOptions, ShareOwned } from "../data/transaction-options.ts";
 
 /** A method for each of some requests, by its type. */
 export type RequestMethods<T extends RequestType> = {
@@ -115,12 +115,6 @@ export interface MemoryQuota extends ShareOwned {
   add(bytes: number): void;
 }
 
-/** What a server adds to options, quotas and exchanges, so that the pools behind it can give each caller a share. It has no form on the wire. */
-export interface ShareOwned {
-  /** The tenant or account whose shares are used, as `MemoryBudget` takes it. Absent on a server with one account or none. */
-  readonly shareOwner?: string | undefined;
-}
-
 export interface OwnedQuota extends MemoryQuota {
   /** Whether the bound is only the owner's share, and no quota that an administrator has set. */
   readonly isShareOnly?: boolean;
@@ -198,19 +192,6 @@ export interface Executor {
 export interface DatabaseExecutor extends Executor {
   /** @throws {KvsError} as `Database.begin`. */
   begin(options: BeginOptions): Promise<TransactionExecutor>;
-}
-
-export interface BeginOptions extends TransactionOptions {
-  /**
-   * The id of an open transaction of the same store, which is continued in this database. It is committed once each of its
-   * executors was asked to commit, and all get the same answer; any of them rolls it back. It has no form on the wire.
-   */
-  readonly joins?: string;
-  /**
-   * The id of the failed attempt that this transaction repeats. It keeps that attempt's age, and after two conflicts it
-   * reserves what conflicted, for which `begin` may wait. An id that the database does not know is ignored.
-   */
-  readonly retryOf?: string | undefined;
 }
 
 /** Answers requests within a transaction, and about it. */

@@ -6,13 +6,13 @@ import { type Span, type SpanKind, type SpanParent, type Tracer, endWith } from 
 import { type DataRequest, REQUEST_FORMATS } from "../requests/requests.ts";
 import {
   type Batches,
-  type BeginOptions,
   type DatabaseExecutor,
   type Executor,
   OpenBatches,
   type RequestContext,
   type TransactionExecutor,
 } from "./executor.ts";
+import type { BeginOptions } from "../data/transaction-options.ts";
 import { PassedTransaction } from "./passed-transaction.ts";
 
 /** These wait for other callers' writes, and are asked again for as long as anybody listens. */

@@ -7,7 +7,7 @@ import type {
   RoleDescription,
   UserDescription,
 } from "../security/accounts.ts";
-import { NOTHING } from "../wire/answer-formats.ts";
+import { NOTHING } from "./answer-formats.ts";
 import type { Batches } from "../executors/executor.ts";
 import type { RequestRows } from "./request-row.ts";
 import { WITHOUT_ROLES } from "./targets.ts";

@@ -2,7 +2,7 @@
  * The requests of a transaction across stores. api/transaction-across.ts tells the protocol, and docs/formats/across.md
  * has the stored forms.
  */
-import { type AnswerFormat, NOTHING } from "../wire/answer-formats.ts";
+import { type AnswerFormat, NOTHING } from "./answer-formats.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
 import { writeTextIfAny } from "./request-fields.ts";

@@ -4,10 +4,10 @@
  */
 import { type DocumentValue, encodeDocument, entriesOf, isDocument, memberOf } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
-import { DOCUMENTS, FLAG } from "../wire/answer-formats.ts";
-import type { FindQuery } from "../api/cursor.ts";
+import { DOCUMENTS, FLAG } from "./answer-formats.ts";
+import type { FindQuery } from "../data/query-spelling.ts";
 import type { Batches } from "../executors/executor.ts";
-import { Encoded, type FoundDocument } from "./encoded.ts";
+import { Encoded, type FoundDocument } from "../data/encoded.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
 import type { Atomicity } from "./modify.ts";

@@ -6,12 +6,12 @@ import {
   decodeExact,
   encodeDocument,
 } from "@kvs/codec";
-import { type AnswerFormat, FLAG, TEXT } from "../wire/answer-formats.ts";
-import { Encoded } from "./encoded.ts";
-import { KnownOptions } from "../api/known-options.ts";
-import { QUERY_DEPTH_MAX } from "../wire/limits.ts";
+import { type AnswerFormat, FLAG, TEXT } from "./answer-formats.ts";
+import { Encoded } from "../data/encoded.ts";
+import { KnownOptions } from "../base/known-options.ts";
+import { QUERY_DEPTH_MAX } from "../base/limits.ts";
 import { checkMember } from "./query-document.ts";
-import type { CollationOptions } from "../api/query-spelling.ts";
+import type { CollationOptions } from "../data/query-spelling.ts";
 import { readValue, writeTextIfAny } from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
 import type { ValidationOptions } from "./schema-rules.ts";

@@ -4,14 +4,14 @@
  */
 import { type CancelSignal, isKvsError } from "@kvs/env";
 import type { Aggregation } from "./aggregate.ts";
-import { type AnswerFormat, FLAG, NOTHING } from "../wire/answer-formats.ts";
-import { checkInteger } from "../api/arguments.ts";
-import { Encoded } from "./encoded.ts";
+import { type AnswerFormat, FLAG, NOTHING } from "./answer-formats.ts";
+import { checkInteger } from "../base/arguments.ts";
+import { Encoded } from "../data/encoded.ts";
 import type { Executor, RequestContext } from "../executors/executor.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
-import { KnownOptions } from "../api/known-options.ts";
-import { protocolError } from "../protocol-error.ts";
+import { KnownOptions } from "../base/known-options.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { readNumbersIfAny, writeNumbersIfAny, writeTextIfAny } from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows } from "./request-row.ts";
 import { SHOWS_DOCUMENTS } from "./targets.ts";

@@ -1,7 +1,7 @@
 /** The requests about the members of a cluster, its leader and its backup. */
 import { decodeDocument } from "@kvs/codec";
 import type { Batches, Executor, RequestContext } from "../executors/executor.ts";
-import { INVITATION, NOTHING, STATUS, TEXT, TOKEN } from "../wire/answer-formats.ts";
+import { INVITATION, NOTHING, STATUS, TEXT, TOKEN } from "./answer-formats.ts";
 import type { ClusterStatus } from "../wire/cluster-status.ts";
 import {
   type Invitation,

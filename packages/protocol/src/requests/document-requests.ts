@@ -1,7 +1,7 @@
 /** The requests that insert documents, and that read and write one by its id. */
 import type { DocumentValue } from "@kvs/codec";
-import { DOCUMENT, FLAG, IDS } from "../wire/answer-formats.ts";
-import type { Encoded, FoundDocument } from "./encoded.ts";
+import { DOCUMENT, FLAG, IDS } from "./answer-formats.ts";
+import type { Encoded, FoundDocument } from "../data/encoded.ts";
 import {
   inSteps,
   readId,

@@ -1,8 +1,8 @@
 /** The requests that create, list and drop indexes. */
-import type { IndexDescription } from "../api/index-options.ts";
-import { FLAG, INDEXES, MADE_INDEX, type MadeIndex } from "../wire/answer-formats.ts";
+import type { IndexDescription } from "./index-options.ts";
+import { FLAG, INDEXES, MADE_INDEX, type MadeIndex } from "./answer-formats.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
-import type { Encoded } from "./encoded.ts";
+import type { Encoded } from "../data/encoded.ts";
 import { readValue, writeValue } from "./request-fields.ts";
 import {
   REPEAT_AS_CHANGED,

@@ -1,10 +1,15 @@
 /** The requests that read and write keys. */
 import type { Key } from "@kvs/codec";
 import type { Batches } from "../executors/executor.ts";
-import type { RawEntry, RawRange, RawScanEntry } from "../executors/hosted-database.ts";
-import { ENTRIES, ENTRY, FLAG, NUMBER } from "../wire/answer-formats.ts";
+import { ENTRIES, ENTRY, FLAG, NUMBER } from "./answer-formats.ts";
 import { ScanFlag } from "../wire/wire-code.ts";
-import { Encoded, EncodedKey } from "./encoded.ts";
+import {
+  Encoded,
+  EncodedKey,
+  type RawEntry,
+  type RawRange,
+  type RawScanEntry,
+} from "../data/encoded.ts";
 import {
   inSteps,
   readKey,

@@ -8,12 +8,12 @@ import {
   encodeDocument,
 } from "@kvs/codec";
 import type { ErrorDetails } from "@kvs/env";
-import type { AnswerFormat } from "../wire/answer-formats.ts";
-import type { FindQuery } from "../api/cursor.ts";
-import { Encoded } from "./encoded.ts";
+import type { AnswerFormat } from "./answer-formats.ts";
+import type { FindQuery } from "../data/query-spelling.ts";
+import { Encoded } from "../data/encoded.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
-import { QUERY_DEPTH_MAX } from "../wire/limits.ts";
+import { QUERY_DEPTH_MAX } from "../base/limits.ts";
 import { QUERY_LIMITS, queryDocument } from "./query-document.ts";
 import { type ReadSteps, inSteps, readList } from "./request-fields.ts";
 import { type RequestRows, lazily, unlessAllDelete } from "./request-row.ts";

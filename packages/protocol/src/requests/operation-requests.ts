@@ -6,11 +6,11 @@ import type {
   OperationList,
   SlowQueryList,
   TopList,
-} from "../api/operations.ts";
-import { type AnswerFormat, DOCUMENT, FLAG, NOTHING } from "../wire/answer-formats.ts";
+} from "../data/operation-lists.ts";
+import { type AnswerFormat, DOCUMENT, FLAG, NOTHING } from "./answer-formats.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
-import type { FoundDocument } from "./encoded.ts";
+import type { FoundDocument } from "../data/encoded.ts";
 import type { RequestRows } from "./request-row.ts";
 import { SHOWS_DOCUMENTS, WITHOUT_ROLES } from "./targets.ts";
 

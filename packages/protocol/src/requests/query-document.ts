@@ -16,11 +16,16 @@ import {
   toPlain,
 } from "@kvs/codec";
 import { KvsError, type Soon, andThen, describeValue, isKvsError } from "@kvs/env";
-import type { FindQuery } from "../api/cursor.ts";
-import { FIND_QUERY } from "../api/known-options.ts";
-import { QUERY_BYTES_MAX, QUERY_DEPTH_MAX, QUERY_VALUES_MAX } from "../wire/limits.ts";
-import { protocolError } from "../protocol-error.ts";
-import { type GivenMember, givenMembers, plainLimit, sortPairs } from "../api/query-spelling.ts";
+import { QUERY_BYTES_MAX, QUERY_DEPTH_MAX, QUERY_VALUES_MAX } from "../base/limits.ts";
+import { protocolError } from "../base/protocol-error.ts";
+import {
+  type GivenMember,
+  givenMembers,
+  plainLimit,
+  sortPairs,
+  type FindQuery,
+  FIND_QUERY,
+} from "../data/query-spelling.ts";
 
 /** Regular expressions of one query: as many as a filter has conditions. */
 const EXPRESSIONS_MAX = 10_000;

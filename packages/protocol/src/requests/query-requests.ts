@@ -1,9 +1,9 @@
 /** The requests that read the documents which a query finds. */
-import type { FindQuery } from "../api/cursor.ts";
-import type { Explanation } from "../api/explanation.ts";
+import type { FindQuery } from "../data/query-spelling.ts";
+import type { Explanation } from "../data/explanation.ts";
 import type { Batches } from "../executors/executor.ts";
-import { DOCUMENTS, EXPLANATION, NUMBER } from "../wire/answer-formats.ts";
-import type { Encoded, FoundDocument } from "./encoded.ts";
+import { DOCUMENTS, EXPLANATION, NUMBER } from "./answer-formats.ts";
+import type { Encoded, FoundDocument } from "../data/encoded.ts";
 import { readQuery, writeQuery, writeTextIfAny } from "./request-fields.ts";
 import type { RequestRows } from "./request-row.ts";
 

@@ -7,12 +7,12 @@ import {
   checkKey,
   decodeExact,
 } from "@kvs/codec";
-import { batchTooLarge } from "../api/arguments.ts";
-import { Encoded } from "./encoded.ts";
+import { batchTooLarge } from "../base/arguments.ts";
+import { Encoded } from "../data/encoded.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
-import { BATCH_OPERATIONS_MAX, TTL_MS_MAX } from "../wire/limits.ts";
-import { protocolError } from "../protocol-error.ts";
+import { BATCH_OPERATIONS_MAX, TTL_MS_MAX } from "../base/limits.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { QUERY_LIMITS, decodeQuery, queryDocument } from "./query-document.ts";
 import type { BatchOperation } from "./key-requests.ts";
 import type { QueryFields } from "./query-requests.ts";

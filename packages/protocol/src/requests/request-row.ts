@@ -15,12 +15,13 @@
  *     }
  */
 import type { Batches } from "../executors/executor.ts";
-import type { AnswerFormat, ItemFormat } from "../wire/answer-formats.ts";
+import type { AnswerFormat, ItemFormat } from "./answer-formats.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
 import type { FrameWriter } from "../wire/frame-writer.ts";
 import type { ReadSteps } from "./request-fields.ts";
 import type { Answers, RequestOf, RequestType } from "./requests.ts";
-import type { Access, TargetRow } from "./targets.ts";
+import type { TargetRow } from "./targets.ts";
+import type { Access } from "../security/accounts.ts";
 
 /** The rows of one subject. `Codes` repeats the code of each, so that its type in `RequestCode` is that very number. */
 export type RequestRows<Codes> = {

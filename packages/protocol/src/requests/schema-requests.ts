@@ -1,6 +1,6 @@
 /** The requests that set, read and try out the schema of a collection. */
-import { DOCUMENT, FLAG } from "../wire/answer-formats.ts";
-import { Encoded, type FoundDocument } from "./encoded.ts";
+import { DOCUMENT, FLAG } from "./answer-formats.ts";
+import { Encoded, type FoundDocument } from "../data/encoded.ts";
 import { readValue } from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
 import { SCHEMA_CHECK, type SchemaCheck } from "./schema-rules.ts";

@@ -8,12 +8,12 @@ import {
   toPlain,
 } from "@kvs/codec";
 import { KvsError, type Outcome, isKvsError, withoutCode } from "@kvs/env";
-import type { AnswerFormat } from "../wire/answer-formats.ts";
-import { badArgument, describeGiven } from "../api/arguments.ts";
-import { Encoded } from "./encoded.ts";
+import type { AnswerFormat } from "./answer-formats.ts";
+import { badArgument, describeGiven } from "../base/arguments.ts";
+import { Encoded } from "../data/encoded.ts";
 import { type Executor, PLAIN } from "../executors/executor.ts";
 import { readId, writeId } from "./request-fields.ts";
-import { deriveSchema, isStandardSchema } from "../api/standard-schema.ts";
+import { deriveSchema, isStandardSchema } from "../data/standard-schema.ts";
 
 /** A JSON Schema, or MongoDB's `$jsonSchema`. */
 export type JsonSchema = object;

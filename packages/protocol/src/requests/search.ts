@@ -1,9 +1,9 @@
 /** The request of `collection.search` and `collection.complete`. The database checks its options, and builds pipelines from them. */
 import { Binary, concatBytes, encodeDocument } from "@kvs/codec";
-import type { CompleteOptions, SearchQuery } from "../api/search.ts";
+import type { CompleteOptions, SearchQuery } from "../data/search.ts";
 import type { Batches } from "../executors/executor.ts";
-import { DOCUMENTS } from "../wire/answer-formats.ts";
-import { Encoded, type FoundDocument } from "./encoded.ts";
+import { DOCUMENTS } from "./answer-formats.ts";
+import { Encoded, type FoundDocument } from "../data/encoded.ts";
 import { QUERY_LIMITS, checkMember } from "./query-document.ts";
 import type { RequestRows } from "./request-row.ts";
 

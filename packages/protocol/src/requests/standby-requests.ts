@@ -3,8 +3,8 @@
  * has no sessions that could number it.
  */
 import * as z from "zod/mini";
-import { type AnswerFormat, FLAG, NOTHING, NUMBER } from "../wire/answer-formats.ts";
-import { MEMBERS_BYTES_MAX } from "../wire/limits.ts";
+import { type AnswerFormat, FLAG, NOTHING, NUMBER } from "./answer-formats.ts";
+import { MEMBERS_BYTES_MAX } from "../base/limits.ts";
 import { MessageSchema, countSchema, objectSchema } from "../wire/message.ts";
 import type { RequestRows } from "./request-row.ts";
 

@@ -3,11 +3,11 @@
  * cursor: steps without an item while it works, then one item.
  */
 import { throwIfCanceled } from "@kvs/env";
-import type { DatabaseStats } from "../api/database.ts";
-import { CHUNKS, type ItemFormat, NOTHING, STATS } from "../wire/answer-formats.ts";
+import type { DatabaseStats } from "../data/database-stats.ts";
+import { CHUNKS, type ItemFormat, NOTHING, STATS } from "./answer-formats.ts";
 import type { Batches, Executor, RequestContext } from "../executors/executor.ts";
-import { CURSOR_BATCH_BYTES } from "../wire/limits.ts";
-import { protocolError } from "../protocol-error.ts";
+import { CURSOR_BATCH_BYTES } from "../base/limits.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { writeTextIfAny } from "./request-fields.ts";
 import type { RequestRows } from "./request-row.ts";
 

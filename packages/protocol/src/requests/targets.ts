@@ -6,8 +6,7 @@
  * - `audit` records the request if a rule names the access and the place of any target.
  */
 import type { DataRequest, RequestType } from "./requests.ts";
-
-export type Access = "read" | "write" | "admin";
+import type { Access } from "../security/accounts.ts";
 
 /** A name among the `operations` of a grant. */
 export type Operation = RequestType | "createWithOptions" | "metrics";

@@ -1,9 +1,8 @@
 /** The requests about an open transaction, and about those that are prepared. */
 import type { Key } from "@kvs/codec";
-import type { PreparedTransaction } from "../api/prepared-transaction.ts";
-import type { RawEntry } from "../executors/hosted-database.ts";
-import { ENTRY, NOTHING, NUMBER, PREPARED } from "../wire/answer-formats.ts";
-import type { Encoded } from "./encoded.ts";
+import type { PreparedTransaction } from "../data/prepared-transaction.ts";
+import { ENTRY, NOTHING, NUMBER, PREPARED } from "./answer-formats.ts";
+import type { Encoded, RawEntry } from "../data/encoded.ts";
 import { byKey } from "./key-requests.ts";
 import { readKey, writeKey } from "./request-fields.ts";
 import type { RequestRows } from "./request-row.ts";

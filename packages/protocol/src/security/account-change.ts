@@ -1,10 +1,10 @@
 /** What a change of the accounts may hold. A client checks it for a good message, and a server because it must. */
 import { describeValue } from "@kvs/env";
 import type { AccountAction, AccountChange, Grant, NewKey } from "./accounts.ts";
-import { badArgument, checkInteger, describeGiven } from "../api/arguments.ts";
+import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
 import { checkCallerLimits } from "./caller-limits.ts";
-import { KnownOptions } from "../api/known-options.ts";
-import { checkCollectionName, checkDatabaseName } from "../api/names.ts";
+import { KnownOptions } from "../base/known-options.ts";
+import { checkCollectionName, checkDatabaseName } from "../base/names.ts";
 import {
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,

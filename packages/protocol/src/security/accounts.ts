@@ -1,7 +1,8 @@
 /** Users, roles and API keys as plain data: what is listed of them, and the changes that can be asked for. */
 import type { CallerLimits } from "./caller-limits.ts";
-import type { Access } from "../requests/targets.ts";
 import type { ScramVerifier } from "./scram.ts";
+
+export type Access = "read" | "write" | "admin";
 
 /** One right. An absent member means all. */
 export interface Grant {

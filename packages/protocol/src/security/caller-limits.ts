@@ -1,5 +1,5 @@
 import { KvsError } from "@kvs/env";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /**
  * What one user, API key or address may use of each node. Every value is an integer of at least 0. An absent one means

@@ -14,7 +14,7 @@
  */
 import { decodeBase64, encodeBase64, encodeUtf8 } from "@kvs/codec";
 import type { Hashes, KvsError, Random } from "@kvs/env";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /** What a server keeps of a password. Whoever reads it cannot log in with it, but can test guesses. */
 export interface ScramVerifier {

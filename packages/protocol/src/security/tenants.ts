@@ -1,8 +1,8 @@
 /** Tenants as plain data: what is listed of them, and the changes that can be asked for. docs/operating/tenants.md explains them. */
 import { describeValue } from "@kvs/env";
-import { badArgument, checkInteger, describeGiven } from "../api/arguments.ts";
-import { KnownOptions } from "../api/known-options.ts";
-import { DEFAULT_DATABASE } from "../wire/limits.ts";
+import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
+import { KnownOptions } from "../base/known-options.ts";
+import { DEFAULT_DATABASE } from "../base/limits.ts";
 import { checkVerifier } from "./account-change.ts";
 import { QUERY_MEMORY_BYTES_MIN } from "./caller-limits.ts";
 import type { ScramVerifier } from "./scram.ts";

@@ -1,6 +1,6 @@
 import type { DocumentObject, DocumentValue } from "@kvs/codec";
 import * as z from "zod/mini";
-import { MEMBERS_BYTES_MAX } from "./limits.ts";
+import { MEMBERS_BYTES_MAX } from "../base/limits.ts";
 import { MessageSchema, countSchema, objectSchema } from "./message.ts";
 
 const NODE_ROLES = ["leader", "follower", "candidate", "learner", "witness"] as const;

@@ -2,8 +2,8 @@ import { type DocumentObject, type DocumentValue, decodeDocument } from "@kvs/co
 import { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
 import type { FrameReader } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
-import { ERROR_TEXT_MAX } from "./limits.ts";
-import { protocolError } from "../protocol-error.ts";
+import { ERROR_TEXT_MAX } from "../base/limits.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { NO_REQUEST, ResponseStatus } from "./wire-code.ts";
 
 const OUTCOMES: readonly Outcome[] = ["none", "applied", "unknown"];

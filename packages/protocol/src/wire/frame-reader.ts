@@ -1,7 +1,7 @@
 import { decodeUtf8 } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { afterHeader, afterValue, checkFrame, countAt } from "./frame-scan.ts";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /**
  * Reads the messages of a frame, one after the other, field by field. The whole frame was checked

@@ -1,5 +1,5 @@
-import { FRAME_MESSAGES_MAX, WIRE_DEPTH_MAX } from "./limits.ts";
-import { protocolError } from "../protocol-error.ts";
+import { FRAME_MESSAGES_MAX, WIRE_DEPTH_MAX } from "../base/limits.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /**
  * Checks a whole frame before anything in it is acted upon: it is one msgpack array of messages,

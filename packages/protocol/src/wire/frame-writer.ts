@@ -9,10 +9,10 @@ import {
   prependMember,
 } from "@kvs/codec";
 import { assert } from "@kvs/env";
-import type { FoundDocument } from "../requests/encoded.ts";
-import { FRAME_BYTES_MAX, FRAME_MESSAGES_MAX } from "./limits.ts";
+import type { FoundDocument } from "../data/encoded.ts";
+import { FRAME_BYTES_MAX, FRAME_MESSAGES_MAX } from "../base/limits.ts";
 import { packMessage } from "./message.ts";
-import type { NumberedWrite } from "../requests/numbered-write.ts";
+import type { NumberedWrite } from "../data/numbered-write.ts";
 import { ResponseStatus } from "./wire-code.ts";
 
 /**

@@ -2,11 +2,11 @@ import type { DocumentObject } from "@kvs/codec";
 import type { CompressionMethod } from "@kvs/env";
 import * as z from "zod/mini";
 import type { SiteState } from "./cluster-status.ts";
-import { HELLO_BYTES_MAX, PROTOCOL_VERSION } from "./limits.ts";
+import { HELLO_BYTES_MAX, PROTOCOL_VERSION } from "../base/limits.ts";
 import { MessageSchema, countSchema, objectSchema } from "./message.ts";
-import { checkDatabaseName } from "../api/names.ts";
-import type { Principal } from "../security/principal.ts";
-import { protocolError } from "../protocol-error.ts";
+import { checkDatabaseName } from "../base/names.ts";
+import type { Principal } from "../base/principal.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /** The document of a HELLO, a client's first message. Members that are unknown are ignored. */
 export interface Hello {

@@ -1,9 +1,9 @@
 import type { DocumentObject } from "@kvs/codec";
 import { describeValue } from "@kvs/env";
 import * as z from "zod/mini";
-import { MEMBERS_BYTES_MAX } from "./limits.ts";
+import { MEMBERS_BYTES_MAX } from "../base/limits.ts";
 import { MessageSchema, countSchema, objectSchema } from "./message.ts";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "../base/protocol-error.ts";
 
 /** The version of the log and its commands, on which all nodes of a cluster must agree. */
 export const CLUSTER_VERSION = 1;

@@ -2,7 +2,7 @@ import { checkDocument } from "@kvs/codec";
 import { describeValue } from "@kvs/env";
 import { Packr } from "msgpackr/pack";
 import * as z from "zod/mini";
-import { type ProtocolErrorCode, protocolError } from "../protocol-error.ts";
+import { type ProtocolErrorCode, protocolError } from "../base/protocol-error.ts";
 
 /**
  * Administrative messages are rare: two per connection, and a few a second in a cluster. msgpackr encodes them and zod

@@ -1,5 +1,5 @@
 import type { KvsError } from "@kvs/env";
-import { type ProtocolErrorCode, protocolError } from "../protocol-error.ts";
+import { type ProtocolErrorCode, protocolError } from "../base/protocol-error.ts";
 
 /** The node that a redirect points to. */
 export interface LeaderHint {

@@ -9,7 +9,7 @@ import { LONG_FRAME_BYTES } from "@kvs/env";
 import type { FrameReader } from "./frame-reader.ts";
 import { afterHeader, countAt } from "./frame-scan.ts";
 import { FrameWriter } from "./frame-writer.ts";
-import { FRAME_MESSAGES_MAX } from "./limits.ts";
+import { FRAME_MESSAGES_MAX } from "../base/limits.ts";
 import { NO_REQUEST } from "./wire-code.ts";
 
 /** The most requests in one note. A server remembers twice as many for a connection. */

@@ -5,8 +5,8 @@ import {
   encodeDocument,
 } from "@kvs/codec";
 import { expect, test } from "vitest";
-import { type FindQuery } from "../../src/api/cursor.ts";
-import { QUERY_VALUES_MAX } from "../../src/wire/limits.ts";
+import type { FindQuery } from "../../src/data/query-spelling.ts";
+import { QUERY_VALUES_MAX } from "../../src/base/limits.ts";
 import {
   decodeQuery,
   decodeQueryInTurns,

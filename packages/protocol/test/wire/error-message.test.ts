@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { readError, toKvsError, writeError, writeGoodbye } from "../../src/wire/error-message.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";
-import { protocolError } from "../../src/protocol-error.ts";
+import { protocolError } from "../../src/base/protocol-error.ts";
 
 /** The error as the other side gets it. */
 function across(error: KvsError): KvsError {

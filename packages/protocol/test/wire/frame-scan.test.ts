@@ -5,7 +5,7 @@ import { repeats } from "../../../../vitest.config.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";
 import { checkFrame } from "../../src/wire/frame-scan.ts";
-import { FRAME_MESSAGES_MAX } from "../../src/wire/limits.ts";
+import { FRAME_MESSAGES_MAX } from "../../src/base/limits.ts";
 import { RequestCode } from "../../src/requests/requests.ts";
 import { fromHex } from "../hex.ts";
 

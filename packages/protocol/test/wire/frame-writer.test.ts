@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { repeats } from "../../../../vitest.config.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";
-import { FRAME_MESSAGES_MAX } from "../../src/wire/limits.ts";
+import { FRAME_MESSAGES_MAX } from "../../src/base/limits.ts";
 
 test("what is written is read", () => {
   forEachSeed({ seeds: repeats(300), size: 40 }, ({ random, size }) => {

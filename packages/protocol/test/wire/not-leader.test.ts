@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { leaderAddressOf, notLeader } from "../../src/wire/not-leader.ts";
-import { protocolError } from "../../src/protocol-error.ts";
+import { protocolError } from "../../src/base/protocol-error.ts";
 
 test("who does not lead says who does, and that nothing happened", () => {
   const error = notLeader({ name: "n2", address: "10.0.0.2:5000" });

@@ -2,7 +2,7 @@ import { LONG_FRAME_BYTES } from "@kvs/env";
 import { expect, test } from "vitest";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";
-import { FRAME_MESSAGES_MAX } from "../../src/wire/limits.ts";
+import { FRAME_MESSAGES_MAX } from "../../src/base/limits.ts";
 import {
   TRACE_NOTES_MAX,
   type TraceNotes,

@@ -1,9 +1,55 @@
 import type { DocumentObject, DocumentValue } from "@kvs/codec";
-import { badArgument, checkInteger, describeGiven } from "./arguments.ts";
-import type { BeginOptions, ShareOwned } from "../executors/executor.ts";
-import { KnownOptions, type OptionNames } from "./known-options.ts";
-import { TRANSACTION_TIMEOUT_MS_MAX } from "../wire/limits.ts";
-import type { Isolation, RetryOptions, TransactionOptions } from "./transaction.ts";
+import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
+import { KnownOptions, type OptionNames } from "../base/known-options.ts";
+import { TRANSACTION_TIMEOUT_MS_MAX } from "../base/limits.ts";
+
+/**
+ * What a transaction sees of others.
+ *
+ * - `read-committed`: each call sees what was committed before it. Writes of one key wait for each
+ *   other; two calls may see different things.
+ * - `snapshot`: all reads see one snapshot. A key that another wrote since cannot be written.
+ * - `serializable`: as if all had run one after the other, in an order that agrees with real time.
+ */
+export type Isolation = "read-committed" | "snapshot" | "serializable";
+
+export interface TransactionOptions {
+  /** Default: `serializable`. */
+  readonly isolation?: Isolation;
+  /** Whether a write locks its key at once, or at commit. Default: `pessimistic`. */
+  readonly mode?: "pessimistic" | "optimistic";
+  /** A read-only transaction never waits, and never fails because of other transactions. Default: false. */
+  readonly readOnly?: boolean;
+  /** The idle time in milliseconds after which it is rolled back, 1 to 3,600,000. Default: 60,000. */
+  readonly timeoutMs?: number;
+}
+
+/** How `transaction` retries after a conflict. */
+export interface RetryOptions extends TransactionOptions {
+  /** No new attempt begins after this many milliseconds. Default: 30,000. */
+  readonly deadlineMs?: number;
+  /** The most attempts. Default: as many as the deadline allows. */
+  readonly attempts?: number;
+}
+
+export interface BeginOptions extends TransactionOptions {
+  /**
+   * The id of an open transaction of the same store, which is continued in this database. It is committed once each of its
+   * executors was asked to commit, and all get the same answer; any of them rolls it back. It has no form on the wire.
+   */
+  readonly joins?: string;
+  /**
+   * The id of the failed attempt that this transaction repeats. It keeps that attempt's age, and after two conflicts it
+   * reserves what conflicted, for which `begin` may wait. An id that the database does not know is ignored.
+   */
+  readonly retryOf?: string | undefined;
+}
+
+/** What a server adds to options, quotas and exchanges, so that the pools behind it can give each caller a share. It has no form on the wire. */
+export interface ShareOwned {
+  /** The tenant or account whose shares are used, as `MemoryBudget` takes it. Absent on a server with one account or none. */
+  readonly shareOwner?: string | undefined;
+}
 
 const ISOLATIONS: readonly unknown[] = ["read-committed", "snapshot", "serializable"];
 const NONE: TransactionOptions = {};

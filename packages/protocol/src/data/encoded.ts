@@ -51,3 +51,28 @@ const DECODER = new SeriesDecoder(FOUND_LIMITS);
 export function objectOf({ id, data, whole }: FoundDocument): DocumentObject {
   return whole ?? (DECODER.decode(data, id === undefined ? {} : { _id: id }) as DocumentObject);
 }
+
+export interface RawEntry {
+  readonly value: Uint8Array;
+  readonly version: number;
+}
+
+/** Keys in [from, to) as `memcmp` orders them. The bounds are bytes, not always keys. */
+export interface RawRange {
+  /** `undefined`: from the first. */
+  readonly from: Uint8Array | undefined;
+  /** `undefined`: to the last. */
+  readonly to: Uint8Array | undefined;
+  readonly isReverse: boolean;
+  /** Leaves values out. */
+  readonly isKeysOnly: boolean;
+  /** Entries at most; `undefined`: all. */
+  readonly limit: number | undefined;
+}
+
+export interface RawScanEntry {
+  readonly key: Uint8Array;
+  /** `undefined` if only keys were asked for. */
+  readonly value: Uint8Array | undefined;
+  readonly version: number;
+}

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { STATS } from "../../src/wire/answer-formats.ts";
-import type { DatabaseStats } from "../../src/api/database.ts";
+import { STATS } from "../../src/requests/answer-formats.ts";
+import type { DatabaseStats } from "../../src/data/database-stats.ts";
 import { FrameReader } from "../../src/wire/frame-reader.ts";
 import { FrameWriter } from "../../src/wire/frame-writer.ts";
 

@@ -1,7 +1,6 @@
 import { type KvsError, describeValue } from "@kvs/env";
-import { BATCH_OPERATIONS_MAX } from "../wire/limits.ts";
-import { protocolError } from "../protocol-error.ts";
-import type { Savepoint } from "./transaction.ts";
+import { BATCH_OPERATIONS_MAX } from "./limits.ts";
+import { protocolError } from "./protocol-error.ts";
 
 /**
  * Argument checks shared by all kinds of database, so that a mistake gets the same message embedded, on a server and in
@@ -56,14 +55,6 @@ export function refuseCallback(call: string, callback: unknown): void {
 export function checkListener(name: string, listener: unknown): void {
   if (listener === undefined || typeof listener === "function") return;
   throw badArgument(name, `${name} is a function, not ${describeGiven(listener)}`);
-}
-
-/** @throws {KvsError} `BAD_OPTION` unless the value has the shape of a savepoint. */
-export function checkSavepoint(savepoint: unknown): void {
-  const { transaction, mark } = (savepoint ?? {}) as Partial<Savepoint>;
-  if (typeof transaction === "string" && Number.isSafeInteger(mark)) return;
-  const message = `rollbackTo takes what savepoint returned, not ${describeGiven(savepoint)}`;
-  throw badArgument("savepoint", message);
 }
 
 /** The error of a request with too many operations or documents. */

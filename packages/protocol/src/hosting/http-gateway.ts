@@ -7,9 +7,10 @@
  * Data are reached only through `open`, whose executors stand behind all guards.
  */
 import type { CancelSignal, HttpRequest, HttpResponse, KvsError, Outcome, Span } from "@kvs/env";
-import { protocolError } from "../protocol-error.ts";
-import type { Principal } from "../security/principal.ts";
-import type { CursorCharge, ShareOwned } from "./executor.ts";
+import { protocolError } from "../base/protocol-error.ts";
+import type { Principal } from "../base/principal.ts";
+import type { CursorCharge } from "../executors/executor.ts";
+import type { ShareOwned } from "../data/transaction-options.ts";
 import type { GatewayCommandKind, GatewayUse } from "./gateway-host.ts";
 
 export interface HttpGateway {

@@ -1,6 +1,6 @@
 import { COMPRESSED_BYTES_MIN, type CompressibleRange } from "@kvs/env";
-import { afterHeader, afterValue, countAt } from "./frame-scan.ts";
-import { RequestCode, requestFormat } from "../requests/requests.ts";
+import { afterHeader, afterValue, countAt } from "../wire/frame-scan.ts";
+import { RequestCode, requestFormat } from "./requests.ts";
 
 /** The fields of a ONCE from its code to that of its request: the timeout, and the four of its number. */
 const ONCE_FIELDS_BETWEEN = 5;

@@ -1,6 +1,6 @@
 import { utf8Length } from "@kvs/codec";
 import { describeValue } from "@kvs/env";
-import { protocolError } from "../protocol-error.ts";
+import { protocolError } from "./protocol-error.ts";
 
 /**
  * MongoDB refuses `$` and U+0000. Other control characters would break lines of logs and act on terminals; so would

@@ -1,9 +1,9 @@
 import type { KvsError } from "@kvs/env";
-import type { DatabaseExecutor, Executor, RequestContext } from "../executors/executor.ts";
-import { PassedTransaction } from "../executors/passed-transaction.ts";
-import { protocolError } from "../protocol-error.ts";
+import type { DatabaseExecutor, Executor, RequestContext } from "./executor.ts";
+import { PassedTransaction } from "./passed-transaction.ts";
+import { protocolError } from "../base/protocol-error.ts";
 import { type DataRequest, REQUEST_FORMATS } from "../requests/requests.ts";
-import type { Access } from "../requests/targets.ts";
+import type { Access } from "../security/accounts.ts";
 
 /** A request to authorize, with its caller and its target. */
 export interface AccessRequest {

@@ -1,11 +1,13 @@
 import type { DocumentObject, Feature } from "@kvs/codec";
 import type { KvsError } from "@kvs/env";
-import type { RequestContext } from "./executor.ts";
-import type { HistoryStatus } from "../api/past-database.ts";
-import type { Collection } from "../api/collection.ts";
-import type { Database, TransactionFigures } from "../api/database.ts";
-import type { Freshness, NumberedWrite } from "../requests/numbered-write.ts";
-import type { Isolation, Transaction, TransactionOptions } from "../api/transaction.ts";
+import type { RequestContext } from "../executors/executor.ts";
+import type { Collection } from "./collection.ts";
+import type { Database } from "./database.ts";
+import type { TransactionFigures, HistoryStatus } from "../data/database-stats.ts";
+import type { Freshness, NumberedWrite } from "../data/numbered-write.ts";
+import type { Transaction } from "./transaction.ts";
+import type { Isolation, TransactionOptions } from "../data/transaction-options.ts";
+import type { RawEntry, RawRange, RawScanEntry } from "../data/encoded.ts";
 
 /**
  * A database as a server hosts it: the interface for users, and the same reads and writes of keys on
@@ -102,11 +104,6 @@ export interface RawAccess {
 /** The methods that reads use. */
 export type RawReads = Pick<RawAccess, "documents" | "getRaw" | "scanRaw">;
 
-export interface RawEntry {
-  readonly value: Uint8Array;
-  readonly version: number;
-}
-
 export interface RawCondition {
   /** Only if the key has this version; 0: only if it is absent; `undefined`: in any case. */
   readonly ifVersion: number | undefined;
@@ -126,26 +123,6 @@ export type RawOperation =
       readonly ttlMs: number | undefined;
     }
   | { readonly type: "delete"; readonly key: Uint8Array };
-
-/** Keys in [from, to) as `memcmp` orders them. The bounds are bytes, not always keys. */
-export interface RawRange {
-  /** `undefined`: from the first. */
-  readonly from: Uint8Array | undefined;
-  /** `undefined`: to the last. */
-  readonly to: Uint8Array | undefined;
-  readonly isReverse: boolean;
-  /** Leaves values out. */
-  readonly isKeysOnly: boolean;
-  /** Entries at most; `undefined`: all. */
-  readonly limit: number | undefined;
-}
-
-export interface RawScanEntry {
-  readonly key: Uint8Array;
-  /** `undefined` if only keys were asked for. */
-  readonly value: Uint8Array | undefined;
-  readonly version: number;
-}
 
 /** A cursor that returns entries in bounded batches. */
 export interface RawCursor {

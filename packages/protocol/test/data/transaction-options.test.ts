@@ -5,8 +5,8 @@ import {
   checkTransactionOptions,
   readTransactionOptions,
   transactionOptionsDocument,
-} from "../../src/api/transaction-options.ts";
-import { type TransactionOptions } from "../../src/api/transaction.ts";
+  type TransactionOptions,
+} from "../../src/data/transaction-options.ts";
 
 test("options are what was given, and nothing else", () => {
   expect(checkTransactionOptions()).toEqual({});

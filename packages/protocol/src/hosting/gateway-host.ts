@@ -16,11 +16,11 @@ import type {
   CursorCharge,
   DatabaseExecutor,
   RequestContext,
-  ShareOwned,
-} from "./executor.ts";
-import type { LocalReplica } from "./hosted-database.ts";
+} from "../executors/executor.ts";
+import type { ShareOwned } from "../data/transaction-options.ts";
+import type { LocalReplica } from "../api/hosted-database.ts";
 import type { Grant } from "../security/accounts.ts";
-import type { Principal } from "../security/principal.ts";
+import type { Principal } from "../base/principal.ts";
 
 export interface GatewayHost {
   /**

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkCollectionName, checkDatabaseName } from "../../src/api/names.ts";
+import { checkCollectionName, checkDatabaseName } from "../../src/base/names.ts";
 
 test("names of databases", () => {
   for (const name of ["a", "A-1_b", "x".repeat(64), "zürich", "ü".repeat(32), "a@b:c*"])

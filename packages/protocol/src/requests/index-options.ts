@@ -1,7 +1,7 @@
-import { badArgument, describeGiven } from "./arguments.ts";
-import { KnownOptions } from "./known-options.ts";
-import { protocolError } from "../protocol-error.ts";
-import { queryDocument } from "../requests/query-document.ts";
+import { badArgument, describeGiven } from "../base/arguments.ts";
+import { KnownOptions } from "../base/known-options.ts";
+import { protocolError } from "../base/protocol-error.ts";
+import { queryDocument } from "./query-document.ts";
 
 /** 1 ascends, -1 descends. A hashed field serves only equality, a text field only `$text`, a search or vector field only searches, a `2dsphere` or `2d` field locations. */
 export type IndexOrder = 1 | -1 | "hashed" | "text" | "search" | "vector" | "2dsphere" | "2d";

@@ -2,7 +2,7 @@
  * The JSON Schema for a schema of zod, through the interface Standard JSON Schema that zod 4 implements. So the
  * program's own copy of zod does the work. Its options `unrepresentable` and `override` add what JSON lacks.
  */
-import { badArgument } from "./arguments.ts";
+import { badArgument } from "../base/arguments.ts";
 
 /** A schema of zod 4, or of another library that implements Standard Schema and Standard JSON Schema. */
 export interface StandardSchema<T = unknown> {

@@ -1,24 +1,26 @@
 import { DOCUMENT_MAX_BYTES, type DocumentValue, decodeDocument } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import * as z from "zod/mini";
-import { type ClusterStatus, clusterStatusDocument, readClusterStatus } from "./cluster-status.ts";
-import type { HistoryStatus } from "../api/past-database.ts";
-import type { DatabaseStats, TransactionFigures } from "../api/database.ts";
-import type { FoundDocument } from "../requests/encoded.ts";
-import type { Explanation } from "../api/explanation.ts";
-import type { FrameReader } from "./frame-reader.ts";
-import type { FrameWriter } from "./frame-writer.ts";
-import type { RawEntry, RawScanEntry } from "../executors/hosted-database.ts";
+import {
+  type ClusterStatus,
+  clusterStatusDocument,
+  readClusterStatus,
+} from "../wire/cluster-status.ts";
+import type { DatabaseStats, TransactionFigures, HistoryStatus } from "../data/database-stats.ts";
+import type { FoundDocument, RawEntry, RawScanEntry } from "../data/encoded.ts";
+import type { Explanation } from "../data/explanation.ts";
+import type { FrameReader } from "../wire/frame-reader.ts";
+import type { FrameWriter } from "../wire/frame-writer.ts";
 import {
   type Invitation,
   type JoinToken,
   invitationDocument,
   readInvitation,
-} from "./join-messages.ts";
-import type { IndexDescription } from "../api/index-options.ts";
-import { readId, writeId } from "../requests/request-fields.ts";
-import { MessageSchema, objectSchema } from "./message.ts";
-import type { PreparedTransaction } from "../api/prepared-transaction.ts";
+} from "../wire/join-messages.ts";
+import type { IndexDescription } from "./index-options.ts";
+import { readId, writeId } from "./request-fields.ts";
+import { MessageSchema, objectSchema } from "../wire/message.ts";
+import type { PreparedTransaction } from "../data/prepared-transaction.ts";
 
 /** The fields of an answer. */
 export interface AnswerFormat<A> {

@@ -1,6 +1,50 @@
 /** The ways in which a caller may write the parts of a query. Client and database read them alike. */
 import { type DocumentValue, adviceAgainst } from "@kvs/codec";
 import { KvsError, describeValue } from "@kvs/env";
+import { KnownOptions } from "../base/known-options.ts";
+
+/** A query in MongoDB's syntax. */
+export interface FindQuery {
+  /** Accepts a JavaScript `RegExp` wherever MongoDB accepts a regular expression. */
+  readonly filter?: object;
+  readonly sort?: Sort;
+  readonly skip?: number;
+  /** 0 is no limit, and -5 is 5. */
+  readonly limit?: number;
+  readonly projection?: ProjectionSpec;
+  /** How filter and sort compare texts. Default: by their bytes. */
+  readonly collation?: CollationOptions;
+  /** Variables for `$expr`, projections and pipelines of updates. Their values are expressions that read no field. */
+  readonly let?: object;
+  /** The index to use: its name or its fields. `{ $natural: 1 }` reads every document. */
+  readonly hint?: Hint;
+  /** Fails with `QUERY_TIME_LIMIT` once the database has worked longer on the query. Default: 0, no limit. */
+  readonly maxTimeMS?: number;
+  /** Names the query in the log of slow queries. */
+  readonly comment?: unknown;
+}
+
+export const FIND_QUERY: KnownOptions<FindQuery> = new KnownOptions(
+  "find",
+  {
+    filter: true,
+    sort: true,
+    skip: true,
+    limit: true,
+    projection: true,
+    let: true,
+    collation: true,
+    hint: true,
+    maxTimeMS: true,
+    comment: true,
+  },
+  (name) => `conditions belong in the filter: find({filter: {${name.slice(0, 40)}: …}})`,
+);
+
+export type Hint =
+  | string
+  | Readonly<Record<string, 1 | -1 | "hashed" | "2dsphere" | "2d">>
+  | readonly (readonly [string, 1 | -1 | "hashed" | "2dsphere" | "2d"])[];
 
 /** `{$meta: "textScore"}` gives the best matches of `$text` first, whatever the name of the field. */
 export type SortDirection =

@@ -1,5 +1,5 @@
 /** What `collection.search` and `collection.complete` take and give: docs/search.md and docs/vectors.md. */
-import type { FindQuery } from "./cursor.ts";
+import type { FindQuery } from "./query-spelling.ts";
 
 /** A search by words, by a vector, or by both. With both, the two rankings are joined by reciprocal rank fusion. */
 export interface SearchQuery extends SearchOptions {

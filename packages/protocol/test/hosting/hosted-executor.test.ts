@@ -1,8 +1,8 @@
 import { encodeDocument } from "@kvs/codec";
 import { expect, test } from "vitest";
 import { ExecutorDatabase, type ExecutorDatabaseDependencies } from "../../src/api/database.ts";
-import type { HostedDatabase } from "../../src/executors/hosted-database.ts";
-import { hostedExecutor } from "../../src/executors/hosted-executor.ts";
+import type { HostedDatabase } from "../../src/api/hosted-database.ts";
+import { hostedExecutor } from "../../src/hosting/hosted-executor.ts";
 import type { DataRequest } from "../../src/requests/requests.ts";
 
 function databaseOver(executor: object): ExecutorDatabase {

@@ -1,6 +1,7 @@
-import { badArgument, checkInteger, describeGiven } from "./arguments.ts";
-import { READ_OPTIONS } from "./known-options.ts";
-import type { Freshness } from "../requests/numbered-write.ts";
+import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
+import { type OptionNames, KnownOptions } from "../base/known-options.ts";
+import type { Freshness } from "./numbered-write.ts";
+import { FIND_QUERY } from "./query-spelling.ts";
 
 /**
  * How fresh the data of a read in a cluster are.
@@ -20,6 +21,18 @@ export interface ReadOptions {
   /** For `bounded`: 1 to 2^31 - 1. Default: 5000. */
   readonly maxStalenessMs?: number | undefined;
 }
+
+export const READ_OPTION_NAMES: OptionNames<ReadOptions> = {
+  consistency: true,
+  maxStalenessMs: true,
+};
+
+export const READ_OPTIONS: KnownOptions<ReadOptions> = new KnownOptions(
+  "a read",
+  READ_OPTION_NAMES,
+  (name) =>
+    FIND_QUERY.has(name) ? `it is part of the query: find({filter: …, ${name}: …})` : undefined,
+);
 
 const STALENESS_MS = 5000;
 const STALENESS_MS_MAX: number = 2 ** 31 - 1;

@@ -1,6 +1,6 @@
 import { utf8Length } from "@kvs/codec";
-import { badArgument, describeGiven } from "./arguments.ts";
-import { KnownOptions } from "./known-options.ts";
+import { badArgument, describeGiven } from "../base/arguments.ts";
+import { KnownOptions } from "../base/known-options.ts";
 
 const ID_BYTES_MAX = 200;
 const PREPARE_OPTIONS: KnownOptions<PrepareOptions> = new KnownOptions("prepare", {

@@ -8,26 +8,30 @@ import {
   isEncodedObject,
 } from "@kvs/codec";
 import type { DocumentCondition } from "../api/collection.ts";
-import type { FindQuery } from "../api/cursor.ts";
+import type { FindQuery } from "../data/query-spelling.ts";
 import type {
   Batches,
-  BeginOptions,
   DatabaseExecutor,
   Executor,
   RequestContext,
   RequestMethods,
-  ShareOwned,
   TransactionExecutor,
-} from "./executor.ts";
+} from "../executors/executor.ts";
+import type { BeginOptions, ShareOwned } from "../data/transaction-options.ts";
 import type { AnswerTo, DataRequest, RequestType } from "../requests/requests.ts";
 import { ExecutorDatabase } from "../api/database.ts";
-import { Encoded, FOUND_LIMITS, type FoundDocument, keyBytes } from "../requests/encoded.ts";
-import type { HostedDatabase, HostedTransaction, RawAccess, RawReads } from "./hosted-database.ts";
-import { protocolError } from "../protocol-error.ts";
-import { PassedTransaction } from "./passed-transaction.ts";
+import { Encoded, FOUND_LIMITS, type FoundDocument, keyBytes } from "../data/encoded.ts";
+import type {
+  HostedDatabase,
+  HostedTransaction,
+  RawAccess,
+  RawReads,
+} from "../api/hosted-database.ts";
+import { protocolError } from "../base/protocol-error.ts";
+import { PassedTransaction } from "../executors/passed-transaction.ts";
 import { decodeQuery } from "../requests/query-document.ts";
 import type { RawView } from "../api/deprecated.ts";
-import { freshnessOf } from "../api/read-options.ts";
+import { freshnessOf } from "../data/read-options.ts";
 import { ExecutorTransaction } from "../api/transaction.ts";
 
 /**

@@ -1,0 +1,99 @@
+/** The options that the calls of keys and collections take. Those of the writes of documents are in write-options.ts. */
+import { describeGiven } from "../base/arguments.ts";
+import type {
+  AggregateOptions,
+  CollectionOptions,
+  DocumentCondition,
+  UpdateOptions,
+} from "./collection.ts";
+import type { KeyOperation, KeyRangeOptions, PutOptions, VersionCondition } from "./key-value.ts";
+import { protocolError } from "../base/protocol-error.ts";
+import type { ValidationOptions } from "../requests/schema-rules.ts";
+import { KnownOptions } from "../base/known-options.ts";
+import { READ_OPTION_NAMES } from "../data/read-options.ts";
+
+export const AGGREGATE_OPTIONS: KnownOptions<AggregateOptions> = new KnownOptions("aggregate", {
+  let: true,
+  collation: true,
+  hint: true,
+  maxTimeMS: true,
+  comment: true,
+  bypassValidation: true,
+  exact: true,
+  ...READ_OPTION_NAMES,
+});
+
+export const PUT_OPTIONS: KnownOptions<PutOptions> = new KnownOptions("put", {
+  ttlMs: true,
+  ifVersion: true,
+});
+
+export const DELETE_OPTIONS: KnownOptions<VersionCondition & DocumentCondition> = new KnownOptions(
+  "delete",
+  { ifVersion: true },
+);
+
+export const SCAN_OPTIONS: KnownOptions<KeyRangeOptions> = new KnownOptions("scan", {
+  gt: true,
+  gte: true,
+  lt: true,
+  lte: true,
+  prefix: true,
+  reverse: true,
+  limit: true,
+  keysOnly: true,
+  ...READ_OPTION_NAMES,
+});
+
+export const UPDATE_OPTIONS: KnownOptions<UpdateOptions> = new KnownOptions("update", {
+  upsert: true,
+  ifVersion: true,
+});
+
+export const VALIDATION_OPTIONS: KnownOptions<ValidationOptions> = new KnownOptions("setSchema", {
+  validationLevel: true,
+  validationAction: true,
+});
+
+export const COLLECTION_OPTIONS: KnownOptions<CollectionOptions<object>> = new KnownOptions(
+  "collection",
+  {
+    schema: true,
+    validationLevel: true,
+    validationAction: true,
+    onSchemaChange: true,
+    indexes: true,
+    strictTypes: true,
+  },
+);
+
+const PUT_OPERATION: KnownOptions<KeyOperation & { type: "put" }> = new KnownOptions(
+  "a put of a batch",
+  { type: true, key: true, value: true, ttlMs: true },
+);
+
+const DELETE_OPERATION: KnownOptions<KeyOperation & { type: "delete" }> = new KnownOptions(
+  "a delete of a batch",
+  { type: true, key: true },
+);
+
+/**
+ * Checks the shape of one operation of a batch; the encoders check its key and value.
+ *
+ * @throws {KvsError} `BAD_OPTION`.
+ */
+export function checkOperation(operation: KeyOperation): void {
+  if (typeof operation !== "object" || operation === null || Array.isArray(operation)) {
+    const message = `an operation of a batch is {type: "put", key, value} or {type: "delete", key}, not ${describeGiven(operation)}`;
+    throw protocolError("BAD_OPTION", message);
+  }
+  // An operation without a type is a put, as in the first release.
+  const type = (operation as Partial<KeyOperation>).type ?? "put";
+  if (type === "put") PUT_OPERATION.read(operation as KeyOperation & { type: "put" });
+  else if (type === "delete") DELETE_OPERATION.read(operation as KeyOperation & { type: "delete" });
+  else {
+    const shown = JSON.stringify(type) ?? typeof type;
+    const message = `an operation of a batch has the type put or delete, not ${shown.slice(0, 40)}`;
+    throw protocolError("BAD_OPTION", message);
+  }
+}

@@ -1,0 +1,79 @@
+import { closestName } from "@kvs/env";
+import { describeGiven } from "./arguments.ts";
+import { protocolError } from "./protocol-error.ts";
+
+/** Lists every option of a type, so that the compiler reports a missing one. */
+export type OptionNames<T extends object> = { readonly [Name in keyof T]-?: true };
+
+/**
+ * Rejects unknown options. A misspelt option would otherwise be ignored: a find would return every document, a value
+ * would never expire, a write would lose its condition.
+ */
+export class KnownOptions<T extends object> {
+  readonly #call: string;
+  readonly #names: ReadonlySet<string>;
+  readonly #advice: (name: string) => string | undefined;
+
+  /**
+   * @param call The name of the method, for messages.
+   * @param advice Advice for an unknown name, where suggesting the closest name is not enough.
+   */
+  constructor(
+    call: string,
+    names: NoInfer<OptionNames<T>>,
+    advice: (name: string) => string | undefined = () => undefined,
+  ) {
+    this.#call = call;
+    this.#names = new Set(Object.keys(names));
+    this.#advice = advice;
+  }
+
+  has(name: string): boolean {
+    return this.#names.has(name);
+  }
+
+  /**
+   * Returns the checked options, or an empty object for `undefined`.
+   *
+   * @throws {KvsError} `BAD_OPTION` for a value that is not an object, and for a member that is unknown, unless it is
+   *   `undefined`: that counts as not given.
+   *
+   * Cost: a look-up for each member; nothing is allocated.
+   */
+  read(options: T | undefined): T {
+    if (options === undefined) return NONE as T;
+    if (typeof options !== "object" || options === null) throw this.#noObject(options);
+    for (const name in options) {
+      if (!this.#names.has(name)) this.#refuse(options, name);
+    }
+    return options;
+  }
+
+  #refuse(options: T, name: string): void {
+    // Inherited members, such as additions to `Object.prototype`, are not options.
+    if (!Object.hasOwn(options, name) || options[name as keyof T] === undefined) return;
+    if (Array.isArray(options)) throw this.#noObject(options);
+    const nearest = name.startsWith("$") ? undefined : closestName(name, [...this.#names]);
+    const advice = this.#advice(name) ?? (nearest === undefined ? this.#list() : undefined);
+    const parts = nearest === undefined ? [] : [`did you mean ${nearest}?`];
+    if (advice !== undefined) parts.push(nearest === undefined ? advice : capitalised(advice));
+    const shown = JSON.stringify(name.slice(0, 40));
+    const message = `${this.#call} has no option ${shown}; ${parts.join(" ")}`;
+    throw protocolError("BAD_OPTION", message, { details: { option: name.slice(0, 40) } });
+  }
+
+  #noObject(options: unknown): Error {
+    const message = `the options of ${this.#call} are an object, not ${describeGiven(options, this.#list())}`;
+    return protocolError("BAD_OPTION", message);
+  }
+
+  #list(): string {
+    return this.#names.size === 0 ? "it takes none yet" : `it takes ${[...this.#names].join(", ")}`;
+  }
+}
+
+function capitalised(sentence: string): string {
+  return sentence.slice(0, 1).toUpperCase() + sentence.slice(1);
+}
+
+const NONE: object = Object.freeze({});
