@@ -7,8 +7,8 @@ export const mutants = [
     id: "mongodb.listener-no-guards",
     breaks: "commands of the gateway pass no guards",
     file: "packages/server/src/gateway/gateway-login.ts",
-    find: "cluster), guards, caller);",
-    replace: "cluster), [], caller);",
+    find: "database)), guards, caller);",
+    replace: "database)), [], caller);",
     tests: { [LOGIN]: "every command is refused without a login" },
   },
   {

@@ -2,6 +2,7 @@ import { type Clock } from "@kvs/env";
 import { type ClusterMember, type ClusterStatus, requestKind } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { SoleNode } from "../src/nodes/cluster-control.ts";
+import { roleOf } from "../src/nodes/node-role.ts";
 import { NodeMonitor } from "../src/observe/node-monitor.ts";
 import { type ResourceUsage } from "../src/observe/node-sample.ts";
 import { ServerMetrics } from "../src/observe/server-metrics.ts";
@@ -22,7 +23,7 @@ function makeNode(startMs = 1_000_000) {
   const monitor = new NodeMonitor({
     clock: { wallMs: () => node.nowMs } as Clock,
     registry: metrics.registry,
-    cluster,
+    cluster: roleOf(cluster),
     health: () => Promise.reject(new Error("nobody asks")),
     diagnostics: () => Promise.reject(new Error("nobody asks")),
     resourceUsage: () => node.usage,

@@ -57,7 +57,7 @@ import { type Limiter } from "../limits/limiter.ts";
 import { type Throttle } from "../limits/throttle.ts";
 import { ConnectionLogin } from "../login/connection-login.ts";
 import { type Logins } from "../login/logins.ts";
-import { type ClusterControl, withCluster } from "../nodes/cluster-control.ts";
+import { type NodeRole } from "../nodes/node-role.ts";
 import { type ServerMetrics } from "../observe/server-metrics.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import { AnswerCompression } from "./answer-compression.ts";
@@ -71,7 +71,7 @@ import { type AnswerFlusher, Outbox } from "./outbox.ts";
 export interface ConnectionHost {
   readonly environment: Environment;
   readonly nodeId: string;
-  readonly cluster: ClusterControl;
+  readonly cluster: NodeRole;
   readonly logins: Logins;
   /** Absent where no client connects. */
   readonly access?: Pick<Access, "admit" | "replicaFor">;
@@ -520,7 +520,7 @@ export class ClientConnection extends ManyFields {
     const { cluster, guards, access } = this.#host;
     const { replica: own } = lease.database;
     const replica = access === undefined ? own : access.replicaFor(principal, own);
-    const executor = withCluster(hostedExecutor(lease.database), cluster);
+    const executor = cluster.inFrontOf(hostedExecutor(lease.database));
     const takesTraces = environment.tracer !== undefined;
     this.#exchange = new Exchange({
       executor: guarded(executor, guards, caller),
@@ -551,7 +551,7 @@ export class ClientConnection extends ManyFields {
     const agreed = { hasSessions, takesTraces, compression };
     this.#answerHello(id, { ...welcome, ...agreed, connectionId, held, ...site });
     if (takesNotes === true && replica !== undefined) {
-      const members = (): number => cluster.membersVersion ?? 0;
+      const members = (): number => cluster.membersVersion;
       this.#outbox.noteVersions({ data: () => replica.version, members });
     }
     if (compression !== undefined) {

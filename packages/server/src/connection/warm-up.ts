@@ -25,6 +25,7 @@ import { DEFAULT_LIMITS } from "../base/server-limits.ts";
 import { Admission } from "../limits/admission.ts";
 import { Logins } from "../login/logins.ts";
 import { SoleNode } from "../nodes/cluster-control.ts";
+import { roleOf } from "../nodes/node-role.ts";
 import { ServerMetrics } from "../observe/server-metrics.ts";
 import { OperationRegistry } from "../operations/operation-registry.ts";
 import { ClientConnection } from "./client-connection.ts";
@@ -56,7 +57,7 @@ export async function warmUp(
   const { clock } = environment;
   const endMs = clock.monotonicMs() + limitMs;
   const client = new InnerClient();
-  const cluster = new SoleNode("warm-up", () => "");
+  const cluster = roleOf(new SoleNode("warm-up", () => ""));
   const connection = new ClientConnection(
     {
       environment,

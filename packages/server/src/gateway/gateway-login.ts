@@ -20,7 +20,6 @@ import {
 import { type Caller, guarded } from "../base/guard.ts";
 import { type DatabaseLease } from "../connection/open-databases.ts";
 import { type Throttle } from "../limits/throttle.ts";
-import { withCluster } from "../nodes/cluster-control.ts";
 import { type GatewayDependencies } from "./gateway-dependencies.ts";
 
 /** Databases that a connection keeps between its commands. */
@@ -86,7 +85,7 @@ export class GatewayLogin {
     const { cluster, guards } = this.#host;
     const caller = new HeldCaller(this.#own, database);
     try {
-      const inner = guarded(withCluster(hostedExecutor(lease.database), cluster), guards, caller);
+      const inner = guarded(cluster.inFrontOf(hostedExecutor(lease.database)), guards, caller);
       const kept: KeptDatabase = { caller, executor: this.#withContext(inner), usedMs: undefined };
       const use = useOf(kept);
       if (this.#own.isHeld && !this.#kept.has(database)) this.#keep(kept);

@@ -71,11 +71,11 @@ export class OpenPort implements GatewayPort {
     });
     this.#unsubscribes.push(
       tlsListener?.keepCurrent(this.#listener),
-      cluster.onLeadership?.(() => this.#look()),
+      cluster.onLeadership(() => this.#look()),
       accounts?.onChange(() => this.#checkAccounts()),
     );
     this.#finder.sweep(cluster.status());
-    cluster.gatewayListens?.(this.name, this.address!);
+    if (cluster.type === "read-replica") cluster.gatewayListens(this.name, this.address!);
     const fields = { gateway: this.name, host: listensOn, port: this.port };
     trace.event("info", "server.gateway", "a gateway listens", fields);
   }
@@ -89,7 +89,8 @@ export class OpenPort implements GatewayPort {
     if (this.#listener === undefined) return undefined;
     const { cluster } = this.#host;
     const { members, nodeName } = cluster.status();
-    const own = cluster.replicaAddress ?? members.find(({ name }) => name === nodeName)?.address;
+    const ofReplica = cluster.type === "read-replica" ? cluster.address() : undefined;
+    const own = ofReplica ?? members.find(({ name }) => name === nodeName)?.address;
     return this.#options.address ?? own?.replace(/\d+$/u, String(this.port));
   }
 
@@ -133,11 +134,11 @@ export class OpenPort implements GatewayPort {
 
   cluster(): GatewayCluster {
     const { cluster } = this.#host;
-    const { term, role, nodeName, members, replicas, timelineStart } = cluster.status();
+    const { term, nodeName, members, replicas, timelineStart } = cluster.status();
     return {
       term,
       timelineStart,
-      isLeading: cluster.isLeading ?? role === "leader",
+      isLeading: cluster.isLeading,
       isClosing: this.#closing !== undefined,
       ...(this.#isDraining && { isDraining: true }),
       members: members.map((member) => {

@@ -244,7 +244,7 @@ class Exchange extends ManyFields implements HttpExchange {
 
   get otherLeader(): string | undefined {
     const { cluster } = this.#host;
-    if (cluster.isLeading === true || isForwarded(this.request)) return undefined;
+    if (cluster.isLeading || isForwarded(this.request)) return undefined;
     const { leaderName, nodeName } = cluster.status();
     return leaderName === nodeName ? undefined : leaderName;
   }

@@ -2,9 +2,6 @@ import {
   type BackupOverview,
   type Batches,
   type ClusterStatus,
-  type DataRequest,
-  type DatabaseExecutor,
-  type RequestContext,
   type Invitation,
   type JoinRequest,
   type JoinToken,
@@ -16,7 +13,7 @@ import type { NodeBackupStatus } from "../backup/node-backup.ts";
 import type { Feed } from "../follow/feed.ts";
 import type { FollowerStatus } from "../follow/stream-follower.ts";
 import { type AddNodeOptions } from "../replication/membership.ts";
-import { type SiteControl, answerStandby, isStandbyRequest } from "../standby/site-control.ts";
+import { type SiteControl } from "../standby/site-control.ts";
 
 /** What a node keeps on its disk. */
 export interface StorageFigures {
@@ -38,7 +35,10 @@ export interface RaftFigures {
   readonly unreachablePeers: number;
 }
 
-/** What clients may ask of the cluster, and of the node itself as a part of it. */
+/**
+ * What clients may ask of the cluster, and of the node itself as a part of it. A program may give `Server.start` an
+ * implementation of its own. The optional members that it has tell the server which role the node plays.
+ */
 export interface ClusterControl {
   /** What this node knows now. */
   status(): ClusterStatus;
@@ -70,7 +70,7 @@ export interface ClusterControl {
   takeBackup?(): Batches<TakenBackup> | Promise<never> | undefined;
   /** For metrics; absent if the node has no store. */
   storageFigures?(): StorageFigures;
-  /** For metrics; absent unless the node runs Raft. */
+  /** For metrics; absent unless the node runs Raft, which a follower does not. */
   raftFigures?(): RaftFigures;
   /** The role of the node's site. Absent unless a `SiteNode` has opened the node. */
   readonly site?: SiteControl | undefined;
@@ -106,34 +106,9 @@ export interface ClusterControl {
   leaveCluster(name: string): Promise<void>;
 }
 
-/** Answers requests about the cluster, and passes all others on to a database. */
-export function withCluster(database: DatabaseExecutor, cluster: ClusterControl): DatabaseExecutor {
-  const execute = (request: DataRequest, context: RequestContext): unknown => {
-    const { type } = request;
-    if (type === "clusterStatus") return cluster.status();
-    if (type === "follow") return feedOf(cluster).follow(request, context.principal);
-    if (type === "followHead") return feedOf(cluster).head(request, context.principal);
-    if (type === "transferLeadership") return cluster.transferLeadership(request.to);
-    if (type === "addNode") return cluster.addNode({ name: request.name, ttlMs: request.ttlMs });
-    if (type === "joinCluster") return cluster.joinCluster(request.node);
-    if (type === "leaveCluster") return cluster.leaveCluster(request.name);
-    if (type === "takeBackup") return cluster.takeBackup?.() ?? Promise.reject(noBackup());
-    if (!isStandbyRequest(request)) return database.execute(request, context);
-    return answerStandby(cluster.site, request, context.signal);
-  };
-  return {
-    execute: execute as DatabaseExecutor["execute"],
-    begin: (options) => database.begin(options),
-  };
-}
-
-function feedOf({ feed }: ClusterControl): NonNullable<ClusterControl["feed"]> {
-  if (feed === undefined) throw noCluster();
-  return feed;
-}
-
 /** A server without a cluster: it is the leader of a cluster of one. */
 export class SoleNode implements ClusterControl {
+  readonly isLeading = true;
   readonly #name: string;
   readonly #address: () => string;
 
@@ -186,12 +161,8 @@ export class SoleNode implements ClusterControl {
   }
 }
 
-function noBackup(): Error {
-  const message = "the server has no continuous backup; start every node with --backup-to";
-  return protocolError("BAD_OPTION", message);
-}
-
-function noCluster(): Error {
+/** The refusal of a request that needs a cluster. */
+export function noCluster(): Error {
   const message = "the server has no cluster: its databases are its own";
   return protocolError("BAD_OPTION", message);
 }

@@ -2,6 +2,8 @@ import { type Clock } from "@kvs/env";
 import type { NodeBackupStatus } from "../backup/node-backup.ts";
 import { type CheckStatus } from "../base/check-status.ts";
 import { type Metrics } from "../base/metrics.ts";
+import { IDLE_SERVICE, type Service } from "../base/service.ts";
+import { type NodeRole } from "../nodes/node-role.ts";
 
 /** Commits that wait this much longer than the upload interval mean that the target hangs or is too slow, even if no request has failed yet. */
 const LAG_WARN_MS = 10_000;
@@ -26,6 +28,23 @@ export interface BackupReport {
   readonly health: BackupHealth;
 }
 
+/** Shows the continuous backup in health and metrics. The node itself runs the backup, and closes it. */
+export function backupService(role: NodeRole, clock: Clock): Service {
+  return {
+    ...IDLE_SERVICE,
+    addMetrics: (registry) => {
+      if (role.backupStatus() === undefined) return;
+      addBackupMetrics(registry, clock, () => role.backupStatus()!);
+    },
+    health: () => {
+      const status = role.backupStatus();
+      if (status === undefined) return undefined;
+      const { check, health } = reportBackup(status, clock.wallMs());
+      return { name: "backup", check, details: health };
+    },
+  };
+}
+
 export function reportBackup(status: NodeBackupStatus, nowMs: number): BackupReport {
   const { state, lagMs, lastGapMs, uploadIntervalMs = 0 } = status;
   const ageOf = (atMs: number | undefined): number | undefined =>
@@ -48,11 +67,7 @@ export function reportBackup(status: NodeBackupStatus, nowMs: number): BackupRep
   };
 }
 
-export function addBackupMetrics(
-  registry: Metrics,
-  clock: Clock,
-  status: () => NodeBackupStatus,
-): void {
+function addBackupMetrics(registry: Metrics, clock: Clock, status: () => NodeBackupStatus): void {
   const gauge = (
     name: string,
     help: string,

@@ -1,7 +1,12 @@
-import { type CheckStatus } from "../base/check-status.ts";
 import { type Metrics } from "../base/metrics.ts";
+import {
+  IDLE_SERVICE,
+  type ReplicationStatus,
+  type Service,
+  type ServiceHealth,
+} from "../base/service.ts";
 import type { FollowerStatus } from "../follow/stream-follower.ts";
-import type { HealthReport } from "./health.ts";
+import { type NodeRole, followerStatusOf } from "../nodes/node-role.ts";
 
 /** A follower that is further behind cannot keep up, or its source is cut off. */
 const LAG_WARN_MS = 10_000;
@@ -23,20 +28,28 @@ export interface FollowerHealth {
   readonly cause?: string | undefined;
 }
 
-export interface FollowerReport {
-  /** Never `fail`: a follower without a source still serves relaxed reads. */
-  readonly check: CheckStatus;
-  readonly replication: HealthReport["replication_status"];
-  readonly health: FollowerHealth;
+/** Shows in health and metrics how a standby node or a read replica follows its source. */
+export function followerService(role: NodeRole): Service {
+  const status = followerStatusOf(role);
+  if (status === undefined) return IDLE_SERVICE;
+  return {
+    ...IDLE_SERVICE,
+    addMetrics: (registry) => addFollowerMetrics(registry, status),
+    health: () => reportFollower(status()),
+  };
 }
 
-export function reportFollower(status: FollowerStatus): FollowerReport {
+/** The check never fails, because a follower without a source still serves relaxed reads. */
+function reportFollower(
+  status: FollowerStatus,
+): ServiceHealth & { readonly details: FollowerHealth } {
   const { state, source, version, lagMs, error } = status;
   const replication = replicationOf(status);
   return {
+    name: "follower",
     check: replication === "healthy" ? "ok" : "warn",
     replication,
-    health: {
+    details: {
       state,
       source,
       version,
@@ -49,7 +62,7 @@ export function reportFollower(status: FollowerStatus): FollowerReport {
   };
 }
 
-function replicationOf(status: FollowerStatus): FollowerReport["replication"] {
+function replicationOf(status: FollowerStatus): ReplicationStatus {
   const { state, error, lagMs = 0, canConfirm, version, sourceVersion } = status;
   if (state === "copying") return "lagging";
   if (state !== "following" || error !== undefined) return "broken";
@@ -58,7 +71,7 @@ function replicationOf(status: FollowerStatus): FollowerReport["replication"] {
   return lagMs > LAG_WARN_MS && !mayBeIdle ? "lagging" : "healthy";
 }
 
-export function addFollowerMetrics(registry: Metrics, status: () => FollowerStatus): void {
+function addFollowerMetrics(registry: Metrics, status: () => FollowerStatus): void {
   const gauge = (name: string, help: string, read: () => number): void =>
     registry.gauge(`kvs_follower_${name}`, help, read);
   gauge("failing", "Whether this follower lags, or gets no commits: 1 or 0.", () =>

@@ -1,8 +1,9 @@
 import { type ClusterStatus, type Survival } from "@kvs/protocol";
 import { type CheckStatus } from "../base/check-status.ts";
-import type { BackupHealth, BackupReport } from "./backup-health.ts";
-import type { FollowerHealth, FollowerReport } from "./follower-health.ts";
-import type { StandbyHealth, StandbyReport } from "./standby-health.ts";
+import { type ReplicationStatus, type ServiceHealth } from "../base/service.ts";
+import type { BackupHealth } from "./backup-health.ts";
+import type { FollowerHealth } from "./follower-health.ts";
+import type { StandbyHealth } from "./standby-health.ts";
 import { checkSurvival } from "./survival-health.ts";
 
 /** Checks one resource. It may wait briefly; an exception counts as `fail`. */
@@ -28,7 +29,7 @@ export interface HealthReport {
    * `single` while there is nobody to replicate to, `broken` while nobody is known to lead, `lagging` if a
    * node is far behind or, as the leader knows, does not answer.
    */
-  readonly replication_status: "single" | "healthy" | "lagging" | "broken";
+  readonly replication_status: ReplicationStatus;
   readonly checks: {
     readonly storage: CheckStatus;
     readonly memory: CheckStatus;
@@ -72,12 +73,8 @@ export interface HealthFacts {
   readonly insecure?: readonly string[];
   /** Absent without an audit log. */
   readonly audit?: { readonly status: CheckStatus; readonly lostCount: number } | undefined;
-  /** Absent without a continuous backup. */
-  readonly backup?: BackupReport | undefined;
-  /** Absent on a member of a Raft group. */
-  readonly follower?: FollowerReport | undefined;
-  /** Absent on a primary that knows no other site. */
-  readonly standby?: StandbyReport | undefined;
+  /** What the services of the server report. */
+  readonly services?: readonly ServiceHealth[];
 }
 
 /** Runs all checks. */
@@ -91,7 +88,8 @@ export async function reportHealth(
     probe(probes.diskSpace),
   ]);
   const network: CheckStatus = facts.isAtLimit || facts.isClosing ? "warn" : "ok";
-  const { audit, backup, follower, standby, insecure = [] } = facts;
+  const { audit, services = [], insecure = [] } = facts;
+  const replication = services.find((each) => each.replication !== undefined)?.replication;
   const { survival } = facts.cluster;
   const checks = {
     storage,
@@ -105,32 +103,28 @@ export async function reportHealth(
     node_id: facts.nodeId,
     role: facts.cluster.role,
     cluster_size: facts.cluster.members.length,
-    replication_status: follower?.replication ?? replicationOf(facts.cluster),
+    replication_status: replication ?? replicationOf(facts.cluster),
     checks,
     ...(audit && { audit_lost_records: audit.lostCount }),
-    ...(backup && { backup: backup.health }),
+    ...Object.fromEntries(services.map(({ name, details }) => [name, details])),
     ...(survival && { survival }),
-    ...(follower && { follower: follower.health }),
-    ...(standby && { standby: standby.health }),
     ...(insecure.length > 0 && { insecure }),
   };
 }
 
 function optionalChecks(facts: HealthFacts): Partial<HealthReport["checks"]> {
-  const { certificate, audit, backup, follower, standby } = facts;
+  const { certificate, audit, services = [] } = facts;
   const { survival } = facts.cluster;
   return {
     ...(certificate && { certificate }),
     ...(audit && { audit: audit.status }),
-    ...(backup && { backup: backup.check }),
-    ...(follower && { follower: follower.check }),
-    ...(standby && { standby: standby.check }),
+    ...Object.fromEntries(services.map(({ name, check }) => [name, check])),
     ...(survival && { survival: checkSurvival(survival) }),
   };
 }
 
 /** As this node sees it: only the leader knows of the others. */
-function replicationOf(cluster: ClusterStatus): HealthReport["replication_status"] {
+function replicationOf(cluster: ClusterStatus): ReplicationStatus {
   const { members, leaderName, commitIndex, appliedIndex } = cluster;
   if (leaderName === undefined) return "broken";
   if (members.length === 1) return "single";

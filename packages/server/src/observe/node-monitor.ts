@@ -16,7 +16,7 @@ import {
 } from "@kvs/protocol";
 import { type AuditLog } from "../audit/audit-log.ts";
 import { type Metrics } from "../base/metrics.ts";
-import { type ClusterControl } from "../nodes/cluster-control.ts";
+import { type NodeRole, followerStatusOf } from "../nodes/node-role.ts";
 import { ClusterEvents } from "./cluster-events.ts";
 import { type HealthReport } from "./health.ts";
 import { type ResourceUsage, type Totals, readTotals, sampleBetween } from "./node-sample.ts";
@@ -29,7 +29,7 @@ const EVENTS_MAX = 500;
 export interface NodeMonitorDependencies {
   readonly clock: Clock;
   readonly registry: Metrics;
-  readonly cluster: ClusterControl;
+  readonly cluster: NodeRole;
   readonly health: () => Promise<HealthReport & { readonly version: string | undefined }>;
   readonly diagnostics: () => Promise<object>;
   readonly resourceUsage: (() => ResourceUsage) | undefined;
@@ -65,7 +65,7 @@ export class NodeMonitor {
     const totals = readTotals(registry, resourceUsage?.(), nowMs);
     this.#last = { totals, atMs };
     if (last === undefined) return;
-    const state = { atMs, status, follower: cluster.followerStatus?.() };
+    const state = { atMs, status, follower: followerStatusOf(cluster)?.() };
     this.#samples.add(sampleBetween(last.totals, totals, state));
   }
 
@@ -92,7 +92,7 @@ export class NodeMonitor {
     if (request.type !== "backups") return undefined;
     const { cluster } = this.#deps;
     const node = cluster.status().nodeName;
-    const overview = cluster.backupOverview?.();
+    const overview = cluster.backupOverview();
     return overview?.then((known) => ({ node, ...known })) ?? { node, state: "off" };
   }
 

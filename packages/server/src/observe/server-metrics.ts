@@ -1,12 +1,13 @@
 import {
   type ClusterStatus,
+  type DatabaseProvider,
+  type LiveFigures,
   REQUEST_KINDS,
   type RequestKind,
-  type LiveFigures,
   type TransactionFigures,
 } from "@kvs/protocol";
 import { type Counter, type Histogram, Metrics, type Series } from "../base/metrics.ts";
-import { type ClusterControl } from "../nodes/cluster-control.ts";
+import { type NodeRole } from "../nodes/node-role.ts";
 import { addStorageMetrics } from "./storage-metrics.ts";
 import { addSurvivalMetrics } from "./survival-health.ts";
 
@@ -101,7 +102,7 @@ function byCode<T>(make: (kind: RequestKind) => T): readonly (T | undefined)[] {
 }
 
 /** Adds what a node knows of its cluster to its metrics. */
-export function addClusterMetrics(registry: Metrics, cluster: ClusterControl): void {
+export function addClusterMetrics(registry: Metrics, cluster: NodeRole): void {
   registry.gauge(
     "kvs_cluster_nodes",
     "Members of the cluster.",
@@ -135,9 +136,20 @@ export function addClusterMetrics(registry: Metrics, cluster: ClusterControl): v
   );
   addMemberMetrics(registry, () => cluster.status());
   addSurvivalMetrics(registry, () => cluster.status());
-  if (cluster.raftFigures !== undefined) addRaftMetrics(registry, cluster);
-  if (cluster.storageFigures !== undefined) {
-    addStorageMetrics(registry, () => cluster.storageFigures!());
+  if (cluster.type === "member") addRaftMetrics(registry, cluster);
+  if (cluster.storageFigures !== undefined) addStorageMetrics(registry, cluster.storageFigures);
+}
+
+/** Adds the metrics for which the databases give figures. Those of a program's own may give none. */
+export function addDatabaseMetrics(registry: Metrics, databases: DatabaseProvider): void {
+  if (databases.transactionFigures !== undefined) {
+    addTransactionMetrics(registry, () => databases.transactionFigures!());
+  }
+  if (databases.liveFigures !== undefined) {
+    addLiveMetrics(registry, () => databases.liveFigures!());
+  }
+  if (databases.pendingDocuments !== undefined) {
+    addIndexMetrics(registry, () => databases.pendingDocuments!());
   }
 }
 
@@ -160,7 +172,7 @@ function addMemberMetrics(registry: Metrics, status: () => ClusterStatus): void 
   );
 }
 
-function addRaftMetrics(registry: Metrics, cluster: ClusterControl): void {
+function addRaftMetrics(registry: Metrics, cluster: NodeRole & { readonly type: "member" }): void {
   // Each election has a term of its own. A new node is in term 0, and the elections before it joined are not counted.
   let firstTerm = cluster.status().term;
   registry.total("kvs_cluster_elections_total", "Elections since this node started.", () => {
@@ -171,12 +183,12 @@ function addRaftMetrics(registry: Metrics, cluster: ClusterControl): void {
   registry.gauge(
     "kvs_cluster_proposals_waiting",
     "Writes that wait for a majority.",
-    () => cluster.raftFigures!().waitingProposals,
+    () => cluster.raftFigures().waitingProposals,
   );
   registry.gauge(
     "kvs_cluster_peers_unreachable",
     "Members to which this node has lost its connection.",
-    () => cluster.raftFigures!().unreachablePeers,
+    () => cluster.raftFigures().unreachablePeers,
   );
 }
 
@@ -187,13 +199,13 @@ export function lagOf({ members, commitIndex }: ClusterStatus): number {
 }
 
 /** Adds the metric of search and vector indexes. */
-export function addIndexMetrics(registry: Metrics, pendingDocuments: () => number): void {
+function addIndexMetrics(registry: Metrics, pendingDocuments: () => number): void {
   const help =
     "Written documents that search and vector indexes have yet to pack; 0 on a node that does not lead.";
   registry.gauge("kvs_index_pending_documents", help, pendingDocuments);
 }
 
-export function addLiveMetrics(registry: Metrics, figures: () => LiveFigures): void {
+function addLiveMetrics(registry: Metrics, figures: () => LiveFigures): void {
   registry.gauge("kvs_live_queries", "Distinct live queries.", () => figures().queries);
   registry.gauge(
     "kvs_live_readers_waiting",
@@ -213,7 +225,7 @@ export function addLiveMetrics(registry: Metrics, figures: () => LiveFigures): v
 }
 
 /** Adds metrics of transactions, both those of clients and those of this process. */
-export function addTransactionMetrics(registry: Metrics, figures: () => TransactionFigures): void {
+function addTransactionMetrics(registry: Metrics, figures: () => TransactionFigures): void {
   registry.gauge("kvs_transactions", "Transactions that are open.", () => figures().open);
   registry.gauge(
     "kvs_transaction_oldest_seconds",

@@ -1,6 +1,7 @@
 import { type StandbyStatus } from "@kvs/protocol";
-import { type CheckStatus } from "../base/check-status.ts";
 import { type Metrics } from "../base/metrics.ts";
+import { IDLE_SERVICE, type Service, type ServiceHealth } from "../base/service.ts";
+import { type NodeRole } from "../nodes/node-role.ts";
 
 /** The site's role in `GET /health`. The lag of a standby is in `FollowerHealth`. */
 export interface StandbyHealth extends Pick<StandbyStatus, "role" | "state" | "cause"> {
@@ -8,25 +9,38 @@ export interface StandbyHealth extends Pick<StandbyStatus, "role" | "state" | "c
   readonly fork_version?: number | undefined;
 }
 
-export interface StandbyReport {
-  /** Never `fail`: the node still serves reads, and a restart would not help. */
-  readonly check: CheckStatus;
-  readonly health: StandbyHealth;
+/** Shows the role of the node's site in health and metrics, and passes the calls of the site's other nodes on. */
+export function standbyService(role: NodeRole): Service {
+  const health = (): ServiceHealth | undefined => reportStandby(role.site?.status());
+  return {
+    ...IDLE_SERVICE,
+    addMetrics: (registry) => {
+      if (health() !== undefined) addStandbyMetrics(registry, () => role.site!.status());
+    },
+    health,
+    answerNode: (request) => role.site?.answerPeer(request),
+  };
 }
 
-/** `undefined` for a primary that knows no other site. */
-export function reportStandby(status: StandbyStatus | undefined): StandbyReport | undefined {
+/**
+ * `undefined` for a primary that knows no other site. The check never fails, because the node still serves reads, and a
+ * restart would not help.
+ */
+function reportStandby(
+  status: StandbyStatus | undefined,
+): (ServiceHealth & { readonly details: StandbyHealth }) | undefined {
   if (status === undefined || (status.role === "primary" && status.otherSite === undefined)) {
     return undefined;
   }
   const { role, state, cause, forkVersion } = status;
   return {
+    name: "standby",
     check: state === "active" || state === "following" ? "ok" : "warn",
-    health: { role, state, cause, fork_version: forkVersion },
+    details: { role, state, cause, fork_version: forkVersion },
   };
 }
 
-export function addStandbyMetrics(registry: Metrics, status: () => StandbyStatus): void {
+function addStandbyMetrics(registry: Metrics, status: () => StandbyStatus): void {
   registry.gauge(
     "kvs_standby_role",
     "Role of this node's site: 0 primary, 1 fenced, 2 standby.",

@@ -23,6 +23,7 @@ import { AuditLog } from "../audit/audit-log.ts";
 import { isLoopback } from "../base/is-loopback.ts";
 import { type MetricFamily, formatMetrics } from "../base/metrics.ts";
 import { type PeerListener } from "../base/peer-listener.ts";
+import { type Service } from "../base/service.ts";
 import { WebOrigins, originIn } from "../base/web-origins.ts";
 import { ClientConnection, type ConnectionHost } from "../connection/client-connection.ts";
 import { CURSOR_PAUSE_MS, DRAIN_POLL_MS, shuttingDown } from "../connection/exchange.ts";
@@ -42,19 +43,11 @@ import { HttpLogin } from "../login/http-login.ts";
 import { Logins } from "../login/logins.ts";
 import { accountsOf } from "../nodes/accounts-of.ts";
 import { SoleNode } from "../nodes/cluster-control.ts";
-import { addBackupMetrics, reportBackup } from "../observe/backup-health.ts";
-import { addFollowerMetrics, reportFollower } from "../observe/follower-health.ts";
+import { type NodeRole, roleOf } from "../nodes/node-role.ts";
 import { type HealthReport, reportHealth } from "../observe/health.ts";
 import { answerHttp, refuseAddress, refusePage } from "../observe/http-routes.ts";
 import { NodeMonitor } from "../observe/node-monitor.ts";
-import {
-  ServerMetrics,
-  addClusterMetrics,
-  addIndexMetrics,
-  addLiveMetrics,
-  addTransactionMetrics,
-} from "../observe/server-metrics.ts";
-import { addStandbyMetrics, reportStandby } from "../observe/standby-health.ts";
+import { ServerMetrics, addClusterMetrics, addDatabaseMetrics } from "../observe/server-metrics.ts";
 import { drainClients } from "../operations/drain.ts";
 import { OperationRegistry } from "../operations/operation-registry.ts";
 import { OperationRequests } from "../operations/operation-requests.ts";
@@ -64,6 +57,7 @@ import { amongNodes } from "../tls/node-network.ts";
 import { TlsListener } from "../tls/tls-listener.ts";
 import { AccountRequests } from "./account-requests.ts";
 import { type ServerOptions, type ServerSettings, resolveOptions } from "./server-options.ts";
+import { servicesOf } from "./services.ts";
 
 /** How often deadlines, idle cursors and silent connections are looked for. */
 const SWEEP_MS = 250;
@@ -102,6 +96,8 @@ const BALANCER_MARGIN_MS = 15_000;
 export class Server extends ManyFields implements AsyncDisposable {
   readonly #environment: Environment;
   readonly #settings: ServerSettings;
+  readonly #role: NodeRole;
+  readonly #services: readonly Service[];
   readonly #databases: OpenDatabases;
   readonly #admission: Admission;
   readonly #audit: AuditLog | undefined;
@@ -144,6 +140,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#systemMetrics = options.systemMetrics;
     this.#origins = new WebOrigins(options.allowedOrigins ?? []);
     const { limits, nodeId } = this.#settings;
+    this.#role = roleOf(options.clusterControl ?? new SoleNode(nodeId, () => this.#address()));
     const audit = options.audit && new AuditLog(environment, options.audit, nodeId);
     this.#audit = audit;
     audit?.addMetrics(this.#metrics.registry);
@@ -171,15 +168,40 @@ export class Server extends ManyFields implements AsyncDisposable {
       cutHttpOf: (owner) => this.#listener?.cutHttpOf?.(owner),
     });
     this.#limiter = this.#makeLimiter(options, accounts, owners);
-    this.#host = {
+    this.#host = this.#makeHost(options, accounts, operations, owners);
+    const [{ tls }, { registry }] = [options, this.#metrics];
+    this.#tlsListener = tls && new TlsListener({ environment, tls, registry, audit });
+    this.#gate = this.#makeGate(options);
+    const shared = this.#sharedWithGateways(options, accounts);
+    this.#gateways = new Gateways(shared);
+    this.#makeHttpApi = this.#httpApiMaker(shared, options);
+    this.#console = options.consoleFiles && new ConsoleSite(environment, options.consoleFiles);
+    this.#services = servicesOf({
+      clock: environment.clock,
+      role: this.#role,
+      tenants: this.#tenants,
+    });
+    this.#addMetrics(options);
+    this.#monitor = this.#makeMonitor(options);
+  }
+
+  #makeHost(
+    options: ServerOptions,
+    accounts: Accounts | undefined,
+    operations: OperationRegistry,
+    owners: Owners,
+  ): ConnectionHost {
+    const environment = this.#environment;
+    const { limits, nodeId } = this.#settings;
+    return {
       operations,
       limiter: this.#limiter,
       idleCursors: owners.idleCursors,
       logins: this.#logins,
       environment,
       nodeId,
-      cluster: options.clusterControl ?? new SoleNode(nodeId, () => this.#address()),
-      access,
+      cluster: this.#role,
+      access: this.#access,
       guards: this.#makeGuards(options, accounts, operations, owners),
       limits,
       databases: this.#databases,
@@ -196,15 +218,6 @@ export class Server extends ManyFields implements AsyncDisposable {
       },
       crash: (error) => this.#crash(error),
     };
-    const [{ tls }, { registry }] = [options, this.#metrics];
-    this.#tlsListener = tls && new TlsListener({ environment, tls, registry, audit });
-    this.#gate = this.#makeGate(options);
-    const shared = this.#sharedWithGateways(options);
-    this.#gateways = new Gateways(shared);
-    this.#makeHttpApi = this.#httpApiMaker(shared, options);
-    this.#console = options.consoleFiles && new ConsoleSite(environment, options.consoleFiles);
-    this.#addMetrics(options);
-    this.#monitor = this.#makeMonitor(options);
   }
 
   #makeLogins(accounts: Accounts | undefined): Logins {
@@ -213,7 +226,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       options: this.#settings.login,
       isExposed: this.#settings.isExposed,
       audit: this.#audit,
-      status: () => this.#host.cluster.status(),
+      status: () => this.#role.status(),
     });
   }
 
@@ -229,7 +242,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     return new NodeMonitor({
       clock: this.#environment.clock,
       registry: this.#metrics.registry,
-      cluster: this.#host.cluster,
+      cluster: this.#role,
       health: async () => ({ ...(await this.health()), version }),
       diagnostics: async () => ({
         ...diagnostics?.(),
@@ -252,7 +265,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       accounts,
       access: this.#access,
       operations,
-      cluster: () => this.#host.cluster,
+      cluster: this.#role,
       addresses: () => ({
         mongodbHosts: this.#gateways.addressesOf("mongodb"),
         isEncrypted: tls !== undefined,
@@ -263,7 +276,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   /** From the wire inwards. */
   #makeGuards(
     { authorize }: ServerOptions,
-    accounts: ReturnType<typeof accountsOf>,
+    accounts: Accounts | undefined,
     operations: OperationRegistry,
     owners: Owners,
   ): ConnectionHost["guards"] {
@@ -280,7 +293,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       new OperationRequests(
         operations,
         access,
-        () => this.#host.cluster.status().nodeName,
+        () => this.#role.status().nodeName,
         (request) => this.#monitor.answer(request),
       ).guard,
     ];
@@ -296,17 +309,15 @@ export class Server extends ManyFields implements AsyncDisposable {
     );
   }
 
-  #sharedWithGateways({
-    databases,
-    clusterControl,
-    peers,
-    tls,
-  }: ServerOptions): GatewayDependencies {
+  #sharedWithGateways(
+    { databases, tls }: ServerOptions,
+    accounts: Accounts | undefined,
+  ): GatewayDependencies {
     return {
       ...this.#host,
       access: this.#access,
       provider: databases,
-      accounts: accountsOf(databases, clusterControl, peers),
+      accounts,
       listensOn: this.#settings.host,
       gate: this.#gate,
       tlsListener: this.#tlsListener,
@@ -329,29 +340,11 @@ export class Server extends ManyFields implements AsyncDisposable {
 
   #addMetrics({ databases }: ServerOptions): void {
     this.#addGauges();
-    this.#logins.log.addMetrics(this.#metrics.registry);
-    const { cluster } = this.#host;
-    addClusterMetrics(this.#metrics.registry, cluster);
-    if (cluster.backupStatus?.() !== undefined) {
-      addBackupMetrics(this.#metrics.registry, this.#environment.clock, () =>
-        cluster.backupStatus!()!,
-      );
-    }
-    if (cluster.followerStatus !== undefined) {
-      addFollowerMetrics(this.#metrics.registry, () => cluster.followerStatus!());
-    }
-    if (reportStandby(cluster.site?.status()) !== undefined) {
-      addStandbyMetrics(this.#metrics.registry, () => cluster.site!.status());
-    }
-    if (databases.transactionFigures !== undefined) {
-      addTransactionMetrics(this.#metrics.registry, () => databases.transactionFigures!());
-    }
-    if (databases.liveFigures !== undefined) {
-      addLiveMetrics(this.#metrics.registry, () => databases.liveFigures!());
-    }
-    if (databases.pendingDocuments !== undefined) {
-      addIndexMetrics(this.#metrics.registry, () => databases.pendingDocuments!());
-    }
+    const { registry } = this.#metrics;
+    this.#logins.log.addMetrics(registry);
+    addClusterMetrics(registry, this.#role);
+    for (const service of this.#services) service.addMetrics(registry);
+    addDatabaseMetrics(registry, databases);
   }
 
   /**
@@ -400,28 +393,12 @@ export class Server extends ManyFields implements AsyncDisposable {
     const { nodeId, probes, limits } = this.#settings;
     const isFull = this.#clients.size >= limits.connectionsMax;
     const isAtLimit = isFull || !this.#admission.hasCapacity;
-    const cluster = this.#host.cluster.status();
+    const cluster = this.#role.status();
     const isClosing = this.#closing !== undefined;
     const security = { certificate: this.#tlsListener?.status, insecure: this.#openParts() };
-    const backupStatus = this.#host.cluster.backupStatus?.();
-    const backup = backupStatus && reportBackup(backupStatus, this.#environment.clock.wallMs());
-    const standby = reportStandby(this.#host.cluster.site?.status());
-    const followerStatus = this.#host.cluster.followerStatus?.();
-    const follower = followerStatus && reportFollower(followerStatus);
-    return reportHealth(
-      {
-        nodeId,
-        cluster,
-        isClosing,
-        isAtLimit,
-        ...security,
-        audit: this.#audit,
-        backup,
-        follower,
-        standby,
-      },
-      probes,
-    );
+    const services = this.#services.flatMap((service) => service.health() ?? []);
+    const facts = { nodeId, cluster, isClosing, isAtLimit, audit: this.#audit, services };
+    return reportHealth({ ...facts, ...security }, probes);
   }
 
   /** What `GET /metrics` answers, without the metrics of the option `systemMetrics`. */
@@ -446,7 +423,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       operations: this.#host.operations,
       dismissDrivers: () => this.#gateways.drain(),
       unlist: () => {
-        this.#host.cluster.unlist?.();
+        if (this.#role.type === "read-replica") this.#role.unlist();
         return this.#clients.size > 0 || this.#httpApi !== undefined;
       },
     });
@@ -550,11 +527,9 @@ export class Server extends ManyFields implements AsyncDisposable {
   /** Answers what another node asks. Nodes do not come through a proxy, and its clients must not pass for them. */
   #answerNode(request: HttpRequest): Promise<HttpResponse> | undefined {
     if (request.proxy !== undefined) return undefined;
-    return (
-      this.#gateways.answerNode(request) ??
-      this.#tenants?.answerNode(request) ??
-      this.#host.cluster.site?.answerPeer(request)
-    );
+    let answer = this.#gateways.answerNode(request);
+    for (const service of this.#services) answer ??= service.answerNode(request);
+    return answer;
   }
 
   async #answerHttp(request: HttpRequest): Promise<HttpResponse> {
@@ -570,8 +545,8 @@ export class Server extends ManyFields implements AsyncDisposable {
       refusalOf: (operation) => this.#httpLogin.refusalOf(request, operation),
       health: () => this.health(),
       cluster: () => {
-        this.#host.cluster.noteQuery?.(request.query);
-        return { ...this.#host.cluster.status(), ...this.#gateways.status(request.query) };
+        this.#role.noteQuery(request.query);
+        return { ...this.#role.status(), ...this.#gateways.status(request.query) };
       },
       notReady: () => this.#notReady(),
       metrics: async () => formatMetrics(await this.collectMetrics()),
@@ -589,16 +564,9 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#environment.trace.event("warn", "server", message, { page: page.slice(0, 200) });
   }
 
-  async #notReady(): Promise<string | undefined> {
-    if (this.#closing !== undefined || this.#isDraining) return "closing";
-    const { cluster } = this.#host;
-    if (cluster.whyNotReady !== undefined) return cluster.whyNotReady();
-    const follower = cluster.followerStatus?.();
-    if (follower !== undefined)
-      return follower.version > 0 ? undefined : "the node has no data yet";
-    const { leaderName } = cluster.status();
-    if (leaderName === undefined) return "no node leads the cluster";
-    return (await cluster.isCaughtUp?.()) === false ? "the node has not caught up" : undefined;
+  #notReady(): Promise<string | undefined> {
+    const isClosing = this.#closing !== undefined || this.#isDraining;
+    return isClosing ? Promise.resolve("closing") : this.#role.whyNotReady();
   }
 
   #scheduleSweep(): void {
@@ -612,9 +580,11 @@ export class Server extends ManyFields implements AsyncDisposable {
       if (!stoodStill) this.#gateways.sweep(nowMs);
       if (!stoodStill) this.#httpApi?.sweep(nowMs);
       this.#tlsListener?.sweep(nowMs);
-      if (this.#closing === undefined) this.#logins.sweep();
-      if (this.#closing === undefined) this.#monitor.sweep(nowMs);
-      if (this.#closing === undefined) this.#tenants?.sweep(nowMs);
+      if (this.#closing === undefined) {
+        this.#logins.sweep();
+        this.#monitor.sweep(nowMs);
+        for (const service of this.#services) service.sweep(nowMs);
+      }
       this.#limiter.sweep();
       this.#eviction.sweep();
       this.#host.operations.sweep(nowMs);
@@ -671,8 +641,10 @@ export class Server extends ManyFields implements AsyncDisposable {
 
   /** Closes what the server holds, once it has no client any more. */
   async #release(): Promise<void> {
-    const reported = this.#tenants?.close();
-    if (reported !== undefined) await reported;
+    for (const service of this.#services) {
+      const closed = service.close();
+      if (closed !== undefined) await closed;
+    }
     this.#sweepTimer?.cancel();
     this.#eviction.close();
     this.#access.close();

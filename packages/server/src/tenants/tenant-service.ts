@@ -34,6 +34,7 @@ import { type Access } from "../access/access.ts";
 import { type Accounts } from "../accounts/account-view.ts";
 import { type TenantRecord, byteHoursAt, stateOf, tenantKey } from "../accounts/tenant-rows.ts";
 import { type Caller } from "../base/guard.ts";
+import { type Service } from "../base/service.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import {
   type FoundDatabase,
@@ -60,7 +61,7 @@ export interface TenantServiceDependencies extends Omit<UsageReportsDependencies
   readonly addresses: () => Pick<TenantChanged, "mongodbHosts" | "isEncrypted">;
 }
 
-export class TenantService {
+export class TenantService implements Service {
   readonly meters: Meters = new Meters();
   readonly #deps: TenantServiceDependencies;
   readonly #environment: Environment;
@@ -106,6 +107,14 @@ export class TenantService {
     return this.#change(request, write, caller);
   }
 
+  addMetrics(): void {
+    // The usage of tenants is in the cluster's database, and the request `tenants` shows it.
+  }
+
+  health(): undefined {
+    return undefined;
+  }
+
   /** Answers the report of another node; `undefined` for any other request. */
   answerNode(request: HttpRequest): Promise<HttpResponse> | undefined {
     const isReport = request.path === USAGE_PATH && request.method === "POST";
@@ -131,7 +140,7 @@ export class TenantService {
   ): Promise<Batches<TenantDescription>> {
     const accounts = this.#accounts;
     // Only the leader can bring the figures up to date, so the others name it. A standby answers with what it has.
-    if (!isOwn && this.#deps.cluster().status().isStandby !== true) accounts.leaderEngine();
+    if (!isOwn && this.#deps.cluster.status().isStandby !== true) accounts.leaderEngine();
     await accounts.catchUp();
     const only = isOwn ? (accounts.tenantOf(principal)?.name ?? "") : name;
     const names = only === undefined ? [...accounts.tenants.keys()].toSorted() : [only];
@@ -191,7 +200,7 @@ export class TenantService {
       await this.#remove(tenant);
       isChanged = true;
     } else if (action === "change") this.#survey.noteWrite(name); // an administrator may have filled it meanwhile
-    const { members } = cluster().status();
+    const { members } = cluster.status();
     const hosts = members.filter(({ role }) => role !== "witness").map(({ address }) => address);
     return { isChanged, hosts, ...addresses() };
   }

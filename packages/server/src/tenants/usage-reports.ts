@@ -21,7 +21,7 @@ import {
 import { type BatchOperation } from "@kvs/protocol";
 import { type Accounts } from "../accounts/account-view.ts";
 import { type ReportMark, tenantKey } from "../accounts/tenant-rows.ts";
-import { type ClusterControl } from "../nodes/cluster-control.ts";
+import { type NodeRole } from "../nodes/node-role.ts";
 import { type Meters, type TenantCounts } from "./meters.ts";
 
 export const USAGE_PATH = "/cluster/usage";
@@ -45,7 +45,7 @@ export interface UsageReportsDependencies {
   /** The environment in which this node dials others. */
   readonly amongNodes: Environment;
   readonly accounts: Accounts;
-  readonly cluster: () => ClusterControl;
+  readonly cluster: NodeRole;
   readonly meters: Meters;
 }
 
@@ -124,7 +124,7 @@ export class UsageReports {
     const tenants = meters.takeCounts(REPORT_TENANTS_MAX);
     if (tenants.length === 0) return undefined;
     this.#process ??= toHex(environment.random.fill(new Uint8Array(8)));
-    const node = cluster().status().nodeName;
+    const node = cluster.status().nodeName;
     return { node, process: this.#process, sequence: ++this.#sequence, tenants };
   }
 
@@ -132,7 +132,7 @@ export class UsageReports {
   async #deliver(report: Report): Promise<boolean> {
     const { accounts, cluster } = this.#deps;
     if (accounts.isLeading) return this.#add(report);
-    const { members } = cluster().status();
+    const { members } = cluster.status();
     const others = members.filter(({ name, role }) => name !== report.node && role !== "witness");
     const leader = others.find(({ isLeader }) => isLeader);
     if (leader !== undefined) return this.#send(report, leader.address);
