@@ -386,7 +386,9 @@ export class NodeFile {
   /** Saves are serialized, because the members and the store's directory may change at the same time. */
   #save(change: Partial<Content>): Promise<void> {
     return this.#saving.run(async () => {
-      const content = { ...this.#content, ...change };
+      // A save that waited for its turn may name a lower format than the one before it has written.
+      const format = Math.max(this.#content.format, change.format ?? 0);
+      const content = { ...this.#content, ...change, format };
       const text = JSON.stringify(content);
       const bytes = encodeUtf8(`${checksumOf(text)} ${text}\n`);
       this.#isInDoubt = true;

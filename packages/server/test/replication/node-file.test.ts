@@ -15,3 +15,13 @@ test("a node whose file was removed before it got the store's lock does not star
 
   await expect(file.otherStates()).rejects.toMatchObject({ code: "DISK_LOCKED" });
 });
+
+test("the format stays at the higher of two raises that overlap", async () => {
+  const environment = { ...createNodeEnvironment(), disk: new MemoryDisk() };
+  const file = await NodeFile.open(environment, "data");
+
+  await Promise.all([file.raiseFormat(5), file.raiseFormat(3)]);
+
+  expect(file.format).toBe(5);
+  expect((await NodeFile.open(environment, "data")).format).toBe(5);
+});
