@@ -17,7 +17,7 @@
  * 8. The number of a segment is used once. If the target has lost its last segments, a full backup may begin behind them, and
  *    would miss commits that were uploaded under their numbers. So the timeline ends.
  */
-import { type Environment, type KvsError, isKvsError } from "@kvs/env";
+import { type Environment, type KvsError, assert, isKvsError } from "@kvs/env";
 import { type Timestamp, timestampFromMs } from "@kvs/txn";
 import { archiveError } from "./archive-error.ts";
 import { type BackupSource } from "./backup-source.ts";
@@ -83,6 +83,8 @@ export interface Shipment {
 interface PackedSegment {
   /** The end of the log once the segment is in the target. */
   readonly head: LogHead;
+  /** The last commit before the segment. */
+  readonly previousTs: Timestamp;
   readonly object: Uint8Array;
   readonly batchBytes: number;
   readonly deletions: readonly Deletion[];
@@ -254,7 +256,7 @@ export class LogShipper {
     const next = { ...head, segment: head.segment + 1, lastTs: lastTsOf(read) };
     const object = await target.pack(nameOf("log", next.timeline, next.segment), head, content);
     const batchBytes = commits.reduce((sum, { batch }) => sum + batch.length, 0);
-    return { head: next, object, batchBytes, deletions, series };
+    return { head: next, previousTs: head.lastTs, object, batchBytes, deletions, series };
   }
 
   /** @returns False if the log is not where it was left. */
@@ -271,7 +273,11 @@ export class LogShipper {
     return uploaded.value;
   }
 
-  async #upload({ head, object, deletions, series }: PackedSegment): Promise<boolean> {
+  async #upload({ head, previousTs, object, deletions, series }: PackedSegment): Promise<boolean> {
+    const end = this.#head!;
+    assert(head.timelineId === end.timelineId, "a segment belongs to the newest timeline");
+    assert(head.segment === end.segment + 1, "the numbers of segments leave no gap");
+    assert(previousTs === end.lastTs, "a segment begins where the log ends");
     const name = nameOf("log", head.timeline, head.segment);
     const isOurs = await this.#deps.target.upload(name, object);
     if (!isOurs) return false;
