@@ -23,7 +23,7 @@ import {
   storeContents,
 } from "@kvs/archive/core";
 import { CLUSTER_BACKUPS } from "@kvs/codec";
-import { KvsError, ignoreFailure, isKvsError, withoutCode } from "@kvs/env";
+import { KvsError, assert, ignoreFailure, isKvsError, withoutCode } from "@kvs/env";
 import {
   type BackupOverview,
   type HostedDatabase,
@@ -311,6 +311,10 @@ class TermSource {
 
   async #release(timestamp: Timestamp): Promise<void> {
     const position = this.#stream.positionOf(timestamp);
+    assert(
+      (position?.timestamp ?? 0) <= timestamp,
+      "the log is released only as far as the target has it",
+    );
     const saved = this.#saved;
     this.releasedIndex = position?.index;
     if (position === undefined || saved === undefined || this.#isSaving) return;

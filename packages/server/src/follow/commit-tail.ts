@@ -1,3 +1,4 @@
+import { assert } from "@kvs/env";
 import { type Timestamp } from "@kvs/txn";
 import { type CommitsAfter, type FedCommit } from "./commit-source.ts";
 
@@ -27,6 +28,7 @@ export class CommitTail {
   }
 
   add(commit: FedCommit): void {
+    assert(commit.timestamp > this.lastTs, "a stream reader's timestamps only grow");
     this.#commits.push(commit);
     this.#bytes += sizeOf(commit);
     while (this.#bytes - sizeOf(this.#commits[this.#first]!) > this.#limitBytes) {

@@ -12,7 +12,7 @@
  * A long batch is cut over several pages, so that no message keeps a turn or a link busy. Format: docs/formats/wire.md.
  */
 import { ByteReader, ByteWriter, crc32, decodeUtf8, encodeUtf8 } from "@kvs/codec";
-import { type CompressibleRange, type KvsError } from "@kvs/env";
+import { type CompressibleRange, type KvsError, assert } from "@kvs/env";
 import { type FeedMessage, protocolError } from "@kvs/protocol";
 import { BATCH_BYTES_MAX, type StampedBatch, type Timestamp } from "@kvs/txn";
 import * as z from "zod/mini";
@@ -92,6 +92,7 @@ export class PageWriter {
 
   /** Call it only while `isEmpty`. */
   add(commits: readonly FedCommit[]): void {
+    assert(this.isEmpty, "a stream sends every commit before it takes more");
     this.#commits = commits;
     this.#next = 0;
   }

@@ -4,6 +4,7 @@ import {
   type Environment,
   type KvsError,
   TurnBudget,
+  assert,
   isKvsError,
   sleep,
   throwIfCanceled,
@@ -16,7 +17,7 @@ import { openReader } from "../replication/replica-access.ts";
 import { ReplicaState, removeStore } from "../replication/replica-state.ts";
 import { ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { historyOf } from "../replication/timelines.ts";
-import { type History, type Position } from "../timelines/history.ts";
+import { type History, type Position, continues } from "../timelines/history.ts";
 import { type HistoryNote } from "../timelines/history-file.ts";
 import {
   type CommitPage,
@@ -122,6 +123,7 @@ export class FollowerStore {
    * @param isAheadOfSource Whether they are commits that the primary lacks.
    */
   async adopt(history: History, isAheadOfSource: boolean): Promise<void> {
+    assert(continues(this.position, history), "a store adopts only timelines that continue it");
     const isKnown = history.at(-1)?.id === this.position.history.at(-1)?.id;
     if (!isKnown || this.isAheadOfSource !== isAheadOfSource)
       await this.state.noteHistory(noteOf({ history, isAheadOfSource }));

@@ -21,6 +21,7 @@ import {
   CancelSource,
   type Environment,
   type KvsError,
+  assert,
   ignoreFailure,
   isKvsError,
   sleep,
@@ -30,8 +31,8 @@ import {
 import { type Timestamp, timestampToMs } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
 import {
-  type History,
   type Position,
+  continues,
   forkOf,
   isAncestor,
   leadsTo,
@@ -315,6 +316,10 @@ export class Puller {
         "the source's copy is older than this node's data, or newer than the wanted commit";
       throw serverError("SERVER_DIFFERS", message, { retryable: true });
     }
+    assert(
+      mayDiscard || data.state.store.publishedTs >= position.timestamp,
+      "a copy takes commits away only with an administrator's permission",
+    );
     this.mayDiscard = false;
     this.#first = source.name;
     return undefined;
@@ -395,11 +400,6 @@ function orCanceled<T>(promise: Promise<T>, signal: CancelSignal): Promise<T> {
     signal.addEventListener("abort", () => reject(signal.reason));
     promise.then(resolve, reject);
   });
-}
-
-/** A backup of an embedded database has no history. Its target proves the ancestry by the chain of its segments. */
-export function continues(position: Position, history: History): boolean {
-  return isAncestor(position, history) || (position.history.length === 0 && history.length === 0);
 }
 
 /** Rule 4. */

@@ -5,7 +5,7 @@
  * Timestamps have gaps, and a truncated log does not say what it has lost. So a read counts as complete only if it begins at
  * a `StreamPosition` that is still in the log, or if it meets a commit that is not later than the timestamp it was given.
  */
-import { COMPRESSED_BYTES_MIN, type Environment, TurnBudget, isKvsError } from "@kvs/env";
+import { COMPRESSED_BYTES_MIN, type Environment, TurnBudget, assert, isKvsError } from "@kvs/env";
 import { type EntryBatch, type LogIndex, type RaftNode, countOf } from "@kvs/raft";
 import { type WalGroupLog } from "@kvs/raft/wal";
 import { type Store, type Timestamp } from "@kvs/txn";
@@ -146,14 +146,18 @@ class Walk {
       );
       if (term !== entries.term || batch.length === 0) continue;
       const position = { timestamp, index: firstIndex + at };
-      if (timestamp > this.#afterTs) {
-        const isCompressible = isLongWrite(sequence, batch);
-        this.commits.push({ timestamp, batch, isCompressible });
-        this.to = position;
-        this.#leftBytes -= batch.length;
-      } else if (timestamp >= (this.from?.timestamp ?? 0)) this.from = position;
+      if (timestamp > this.#afterTs) this.#collect(position, batch, isLongWrite(sequence, batch));
+      else if (timestamp >= (this.from?.timestamp ?? 0)) this.from = position;
       this.isOver = timestamp >= this.#newestTs || (this.to !== undefined && this.#leftBytes <= 0);
     }
+  }
+
+  #collect(position: StreamPosition, batch: Uint8Array, isCompressible: boolean): void {
+    const { timestamp } = position;
+    assert(timestamp > (this.to?.timestamp ?? 0), "the timestamps of a stream only grow");
+    this.commits.push({ timestamp, batch, isCompressible });
+    this.to = position;
+    this.#leftBytes -= batch.length;
   }
 }
 

@@ -6,13 +6,14 @@
  * 2. It moves the follower from such a source to one that can confirm, or else to one that has more commits.
  * 3. It moves the follower back to an earlier source once that can confirm again.
  */
+import { continues } from "../timelines/history.ts";
 import { type Environment, type Timer, ignoreFailure, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { PacedQuestions } from "../replication/paced-questions.ts";
 import { type CommitSource, type SourceHead } from "./commit-source.ts";
 import { type FollowerStore } from "./follower-store.ts";
-import { type Puller, continues } from "./puller.ts";
+import { type Puller } from "./puller.ts";
 
 const CONTACT_MS = 1000;
 /** An election takes less than so many contacts. */

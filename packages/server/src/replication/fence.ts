@@ -1,3 +1,4 @@
+import { assert } from "@kvs/env";
 import { type NodeRecord, protocolError } from "@kvs/protocol";
 import { type FollowedKey } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
@@ -73,6 +74,7 @@ export class Fence {
 
   /** Keeps the fence raised while `commit` runs. It must leave no proposal undecided while this node still leads. */
   async whileProposing(commit: () => Promise<void>): Promise<void> {
+    assert(!this.#isProposed, "one fence is proposed at a time");
     this.#isProposed = true;
     this.#update();
     try {

@@ -265,6 +265,7 @@ export class NodeFile {
 
   /** Says durably what the node is from its next opening on. Until then it goes on as it is. */
   async setNextRole(nextRole: NextRole): Promise<void> {
+    assert(this.nextRole === undefined, "a saved role is taken before another is saved");
     const format = FORMAT + Math.max(this.format, FOLLOWERS.format) - FIRST_FORMAT;
     await this.#save({ nextRole, format });
   }

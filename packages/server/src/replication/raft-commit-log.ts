@@ -6,7 +6,7 @@ import {
   type ReplicatedCommitLog,
   type Timestamp,
 } from "@kvs/txn";
-import { type Clock, type Span, isKvsError } from "@kvs/env";
+import { type Clock, type Span, assert, isKvsError } from "@kvs/env";
 import { type LeaderHint, type NumberedWrite, notLeader } from "@kvs/protocol";
 import { type RaftNode, type Submitter, type Term } from "@kvs/raft";
 import { CommandEncoder, NO_BATCH } from "./command.ts";
@@ -129,6 +129,10 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     }
     this.#barrier = undefined;
     const submission = new Submission(this.#deps, this.claims, commit, timestamp);
+    assert(
+      !fence.isRaised || fence.admits(batch),
+      "a fenced node proposes only its fence or a new timeline",
+    );
     node.submitFor(this.#encoder.encode({ term, timestamp }, batch, number), submission);
     if (dependency?.refusal === undefined) listener.onProposed(timestamp);
   }

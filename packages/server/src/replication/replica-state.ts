@@ -1,4 +1,4 @@
-import { type Environment, KvsError, isKvsError, sleep } from "@kvs/env";
+import { type Environment, KvsError, assert, isKvsError, sleep } from "@kvs/env";
 import { Store, type StoreOptions, removeTree, restoreCopy, storePaths } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
 import {
@@ -152,6 +152,7 @@ export class ReplicaState {
     this.#store = store;
     await this.#onReplaced();
     await oldStore.close();
+    assert(file.statePath !== oldPath, "the store that node.json names is never removed");
     await removeStore(environment, oldPath);
   }
 

@@ -1,4 +1,4 @@
-import { type Environment, within } from "@kvs/env";
+import { type Environment, assert, within } from "@kvs/env";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { type NodeFile } from "../replication/node-file.ts";
@@ -88,7 +88,11 @@ export class Acceptor {
 
   async save(change: Partial<StandbyRecord>): Promise<void> {
     const { file } = this.#deps;
-    await file.setSite({ ...file.site!, standby: { ...this.record, ...change } });
+    const before = this.record;
+    const standby = { ...before, ...change };
+    assert(standby.promised >= before.promised, "a promise is never taken back");
+    assert(standby.canceledTs >= before.canceledTs, "a canceled fence stays canceled");
+    await file.setSite({ ...file.site!, standby });
   }
 
   get #isHung(): boolean {
@@ -105,7 +109,9 @@ export class Acceptor {
       await this.save({ promised: ballot, accepted: undefined });
     }
     await this.#pause();
-    if (!(await this.#reach(forkIn(promotion)))) return false;
+    const fork = forkIn(promotion);
+    if (!(await this.#reach(fork))) return false;
+    assert(isAt(this.#deps.follower.position, fork), "a node accepts a promotion only at its fork");
     if (!isTrial) await this.save({ promised: ballot, accepted: { ballot, promotion } });
     return true;
   }

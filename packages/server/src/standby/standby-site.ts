@@ -5,6 +5,7 @@ import {
   type HttpResponse,
   type KvsError,
   Mutex,
+  assert,
   sleep,
   withoutCode,
 } from "@kvs/env";
@@ -638,6 +639,7 @@ export class StandbySite implements SiteRole {
 
   async #become(role: NextRole): Promise<void> {
     const { environment, file, reopen } = this.#deps;
+    assert(role.site.epoch >= file.site!.epoch, "a standby's epoch never goes back");
     await file.setNextRole(role);
     const { forkTs: fork, isPlanned: planned } = role.site.promotion ?? {};
     if (fork !== undefined) {

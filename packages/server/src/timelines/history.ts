@@ -11,7 +11,7 @@
  *
  * The idea is that of PostgreSQL's timeline history files. Format: docs/formats/history.md.
  */
-import { type Random } from "@kvs/env";
+import { type Random, assert } from "@kvs/env";
 import { type Timestamp } from "@kvs/txn";
 
 export type Timeline = {
@@ -44,6 +44,11 @@ export function forkOf(one: History, other: History): Timestamp | undefined {
 /** Whether every commit of a store belongs to this history. An empty store is an ancestor of all. */
 export function isAncestor(position: Position, history: History): boolean {
   return position.timestamp <= (forkOf(position.history, history) ?? 0);
+}
+
+/** A backup of an embedded database has no history. Its target proves the ancestry by the chain of its segments. */
+export function continues(position: Position, history: History): boolean {
+  return isAncestor(position, history) || (position.history.length === 0 && history.length === 0);
 }
 
 /** Whether a store can become another one by applying commits. */
@@ -102,7 +107,9 @@ export function supersede(
   const ended = history.map((each) => ({ ...each, forkTs: Math.min(each.forkTs, timestamp) }));
   const replaces = [...new Set(rivals)].filter((rival) => ended.every((each) => each.id !== rival));
   const forkTs = ended.length === 0 ? 0 : timestamp;
-  return [...ended, { id, forkTs, ...(replaces.length > 0 && { replaces }) }];
+  const later = [...ended, { id, forkTs, ...(replaces.length > 0 && { replaces }) }];
+  assert(startsWith(later, history), "a promotion only extends the timelines");
+  return later;
 }
 
 export function drawTimelineId(random: Random): string {
