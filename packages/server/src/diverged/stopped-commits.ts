@@ -93,7 +93,7 @@ export class StoppedCommits implements AsyncDisposable {
   /** The text keys of the cluster's database, as of the end of the log. */
   readonly #rows = new Map<string, DocumentValue | undefined>();
   history: History = [];
-  /** `undefined` for an embedded database or a follower, which have no log of a cluster. */
+  /** `undefined` for an embedded database or a stream reader, which have no Raft log. */
   logEnd: LogEnd | undefined;
 
   private constructor({ clock }: Environment, store: Store) {
@@ -135,7 +135,10 @@ export class StoppedCommits implements AsyncDisposable {
     return fenceIn(this.#rows.get(FENCE_KEY), this.history)?.forkTs;
   }
 
-  /** The last commit that these data share with another history: `Infinity` on the same timeline, `undefined` if they are unrelated. */
+  /**
+   * Returns the last commit that these data share with other timelines: `Infinity` if both are on the same timeline,
+   * and `undefined` if they are unrelated.
+   */
   forkWith(history: History): Timestamp | undefined {
     return forkOf(this.history, history);
   }

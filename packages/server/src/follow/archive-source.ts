@@ -1,10 +1,11 @@
 /**
- * A backup target as the source of a follower.
+ * Lets a stream reader pull its commits from a backup target.
  *
- * 1. A target knows the history of its newest full backup. An embedded database has none, and gets one timeline that is named
- *    after its lineage in the target.
- * 2. A cluster that is promoted back begins a timeline in the middle of the target's log. A follower that has passed that fork is
- *    accepted if the first commit after the fork names its timeline.
+ * 1. A target knows the timelines that its newest full backup recorded. An embedded database has no timelines, so it is
+ *    given one, whose id is that of the database's lineage in the target.
+ * 2. A cluster that is promoted back begins a timeline in the middle of the target's log, which no full backup has
+ *    recorded yet. A stream reader that has already passed that fork is accepted if the first commit after the fork
+ *    holds the id of the reader's timeline.
  * 3. A target has no clock and no leader. An idle primary, a dead one and one that cannot upload all look the same here.
  */
 import { BackupTail, type TailOptions, type TailView } from "@kvs/archive/core";
@@ -21,7 +22,8 @@ import { HISTORY } from "../timelines/history-schema.ts";
 import { type CommitSource, type SourceAnswer, type SourceHead } from "./commit-source.ts";
 
 /**
- * It needs the rights to read and to list in the target. The target stays open when the source closes.
+ * Makes a source that reads a backup target. It needs the rights to read and to list in the target. Closing the source
+ * does not close the target.
  *
  * @example
  * ```ts
@@ -47,7 +49,7 @@ export function archiveSource(environment: Environment, options: TailOptions): C
   };
 }
 
-/** The history of the database that has written a timeline or a full backup (rule 1). */
+/** Returns the timelines of the database that wrote a timeline record or a full backup of the target (rule 1). */
 export function historyIn(record: {
   readonly history?: unknown;
   readonly lineageId?: string | undefined;
@@ -73,7 +75,10 @@ async function commitsAfter(view: TailView, position: Position): Promise<SourceA
   return { ...head, history, ...(await view.after(position.timestamp)) };
 }
 
-/** Rule 2. The id has 128 random bits, so a batch that holds it has written the history. */
+/**
+ * Whether the first commit after the last fork holds the id of the last timeline (rule 2). The id has 128 random bits,
+ * so a batch that contains it can only be the one that recorded the timeline.
+ */
 async function isBegunInLog(view: TailView, history: History): Promise<boolean> {
   const { id, forkTs } = history.at(-1)!;
   const answer = await view.after(forkTs);

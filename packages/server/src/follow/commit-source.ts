@@ -4,30 +4,36 @@ import { type StampedBatch, type Timestamp } from "@kvs/txn";
 import { type History, type Position } from "../timelines/history.ts";
 
 /**
- * What a follower pulls from: one other node, or a backup target.
+ * The place from which a stream reader pulls commits: another node, or a backup target.
  *
- * 1. Any call and any step of a stream may throw a `KvsError`. The follower reports it, and tries its next source.
+ * 1. Any call and any step of a stream may throw a `KvsError`. The stream reader reports it, and tries its next source.
  * 2. No call waits for ever: a source notices a silent link by itself.
- * 3. The follower checks the history and the order of the pages again, so a source cannot make it mix data.
+ * 3. The stream reader itself checks the timelines and the order of the pages, so a faulty source cannot make it mix
+ *    data.
  */
 export interface CommitSource {
-  /** For logs and status, without credentials. Sources with equal names count as the same. */
+  /** The name in logs and status, without credentials. Two sources with equal names count as the same source. */
   readonly name: string;
-  /** What the source has now, which may be behind its own source. */
+  /** Returns what the source has at present. That may be less than the source's own source has. */
   head(): Promise<SourceHead>;
   /**
    * The commits after a position.
    *
-   * @param signal Always canceled in the end. It releases the stream, and makes a waiting step end or throw soon.
+   * @param signal The caller always cancels it when it is done. That releases the stream, and makes a waiting step end
+   *   or throw soon.
    */
   commitsAfter(position: Position, signal: CancelSignal): Promise<SourceAnswer>;
-  /** A hot copy. The source tries to keep the commits after it for a while. @param signal As for `commitsAfter`. */
+  /**
+   * Returns a hot copy of the source's store. The source tries to keep the commits that follow the copy for a while.
+   *
+   * @param signal As for `commitsAfter`.
+   */
   copy(signal: CancelSignal): Promise<SourceCopy>;
   /**
-   * The head of a source that has every write which the primary acknowledged before the call. A backup target cannot tell,
-   * and lacks this method.
+   * Waits until the source has every write that the primary acknowledged before the call, and returns the source's
+   * head. A backup target cannot know that, so it lacks this method.
    *
-   * @param isWatched Whether somebody reads the change log on the follower, so that the primary should keep it on.
+   * @param isWatched Whether somebody reads the change log on the stream reader, so that the primary should keep it on.
    */
   confirm?(isWatched: boolean): Promise<SourceHead>;
   /** Releases connections and timers. A later call may open them again. */
@@ -36,30 +42,35 @@ export interface CommitSource {
 
 export interface SourceHead {
   readonly history: History;
-  /** Of the newest commit that the source has. */
+  /** The timestamp of the source's newest commit. */
   readonly newestTs: Timestamp;
-  /** Of a source that is a follower: as `HistoryNote.isAheadOfSource`. */
+  /** Set only by a source that is itself a stream reader. See `HistoryNote.isAheadOfSource`. */
   readonly isAheadOfSource?: boolean | undefined;
 }
 
 export type SourceAnswer =
-  /** The pages never end by themselves while the source can continue. After an end the follower asks again. */
+  /** The pages go on for as long as the source can continue. If they end, the stream reader asks again. */
   | (SourceHead & { readonly type: "commits"; readonly pages: AsyncIterable<CommitPage> })
   /**
-   * `gone`: the source no longer has all commits after the position. `behind`: it has not reached the position. `diverged`:
-   * the position is no ancestor of its data.
+   * The source cannot give the commits:
+   * - `gone`: it has dropped some of the commits after the position.
+   * - `behind`: it has not reached the position yet.
+   * - `diverged`: the position is not an ancestor of its data.
    */
   | (SourceHead & { readonly type: "gone" | "behind" | "diverged" });
 
 /** Some commits in order. A source without news sends an empty page every few seconds. */
 export interface CommitPage {
-  /** The commit before the first of this page: the position's, or the last one of the pages so far. */
+  /**
+   * The timestamp of the commit that precedes this page: the last one of the earlier pages, or else that of the
+   * position.
+   */
   readonly afterTs: Timestamp;
-  /** The batches belong to the follower. */
+  /** The receiver owns the bytes of the batches, and may keep them. */
   readonly commits: readonly FedCommit[];
-  /** The data format that they may need. */
+  /** The data format that a store needs in order to apply these commits. */
   readonly format: number;
-  /** Of the newest commit that the source knows of. */
+  /** The timestamp of the newest commit that the source knows of. */
   readonly newestTs: Timestamp;
 }
 
@@ -68,18 +79,21 @@ export interface FedCommit extends StampedBatch {
   readonly isCompressible?: boolean;
 }
 
-/** What a node's log or tail has after a timestamp. `diverged`: it covers that time, and has no such commit. */
+/**
+ * The commits that a node's Raft log or `CommitTail` has after a timestamp. `gone` means that some of them were
+ * dropped. `diverged` means that the log covers that time but has no commit with that timestamp.
+ */
 export type CommitsAfter =
   | { readonly type: "commits"; readonly commits: readonly FedCommit[] }
   | { readonly type: "gone" }
   | { readonly type: "diverged" };
 
 export interface SourceCopy extends Pick<SourceHead, "isAheadOfSource"> {
-  /** The copy is an ancestor of it. */
+  /** The source's timelines. Every commit of the copy belongs to them. */
   readonly history: History;
   /** As `Store.hotCopy` gives them. */
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** About how long the chunks are together, if the source tells. */
+  /** An estimate of the total length of the chunks, if the source gives one. */
   readonly totalBytes?: number | undefined;
 }
 

@@ -6,16 +6,17 @@ import { type CommitsAfter, type FedCommit } from "./commit-source.ts";
 const COMMIT_BYTES = 160;
 
 /**
- * The newest commits of a follower, for those who follow it. A commit is dropped once the commits after it exceed the limit,
- * so readers get a batch that is longer than the limit too.
+ * Keeps the newest commits of a stream reader in memory, so that it can pass them on to other readers. A commit is
+ * dropped only when the commits after it exceed the limit. So even a batch that is longer than the limit stays for a
+ * while.
  */
 export class CommitTail {
   readonly #limitBytes: number;
-  /** The commits before `#first` are dropped. */
+  /** The slots before `#first` are empty, because their commits were dropped. */
   #commits: (FedCommit | undefined)[] = [];
   #first = 0;
   #bytes = 0;
-  /** The commit before the first. */
+  /** The timestamp of the commit that precedes the oldest one here. */
   #baseTs: Timestamp;
 
   constructor(limitBytes: number, baseTs: Timestamp) {
@@ -42,7 +43,7 @@ export class CommitTail {
     this.#first = 0;
   }
 
-  /** As a `CommitReader`. */
+  /** Returns about `bytes` of the commits that follow a timestamp, as a `CommitReader` does. */
   after(timestamp: Timestamp, bytes: number): CommitsAfter {
     if (timestamp < this.#baseTs) return { type: "gone" };
     let [from, to] = [this.#first, this.#commits.length];

@@ -1,9 +1,11 @@
 /**
- * Keeps a member's log for followers, so that they need no copy after a short break.
+ * Delays the truncation of a member's Raft log, so that a stream reader needs no full copy after a short break.
  *
- * 1. Every member of a cluster that was ever followed keeps its last minute, because a follower may turn to any of them.
- * 2. A member also keeps what its own readers have not read, and the commits since the beginning of a copy.
- * 3. Both give way, the oldest first, beyond a limit in bytes or half of the free space, and at once when the disk is full.
+ * 1. Once a cluster has had a stream reader, every member keeps the last minute of its log, because a reader may turn
+ *    to any member.
+ * 2. A member also keeps the entries that its own readers have not read yet, and those since the start of a copy.
+ * 3. If the kept log exceeds a limit in bytes or half of the free space, the oldest entries are released first. If the
+ *    disk is full, all are released at once.
  */
 import {
   type CancelSignal,
@@ -21,12 +23,14 @@ import { type StreamPosition } from "./raft-commit-stream.ts";
 
 const LOOK_MS = 1000;
 const KEPT_MS = 60_000;
-/** After its last chunk, a follower still syncs the copy and replays the log in it. */
+/**
+ * How long the log is kept after a copy. The reader still has to sync the copy, and to replay the store's log in it.
+ */
 const KEPT_AFTER_COPY_MS = 600_000;
 const HOLD_BYTES_DEFAULT: number = 1 << 30;
-/** Each record of the log takes about 100 bytes of memory. */
+/** The most records that are kept. Each takes about 100 bytes of memory. */
 const RECORDS_MAX = 1_000_000;
-/** An hour of marks. Without an older one, a reader walks from the beginning of the log. */
+/** Enough marks for an hour. A reader that is further behind searches from the beginning of the log. */
 const MARKS_MAX = 3600;
 
 export interface FeedHoldDependencies {
@@ -39,7 +43,7 @@ export interface FeedHoldDependencies {
   readonly holdBytes: number | undefined;
 }
 
-/** The entries after `index` are wanted until a time of the monotonic clock. */
+/** Asks that the entries after `index` be kept until `untilMs` on the monotonic clock. */
 export interface Pin {
   index: LogIndex;
   untilMs: number;
@@ -47,17 +51,21 @@ export interface Pin {
 
 export class FeedHold {
   readonly #deps: FeedHoldDependencies;
-  /** Where the log stood at each look that found it longer. A mark is wanted until `KEPT_MS` after the next one was made. */
+  /**
+   * The positions of the log at earlier checks, one for each check that found new entries. A mark pins the log until
+   * `KEPT_MS` after the next mark was made.
+   */
   #marks: (StreamPosition & Pin)[];
   readonly #pins = new Set<Pin>();
   #freeBytes = Infinity;
   #timer: Timer | undefined;
   #state: "off" | "on" | "closed" = "off";
 
-  /** Make it before the node applies entries. */
+  /** The hold must be made before the node applies any entry. */
   constructor(deps: FeedHoldDependencies) {
     this.#deps = deps;
-    // The store has every entry that the log has lost, so this is a position even if the log has no commit.
+    // The store has applied every entry that was truncated. So every later commit lies after the log's base, and this
+    // pair is a valid position even if the log holds no commit.
     const index = deps.node.core.state.log.baseIndex;
     this.#marks = [{ timestamp: deps.state.store.publishedTs, index, untilMs: Infinity }];
   }
@@ -72,12 +80,15 @@ export class FeedHold {
     void this.#look();
   }
 
-  /** A place from which the commits after a timestamp can be found quickly. */
+  /** Returns a position in the log from which the commits after a timestamp are found quickly. */
   markBefore(timestamp: Timestamp): StreamPosition | undefined {
     return this.#marks.findLast((mark) => mark.timestamp <= timestamp);
   }
 
-  /** Keeps the entries that are applied from now on. The caller may move the pin. */
+  /**
+   * Keeps the entries that are applied from this moment on, until some time after `signal` is canceled. The caller may
+   * move the pin as it reads.
+   */
   pin(signal: CancelSignal, isForCopy: boolean): Pin {
     const { environment, node } = this.#deps;
     const pin = { index: node.appliedIndex, untilMs: Infinity };

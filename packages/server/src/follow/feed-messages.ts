@@ -1,9 +1,9 @@
 /**
- * The messages between a feed and a follower. Frames have no checksum, and a damaged batch would damage a store, so each
- * message has its own.
+ * The messages of a commit stream. The frames of the wire protocol have no checksum, and a damaged batch would damage
+ * the reader's store, so each message has a checksum of its own.
  *
  *   message  = checksum:4 kind:1 body
- *   position = 1 JSON          from the follower
+ *   position = 1 JSON          from the stream reader
  *   head     = 2 JSON          the first message of a stream
  *   chunk    = 3 bytes         of a hot copy
  *   page     = 4 afterTs offset newestTs format part*
@@ -20,20 +20,29 @@ import { type Position } from "../timelines/history.ts";
 import { HISTORY } from "../timelines/history-schema.ts";
 import { type CommitPage, type FedCommit, type SourceHead } from "./commit-source.ts";
 
-/** A page or a chunk ends at this length. A follower's open requests times this bound what is on the way to it. */
+/**
+ * A page or a chunk ends once it has this length. Together with `STEPS_AHEAD`, this bounds the bytes in flight to a
+ * reader.
+ */
 export const MESSAGE_BYTES: number = 128 << 10;
-/** The most steps that a follower may have asked for. With `MESSAGE_BYTES`, 50 MB/s fit into a round trip of 160 ms. */
+/**
+ * The most requests for a next message that a reader keeps open. With `MESSAGE_BYTES` each, they allow 50 MB/s over a
+ * link with a round trip of 160 ms.
+ */
 export const STEPS_AHEAD = 64;
 
 const KIND = { position: 1, head: 2, chunk: 3, page: 4 } as const;
 const CHECKSUM_BYTES = 4;
 
 export interface FeedHead extends SourceHead {
-  /** What follows: pages, chunks, or nothing for the reason that it names. */
+  /**
+   * Pages follow after `commits`, and chunks after `copy`. Nothing follows a refusal, or the answer to a request for
+   * the head.
+   */
   readonly type: "commits" | "copy" | "gone" | "behind" | "diverged" | "head";
   /** The data format of the source's store. */
   readonly format: number;
-  /** Before a copy: as `SourceCopy.totalBytes`. */
+  /** Set before a copy. See `SourceCopy.totalBytes`. */
   readonly totalBytes?: number | undefined;
 }
 
@@ -79,7 +88,7 @@ export class PageWriter {
   afterTs: Timestamp;
   #commits: readonly FedCommit[] = [];
   #next = 0;
-  /** The bytes of the next commit that are written. */
+  /** How many bytes of the next commit's batch earlier pages have carried. */
   #offset = 0;
 
   constructor(afterTs: Timestamp) {
@@ -123,7 +132,10 @@ export class PageWriter {
 export class PageReader {
   #long: (StampedBatch & { filledBytes: number }) | undefined;
 
-  /** The commits that this page completes. Short ones are views of the message. */
+  /**
+   * Decodes a page, and returns the commits that end in it. A batch that lies wholly in this page is a view of the
+   * message.
+   */
   read(message: Uint8Array): CommitPage {
     const reader = new ByteReader(unseal(KIND.page, message));
     const [afterTs, offset] = [reader.varint(), reader.varint()];
@@ -156,7 +168,7 @@ export class PageReader {
   }
 }
 
-/** What a source has sent cannot be used. The follower asks again. */
+/** The error for a message that cannot be used. It is retryable, and the stream reader asks again. */
 export function damaged(what: string): KvsError {
   const message = `the stream of commits is damaged: ${what}; check the network if this recurs`;
   return protocolError("PROTOCOL_MALFORMED", message, { retryable: true });

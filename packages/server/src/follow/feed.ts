@@ -1,18 +1,20 @@
 /**
- * Serves a node's commits to its followers. A stream is a cursor on the follower's connection, so logins, rights and the audit
- * log apply to it, and it ends with the connection.
+ * Serves a node's commits to stream readers. Each commit stream is a cursor on the reader's connection. So logins,
+ * rights and the audit log apply to it, and it ends with the connection. A *step* is one request for the cursor's next
+ * message.
  *
- *   follower                                          feed
+ *   reader                                            source
  *   FOLLOW position ────────────────────────────────▶ is it an ancestor, and are its commits still here?
  *                   ◀──────────────────────────────── head
  *   FOLLOW_NEXT × 64 ───────────────────────────────▶ the steps wait in order
  *                   ◀──────────────────────────────── a page, as soon as there is a commit
  *   FOLLOW_NEXT, for each page that it has applied ─▶
  *
- * 1. A commit takes one trip of the link, because a step is already waiting for it. A slow follower stops asking, so it
- *    costs the source no more than its open steps.
- * 2. A stream ends when the node's history or store changes. The follower then proves its ancestry again.
- * 3. The feed only reads what is applied. No write waits for it.
+ * 1. A commit reaches the reader after a one-way trip, because a step is already waiting for it. A slow reader stops
+ *    sending steps, so it costs the source no more than its open steps.
+ * 2. A stream ends when the node begins a timeline or replaces its store. The reader then has to prove again that its
+ *    data are an ancestor of the node's.
+ * 3. A stream reads only commits that are applied. No write waits for it.
  */
 import {
   type CancelSignal,
@@ -44,25 +46,34 @@ import {
   encodeHead,
 } from "./feed-messages.ts";
 
-/** An idle stream sends an empty page so often. Its rights are checked then, and its steps stay within their deadlines. */
+/**
+ * An idle stream sends an empty page at this interval. That checks the reader's rights again, and answers its steps
+ * before their deadlines.
+ */
 const IDLE_PAGE_MS = 5000;
-/** How long a node that is behind a follower tries to reach it. A relay and its followers are rarely further apart. */
+/**
+ * How long a node that is behind its reader waits to catch up before it refuses. A relay rarely lags its readers by
+ * more.
+ */
 const BEHIND_MS = 1000;
 const PAUSE_MS_MAX = 100;
-/** A hot copy keeps the store's log. It is given up when that outgrows both this and the data, or half of the free space. */
+/**
+ * The store cannot truncate its log during a hot copy. The copy is given up when that log has grown by more than both
+ * this and the size of the data, or by half of the free space.
+ */
 const COPY_LOG_BYTES: number = 1 << 30;
 
-/** The node whose commits are fed: a member of the Raft group, or a follower. */
+/** The node whose commits are streamed: a member of the Raft group, or a node that is itself a stream reader. */
 export interface FeedOrigin {
   readonly state: Pick<ReplicaState, "store" | "path">;
   readonly history: History;
-  /** The newest commit that a reader can give; 0 while the node has no data. */
+  /** The timestamp of the newest commit that `openReader` can deliver, or 0 while the node has no data. */
   readonly newestTs: Timestamp;
-  /** Whether the node is receiving what it lacks, so that a follower may wait for it. */
+  /** True while the node is receiving commits. A reader that is ahead of the node may then wait for it. */
   readonly isAdvancing: boolean;
-  /** Of a follower: as `HistoryNote.isAheadOfSource`. */
+  /** Set only on a stream reader. See `HistoryNote.isAheadOfSource`. */
   readonly isAheadOfSource?: boolean;
-  /** Called for each request. Afterwards `history` is not empty, unless the node has no data. */
+  /** Is called before each request. Afterwards the node has at least one timeline, unless it has no data. */
   prepare(): Promise<void>;
   /** Waits until the node has all writes that were acknowledged before the call. */
   confirm(isWatched: boolean): Promise<void>;
@@ -70,11 +81,11 @@ export interface FeedOrigin {
   onCommit(listener: () => void): () => void;
   /** The node tries to keep the commits that the reader has not read, until a while after `signal` is canceled. */
   openReader(signal: CancelSignal, isForCopy: boolean): CommitReader;
-  /** @param secret `undefined` if a certificate has proven the name. */
+  /** Whether another node may make this request. @param secret `undefined` if a certificate has proven the name. */
   admits(name: string, secret: string | undefined, request: FollowRequest["type"]): boolean;
 }
 
-/** Gives commits of about this length that follow a timestamp, which is at most `newestTs`. */
+/** Returns about `bytes` of the commits that follow a timestamp. The timestamp must not exceed `newestTs`. */
 export type CommitReader = (
   timestamp: Timestamp,
   bytes: number,
@@ -130,7 +141,10 @@ export class Feed {
     for (const stream of this.#streams) stream.cancel(ended());
   }
 
-  /** The guards have checked users and keys. Anybody may log in as a node without TLS, so nodes are checked here. */
+  /**
+   * Refuses a node that may not read the stream. The connection's guards have already checked users and API keys. But
+   * without TLS anybody can log in as a node, so a node's claim is checked here.
+   */
   #admit({ type, node }: FollowRequest, principal: Principal | undefined): void {
     if (this.#isClosed) throw ended();
     const claim = claimOf(node, principal);
@@ -173,7 +187,8 @@ export class Feed {
         yield page;
       } while (!pages.isEmpty);
       const waitMs = dueMs - clock.monotonicMs();
-      // Without the pause, a page for each turn would use up the follower's steps long before it can send new ones.
+      // Gather more commits for the next page. With one page for each turn, the reader's open steps would be used up
+      // long before new ones could arrive.
       if (sentBytes < MESSAGE_BYTES && waitMs > 0) await sleep(clock, waitMs, signal);
       await this.#untilAfter(pages.afterTs, IDLE_PAGE_MS, signal);
       found = await read(pages.afterTs, MESSAGE_BYTES);
@@ -234,7 +249,7 @@ export class Feed {
   }
 }
 
-/** The node that asks; `undefined` for a user, a key or an anonymous client that claims to be none. */
+/** Returns the name and secret of the node that asks, or `undefined` if the caller does not claim to be a node. */
 function claimOf(
   node: NodeClaim | undefined,
   principal: Principal | undefined,

@@ -22,17 +22,18 @@ import { type StreamFollower } from "./stream-follower.ts";
 
 export interface FollowerReplicaOptions {
   /**
-   * What a read without options gets. `linearizable`: the follower asks the primary, through its sources, how far it must have
-   * applied. `local`: the data that it has, which are those of one past moment. Default: `linearizable`.
+   * The consistency of a read that names none. Default: `linearizable`.
+   * - `linearizable`: the node asks the primary, through its sources, which commit it must have applied.
+   * - `local`: the node reads the data that it has, which are the primary's data of some past moment.
    */
   readonly defaultReads?: "linearizable" | "local" | undefined;
-  /** Where writes belong. Default: refusals name no node. */
+  /** Gives the leader that a refused write is redirected to. Default: refusals name no node. */
   readonly leader?: (() => LeaderHint | undefined) | undefined;
 }
 
 const LOCAL: Freshness = { maxStalenessMs: Infinity, minVersion: 0 };
 
-/** Gives databases access to a follower's data. Writes and transactions get `NOT_LEADER`. */
+/** Gives databases access to a stream reader's data. Writes and transactions get `NOT_LEADER`. */
 export class FollowerReplica implements Replica, LocalReplica {
   readonly isBehindAnswers = false;
   readonly leadership: Replica["leadership"];
@@ -60,7 +61,9 @@ export class FollowerReplica implements Replica, LocalReplica {
     return this.#follower.version;
   }
 
-  /** Readers may see a batch a moment before `version` names it. */
+  /**
+   * This is the store's timestamp, not `version`, because reads can see a batch a moment before `version` includes it.
+   */
   get toldVersion(): Timestamp {
     return this.hasCaughtUp ? this.#follower.store.publishedTs : 0;
   }
@@ -102,7 +105,8 @@ export class FollowerReplica implements Replica, LocalReplica {
     const follower = this.#follower;
     const ways = [follower.watch.confirm()];
     const wantedTs = Math.max(1, freshness?.minVersion ?? 0);
-    // The stream brings a version in half the time of a question, and also from a source that cannot confirm.
+    // Also wait for the stream itself. It delivers a version after a one-way trip, where a confirmation takes a round
+    // trip, and it works with a source that cannot confirm.
     if (freshness !== undefined && this.version < wantedTs) {
       const applied = follower.waitForVersion(wantedTs, { timeoutMs: CATCH_UP_MS });
       ways.push(applied.then(() => (this.isFresh(freshness) ? undefined : ways[0])));
@@ -140,8 +144,11 @@ export class FollowerReplica implements Replica, LocalReplica {
   }
 
   /**
-   * Answers the requests to one database. Only the primary can turn the change log on and keep it on, so the follower's
-   * questions tell it of readers here. A read that names the level `linearizable` gets it, whatever the default is.
+   * Makes the executor for the requests to one database.
+   *
+   * Only the primary can turn the change log on and keep it on. So when a client watches changes here, the next request
+   * for a confirmation tells the primary. A read that explicitly asks for `linearizable` gets it, whatever
+   * `defaultReads` says.
    */
   executorOf(local: () => DatabaseExecutor, turns?: TurnBudget): DatabaseExecutor {
     const { watch } = this.#follower;
@@ -169,7 +176,10 @@ export class FollowerReplica implements Replica, LocalReplica {
     };
   }
 
-  /** A token from the primary may be ahead of the data here, which would take it for one of another history. */
+  /**
+   * Makes a local `watch` wait until this node has reached its resume token. A token from the primary may be ahead of
+   * the data here, and would then be refused as a token of other data.
+   */
   #reaching(token: string | undefined, context: RequestContext): RequestContext {
     const freshness = freshnessOf(context.consistency) ?? this.#default;
     if (token === undefined || freshness?.maxStalenessMs !== Infinity) return context;

@@ -40,18 +40,19 @@ export interface FollowerStoreDependencies {
 }
 
 export interface ApplyOptions {
-  /** No later commit is applied. */
+  /** Commits with a later timestamp are not applied. */
   readonly untilTs: Timestamp;
   readonly signal: CancelSignal;
-  /** Is told why a batch has to wait. */
+  /** Is called with the cause each time a batch has to wait, for example for disk space. */
   readonly onWait: (error: KvsError) => void;
 }
 
 /**
- * The data of a follower: its store, and the engine, accounts and tail that go with it.
+ * The data of a stream reader: its store, and the engine, accounts and tail that go with it.
  *
- * 1. The store has exactly the source's commits up to `version`, with their timestamps. A crash takes it back to an earlier one.
- * 2. The history file names a timeline before the store has a commit of it.
+ * 1. The store has exactly the source's commits up to `version`, with their original timestamps. After a crash it is at
+ *    some earlier commit.
+ * 2. The file `history` names a timeline before the store has any commit of that timeline.
  * 3. The accounts are never older than the data.
  */
 export class FollowerStore {
@@ -72,7 +73,8 @@ export class FollowerStore {
     this.tail = this.#newTail();
     state.onReplaced(async () => {
       const before = this.engine;
-      // Until the engine is open the follower counts as empty: the old tail may not belong to the new history.
+      // Until the new engine is open, `version` reports 0. The commits in the old tail may not belong to the timelines
+      // of the new store.
       this.tail = new CommitTail(0, 0);
       this.engine = await openReader({ environment: deps.environment, state });
       this.tail = this.#newTail();
@@ -118,9 +120,10 @@ export class FollowerStore {
   }
 
   /**
-   * Call it before commits of a source are applied, once its history has the store as an ancestor.
+   * Records a source's timelines as the store's own (rule 2). Call it before applying that source's commits, after
+   * checking that the store is an ancestor of the source.
    *
-   * @param isAheadOfSource Whether they are commits that the primary lacks.
+   * @param isAheadOfSource True if the source's commits are ones that the primary has lost.
    */
   async adopt(history: History, isAheadOfSource: boolean): Promise<void> {
     assert(continues(this.position, history), "a store adopts only timelines that continue it");
@@ -155,7 +158,7 @@ export class FollowerStore {
   /**
    * Replaces the store by a copy, atomically.
    *
-   * @param accepts Decides by the copy's newest commit.
+   * @param accepts Gets the timestamp of the copy's newest commit, and decides whether the copy is used.
    * @returns Whether it was accepted.
    * @throws {KvsError} as `ReplicaState.replace`.
    */
@@ -168,7 +171,7 @@ export class FollowerStore {
         accepts: (store) => accepts(store.publishedTs),
       });
     } catch (error) {
-      // Half a copy would keep the disk full, which may be what it failed of.
+      // Remove the partial copy. A full disk may have caused the failure, and the partial copy would keep it full.
       const removed = file
         .settle()
         .then(() => removeStore(environment, file.pathOf(file.nextStateName())));
@@ -208,7 +211,7 @@ function noteOf({ history, isAheadOfSource }: HistoryNote): HistoryNote {
   return isAheadOfSource === true ? { history, isAheadOfSource } : { history };
 }
 
-/** The commits of a page up to `untilTs`, once they are known to continue the store. */
+/** Checks that a page continues the store and is in order, and returns its commits up to `untilTs`. */
 function commitsOf(page: CommitPage, version: Timestamp, untilTs: Timestamp): readonly FedCommit[] {
   if (page.afterTs !== version) throw damaged("a page does not continue the one before it");
   let lastTs = version;

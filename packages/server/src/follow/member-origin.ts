@@ -21,14 +21,17 @@ import { RaftCommitStream } from "./raft-commit-stream.ts";
 
 /** The row that makes every member keep its recent log. */
 const FOLLOWED_KEY = "followed";
-/** The pause between two attempts to write it and to raise the format. One may wait for a member that is down. */
+/**
+ * The pause between two attempts to write that row and to raise the data format. An attempt may wait for a member that
+ * is down.
+ */
 const MARK_PAUSE_MS = 30_000;
 
 /** Whether a node may follow. @param secret `undefined` if a certificate has proven the name. */
 export type FollowerCheck = (name: string, secret: string | undefined) => boolean;
 
 export interface MemberOriginDependencies {
-  /** In which this node dials others. */
+  /** The environment in which this node connects to other nodes. */
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly groupLog: WalGroupLog;
@@ -41,7 +44,7 @@ export interface MemberOriginDependencies {
   readonly admitsFollower: FollowerCheck;
 }
 
-/** Makes the hold, which turns on as soon as the cluster is known to have followers. */
+/** Makes the hold, which turns on as soon as the cluster is known to have stream readers. */
 export function openHold(deps: FeedHoldDependencies, rows: ClusterRows): FeedHold {
   const hold = new FeedHold(deps);
   const look = (): void => {
@@ -53,8 +56,9 @@ export function openHold(deps: FeedHoldDependencies, rows: ClusterRows): FeedHol
 }
 
 /**
- * Feeds followers from the Raft log of a member. Any member with data can, so the leader need not. What takes a write, the first
- * timeline and the start of the change log, a member asks of the leader.
+ * Serves commit streams from the Raft log of a member. Any member with data can do so, which spares the leader. Some
+ * steps need a write, such as beginning the first timeline or turning the change log on. A member that does not lead
+ * asks the leader for those.
  */
 export class MemberOrigin implements FeedOrigin {
   readonly #deps: MemberOriginDependencies;
@@ -94,12 +98,14 @@ export class MemberOrigin implements FeedOrigin {
     const nowMs = environment.clock.monotonicMs();
     if (this.#isMarked || nowMs - this.#markedMs < MARK_PAUSE_MS) return;
     this.#markedMs = nowMs;
-    this.#markFollowed().catch(ignoreFailure); // followers need it only to spare a copy
+    // A failure is harmless: without the mark, a reader may merely need a full copy after a break.
+    this.#markFollowed().catch(ignoreFailure);
   }
 
   async confirm(isWatched: boolean): Promise<void> {
     const { replica } = this.#deps;
-    if (isWatched) await this.#noteWatch().catch(ignoreFailure); // the reader learns that the log is off
+    // If this fails, the client that watches finds out that the change log is off.
+    if (isWatched) await this.#noteWatch().catch(ignoreFailure);
     await replica.confirm();
   }
 
@@ -122,7 +128,8 @@ export class MemberOrigin implements FeedOrigin {
       pin.index = stream.positionOf(timestamp)?.index ?? pin.index;
       if (found.type === "commits")
         return { ...found, commits: this.#withPlainAccounts(found.commits) };
-      // After a start the store may be ahead of what the node knows to be committed.
+      // Just after a start, the store may be ahead of the commit index that the node knows. The commits then look gone
+      // although they are not, so the reader is told to wait.
       return found.type === "gone" && !replica.hasCaughtUp && !this.#leads
         ? { type: "behind" }
         : found;
@@ -130,8 +137,9 @@ export class MemberOrigin implements FeedOrigin {
   }
 
   /**
-   * Other members have the data already, and only ask the leader to write. Without TLS they show what Raft's peers show, which
-   * anybody can learn. A single server has no other member, so no stranger can make it raise its format.
+   * Admits stream readers, and lets other members ask for the head, which is how they make the leader write. Without
+   * TLS a member's secret is the cluster id, as between Raft's peers, and anybody can learn that id. A single server
+   * has no other members, so a stranger cannot use this to make it raise its data format.
    */
   admits(name: string, secret: string | undefined, request: FollowRequest["type"]): boolean {
     const { roster, admitsFollower } = this.#deps;
@@ -144,14 +152,20 @@ export class MemberOrigin implements FeedOrigin {
     await this.#leader?.close();
   }
 
-  /** The cluster's own database has the secrets of accounts beside their names. */
+  /**
+   * Turns compression off for commits to the cluster's own database. It holds the secrets of accounts beside names that
+   * users choose, and the compressed length could reveal a secret.
+   */
   #withPlainAccounts(commits: readonly FedCommit[]): readonly FedCommit[] {
     const isSecret = ({ isCompressible, batch }: FedCommit): boolean =>
       isCompressible === true && this.#deps.accounts.isOfCluster(batch);
     return commits.map((each) => (isSecret(each) ? { ...each, isCompressible: false } : each));
   }
 
-  /** The format is raised while all members are up, so that a planned switch does not need them all. */
+  /**
+   * Whether the cluster is fully prepared for stream readers. Raising the data format needs every member, so it is done
+   * early. A later planned switch to the standby then works even if a member is down.
+   */
   get #isMarked(): boolean {
     const { accounts, state } = this.#deps;
     return (

@@ -1,6 +1,7 @@
 /**
- * One logged-in connection to one node. The client of `@kvs/client` turns to the leader and repeats requests. A follower must
- * stay with the node that it has chosen, and may contact only configured addresses.
+ * One logged-in connection to one node. `@kvs/client` does not fit here, because it follows hints to the leader and
+ * repeats requests. A stream reader must stay with the node that it has chosen, and may contact only configured
+ * addresses.
  */
 import {
   type ClientTls,
@@ -31,15 +32,24 @@ import {
 
 const CONNECT_MS = 3000;
 const TICK_MS = 1000;
-/** While an answer is due and no byte comes, the link pings after so many ticks, and gives up after so many. */
+/**
+ * While an answer is due and nothing arrives, the link sends a ping after `PING_TICKS`, and closes after
+ * `SILENT_TICKS`.
+ */
 const PING_TICKS = 2;
 const SILENT_TICKS = 6;
-/** A link that nobody uses closes before its server would close it. */
+/** An unused link closes after this many ticks, which is before the server would close it. */
 const UNUSED_TICKS = 30;
 const TIMEOUT_MS = 10_000;
-/** The server answers at a request's deadline. After so many more ticks, the request or its answer was damaged on the way. */
+/**
+ * The server answers every request by its deadline. If the answer is this many ticks late, the request or the answer
+ * was lost.
+ */
 const LATE_TICKS = 5;
-/** A tick in which so much arrives does not count: the answer may wait behind pages on a slow link. */
+/**
+ * A tick in which this much arrives does not count towards deadlines. On a slow link, the answer may be queued behind
+ * pages.
+ */
 const BUSY_BYTES: number = 16 << 10;
 
 export interface LinkRequest<T> {
@@ -66,7 +76,10 @@ export class NodeLink {
   #lastId = 0;
   #isGreeted = false;
   #receivedBytes = 0;
-  /** Ticks without a byte from the server. They are counted, so that a pause of this process is not held against the server. */
+  /**
+   * Ticks since the last byte from the server. The link counts ticks, not time, so that a pause of this process does
+   * not make the server look silent.
+   */
   #silentTicks = 0;
   /** Ticks in which the link was not busy. */
   #tickCount = 0;
@@ -122,7 +135,11 @@ export class NodeLink {
     return welcome;
   }
 
-  /** The requests of a turn leave in one frame. @throws {KvsError} the server's refusal; `CONNECTION_LOST`. */
+  /**
+   * Sends a request. All requests of one turn leave in one frame.
+   *
+   * @throws {KvsError} the server's refusal; `CONNECTION_LOST`.
+   */
   ask<T>({ code, fields, write, read, timeoutMs = TIMEOUT_MS }: LinkRequest<T>): Promise<T> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#pending.size === 0) this.#silentTicks = 0;
@@ -190,7 +207,7 @@ export class NodeLink {
   }
 }
 
-/** A request that was sent may have been executed. */
+/** The outcome is unknown, because a request that was sent may have been executed. */
 function lost(message: string): KvsError {
   return new KvsError("CONNECTION_LOST", message, { outcome: "unknown" });
 }

@@ -44,16 +44,19 @@ import {
 } from "./feed-messages.ts";
 import { NodeLink } from "./node-link.ts";
 
-/** The last of a follower's steps waits behind all others, each of which may be idle for some seconds. */
+/**
+ * The deadline of a step is long, because the last step waits behind all other open ones, and an idle stream answers
+ * one only every few seconds.
+ */
 const STEP_TIMEOUT_MS = 3_600_000;
-/** Credentials that were refused are not shown again for so long, because each attempt counts as a guess. */
+/** Refused credentials are not sent again for this long, because the server counts each attempt as a guess. */
 const REFUSED_MS = 30_000;
 
 /** A user or key needs the operation `follow`, which the role `backup` has. A node must be known to the source. */
 export type SourceLogin =
   | { readonly user: string; readonly password: string }
   | { readonly apiKey: string }
-  /** A function gives the secret for each request. */
+  /** If `secret` is a function, it is called for each request. */
   | { readonly node: string; readonly secret: string | (() => string) };
 
 export interface NodeSourceOptions {
@@ -62,13 +65,13 @@ export interface NodeSourceOptions {
   /** Gives the settings of TLS for each connection. Default: those of the environment; see `amongNodes`. */
   readonly tls?: (() => ClientTls | undefined) | undefined;
   /**
-   * A function is asked for each connection, and gives another object once the secret has changed. Default: a certificate says
-   * who this is, or the source needs no login.
+   * The credentials. A function is called for each connection, and must return a new object once the secret has
+   * changed. Default: the TLS certificate identifies this node, or the source needs no login.
    */
   readonly login?: SourceLogin | (() => SourceLogin | undefined) | undefined;
 }
 
-/** A login that the source has refused, and until when it is not shown again. */
+/** A login that the source has refused. It is not tried again before `untilMs`. */
 interface Refusal {
   readonly login: SourceLogin | undefined;
   readonly error: KvsError;
@@ -95,7 +98,7 @@ export class NodeSource implements CommitSource {
   readonly #options: NodeSourceOptions;
   #link: NodeLink | undefined;
   #opening: Promise<NodeLink> | undefined;
-  /** Grows with each `close`, so that a connection that was on its way is dropped. */
+  /** Counts the calls of `close`, so that a connection that was still being opened during one is closed too. */
   #closeCount = 0;
   #refusal: Refusal | undefined;
   #salted: { readonly input: string; readonly password: Promise<Uint8Array> } | undefined;
@@ -175,7 +178,7 @@ export class NodeSource implements CommitSource {
   ): Promise<{ readonly head: FeedHead; readonly messages: AsyncIterable<Uint8Array> }> {
     const link = await this.#connect();
     throwIfCanceled(signal);
-    // At this pace a round trip uses two thirds of the open steps.
+    // With this pause between pages, the source uses two thirds of the open steps during one round trip.
     const pauseMs = Math.max(1, Math.ceil((1.5 * link.roundTripMs) / STEPS_AHEAD));
     const { fields, write } = REQUEST_FORMATS.follow;
     const { cursor, messages } = await link.ask({
@@ -230,7 +233,7 @@ export class NodeSource implements CommitSource {
     login: SourceLogin | undefined,
     isEncrypted: boolean,
   ): Promise<void> {
-    // Without TLS, only a client of the first name may log in as a node.
+    // Without TLS, a server accepts a node's login only from a client that calls itself "kvs-server".
     const client = this.#claim === undefined ? "kvs-follower" : "kvs-server";
     if (login === undefined || "node" in login) return void (await link.hello(client, undefined));
     if ("apiKey" in login) {
@@ -253,7 +256,7 @@ export class NodeSource implements CommitSource {
     if (!scram.isSignedBy(welcome.login?.signature ?? "")) throw impostor();
   }
 
-  /** One slow hash serves all connections. */
+  /** Caches the salted password, because hashing it is slow and every connection needs it. */
   #salt(password: string, given: ScramSalting): Promise<Uint8Array> {
     const input = `${given.iterations} ${encodeBase64(given.salt)} ${password}`;
     if (this.#salted?.input !== input) {
@@ -291,7 +294,10 @@ async function* stepsOf(
   }
 }
 
-/** The promise may be left unawaited: the steps behind a failed one fail too. */
+/**
+ * Sends a request on a cursor. The caller need not await it: when one step fails, the steps behind it fail too,
+ * unobserved.
+ */
 function askCursor<T>(
   link: NodeLink,
   code: number,

@@ -1,20 +1,27 @@
 /**
- * The loop of a follower. Each round asks the sources in order for the commits after the store's position:
+ * The main loop of a stream reader. In each round it asks its sources, in order, for the commits after the store's
+ * position, and acts on the answer:
  *
- *   commits ──▶ note the history, apply pages until the stream ends
+ *   commits ──▶ note the timelines, apply pages until the stream ends
  *   gone ─────▶ try the others; if none has the commits, take a copy
  *   behind ───▶ try the others; wait for this one rather than copy from a later, more distant one
  *   diverged ─▶ try the others; keep the data, and report the fork
  *
- * A round towards a given position differs, because some sources lag as well, and would wait for each other's commits. It uses only
- * those that have the position, and copies from one that is exactly there.
+ * During a promotion, a round aims at a given position, and works differently. Its sources include other nodes of the
+ * standby, which may lag too, and two of them could wait for each other's commits. So the round uses only sources that
+ * have reached the position, and takes a copy only from a source that is exactly there.
  *
  * 1. The store changes only if it is empty, or an ancestor of the source's data, or an administrator has discarded it.
- * 2. After a stream has failed, the next round begins with the next source. `SourceWatch` brings the follower back.
- * 3. A source whose files were replaced by older ones keeps its history. Only its log shows that it lacks the store's newest
- *    commit, and only until that is truncated. So the follower notes this durably, and then takes `gone` for `diverged`.
- * 4. Followers that have noted this hold the same lost commits, up to their positions. In a round towards a position, one of them
- *    may therefore copy another. The note comes with the data, or the next copy from the rolled-back source would replace them.
+ * 2. After a stream has failed, the next round begins with the next source. `SourceWatch` later moves the reader back
+ *    to a source that it prefers.
+ * 3. A source whose files were replaced by older ones keeps its timelines, so they do not show the rollback. Say the
+ *    reader has commit 100, and the source is rolled back to commit 80 and goes on with commit 120. While the source's
+ *    log covers that time, the source answers `diverged`, because it has no commit 100. Once the log is truncated it
+ *    answers `gone`, and a copy would silently drop the commits 81 to 100. So the reader records the first answer
+ *    durably, as `isAheadOfSource`, and from then on treats `gone` as `diverged`.
+ * 4. Readers with that mark hold the same lost commits, each up to its own position. So in a round towards a position,
+ *    one of them may copy another. The mark travels with the data. Otherwise the next copy from the rolled-back source
+ *    would replace the lost commits.
  */
 import {
   type CancelSignal,
@@ -46,16 +53,21 @@ import {
 } from "./commit-source.ts";
 import { type FollowerStore } from "./follower-store.ts";
 
-/** The pause after a round without progress doubles between these. */
+/** The pause after a round without progress starts at `min`, and doubles up to `max`. */
 const PAUSE_MS = { min: 50, max: 2000 } as const;
-/** A failed copy may have moved all data over the link, so its pause grows further. */
+/** The longest pause after a failed copy. It is longer because each attempt may move all data over the link. */
 const COPY_PAUSE_MS_MAX = 60_000;
-/** How long a round that could take a copy waits for a further source, which may have the commits and spare it the copy. */
+/**
+ * Once a round has found a source to copy from, it waits this long for each further source, which may still have the
+ * commits.
+ */
 const HEAD_MS = 1000;
 
 /**
- * `connecting`: no source gives commits; `error` says why. `diverged`: the data are no ancestor of the source's. `outdated`:
- * the source's data have a format that this program does not know.
+ * The states that need an explanation:
+ * - `connecting`: no source is giving commits, and `error` says why.
+ * - `diverged`: the data are not an ancestor of the source's data.
+ * - `outdated`: the source's data have a format that this program does not know.
  */
 export type FollowerState =
   | "connecting"
@@ -71,7 +83,7 @@ export interface Progress {
   /** The source in use, or the one that `error` is from. */
   readonly source?: CommitSource | undefined;
   readonly error?: KvsError | undefined;
-  /** If `diverged`: the last commit that both have, or 0 if the data are unrelated. */
+  /** In the state `diverged`, the last commit that this node and the source share, or 0 if none is known. */
   readonly forkTs?: Timestamp | undefined;
 }
 
@@ -95,9 +107,12 @@ export class Puller {
   copyProgress: CopyProgress | undefined;
   /** The newest commit that a source has named. */
   sourceTs: Timestamp = 0;
-  /** The newest timeline of the last source from which the data were found to have diverged, until they follow a source again. */
+  /**
+   * The newest timeline of the source from which the data were last found to have diverged. It is cleared when the
+   * reader follows a source again.
+   */
   divergedTimeline: string | undefined;
-  /** If set, `mayDiscard` holds only for a source whose history has this timeline. */
+  /** If set, `mayDiscard` applies only to a source whose timelines include this one. */
   discardsFor: string | undefined;
   /** Whether the next copy may replace data that have diverged. */
   mayDiscard = false;
@@ -202,7 +217,11 @@ export class Puller {
     await this.#takeCopy(exact, goal.timestamp, signal);
   }
 
-  /** Applies a source's commits up to the goal. @returns `exact` if it cannot give them, but its copy would be at the goal. */
+  /**
+   * Applies a source's commits up to the goal.
+   *
+   * @returns `exact` if the source cannot give the commits but is exactly at the goal, so that a copy of it would do.
+   */
   async #askFor(
     goal: Position,
     source: CommitSource,
@@ -218,7 +237,10 @@ export class Puller {
     return head.newestTs === goal.timestamp ? "exact" : "useless";
   }
 
-  /** No source has given commits: copies from the first that can give its data, or reports why none can. */
+  /**
+   * Ends a round in which no source gave commits. The first source that answered `gone` or `behind` decides: the reader
+   * copies from it, or waits for it. If all sources failed, the most informative failure is reported.
+   */
   async #conclude(
     sources: readonly CommitSource[],
     outcomes: ReadonlyMap<CommitSource, Outcome>,
@@ -375,7 +397,10 @@ const NEEDS_HELP: ReadonlySet<FollowerState> = new Set(["diverged", "outdated"])
 
 type Outcome = "gone" | "behind" | Progress;
 
-/** Runs one use of a source under a signal of its own, which is canceled afterwards. A failure becomes the result. */
+/**
+ * Runs one use of a source with a signal of its own, which is canceled afterwards. A `KvsError` is returned, not
+ * thrown.
+ */
 async function attempt<T>(
   signal: CancelSignal,
   body: (signal: CancelSignal) => Promise<T>,
@@ -394,7 +419,10 @@ async function attempt<T>(
   }
 }
 
-/** A pause or a close need not wait for a connection that is being opened. */
+/**
+ * Rejects as soon as the signal is canceled, so that a pause or a close does not wait for a connection that is being
+ * opened.
+ */
 function orCanceled<T>(promise: Promise<T>, signal: CancelSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     signal.addEventListener("abort", () => reject(signal.reason));
@@ -402,7 +430,7 @@ function orCanceled<T>(promise: Promise<T>, signal: CancelSignal): Promise<T> {
   });
 }
 
-/** Rule 4. */
+/** Whether this round aims at a position, and the source holds commits that the primary has lost (rule 4). */
 function hasLostCommits(source: Pick<SourceHead, "isAheadOfSource">, untilTs: Timestamp): boolean {
   return source.isAheadOfSource === true && untilTs !== Infinity;
 }

@@ -1,9 +1,11 @@
 /**
- * Reads the commit stream from the cluster's log: the batches that `StoreMachine` has applied, without the commands that are
- * empty or that it refuses for their term.
+ * Reads the commit stream from the Raft log. The stream has the batches that `StoreMachine` has applied. It leaves out
+ * the commands that have no batch, and those that the machine refuses because of their term.
  *
- * Timestamps have gaps, and a truncated log does not say what it has lost. So a read counts as complete only if it begins at
- * a `StreamPosition` that is still in the log, or if it meets a commit that is not later than the timestamp it was given.
+ * Timestamps are not consecutive, and a truncated log does not say what it has lost. Say a reader asks for the commits
+ * after 100, and the log begins with commit 130. There may or may not have been a commit 120. So a read counts as
+ * complete only if it begins at a `StreamPosition` that is still in the log, or if it meets a commit at or before the
+ * requested timestamp.
  */
 import { COMPRESSED_BYTES_MIN, type Environment, TurnBudget, assert, isKvsError } from "@kvs/env";
 import { type EntryBatch, type LogIndex, type RaftNode, countOf } from "@kvs/raft";
@@ -12,17 +14,21 @@ import { type Store, type Timestamp } from "@kvs/txn";
 import { decodeCommand } from "../replication/command.ts";
 import type { CommitsAfter, FedCommit } from "./commit-source.ts";
 
-/** So many entries are decoded in about a millisecond, whatever their length: the batches are not copied. */
+/** This many entries are decoded in about a millisecond, whatever their length, because the batches are not copied. */
 const READ_ENTRIES = 2048;
 const READ_BYTES: number = 4 << 20;
-/** Positions that are remembered. A writer asks again for the beginning or the end of its last read. */
+/**
+ * The most positions that are remembered. A few suffice, because a caller asks again from the start or the end of its
+ * last read.
+ */
 const POSITIONS_MAX = 8;
 /** Errors of a log that no longer has the entries, or not in a form that can be trusted. */
 const LOSSES = ["WAL_TRUNCATED", "WAL_DAMAGED", "WAL_NOT_AUTHENTIC", "RAFT_LOG_DAMAGED"] as const;
 
 /**
- * A place in the cluster's log from which the commit stream can be read: `timestamp` is that of a commit, and every later
- * commit is in an entry after `index`. Committed entries have the same index on all nodes, so it holds on each of them.
+ * A place in the Raft log from which the commit stream can be read. `timestamp` is that of a commit, and every later
+ * commit is in an entry after `index`. A position is valid on every node, because a committed entry has the same index
+ * on all of them.
  */
 export interface StreamPosition {
   readonly timestamp: Timestamp;
@@ -38,7 +44,7 @@ interface StreamDependencies {
 export class RaftCommitStream {
   readonly #deps: StreamDependencies;
   readonly #store: Store;
-  /** The one that was used last comes last. */
+  /** The known positions, with the most recently used one last. */
   #positions: StreamPosition[] = [];
 
   constructor(deps: StreamDependencies, store: Store) {
@@ -85,7 +91,8 @@ export class RaftCommitStream {
         walk.take(batch);
         index += countOf(batch);
       }
-      await TurnBudget.of(environment.clock).begin(); // the writers would starve resumed work
+      // Yield to the event loop. Otherwise this read would starve other work that waits to resume.
+      await TurnBudget.of(environment.clock).begin();
     }
     const { commits, from, to } = walk;
     if (from === undefined || !walk.isOver) return { type: "gone" };
@@ -100,7 +107,7 @@ export class RaftCommitStream {
     const { node, groupLog } = this.#deps;
     const { log } = node.core.state;
     if (from <= log.baseIndex) return [];
-    // The core's own read from the disk would stop the replica if it failed.
+    // Use Raft's core only for cached entries. If its own read from the disk failed, it would stop the replica.
     if (from >= log.firstCachedIndex) return log.read(from, to, READ_BYTES)!;
     try {
       return await groupLog.fetch(from, Math.min(to, log.firstCachedIndex - 1), READ_BYTES);
@@ -114,7 +121,7 @@ export class RaftCommitStream {
 /** Goes through entries in their order, and collects the commits between two timestamps. */
 class Walk {
   readonly commits: FedCommit[] = [];
-  /** The newest commit that is not later than the first timestamp, and the last one that was collected. */
+  /** `from` is the newest commit at or before `afterTs`, and `to` is the last commit that was collected. */
   from: StreamPosition | undefined;
   to: StreamPosition | undefined;
   isOver: boolean;

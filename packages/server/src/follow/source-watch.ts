@@ -1,10 +1,10 @@
 /**
- * Keeps in touch with a follower's sources while the follower applies commits.
+ * Keeps in touch with a stream reader's sources while the reader applies commits.
  *
- * 1. Once a second it has the source confirm its newest commit. That dates the follower's data, for reads with bounded
- *    staleness, and finds a source that still answers but is cut off from the primary.
- * 2. It moves the follower from such a source to one that can confirm, or else to one that has more commits.
- * 3. It moves the follower back to an earlier source once that can confirm again.
+ * 1. Once a second it asks the source to confirm its newest commit. That tells how old the reader's data can be, for
+ *    reads with bounded staleness. It also reveals a source that still answers but is cut off from the primary.
+ * 2. It moves the reader from such a source to one that can confirm, or else to one that has more commits.
+ * 3. It moves the reader back to a source earlier in the list, once that source can confirm again.
  */
 import { continues } from "../timelines/history.ts";
 import { type Environment, type Timer, ignoreFailure, isKvsError, scheduleUpkeep } from "@kvs/env";
@@ -16,13 +16,18 @@ import { type FollowerStore } from "./follower-store.ts";
 import { type Puller } from "./puller.ts";
 
 const CONTACT_MS = 1000;
-/** An election takes less than so many contacts. */
+/**
+ * A source counts as cut off after this many failed confirmations in a row. An election on the primary is over sooner.
+ */
 const FAILURES_MAX = 3;
-/** Contacts between two looks at the other sources. */
+/** The other sources are probed once in this many contacts. */
 const PROBE_CONTACTS = 5;
 /** How long a read waits for the confirmed commit, before its client is sent to another node. */
 export const CATCH_UP_MS = 3000;
-/** The primary is told so often that the change log is read here. It keeps the log on for much longer. */
+/**
+ * While clients watch changes here, the primary is told so at this interval. It keeps its change log on for much
+ * longer.
+ */
 const WATCH_NOTE_MS = 10_000;
 
 export interface SourceWatchDependencies {
@@ -30,12 +35,12 @@ export interface SourceWatchDependencies {
   readonly data: FollowerStore;
   readonly puller: Puller;
   readonly sources: () => readonly CommitSource[];
-  /** @returns False if the time has passed. */
+  /** Waits until the store has this commit. Returns false after the timeout. */
   readonly untilApplied: (timestamp: Timestamp, timeoutMs: number) => Promise<boolean>;
 }
 
 export class SourceWatch {
-  /** The follower has every write that was acknowledged before this time. */
+  /** The stream reader has every write that was acknowledged before this time. */
   confirmed: { readonly monotonicMs: number; readonly wallMs: number } | undefined;
   readonly #deps: SourceWatchDependencies;
   readonly #questions: PacedQuestions;
@@ -59,8 +64,8 @@ export class SourceWatch {
   }
 
   /**
-   * Waits until the follower has every write that was acknowledged before the call. The calls of one turn share a question, and so
-   * do those that come while one is open.
+   * Waits until the reader has every write that was acknowledged before the call. Calls in the same turn share one
+   * question to the source. So do all calls that arrive while an earlier question is open.
    *
    * @throws {KvsError} what the source fails with; `NOT_LEADER`.
    */
@@ -68,7 +73,11 @@ export class SourceWatch {
     return this.#questions.join(0);
   }
 
-  /** The next question tells the primary to keep its change log on. @param isUrgent Whether the log was found off. */
+  /**
+   * Makes the next question tell the primary to keep its change log on.
+   *
+   * @param isUrgent True if the log was found to be off. The primary is then told even if it was told recently.
+   */
   noteWatch(isUrgent: boolean): void {
     const nowMs = this.#deps.environment.clock.monotonicMs();
     if (!isUrgent && nowMs - this.#watchNotedMs < WATCH_NOTE_MS) return;
@@ -141,7 +150,7 @@ export class SourceWatch {
     puller.restart(better);
   }
 
-  /** The first source that gives a head whose history continues the follower's. */
+  /** Returns the first source that answers with timelines that continue the reader's data. */
   async #firstOf(
     sources: readonly CommitSource[],
     ask: (source: CommitSource) => Promise<SourceHead | undefined> | undefined,

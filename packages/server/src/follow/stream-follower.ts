@@ -21,21 +21,23 @@ import { FollowerStore } from "./follower-store.ts";
 import { type CopyProgress, type FollowerState, Puller } from "./puller.ts";
 import { SourceWatch } from "./source-watch.ts";
 
-/** A follower that has all it knows of counts as current while its last confirmation is younger than this. */
+/**
+ * A reader that has applied every commit it knows of reports no lag while its last confirmation is younger than this.
+ */
 const CURRENT_MS = 2500;
 
 export interface StreamFollowerOptions {
-  /** The follower's store; `path` is its data directory. */
+  /** The stream reader's store; `path` is its data directory. */
   readonly store: Omit<StoreOptions, "isReplicated" | "onFailure">;
   /** The directory's `node.json`, if the caller has it open. */
   readonly file?: NodeFile | undefined;
-  /** In the order of preference. The follower closes them. */
+  /** The sources, in the order of preference. The stream reader closes them. */
   readonly sources: readonly CommitSource[];
-  /** Whether it applies nothing until `resume`. Default: false. */
+  /** If true, nothing is applied until `resume` is called. Default: false. */
   readonly isPaused?: boolean | undefined;
-  /** How much of its newest commits it keeps in memory for other followers. Default: 32 MiB. */
+  /** How many bytes of the newest commits are kept in memory for other stream readers. Default: 32 MiB. */
   readonly tailBytes?: number | undefined;
-  /** The follower stopped for good: its disk failed, or a bug. The process should end. */
+  /** Is called when the reader has stopped for good, because of a failed disk or a bug. The process should then end. */
   readonly onFailure?: ((error: unknown) => void) | undefined;
 }
 
@@ -45,20 +47,21 @@ export interface FollowerStatus {
   readonly source: string | undefined;
   /** Of the newest commit here; 0 while there are no data. */
   readonly version: Timestamp;
-  /** Of the newest commit that a source has named. */
+  /** The timestamp of the newest commit that a source has reported. */
   readonly sourceVersion: Timestamp;
-  /** How old the data may be: 0 while the follower is current, `undefined` while it has none. */
+  /** How old the data may be: 0 while the stream reader is current, `undefined` while it has none. */
   readonly lagMs: number | undefined;
-  /** Whether the source can tell that the follower is current. A backup target cannot. */
+  /** Whether the source can tell that the stream reader is current. A backup target cannot. */
   readonly canConfirm: boolean;
-  /** If `diverged`: the last commit that the source has too, or 0 if none is known. */
+  /** In the state `diverged`, the last commit that the source has too, or 0 if none is known. */
   readonly forkTs: Timestamp | undefined;
   readonly error: KvsError | undefined;
 }
 
 /**
- * A copy of a cluster's data that follows its commits. It runs no Raft and writes nothing of its own, so its versions and change
- * tokens are those of the primary. `Puller` tells how it chooses among its sources, and `FollowerNode` serves it to clients.
+ * A stream reader: a copy of a cluster's data that applies the cluster's commits in order. It runs no Raft and writes
+ * nothing of its own, so its versions and change tokens are those of the primary. `Puller` explains how it chooses
+ * among its sources, and `FollowerNode` serves it to clients.
  *
  * @example
  * ```ts
@@ -75,7 +78,7 @@ export class StreamFollower {
   readonly #puller: Puller;
   readonly #onFailure: StreamFollowerOptions["onFailure"];
   readonly #listeners = new Set<() => void>();
-  /** One pause, resume or `reach` at a time. */
+  /** Lets only one `pause`, `resume`, `reach` or `close` run at a time. */
   readonly #control = new Mutex();
   #sources: readonly CommitSource[];
   #run: { readonly stop: CancelSource; readonly ended: Promise<void> } | undefined;
@@ -130,7 +133,7 @@ export class StreamFollower {
     return this.#data.state.path;
   }
 
-  /** It only reads. A copy replaces it. */
+  /** The read-only engine on the store. Installing a copy replaces it. */
   get engine(): DatabaseEngine {
     return this.#data.engine;
   }
@@ -172,8 +175,9 @@ export class StreamFollower {
   }
 
   /**
-   * The most that the data may be behind the primary. It counts from the last question that a source has confirmed. A backup
-   * target confirms nothing, so there it counts from the newest commit, by the primary's clock.
+   * An upper bound on how far the data are behind the primary. It is the time since the reader asked the last question
+   * that a source confirmed. A backup target confirms nothing, so a reader of a target counts from the timestamp of its
+   * newest commit, which comes from the primary's clock.
    */
   get stalenessMs(): number {
     const { clock } = this.#environment;
@@ -214,7 +218,9 @@ export class StreamFollower {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Replaces the sources. Of those with a known name it keeps the ones that it has, and their connections. */
+  /**
+   * Replaces the sources. If a new source has the name of a present one, the present one is kept, with its connection.
+   */
   setSources(sources: readonly CommitSource[]): void {
     const before = this.#sources;
     this.#sources = sources.map(
@@ -228,7 +234,11 @@ export class StreamFollower {
     for (const each of dropped) void each.close();
   }
 
-  /** Stops applying, and makes the store durable at its position. It still feeds others. @throws {KvsError} of the disk. */
+  /**
+   * Stops applying commits, and makes the store durable at its position. Other readers can still pull from it.
+   *
+   * @throws {KvsError} errors of the disk.
+   */
   pause(): Promise<Position> {
     this.#run?.stop.cancel();
     return this.#control.run(async () => {
@@ -250,7 +260,8 @@ export class StreamFollower {
    * Applies the commits up to exactly this one, from these sources, and pauses there durably. It tries until it is canceled,
    * or `pause` is called. The caller closes the sources.
    *
-   * @param goal A position is one that some source has already. The follower then ignores the sources that lack it.
+   * @param goal A timestamp, or a position that some source has already reached. With a position, the reader ignores
+   *   the sources that have not reached it.
    * @throws {KvsError} `CANCELED`, or the reason of the signal; errors of the disk.
    */
   reach(
@@ -280,7 +291,7 @@ export class StreamFollower {
     if (!(await this.waitForVersion(timestamp, { signal }))) throw closed();
   }
 
-  /** As `untilApplied`. @returns False if the time has passed, or the follower has closed. */
+  /** As `untilApplied`. @returns False if the time has passed, or the stream reader has closed. */
   async waitForVersion(
     timestamp: Timestamp,
     limits: { readonly timeoutMs?: number; readonly signal?: CancelSignal | undefined },
@@ -299,9 +310,9 @@ export class StreamFollower {
   }
 
   /**
-   * Lets the next copy replace data that are no ancestor of the source's. A restart forgets the permission.
+   * Lets the next copy replace data that are not an ancestor of the source's. The permission is kept only in memory.
    *
-   * @param timeline The source's history must have it. Default: any source will do.
+   * @param timeline The permission applies only to a source whose timelines include this one. Default: any source.
    */
   discardDiverged(timeline?: string): void {
     this.#puller.mayDiscard = true;
@@ -309,7 +320,7 @@ export class StreamFollower {
     if (this.#puller.progress.state !== "copying") this.#puller.restart();
   }
 
-  /** This follower as the source of others. */
+  /** Returns this reader as the origin of a commit stream for other readers. */
   origin(admits: FeedOrigin["admits"]): FeedOrigin {
     const [data, puller, watch] = [this.#data, this.#puller, this.watch];
     return {

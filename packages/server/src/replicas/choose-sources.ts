@@ -1,5 +1,5 @@
 /**
- * Decides which node feeds which read replica.
+ * Chooses the source of each read replica: the node whose commit stream the replica reads.
  *
  *   a region with a member            a region without one
  *   member ──▶ replica                member ══(remote link)══▶ relay ──▶ replica
@@ -7,8 +7,8 @@
  *
  * 1. In a region, at most one replica that reports has a source in another region. So a link carries each write once.
  * 2. A replica keeps its source while that works.
- * 3. The source of a relay is a member. A relay checks that itself before it feeds anybody, so that no cycle forms while
- *    some replicas have heard of a change and others have not.
+ * 3. The source of a relay is a member. A relay checks that itself before it serves another replica, so that no cycle
+ *    forms while some replicas have heard of a change and others have not.
  *
  * Nodes without a region count as one region.
  */
@@ -51,7 +51,7 @@ export function chooseSources(
   return sources;
 }
 
-/** Prefers the replica's zone, then a member that does not lead, then the one that feeds the fewest. */
+/** Prefers the replica's zone, then a member that does not lead, then the member that serves the fewest replicas. */
 function nearSource(
   replica: FedReplica,
   near: readonly FeedingMember[],
@@ -84,8 +84,8 @@ function keptOrNext(
 }
 
 /**
- * The followers of a stuck relay are stuck too, so their reports do not tell which would do better. They take turns,
- * beginning after the relay.
+ * Keeps the region's relay unless it is stuck. The replicas behind a stuck relay are stuck too, so their reports do not
+ * show which would do better. They take turns, beginning with the one after the relay.
  */
 function chooseRelay(
   replicas: readonly FedReplica[],

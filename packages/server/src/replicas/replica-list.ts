@@ -15,7 +15,7 @@ export interface ReplicaRecord extends Omit<ReadReplicaStatus, "source" | "lagMs
 }
 
 export interface ReplicaEntry extends ReplicaRecord {
-  /** The name of the member or replica that feeds it; "" while it may not be fed. */
+  /** The name of the member or replica whose commit stream it reads, or "" while it may read none. */
   readonly source: string;
   /** Whether clients are told of it. */
   readonly isReady: boolean;
@@ -38,7 +38,11 @@ export function replicaListOf(rows: ClusterRows, history: () => History): Replic
   return list !== undefined && list.timeline === history().at(-1)?.id ? list : NONE;
 }
 
-/** Whether a node is a registered replica that may be fed. @param secret Its attempt; `undefined` if its certificate has proven its name. */
+/**
+ * Whether a node is a registered replica that may read a commit stream.
+ *
+ * @param secret The node's `attempt`, or `undefined` if its certificate has proven its name.
+ */
 export function listsReplica(list: ReplicaList, name: string, secret: string | undefined): boolean {
   const entry = list.replicas.find((each) => each.name === name);
   if (entry === undefined || entry.source === "") return false;

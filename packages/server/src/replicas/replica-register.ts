@@ -34,7 +34,7 @@ export interface ReplicaRegisterDependencies {
   readonly isSharedToken: (token: string) => boolean;
   readonly rows: ClusterRows;
   readonly history: () => History;
-  /** Gives the cluster a history unless it has one. */
+  /** Begins the cluster's first timeline, unless it has one. */
   readonly beginHistory: () => Promise<void>;
   /** The format of the cluster's data. */
   readonly format: () => number;
@@ -131,7 +131,8 @@ export class ReplicaRegister {
     const { name, address, attempt } = record;
     const isShared = this.#deps.isSharedToken(token ?? "");
     if (history().length === 0) {
-      // Without a history there is no permit. A stranger must not make the cluster begin one.
+      // Without a timeline there can be no permit. The token is checked first, so that a stranger cannot make the
+      // cluster begin a timeline.
       if (!token) throw tokenNeeded(name);
       if (!isShared) await book.change((change) => findToken(environment, change, token));
       await beginHistory();

@@ -39,7 +39,9 @@ import {
 
 /** Pause between two checks of the replicas. */
 const LOOK_MS = 250;
-/** After so long without a report or heartbeat, a node feeds nobody any more, and clients are no longer told of a replica. */
+/**
+ * After this long without a report or heartbeat, a node is not used as a source, and clients are not told of a replica.
+ */
 const SILENT_MS: number = 3.5 * REPORT_MS;
 /** A replica that is silent for so long leaves the list. Most restarts are over sooner. */
 const EXPIRY_MS = 60_000;
@@ -117,7 +119,8 @@ interface Heard {
 
 /**
  * What a member does for read replicas. Every member lists them. The leader takes their reports, and commits only what
- * has changed: who is ready, who feeds whom, and who has expired. Without replicas it has no timer.
+ * has changed: which replicas are ready, which have expired, and the source of each. Without replicas the service runs
+ * no timer.
  */
 export class ReplicaService {
   readonly #deps: ReplicaServiceDependencies;

@@ -5,9 +5,9 @@ import { serverError } from "../base/server-error.ts";
 export interface ClusterOptions {
   /** Which of the nodes this one is. */
   readonly nodeName: string;
-  /** Whether a node that is alone takes this name although its data have another. Default: false. */
+  /** If true, a single node takes `nodeName` even though its data directory has another name. Default: false. */
   readonly isRenamed?: boolean;
-  /** All nodes, this one among them; every node is told the same. */
+  /** All nodes, including this one. Every node must be given the same list. */
   readonly nodes: readonly ClusterNode[];
 }
 

@@ -2,10 +2,11 @@ import { type DocumentValue } from "@kvs/codec";
 import { type FollowedKey } from "@kvs/query/engine";
 
 /**
- * The rows of the cluster's database whose keys are texts, in memory. A row changes here just before it does in the store.
+ * An in-memory copy of the rows of the cluster's database that have text keys. A row changes here just before it
+ * changes in the store.
  *
- * `KeyFollower` misses a batch that also writes a value with a time to live. Joins do that to the member list, so read that
- * list from the store.
+ * The copy is fed by `KeyFollower`, which misses a batch that also writes a value with a time to live. A join writes
+ * the member list in such a batch, so read the member list from the store, not from here.
  */
 export class ClusterRows {
   #rows = new Map<string, DocumentValue | undefined>();
@@ -15,13 +16,16 @@ export class ClusterRows {
     return this.#rows.get(key);
   }
 
-  /** Calls `listener` within the change, until the returned function is called. It must not use the store. */
+  /**
+   * Calls `listener` synchronously on each change, until the returned function is called. The listener must not use the
+   * store.
+   */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Takes the rows of another store. */
+  /** Replaces all rows by those of another store, such as an installed snapshot. */
   replace(rows: readonly FollowedKey[]): void {
     this.#rows = new Map();
     this.take(rows);

@@ -27,9 +27,9 @@ export type CommandNumber = Pick<NumberedWrite, "session" | "sequence" | "floor"
  *   command = 1 term timestamp batch                           of no session
  *           | 2 term timestamp session sequence distance batch   of a session
  *
- * All but the format (1 byte) and the batch are varints; `distance` is from the session's floor to the
- * sequence. The batch is one of `@kvs/txn` (docs/formats/batch.md), or empty: then the command changes
- * sessions only. Format: docs/formats/command.md.
+ * The format takes one byte, and all other fields before the batch are varints. `distance` is the sequence minus the
+ * session's floor. The batch is in the format of `@kvs/txn` (docs/formats/batch.md). A command with an empty batch
+ * changes only the session table. Format: docs/formats/command.md.
  */
 export interface Command extends CommandHead, CommandNumber {
   /** A view of the command's bytes. */
@@ -45,7 +45,10 @@ export const COMMAND_HEAD_BYTES_MAX = 41;
 /** A batch that changes nothing. */
 export const NO_BATCH: Uint8Array = new Uint8Array(0);
 
-/** Encodes commands into shared memory, because each is soon copied into a larger buffer. */
+/**
+ * Encodes commands into slabs that many commands share. That is cheap, and each command is soon copied into a larger
+ * buffer.
+ */
 export class CommandEncoder {
   readonly #memory = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);
 

@@ -4,15 +4,17 @@ import { BatchReader, MAIN_TREE } from "@kvs/txn";
 import { decodeCommand } from "./command.ts";
 import { CLUSTER_DATABASE } from "./membership-store.ts";
 
-/** Rows of indexes and of expiry name no database. After this many of them, a command stays plain. */
+/** The most rows that are examined to find the database. Rows of indexes and of expiry do not name one. */
 const ROWS_MAX = 4096;
 
 /**
- * Whether a command is one write of one client into a database of users, and so may be compressed. A command without a
- * number may mix the keys of many callers, as the removal of expired values does. The cluster's own database has the
- * secrets of accounts beside their names.
+ * Whether a command may be compressed on its way to other nodes. The compressed length could reveal one party's data to
+ * another whose data are compressed with them. So only one client's write to a user's database qualifies. A command
+ * without a number may mix the keys of many callers, as the removal of expired values does. The cluster's own database
+ * holds the secrets of accounts beside their names.
  *
- * @param engine The leader's. It knows the collections that it has used; a command about another one stays plain.
+ * @param engine The leader's engine. It knows only the collections that it has used, so a command about any other
+ *   collection is not compressed.
  */
 export function isCompressibleCommand(
   command: Uint8Array,

@@ -6,11 +6,17 @@ import { KeyRing, type Store, type StoreOptions } from "@kvs/txn";
 import { type NodeFile } from "./node-file.ts";
 import { type StoreMachine } from "./store-machine.ts";
 
-/** The only group so far: the data. */
+/** The id of the Raft group that replicates the data. There is no other group. */
 export const DATA_GROUP = 1;
-/** A new replicated store counts its timestamps from 0; those of a single server are times, and larger. */
+/**
+ * A store with a timestamp below this has no data. A new replicated store counts from 0, whereas the timestamp of a
+ * real commit comes from the clock and is far larger.
+ */
 const FRESH_TS = 4096;
-/** A log that fills less of a segment is replayed in about the time that it takes to drop it. */
+/**
+ * A log shorter than this share of a segment is not dropped on close, because replaying it takes about as long as
+ * dropping it.
+ */
 const DROPPED_FROM_SHARE = 1 / 16;
 
 /**
@@ -27,11 +33,13 @@ export async function openLog(
   const groupLog = await log.group(DATA_GROUP, { incoming });
   const { lastIndex, hardState, base } = groupLog.image();
   const isNew = lastIndex === 0 && hardState.term === 0;
-  // Of a promoted standby, only a store that ends at the fork has the first data.
+  // After a promotion, only a store that ends exactly at the fork may count as the start of the log. A node that lags
+  // keeps an empty log, so it cannot be elected, and gets a snapshot.
   const forkTs = file.site?.promotion?.forkTs;
   const hasFirstData = forkTs === undefined ? hasOwnData(store) : store.publishedTs === forkTs;
   if (!isNew || incoming.length === 0 || !hasFirstData) return groupLog;
-  await machine.saveSessions(); // their file tells that the log does not have every write
+  // The existence of the session file shows that the log does not hold every write.
+  await machine.saveSessions();
   const point = { index: 1, term: 1, configuration: base.configuration };
   groupLog.write({
     hardState: { term: 1, votedFor: 0, commitIndex: 1 },
@@ -57,7 +65,7 @@ export async function logKeys(
   return { keys: ring ?? (await KeyRing.create(environment, options)) };
 }
 
-/** Whether a store has data from before it followed a log. */
+/** Whether a store holds any commit. If the Raft log is new, those commits were made before the log began. */
 export function hasOwnData({ publishedTs }: Store): boolean {
   return publishedTs >= FRESH_TS;
 }

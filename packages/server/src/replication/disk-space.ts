@@ -14,7 +14,7 @@ const ENTRY_BYTES = 256;
 const COPIES = 5;
 /** How often free space is checked while there is plenty. Otherwise it is checked for each write that needs some. */
 const LOOK_MS = 250;
-/** Plenty is more than the logs and the page file can grow between two checks. */
+/** Free space counts as plenty if it exceeds what the logs and the page file can grow by between two checks. */
 const PLENTY_BYTES: number = 512 << 20;
 const PLENTY_SEGMENTS = 8;
 /** Pause between two attempts to truncate the logs while writes are refused. */
@@ -23,7 +23,10 @@ const CLEAR_UP_MS = 5000;
 const PATIENCE_MS = 2000;
 /** Pause between two transfers of leadership, which would otherwise circle when all disks are full. */
 const GIVE_WAY_MS = 60_000;
-/** The cluster's log is truncated up to the saved sessions, and truncating saves them: so it takes two rounds. */
+/**
+ * Freeing the Raft log takes two truncations. A truncation stops at the point of the saved session table, and only then
+ * starts a new save.
+ */
 const CUTS = 2;
 const CUT_MS = 50;
 
@@ -111,15 +114,15 @@ export class DiskSpace extends ManyFields {
     return !this.#waiting.isHeld && this.#hasSpace(batch);
   }
 
-  /** Takes the space that was just found. */
+  /** Takes space without a check. Call it in the turn in which `canTake` returned true. */
   take(bytes: number): void {
     this.#pendingBytes += bytes;
     this.#recentBytes += bytes;
   }
 
   /**
-   * As `tryTake`, but waits for space and then calls `propose`. Batches wait one behind the other: what was validated
-   * against the writes before it must not be overtaken by a smaller one.
+   * Like `tryTake`, but waits for space and then calls `propose`. Batches wait in order. A small batch must not
+   * overtake a larger one, because each was validated against the writes before it.
    *
    * @throws {KvsError} `DISK_FULL` (retryable, outcome none).
    */
@@ -145,7 +148,8 @@ export class DiskSpace extends ManyFields {
     const { store, log } = this.#deps;
     const missing = log.missingBytes(bytes) + store().replicated.missingBytes(bytes);
     if (missing === 0) return true;
-    void this.#look(); // for the next ones
+    // Refresh the figure of free space for later entries.
+    void this.#look();
     if (missing + MARGIN_BYTES <= this.#freeBytes) return true;
     this.#noteFull();
     if (this.#mayClearUp) void this.#clearUp();
@@ -208,7 +212,7 @@ export class DiskSpace extends ManyFields {
     return log.missingBytes(bytes, { urgent }) + replicated.missingBytes(this.#pendingBytes, batch);
   }
 
-  /** Whether so much is free that nothing has to be counted. */
+  /** Whether so much space is free that the exact need of a write does not have to be computed. */
   #isPlenty(bytes: number): boolean {
     if (this.#deps.environment.clock.monotonicMs() - this.#lookedMs > LOOK_MS) void this.#look();
     const taken = COPIES * (this.#recentBytes + this.#pendingBytes + bytes);
@@ -235,7 +239,8 @@ export class DiskSpace extends ManyFields {
     try {
       this.#freeBytes = (await environment.disk.space(path)).freeBytes;
     } catch {
-      this.#freeBytes = Infinity; // not known: the log and the store find out
+      // The free space is unknown, so admit writes. The log and the store will notice a full disk themselves.
+      this.#freeBytes = Infinity;
     }
   }
 
@@ -269,7 +274,10 @@ export class DiskSpace extends ManyFields {
     return this.#clearing;
   }
 
-  /** Returns whether another node leads. */
+  /**
+   * Tries to hand leadership to another node, at most once in `GIVE_WAY_MS`. Returns true if this node has stopped
+   * leading.
+   */
   async #giveWay(): Promise<boolean> {
     const nowMs = this.#deps.environment.clock.monotonicMs();
     if (this.#isClosed || nowMs - this.#gaveWayMs < GIVE_WAY_MS) return false;

@@ -9,21 +9,21 @@ import { HISTORY_KEY } from "./timelines.ts";
 /** The fence's row in the cluster's database. */
 export const FENCE_KEY = "fence";
 
-/** The last commit of a timeline. Format: docs/formats/standby.md. */
+/** The row that a fence writes. Its commit is the last one of its timeline. Format: docs/formats/standby.md. */
 export type FenceRow = {
-  /** The timeline that it ends. Any later timeline lifts it, also that of a restore. */
+  /** The id of the timeline that the fence ends. Any later timeline lifts the fence, even one that a restore begins. */
   readonly timeline: string;
-  /** The commit before it. */
+  /** The timestamp of the last commit before the fence. */
   readonly previousTs: Timestamp;
-  /** The data directories of the standby that may be promoted. None if the cluster has fenced itself. */
+  /** The disk ids of the standby that may be promoted. The list is empty if the cluster has fenced itself. */
   readonly disks: readonly string[];
-  /** If the cluster has fenced itself: the last commit that the other site has. */
+  /** Set if the cluster has fenced itself: the last commit that it shares with the other site. */
   readonly forkTs?: Timestamp;
   /** The members with data, which become the nodes of a standby. */
   readonly members: readonly NodeRecord[];
 };
 
-/** The fence that ends the newest timeline of a store. */
+/** Returns the row if it fences the store's newest timeline. A fence of an earlier timeline has been lifted. */
 export function fenceIn(row: unknown, history: History): FenceRow | undefined {
   const fence = row as FenceRow | undefined;
   return fence !== undefined && fence.timeline === history.at(-1)?.id ? fence : undefined;
@@ -39,11 +39,12 @@ export interface FenceDependencies {
 }
 
 /**
- * Says whether a node of a cluster refuses writes and linearizable reads, because another site is the primary or is about to
- * be. That holds while the fence row is committed or being proposed, and as soon as the node has seen a fork.
+ * Says whether a node of a cluster must refuse writes and linearizable reads, because another site is the primary or is
+ * about to be. The fence is raised in three cases: the fence row is being proposed, the row is committed, or the node
+ * has seen that the other site's timelines supersede its own.
  */
 export class Fence {
-  /** Each commit reads it, so it is kept up to date and not computed. */
+  /** Every commit reads this flag, so it is a field that is kept up to date, not a getter. */
   isRaised = false;
   onChange: (() => void) | undefined;
   readonly #deps: FenceDependencies;
@@ -66,13 +67,16 @@ export class Fence {
     return supersedes(this.#otherHistory ?? [], this.#deps.history());
   }
 
-  /** The history of the other site when it last answered. */
+  /** Records the timelines that the other site reported in its latest answer. */
   set otherHistory(history: History) {
     this.#otherHistory = history;
     this.#update();
   }
 
-  /** Keeps the fence raised while `commit` runs. It must leave no proposal undecided while this node still leads. */
+  /**
+   * Keeps the fence raised while `commit` runs, so that no write gets in behind the fence row. When `commit` returns or
+   * throws, its proposal must be decided, or this node must have stopped leading.
+   */
   async whileProposing(commit: () => Promise<void>): Promise<void> {
     assert(!this.#isProposed, "one fence is proposed at a time");
     this.#isProposed = true;

@@ -22,8 +22,8 @@ export interface FormatGateDependencies {
 }
 
 /**
- * Turns features on that an earlier release would break or ignore, once no member can be of such a release any
- * more. Heartbeats carry what is asked here:
+ * Turns on a feature that an earlier release would break or ignore, once no member can run such a release again. The
+ * questions and answers travel in Raft's heartbeats:
  *
  *   leader                                             every other member
  *   all know the format? ◀─────────────────────────── answers: the newest format that its program knows
@@ -37,10 +37,10 @@ export interface FormatGateDependencies {
  * 2. The entry is written in the transaction that reads the member list. A node that joins later is checked as it
  *    joins.
  * 3. No step is undone. A crash or a change of leader in between is harmless: the next call continues.
- * 4. A cluster that this program has founded has no earlier release to go back to. It takes these steps as soon as it has
- *    several members, so that no feature's first use needs a node that is down.
- * 5. A running read replica of an older release keeps a feature off too. A silent one is not waited for: no write depends
- *    on it, and it stops by itself at a format that it does not know.
+ * 4. A cluster that this program founded has no earlier release to go back to. It takes these steps as soon as it has
+ *    several members, so that the first use of a feature does not depend on a node that may be down by then.
+ * 5. A running read replica of an older release also keeps a feature off. The gate does not wait for a silent replica.
+ *    No write depends on that replica, and it stops by itself when it meets a format that it does not know.
  */
 export class FormatGate {
   /** Gives the running read replicas whose program does not know a format. They would stop following at it. */
@@ -51,11 +51,11 @@ export class FormatGate {
   /** The format that the log has turned on, permanently. */
   #enabled = FIRST_FORMAT;
   /**
-   * The members that have not answered since a request first waited for them. Later requests do not wait for them anew: each
-   * would take `SILENT_MS`, one after the other.
+   * The members that have not answered since some request first waited for them. Later requests count from that time.
+   * Otherwise each queued request would wait a full `SILENT_MS`, one after the other.
    */
   readonly #silences = new Map<NodeId, Silence>();
-  /** The last refusal in the log. A busy application meets the same one with every write. */
+  /** The refusal that was logged last. It is not logged again, because a busy application meets it with every write. */
   #logged = "";
 
   constructor(deps: FormatGateDependencies) {
@@ -84,7 +84,7 @@ export class FormatGate {
     });
   }
 
-  /** As `LocalReplica.isKnownToAll`. It turns nothing on, so the way back stays open. */
+  /** As `LocalReplica.isKnownToAll`. It turns nothing on, so the cluster can still be downgraded. */
   isKnownToAll({ format }: Feature): boolean | undefined {
     const { file, roster } = this.#deps;
     if (file.format >= format) return true; // it was raised after all had reported that they know it
@@ -94,7 +94,10 @@ export class FormatGate {
     return unready.length === 0 || undefined;
   }
 
-  /** Takes the next step towards the format with which the cluster was founded, if it can without waiting. Called now and then on the leader. */
+  /**
+   * Takes the next step towards the format of the program that founded the cluster (rule 4), without waiting for any
+   * member. The leader calls it periodically.
+   */
   async raiseNewCluster(): Promise<void> {
     const { book, file, roster } = this.#deps;
     const format = Math.min(file.foundingFormat ?? 0, this.#newest);
@@ -103,7 +106,8 @@ export class FormatGate {
     if (format <= this.#enabled) return;
     const unready = this.#membersBelow(format, roster.members, ({ newest }) => newest);
     unready.push(...this.#replicasBelow(format));
-    // With a member of an earlier release, the way back stays open as in a cluster that was upgraded.
+    // A member of an earlier release has joined. Stop raising the format unasked, so that the cluster can be downgraded
+    // like one that was upgraded.
     if (unready.some((member) => isTooOld(member, format))) return file.forgetFoundingFormat();
     if (unready.length > 0) return;
     await this.#raise(format);
@@ -123,7 +127,7 @@ export class FormatGate {
     environment.trace.event("info", "server.cluster", "a feature is on", { ...feature });
   }
 
-  /** A follower raises its data to the format of its leader's. Called now and then. */
+  /** On a follower, raises the data format to the leader's. It is called periodically. */
   async follow(): Promise<void> {
     const { node, file } = this.#deps;
     const { leaderFormat, role } = node.core.state;
@@ -153,7 +157,9 @@ export class FormatGate {
     const { clock } = environment;
     const { term } = node.core;
     const startMs = clock.monotonicMs();
-    const since = node.core.state.leading?.round ?? 0; // an earlier report may be from an older release
+    // Only answers to later heartbeats count, because a member may have restarted with another release since its last
+    // one.
+    const since = node.core.state.leading?.round ?? 0;
     for (;;) {
       if (node.role !== "leader" || node.core.term !== term)
         throw notLeader(roster.hint(node.leader));
@@ -169,7 +175,12 @@ export class FormatGate {
     }
   }
 
-  /** @param wait Stands for the member's silence, unless an earlier one still lasts. */
+  /**
+   * Returns since when a member has been silent.
+   *
+   * @param wait The current request's wait. It is recorded as the start of the silence, unless an earlier silence still
+   *   lasts.
+   */
   #silentSinceMs(id: NodeId, wait: Silence): number {
     const earlier = this.#silences.get(id);
     const lasts = earlier?.term === wait.term && this.#formatsOf(id, earlier.round).newest === 0;
@@ -219,13 +230,16 @@ export class FormatGate {
   }
 }
 
-/** 0: not known yet. */
+/**
+ * The newest format that a member's program knows, and the format of its data. Both are 0 until the member has
+ * answered.
+ */
 interface Formats {
   readonly newest: number;
   readonly current: number;
 }
 
-/** A member has not answered any round of heartbeats after this one. */
+/** A member has answered no round of heartbeats after `round` in `term`. The wait for it began at `sinceMs`. */
 interface Silence {
   readonly term: number;
   readonly round: number;

@@ -2,10 +2,10 @@
  * How several nodes found a cluster. Every founder is told the same list of nodes, and the cluster begins only
  * when each of them has said that it holds no data.
  *
- * A node whose disk was lost, or is not mounted, looks like a new one. If it went on as the member that it was,
- * it would vote a second time where it had voted, and help to decide without the entries that it had
- * acknowledged: answered writes would be lost. Asking the others once, at the start, is not enough, for after a
- * power cut none of them may be up yet.
+ * A node whose disk was lost, or is not mounted, looks like a new node. It must not go on as the member that it was.
+ * Say A and B have acknowledged a write that C lacks. B loses its disk, restarts empty, and votes for C. Then C leads
+ * without the write, and the write is lost. B could also vote twice in one term. Asking the others once at the start is
+ * not enough, because after a power cut none of them may be up yet.
  *
  *   empty ──draws a disk id──▶ waiting ──all founders know the same disk ids──▶ member, for good
  *                                 │
@@ -13,15 +13,17 @@
  *
  * While a founder waits, it neither sends Raft messages nor receives them.
  *
- * 1. The disk id is on disk before any other node sees it. So a directory has one id, and a lost one's never returns.
- * 2. A founder becomes a member when every other founder has answered in one round, and all of them know the
- *    disk ids that this one already knew before the round. Two founders cannot do so with different
- *    ids: each of them would first have had to tell the other one's ids.
- * 3. A founder also becomes a member when another one has, with this founder's disk id among those it keeps.
- * 4. If a member keeps another disk id of this node, this node had another disk, and may have voted with it.
+ * 1. A disk id is saved before any other node sees it. So a directory has only one id, and the id of a lost directory
+ *    never returns.
+ * 2. A founder becomes a member when all other founders have answered in one round, and each of them reports the same
+ *    disk ids that this founder knew before the round. So two founders cannot become members with different lists of
+ *    ids, because each would first have had to report the other's list.
+ * 3. A founder also becomes a member when another founder has become one, and lists this founder's disk id.
+ * 4. If a member lists another disk id for this node, then this node had another disk, and may have voted with it. The
+ *    node is refused.
  *
- * Nodes of earlier programs have no disk ids and become members at once. They tell whether the cluster has ever
- * sent entries to this node.
+ * Nodes of earlier releases have no disk ids, and become members at once. Their status still shows whether the cluster
+ * has ever sent entries to this node.
  *
  * A majority of founders is not enough, because two nodes cannot know whether the third has data. A flag for the first start,
  * like etcd's `--initial-cluster-state`, tends to stay set. A refused node never rejoins by itself: its disk is usually just
@@ -46,7 +48,7 @@ const ROUND_MS_MIN = 20;
 const ROUND_MS_MAX = 500;
 /** After this time a founder logs which nodes it is waiting for. */
 const PATIENCE_MS = 3000;
-/** Stands for a founder of an earlier program that holds no data. */
+/** The disk id that is listed for a founder of an earlier release that holds no data. */
 const NO_DISK_ID = "";
 
 /** The node that asks, and its disk. */
@@ -59,11 +61,14 @@ interface Self {
 
 /** What the answers of the other founders mean for this one. */
 type Verdict =
-  /** The cluster has begun, with this node. The founders are unknown if only earlier programs could tell. */
+  /**
+   * The cluster has begun, and this node is a member. `founders` is unknown if only nodes of earlier releases have
+   * answered.
+   */
   | { readonly type: "member"; readonly founders: readonly Founder[] | undefined }
   /** The cluster has begun, and knows this node with another disk, or took it out. */
   | { readonly type: "lost" }
-  /** Nobody who answered is a member yet. `founders` are those who did, and this node. */
+  /** No node that answered is a member yet. `founders` lists those nodes and this one. */
   | { readonly type: "waiting"; readonly founders: readonly Founder[] };
 
 /** Keyed by the node that was asked. Another node may have answered, because addresses get reassigned. */
@@ -86,7 +91,7 @@ export interface FoundingDependencies {
 export class Founding {
   readonly #deps: FoundingDependencies;
   readonly #beganMs: number;
-  /** The founders found in the last round, as the others are told. */
+  /** The founders that the last round found. This node reports them to the others. */
   #known: readonly Founder[] = [];
   #delayMs = ROUND_MS_MIN;
   #timer: Timer | undefined;
@@ -100,7 +105,7 @@ export class Founding {
     if (deps.file.isFounding) this.#schedule();
   }
 
-  /** What this node tells the others; `undefined` if it was not there when the cluster began. */
+  /** What this node reports to the other founders, or `undefined` if it has no disk id. */
   get record(): FoundingRecord | undefined {
     const { diskId, founders } = this.#deps.file;
     if (diskId === undefined) return undefined;
@@ -145,7 +150,7 @@ export class Founding {
     this.#schedule();
   }
 
-  /** The disk comes first: as soon as the node is a member it may vote. */
+  /** Saves the founders before the node becomes a member, because from then on it may vote. */
   async #end(founders: readonly Founder[] | undefined): Promise<void> {
     const { environment, file, founded } = this.#deps;
     await file.setFounders(founders);
@@ -244,7 +249,7 @@ function foundersIn(
     .toSorted((a, b) => a.id - b.id);
 }
 
-/** Whether a node knows that the cluster began with another disk of the one that asks, or without it. */
+/** Whether a status shows that the cluster began without the asking node, or with another disk of that node. */
 function remembersAnother(status: ClusterStatus, { nodeId, diskId }: Self): boolean {
   const { founding, members } = status;
   const member = members.find(({ id }) => id === nodeId);
@@ -254,7 +259,7 @@ function remembersAnother(status: ClusterStatus, { nodeId, diskId }: Self): bool
   return founding.isDone && founder?.diskId !== diskId;
 }
 
-/** Whether the others know the same founders. Earlier programs do not say. */
+/** Whether all other nodes report the same founders. Nodes of earlier releases report none, and count as agreeing. */
 function doAllKnow(answers: Answers, founders: readonly Founder[]): boolean {
   return [...answers.values()].every(({ founding }) => {
     return founding === undefined || areEqual(founding.founders, founders);
@@ -262,8 +267,9 @@ function doAllKnow(answers: Answers, founders: readonly Founder[]): boolean {
 }
 
 /**
- * A number for the disks with which a cluster began; 0 if they are not known. Clusters whose nodes have the same names
- * have the same id, and where addresses are given out anew, one might take the other's nodes for its own.
+ * Returns a checksum of the disks with which a cluster began, or 0 if they are unknown. It tells apart two clusters
+ * whose nodes have the same names, and which therefore have the same id. Where addresses are reassigned, one could
+ * otherwise take the other's nodes for its own.
  */
 export function originOf(founders: readonly Founder[] | undefined): number {
   if (founders === undefined) return 0;

@@ -3,12 +3,12 @@ import { type RawEntry } from "@kvs/protocol";
 
 type Found = RawEntry | undefined;
 
-/** Reads a key into bytes of its own. */
+/** Reads a key, and returns a copy of its value that stays valid while the get waits. */
 export type Get = () => Found | Promise<Found>;
 
-/** More gets take longer than a round of heartbeats, whose answers would then wait for them. */
+/** The most gets that a round reads ahead. More would take longer than the heartbeats do, and so delay the answers. */
 const AHEAD_GETS_MAX = 64;
-/** Values that wait for their confirmation. The one that exceeds this is the last. */
+/** A round stops reading ahead once the values that it holds exceed this size. */
 const AHEAD_BYTES_MAX: number = 256 << 10;
 
 export interface GetRoundsDependencies {
@@ -29,20 +29,21 @@ interface WaitingGet {
 interface Round {
   readonly confirmed: Promise<number>;
   readonly gets: WaitingGet[];
-  /** What the first of them have found, in a state that had applied `aheadIndex`. */
+  /** The results of the first gets, read ahead when the state had applied `aheadIndex`. */
   readonly ahead: (Found | Promise<Found>)[];
   aheadIndex: number;
   isOver: boolean;
 }
 
 /**
- * Lets a leader read keys while its followers confirm that it leads, in place of afterwards.
+ * Lets a leader read keys while its followers confirm that it still leads, instead of after the confirmation.
  *
  * 1. No get is answered before its read index is confirmed.
- * 2. What was read ahead counts only if the state had applied that index. It then had every write that was acknowledged
- *    before the get began, which is all that waiting would ensure. Otherwise the key is read again.
- * 3. A round reads ahead only if no other waits. The answers of that one would be delayed, and a leader that is cut off
- *    would hold ever more values.
+ * 2. A value that was read ahead is used only if the state had already applied the read index. The state then had every
+ *    write that was acknowledged before the get began, which is all that waiting would ensure. Otherwise the key is
+ *    read again.
+ * 3. A round reads ahead only if no earlier round is waiting. Otherwise it would delay the answers of that round, and a
+ *    leader that is cut off would hold more and more values.
  *
  * With 64 callers this gives 1.22 times the rate. Reading all keys of every round ahead lowered it to 0.91 with 512 callers.
  */
@@ -65,7 +66,7 @@ export class GetRounds {
   #begin(confirmed: Promise<number>): Round {
     const round: Round = { confirmed, gets: [], ahead: [], aheadIndex: -1, isOver: false };
     this.#latest = round;
-    // Behind Raft's turn, which sends the heartbeats.
+    // Read only after Raft's turn, so that the heartbeats are sent first.
     if (this.#openCount++ === 0) this.#deps.budget.defer(() => this.#readAhead(round));
     confirmed.then(
       (index) => this.#answer(round, index),
@@ -85,7 +86,8 @@ export class GetRounds {
     for (const { get } of round.gets) {
       const found = this.#read(get);
       round.ahead.push(found);
-      // Its length is not known yet. A failure is told with the answer, unless the key is read again.
+      // Stop at a get that has to wait, because its length is unknown. If it fails, the failure becomes its answer,
+      // unless the key is read again.
       if (found instanceof Promise) return void found.catch(() => undefined);
       bytes += found?.value.length ?? 0;
       if (bytes > AHEAD_BYTES_MAX || round.ahead.length === AHEAD_GETS_MAX) return;

@@ -69,7 +69,10 @@ function refuseFollower(file: NodeFile, path: string): void {
   throw serverError("SERVER_OTHER_NODE", message, { details: { path } });
 }
 
-/** Empties the directory of a founder that waited in vain and holds nothing: it is to join a cluster instead. */
+/**
+ * Empties the directory of a founder whose cluster never began, so that the node can join another cluster. It holds no
+ * data.
+ */
 async function clear(environment: Environment, file: NodeFile, path: string): Promise<void> {
   await removeTree(environment.disk, file.logPath);
   await removeStore(environment, path);
@@ -80,14 +83,17 @@ async function clear(environment: Environment, file: NodeFile, path: string): Pr
 export function knownNode(file: NodeFile, cluster: ClusterOptions, path: string): Identified {
   const { identity, members } = file;
   assert(identity !== undefined, "a node that is known has an identity");
-  // Without a list of several nodes there is nothing that could contradict.
+  // Only a list of several nodes can contradict the stored identity.
   if (cluster.nodes.length > 1) refuseOther({ identity, members }, cluster, path);
   const isRenamed = cluster.isRenamed === true && members.length === 1;
   if (!isRenamed) return { identity, members };
   return { identity, members: members.map((own) => ({ ...own, name: cluster.nodeName })) };
 }
 
-/** One of the founders of a cluster, who are all told the same list; or a cluster of one. */
+/**
+ * Derives a founder's identity from the list of nodes. All founders get the same list, so they derive the same ids. A
+ * single node draws a random cluster id.
+ */
 export function founder(environment: Environment, { nodeName, nodes }: ClusterOptions): Identified {
   const members = nodes.toSorted(byName).map(({ name, host, port }, at): NodeRecord => ({
     id: at + 1,
@@ -103,11 +109,12 @@ export function founder(environment: Environment, { nodeName, nodes }: ClusterOp
 
 /** A number that no other cluster has. */
 export function drawClusterId({ random }: Environment): number {
-  return 2 ** 32 + random.below(2 ** 20) * 2 ** 32 + random.nextUint32(); // those of lists are below 2^32
+  // An id that is derived from a list of nodes is below 2^32, so a random id never equals one.
+  return 2 ** 32 + random.below(2 ** 20) * 2 ** 32 + random.nextUint32();
 }
 
 /**
- * Joins a cluster, which says who the node is. After a crash in the middle the same call goes on.
+ * Joins a cluster, which assigns the node's identity. After a crash, a repeated call continues the same attempt.
  *
  * @throws {KvsError} `SERVER_HAS_DATA`: the directory already holds data; what `join.ask` throws.
  */
@@ -157,7 +164,8 @@ export async function whyStranger(
   if (answers.length > 0 && own.length === 0)
     return "belong to another cluster than the one to join";
   const isOut = own.some(({ role, members, nextId }) => {
-    const isNewer = node.self >= nextId; // than the list that the leader read last
+    // The node may have joined after the leader last read the member list.
+    const isNewer = node.self >= nextId;
     return role === "leader" && !isNewer && members.every(({ id }) => id !== node.self);
   });
   return isOut ? "are those of a node that was removed from the cluster" : undefined;
@@ -180,8 +188,9 @@ export function hasData(path: string): Error {
 }
 
 /**
- * The members may have changed since the list was written: then it names some that the node knows. After a
- * recovery the list is that of the former cluster.
+ * Refuses options that name another node or cluster than the data directory does. The list in the options may be older
+ * than the membership. So it is accepted if the cluster id was derived from it, or the former id before a recovery, or
+ * if it names only known members.
  */
 function refuseOther(found: Identified, { nodeName, nodes }: ClusterOptions, path: string): void {
   const { identity, members } = found;

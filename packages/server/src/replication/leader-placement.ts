@@ -16,7 +16,8 @@ export interface LeaderPlacementDependencies {
 /**
  * Hands leadership to a steady voter in the preferred region, if this leader is outside it and that voter agrees.
  *
- * 1. All leaders read the region from the same member list, and one inside it never hands over here.
+ * 1. Every leader reads the preferred region from the same member list, and a leader inside that region stays. So
+ *    leadership does not circle.
  * 2. A voter with a full disk declines, because it would only hand leadership on, or refuse writes.
  * 3. If leadership comes back anyway, the next attempt with that voter waits twice as long.
  *
@@ -35,7 +36,8 @@ export async function moveLeader(
   if (node.role !== "leader" || node.core.term !== term) return;
   const isThere = status?.clusterId === roster.clusterId && idOf(status) === id;
   if (!isThere || status.declinesLeadership === true) {
-    steady.restart(id); // another voter gets its turn
+    // The voter is not steady for a while, so the next check tries another one.
+    steady.restart(id);
     return;
   }
   const message = "leadership moves to the preferred region";

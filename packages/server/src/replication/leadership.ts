@@ -17,7 +17,7 @@ export interface LeadershipDependencies {
   readonly machine: StoreMachine;
   readonly diskSpace: DiskSpace;
   readonly fence: Fence;
-  /** The length of the cluster's history. */
+  /** The number of the cluster's timelines. */
   readonly timelineCount: () => number;
   /** The parts of an engine on the current store. */
   readonly engineParts: () => Promise<EngineDependencies>;
@@ -178,7 +178,7 @@ export class Leadership {
     return engine;
   }
 
-  /** At the end of the turn: the role changes within a step of Raft. */
+  /** Calls the listeners at the end of the turn, because the role changes in the middle of a step of Raft. */
   #tell(): void {
     for (const listener of this.#listeners) this.#deps.environment.clock.defer(listener);
   }

@@ -48,8 +48,8 @@ export function checkLocation(given: NodeLocation = {}): NodeLocation {
 }
 
 /**
- * The region that most members prefer; of several, the first in the alphabet. The leader's own setting cannot decide:
- * two nodes that prefer each other's region would pass leadership back and forth.
+ * Returns the region that most members prefer, and in a tie the first in alphabetical order. The leader's own setting
+ * cannot decide, because two nodes that prefer each other's region would pass leadership back and forth.
  */
 export function preferredRegionOf(members: readonly NodeLocation[]): string | undefined {
   const counts = new Map<string, number>();

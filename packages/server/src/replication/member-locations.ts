@@ -6,9 +6,14 @@ import { isSameLocation, locationOf } from "./location.ts";
 import { type MemberEntry, type MemberList } from "./membership-store.ts";
 import { type Roster } from "./roster.ts";
 
-/** The query of a `GET /cluster` that has the leader ask the member with this id where it is. Older releases ignore it. */
+/**
+ * The query of a `GET /cluster` that makes the leader ask the member with this id for its location. Older releases
+ * ignore it.
+ */
 const LOCATE = /^locate=(\d{1,15})$/;
-/** The pause between two calls on a leader doubles, because a leader of an older release never follows them. */
+/**
+ * The pause between two calls to the same leader doubles, because a leader of an older release never reacts to them.
+ */
 const CALL_PAUSE_MS_MIN = 1000;
 const CALL_PAUSE_MS_MAX = 30_000;
 

@@ -73,7 +73,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   const finder = openFinder(deps, quorum, [...told.values(), ...(join?.seeds ?? [])]);
   let address = told.get(cluster.nodeName);
   if (address !== undefined) roster.move(address);
-  /** A node alone may change its name, too: nobody else knows it. */
+  /** This node's entry as it should be. A single node may also change its name, because no other node knows it. */
   const self = (): { readonly name?: string; readonly address?: string } => ({
     ...(address !== undefined && { address }),
     ...(isRenamed(roster, cluster) && { name: cluster.nodeName }),

@@ -28,7 +28,7 @@ const LOOK_MS = 200;
 /** After this many checks without a leader, five seconds, a node asks whether it is still a member. */
 const LEADERLESS_LOOKS = 25;
 
-/** It asks so many members, voters first. */
+/** The most members that it asks. It asks voters first. */
 const ASKED_MAX = 9;
 
 /**
@@ -48,7 +48,7 @@ export interface MembershipReconcilerDependencies {
   readonly node: RaftNode;
   readonly roster: Roster;
   readonly book: MembershipStore;
-  /** The members as this node has them; `undefined` before there is a list. */
+  /** Reads this node's copy of the member list, or `undefined` before there is one. */
   readonly read: () => Promise<VersionedList | undefined>;
   readonly quorum: Quorum;
   readonly locations: MemberLocations;
@@ -211,7 +211,10 @@ export class MembershipReconciler {
     return true;
   }
 
-  /** Starts replicating to the invited nodes that answer at their addresses: to a witness alone, to learners all at once. */
+  /**
+   * Adds the invited nodes that answer at their addresses to the Raft group. Learners are added all at once. A witness
+   * is added in a change of its own, because it votes.
+   */
   async #takeIn({ members }: MemberList, configuration: Configuration): Promise<boolean> {
     const invited = members.filter(
       ({ id, isLeaving }) => !isLeaving && !isMember(configuration, id),
@@ -239,7 +242,8 @@ export class MembershipReconciler {
     const isThere = found.members.some(
       ({ id, name }) => id === member.id && name === found.nodeName,
     );
-    if (isThere) locations.noteStatus(member.id, found); // before it is considered as a voter
+    // The node's location must be known before it is considered as a voter.
+    if (isThere) locations.noteStatus(member.id, found);
     return isThere;
   }
 

@@ -47,9 +47,9 @@ export interface BookChange {
 
 export interface MembershipStoreDependencies {
   readonly environment: Environment;
-  /** The database as this node has it, for reading at any time. */
+  /** This node's copy of the cluster's database. It can be read at any time, and may be stale. */
   readonly local: () => HostedDatabase;
-  /** The database of the cluster: writes are the leader's. */
+  /** The cluster's database with linearizable reads. Writes fail unless this node leads. */
   readonly shared: HostedDatabase;
   /** Holds the members that this node knew when it stopped or was founded. */
   readonly file: NodeFile;
@@ -67,7 +67,8 @@ export class MembershipStore {
   async read(): Promise<ValueEntry<MemberList> | undefined> {
     const { local, file } = this.#deps;
     const found = await local().kv.getEntry<MemberList>(MEMBERS_KEY);
-    // A promoted standby begins with the list of the old primary.
+    // A promoted standby inherits the member list of the old primary. That list was written before the fork, and does
+    // not count.
     return (found?.version ?? 0) > (file.site?.promotion?.forkTs ?? 0) ? found : undefined;
   }
 
@@ -81,7 +82,7 @@ export class MembershipStore {
     await this.#deps.shared.kv.put(COMPACTION_KEY, asker);
   }
 
-  /** The latest such request that this node has applied: who asked, and under which version. */
+  /** Returns the latest request to compact that this node has applied. Its value is the id of the node that asked. */
   compactionRequest(): Promise<ValueEntry<NodeId> | undefined> {
     return this.#deps.local().kv.getEntry<NodeId>(COMPACTION_KEY);
   }
@@ -106,8 +107,9 @@ export class MembershipStore {
   }
 
   /**
-   * Writes the first list unless there is one: the founders, also of a promoted standby, or this node alone if it has seceded and
-   * still has the old cluster's membership store. The old cluster's node ids are not reused.
+   * Writes the first member list, from the members in `node.json`, unless there is a list already. A list that came
+   * with the data of another cluster is replaced: that is the case after a promotion, a restore or a recovery. The
+   * other cluster's node ids are not reused.
    */
   async begin(): Promise<void> {
     const { shared, file } = this.#deps;

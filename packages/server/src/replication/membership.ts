@@ -113,7 +113,9 @@ export class Membership {
       const token = isShared ? SHARED_TOKEN : await change.token(proof);
       if (token === undefined) throw badToken();
       const list = await change.members();
-      this.#checkFormat(request); // after the list is locked: the gate for features reads it, too
+      // The format is checked only after the list is locked. `FormatGate` locks the list too, so no feature is turned
+      // on between this check and the commit.
+      this.#checkFormat(request);
       const known = list.members.find(({ attempt, isLeaving }) => {
         return attempt === request.attempt && !isLeaving;
       });
@@ -154,7 +156,9 @@ export class Membership {
     throw protocolError("CLUSTER_VERSION", message, { details: { format, newestFormat } });
   }
 
-  /** The list with a new member in it, which takes the place of a lost one of its name or address. */
+  /**
+   * Returns the list with a new member. If a silent member has the same name or address, the new member replaces it.
+   */
   #admit(
     list: MemberList,
     request: Pick<JoinRequest, "name" | "address" | "attempt">,

@@ -1,10 +1,13 @@
 /**
- * Gives back the disk space of a node. Its store looks after its own files; this adds the cluster's log, and the other
- * nodes. Every two seconds it looks for three things:
+ * Frees a node's disk space. The store compacts its own files. This class shortens the Raft log, and passes a request
+ * to compact on to the other nodes. Every two seconds it checks for three cases:
  *
- * 1. The log holds more than `logBytesMax`: the oldest entries go, and a quarter stays for followers that lag.
- * 2. The log is quiet, and long for the data (`IdleLog`): all entries go that the store has and no follower lacks.
- * 3. Another node was told to `compact`, and has asked all to do the same, by a row of the membership store.
+ * 1. The log is longer than `logBytesMax`. The oldest entries are dropped, and a quarter of the limit is kept for
+ *    followers that lag.
+ * 2. The log is idle, and long compared with the data (`IdleLog`). Every entry that the store and all followers have is
+ *    dropped.
+ * 3. The leader was told to `compact`, and has written a row of the membership store that asks all nodes to do the
+ *    same.
  */
 import { type Environment, Mutex, type Timer, isKvsError, scheduleUpkeep, sleep } from "@kvs/env";
 import { type CompactionResult } from "@kvs/protocol";
@@ -18,11 +21,11 @@ import { type StoreMachine } from "./store-machine.ts";
 
 /** As much as the store's own log holds between two checkpoints. */
 const LOG_BYTES_MAX_DEFAULT: number = 256 << 20;
-/** The share of it that stays when the log is cut for its length. */
+/** The share of `logBytesMax` that is kept when the log is truncated for its length. */
 const KEPT_SHARE = 1 / 4;
-/** Marks are at least this share of it apart, which bounds their number. */
+/** Two marks are at least this share of `logBytesMax` apart, which bounds their number. */
 const MARK_SHARE = 1 / 64;
-/** The pause before it looks again whether a cut is written. */
+/** The pause between two checks of whether a truncation has been written. */
 const CUT_MS = 10;
 
 export interface NodeCompactorDependencies {
@@ -77,7 +80,7 @@ export class NodeCompactor {
     return { bytesFreed, node: this.#deps.roster.name, askedNodes };
   }
 
-  /** Begins nothing more. What is under way ends when the store and the log close. */
+  /** Stops starting new work. Work in progress ends when the store and the log close. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -93,7 +96,8 @@ export class NodeCompactor {
       return others.map(({ name }) => name);
     } catch (error) {
       if (!isKvsError(error)) throw error;
-      return []; // a full disk refuses the row, and needs the compaction all the more
+      // A full disk refuses the row. This node still compacts its own files, which it needs all the more.
+      return [];
     }
   }
 
@@ -130,7 +134,10 @@ export class NodeCompactor {
     }
   }
 
-  /** The log is cut only as far as the saved sessions, and a cut saves them: so the next look goes on. */
+  /**
+   * Handles case 1. A truncation stops at the point of the saved session table, and starts a new save. So it may take
+   * the next check to finish the job.
+   */
   #cutLongLog(): void {
     const { node, log, groupLog } = this.#deps;
     const { head, end } = log.extent;
@@ -162,14 +169,15 @@ export class NodeCompactor {
       return;
     const lastIndex = Math.min(node.appliedIndex, backup?.truncationLimit() ?? Infinity);
     await this.#shrinkLog();
-    // Otherwise a follower lacks entries, and a later try may find that it has them.
+    // If the log could not be truncated that far, a follower still lacks entries, and a later check tries again.
     if (groupLog.baseIndex >= lastIndex) this.#idleLog.noteShortened(log.fileBytes);
   }
 
   async #shrinkLog(): Promise<void> {
     const { environment, node, machine, log, groupLog, state } = this.#deps;
     await state.store.checkpoint();
-    // The first cut saves the sessions, or finds an earlier save under way. The last one goes as far as they are saved.
+    // A truncation stops at the saved session table. The first round may find an older save in progress, the second
+    // then starts a current one, and the third truncates up to it.
     for (let cut = 0; cut < 3; cut++) {
       await machine.untilSessionsSaved();
       node.shortenLog();

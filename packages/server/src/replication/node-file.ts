@@ -9,9 +9,9 @@ import { NEXT_ROLE, SITE_RECORD } from "../timelines/site-schemas.ts";
 
 /** A node's identity, which lasts as long as its data directory. */
 export interface NodeIdentity {
-  /** Keeps clusters apart: the same on all nodes. */
+  /** Tells clusters apart. All nodes of a cluster have the same id. */
   readonly clusterId: number;
-  /** The cluster that the node seceded from. */
+  /** The id of the node's first cluster, if a recovery or a change of role has given the node another. */
   readonly formerClusterId?: number;
   /** The node's number in its Raft group. */
   readonly nodeId: number;
@@ -38,7 +38,10 @@ const CONTENT = z.object({
   attempt: z.string(),
   /** True in the directory of a read replica, which has no identity and no Raft log. */
   isReadReplica: z.optional(z.boolean()),
-  /** Whether this node was made a cluster of its own, with data that may be of another, and has not yet said so in the log. */
+  /**
+   * True if this node was made a cluster of its own, on data that may hold another cluster's member list. It is cleared
+   * once the node has committed its own list.
+   */
   isSeceded: z.boolean(),
   /** Identifies this directory among all that the node ever had. Absent unless several nodes found a cluster. */
   diskId: z.optional(z.string()),
@@ -126,13 +129,16 @@ export class NodeFile {
     return this.#content.isReadReplica === true;
   }
 
-  /** What the node is if its data only follow a cluster, and must not be written. */
+  /** The kind of stream reader that the node is, if it is one. Its data must then not be written. */
   get follower(): StoppedNode["follower"] {
     if (this.site?.standby !== undefined || this.nextRole !== undefined) return "standby";
     return this.isReadReplica ? "read replica" : undefined;
   }
 
-  /** Releases without read replicas would found a cluster on its data, so it takes a format that they refuse. */
+  /**
+   * Marks the directory as a read replica's. A release without read replicas would found a cluster on these data, so
+   * the format is first raised to one that such a release refuses.
+   */
   async becomeReadReplica(): Promise<void> {
     await this.raiseFormat(FOLLOWERS.format);
     await this.#save({ isReadReplica: true });
@@ -188,8 +194,8 @@ export class NodeFile {
   /**
    * Claims the directory durably for a founder, which is alone or waits for the others.
    *
-   * @param hasData Whether there is a store in it already. If it was restored from a copy of a cluster, it names that
-   *   cluster's members, and this node would go on to look for them.
+   * @param hasData True if the directory already has a store. A store that was restored from a cluster's backup lists
+   *   that cluster's members, so the node is marked as seceded. Otherwise it would look for those members.
    */
   async found(
     identity: NodeIdentity,
@@ -263,7 +269,7 @@ export class NodeFile {
     return this.#content.nextRole;
   }
 
-  /** Says durably what the node is from its next opening on. Until then it goes on as it is. */
+  /** Saves the role that the node takes when it is next opened. Until then it keeps its present role. */
   async setNextRole(nextRole: NextRole): Promise<void> {
     assert(this.nextRole === undefined, "a saved role is taken before another is saved");
     const format = FORMAT + Math.max(this.format, FOLLOWERS.format) - FIRST_FORMAT;
@@ -360,7 +366,10 @@ export class NodeFile {
     await this.#save({ state });
   }
 
-  /** Takes back what a save that failed may have left in the file. Call it before a store is removed. */
+  /**
+   * Rewrites the file if the last save failed, because that save may still have reached the disk. Call it before
+   * removing a store, so that the file cannot name the removed one.
+   */
   async settle(): Promise<void> {
     if (this.#isInDoubt) await this.#save({});
   }
@@ -374,7 +383,8 @@ export class NodeFile {
   async otherStates(): Promise<string[]> {
     const { state } = this.#content;
     const stored = await read(this.#environment, pathOf(this.#directory));
-    // `open` removes the file when it takes a folder over, and may have done so before this process got the lock.
+    // An embedded `open` removes `node.json` when it takes a directory over. It may have done so after this process
+    // read the file and before it got the store's lock.
     if (stored === undefined ? this.identity !== undefined : stored.state !== state) {
       const message = `${this.#directory} is in use by another process; stop that process first`;
       throw new KvsError("DISK_LOCKED", message, { outcome: "none" });
@@ -448,11 +458,14 @@ function damaged(path: string, member?: string): Error {
 
 /** Where a stopped node keeps its data, for tools that inspect the files. */
 export interface StoppedNode {
-  /** How its store is opened. Its newest writes may be in the cluster's log alone. */
+  /**
+   * The options for opening the node's store. The newest writes may be only in the Raft log, and missing from the
+   * store.
+   */
   readonly store: Pick<StoreOptions, "path" | "isReplicated">;
   /** The directory of the cluster's log and the id of its keys; `undefined` if the directory has no node. */
   readonly log: { readonly path: string; readonly id: readonly [number, number] } | undefined;
-  /** Members of its cluster, itself among them. */
+  /** The number of members of the node's cluster, including the node itself. */
   readonly memberCount: number;
   /** Present if its data only follow those of a cluster, and may lack any number of its writes. */
   readonly follower?: "standby" | "read replica" | undefined;

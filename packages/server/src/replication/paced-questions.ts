@@ -1,15 +1,16 @@
 import { type Clock, sleep } from "@kvs/env";
 
-/** All followers together ask their leader about so often in a millisecond. */
+/** About how many questions the leader gets in a millisecond, from all followers together. */
 const QUESTIONS_PER_MS = 4;
 
 /**
- * How a follower asks its leader for a read index. With a question for each turn, the leader's work would grow with the
- * reads of all nodes. So reads share questions:
+ * Paces a follower's requests to its leader for a read index, here called questions. If each node asked once in every
+ * turn, the leader's work would grow with the reads of all nodes. So reads share questions:
  *
- * 1. A read is answered only by a question that was asked after it came. That keeps it linearizable.
+ * 1. A read relies only on a question that was asked after the read arrived. That keeps the read linearizable.
  * 2. One question is open at a time, and the more followers there are, the longer each waits between two.
- * 3. Reads that wait behind a question fail with it, so that their client turns to another node no later.
+ * 3. If the open question fails, the reads that wait for the next one fail too, so that their clients turn to another
+ *    node without further delay.
  *
  * Among a hundred busy nodes, a read waits up to 24 ms for its question. Leases for followers would spare the question, but
  * they trust clocks, and every write would have to wait for every holder of a lease.

@@ -1,9 +1,10 @@
 /**
- * Keeps a write that has ended without effect from being made behind later writes of its session.
+ * Keeps a write that ended without effect from taking effect later, behind newer writes of its session.
  *
- * Such a write leaves no command. If its client sends it again, nothing tells it from a write that never ran: after a lost
- * answer, the delete of an absent key would remove what the put behind it has written. So the write is closed before a
- * later one can overtake it. A closed write can no longer commit.
+ * Such a write leaves no command in the log, so a repeated copy of it looks like a write that never ran. Say a client
+ * sends write 7, a delete of an absent key, and then write 8, a put of that key. The answer to write 7 is lost, and the
+ * client repeats it. The delete would then remove what the put has written. So write 7 is *closed* before write 8 is
+ * proposed: the log records that it had no effect, and no copy of it can commit.
  *
  *   under way ──changes nothing──▶ passed ──its answer is final──▶ ended
  *       │                            │ a later write of its keys     │ any later write
@@ -11,10 +12,11 @@
  *       └──is refused──▶ refused ──▶ closed ◀────────────────────────┘
  *                               it stays away
  *
- * 1. A write passes in the turn in which it releases its locks. Its answer comes some promises later, and by then the next
- *    write of its key has been proposed.
- * 2. A write that is refused for the moment, as after a lock timeout, will be sent again. Later writes of its keys are refused
- *    too, and the client repeats them all in order. It is closed only if it keeps them waiting for `HOLD_MS`.
+ * 1. A write that changes nothing *passes* in the turn in which it releases its locks. Its answer would be too late:
+ *    that comes a few promises later, when the next write of its key has already been proposed.
+ * 2. A write that is refused temporarily, as after a lock timeout, will be sent again. Later writes of its keys are
+ *    refused too, and the client repeats them all in order. The refused write is closed only if it has blocked them for
+ *    `HOLD_MS`.
  * 3. Writes without effect do not close each other, so a caller that polls adds nothing to the log.
  * 4. A write below the floor of its session has been answered, and is forgotten.
  */
@@ -24,17 +26,26 @@ import { type NumberedWrite, protocolError } from "@kvs/protocol";
 /** Stands for all keys. No lock key is empty. */
 const ANY_KEY = "";
 const ANY_KEYS = [ANY_KEY];
-/** A write of more keys is taken for one of all keys. */
+/** A write of more keys than this is treated as a write of all keys. */
 const KEYS_MAX = 4096;
-/** Longer than a client pauses before its first retries, and shorter than it keeps trying. */
+/**
+ * How long a refused write blocks later ones. That is longer than a client's first pauses between retries, and shorter
+ * than the time for which it keeps retrying.
+ */
 const HOLD_MS = 500;
-/** The memory of all writes together. Beyond that, the account that has the most loses half of its writes: they are closed. */
+/**
+ * The memory for all tracked writes. Beyond it, the account that uses the most has its oldest writes closed, until half
+ * of its memory is free.
+ */
 const BYTES_MAX: number = 16 << 20;
 /** About what the entries of one key take beside its characters. */
 const KEY_BYTES = 300;
 
 export interface PassedWritesDependencies {
-  /** Whether the write's session is alive and its caller's own, and no copy of the write is proposed, executed or closed. */
+  /**
+   * True if the write's session is alive and belongs to its caller, and no copy of the write has been proposed,
+   * executed or closed.
+   */
   readonly isUndecided: (write: NumberedWrite) => boolean;
   /** Whether a later write of the session has been proposed. */
   readonly hasLater: (write: NumberedWrite) => boolean;
@@ -78,7 +89,10 @@ export class PassedWrites {
     this.#deps = deps;
   }
 
-  /** Whether a write of this session may overtake one, so that its keys must be known. */
+  /**
+   * Whether the write's session has tracked writes. The write might then overtake one of them, so its keys must be
+   * known.
+   */
   has({ session }: NumberedWrite): boolean {
     return this.#sessions.has(session);
   }
@@ -101,7 +115,10 @@ export class PassedWrites {
     this.#add({ write, lockKeys: lockKeys.length <= KEYS_MAX ? lockKeys : ANY_KEYS, isRefused });
   }
 
-  /** Notes that the answer of a write says for good that it had no effect. */
+  /**
+   * Notes that a write got the final answer that it had no effect. If a later write has been proposed, the write is
+   * closed at once. Otherwise the next write of the session closes it.
+   */
   end(write: NumberedWrite): void {
     if (!this.#deps.isUndecided(write)) return;
     if (!this.#deps.hasLater(write)) return this.closeWithNext(write);
@@ -114,7 +131,10 @@ export class PassedWrites {
     this.#add({ write, lockKeys: ANY_KEYS, isRefused: false });
   }
 
-  /** Closes what a write overtakes. Call it in the turn in which the write is proposed, before that. */
+  /**
+   * Closes the earlier writes that this write would overtake. Call it just before the write is proposed, in the same
+   * turn.
+   */
   overtake(write: NumberedWrite, lockKeys: readonly string[]): void {
     const session = this.#sessions.get(write.session);
     if (session === undefined || !this.#deps.isUndecided(write)) return;
@@ -197,7 +217,10 @@ function bytesOf({ lockKeys }: Passed): number {
   return lockKeys.reduce((bytes, key) => bytes + key.length + KEY_BYTES, 0);
 }
 
-/** The writes before this one that have one of these keys, or all keys. The caller removes each, or stops. */
+/**
+ * Yields the earlier writes that share a key with this one, or that count as writes of all keys. The caller must remove
+ * each write, or stop iterating.
+ */
 function* earlierWrites(
   byKey: ByKey,
   { sequence }: NumberedWrite,

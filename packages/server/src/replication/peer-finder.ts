@@ -52,7 +52,7 @@ export interface PeerFinderDependencies {
 export class PeerFinder {
   readonly #deps: PeerFinderDependencies;
   readonly #hints = new Set<string>();
-  /** Nodes of other clusters that were looked at. */
+  /** The addresses of nodes of other clusters that `refused` has already examined. */
   readonly #refused = new Set<string>();
   #delayMs = LOOK_MS_MIN;
   #missedLooks = 0;
@@ -79,9 +79,9 @@ export class PeerFinder {
   }
 
   /**
-   * A node of another cluster takes this one for a member. If this node is alone, it may have been that member, and has
-   * begun anew because its disk was lost or is not mounted. Nothing else would tell: its clients find a server that works,
-   * and is empty.
+   * Is called when a node of another cluster connects as if this node were its member. If this node is alone, it may
+   * indeed have been that member, and have started afresh because its disk was lost or is not mounted. It then logs an
+   * error. Nothing else would reveal the problem, because clients just find a working server that is empty.
    */
   refused(address: string): void {
     const { roster } = this.#deps;
@@ -149,7 +149,10 @@ export class PeerFinder {
     if (!hasMoved) this.#tell(missing, answers);
   }
 
-  /** A voter that has moved tells its address as it campaigns. A learner or a witness would stay silent for ever. */
+  /**
+   * Connects a learner or witness without a leader to the leader that others name. A voter that has moved reveals its
+   * new address when it campaigns. Learners and witnesses never campaign, so the leader would never find them.
+   */
   #greetLeader(answers: ReadonlyMap<string, ClusterStatus>): void {
     const { node, roster, greet } = this.#deps;
     const { learners, witnesses } = node.configuration;
@@ -179,7 +182,8 @@ export class PeerFinder {
     if (node.role === "leader") {
       return new Set(others.filter((id) => !quorum.isActive(id) || !reaches(id)));
     }
-    // Only the others can tell of a leader that joined while this node was down.
+    // A leader that joined while this node was down is not in the roster, so its address has to come from the other
+    // members.
     const isKnown = leader !== undefined && roster.peer(leader) !== undefined;
     if (isKnown) return new Set(reaches(leader) ? [] : [leader]);
     const { incoming, outgoing } = node.configuration;
@@ -210,8 +214,9 @@ export class PeerFinder {
   }
 
   /**
-   * The address to list for a member that has answered at this one. The host name of a restarted pod resolves later than its
-   * IP address answers, and clients need the name, which its certificate has. So only Raft takes the IP address then.
+   * Returns the address to record for a member that has answered at `address`. A restarted pod answers at its IP
+   * address before its host name resolves. Clients need the host name, because the certificate has it. So in that case
+   * the name is recorded, and only Raft's connections use the IP address.
    */
   #listedAddress(id: NodeId, address: string, { members }: ClusterStatus): string {
     const { roster } = this.#deps;

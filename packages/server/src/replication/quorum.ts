@@ -5,7 +5,7 @@ import { type MembershipSettings } from "./membership-settings.ts";
 import { type Roster } from "./roster.ts";
 import { survivalOf } from "./survival.ts";
 
-/** The first answer of a member is waited for at most as long as two of the longest election timeouts. */
+/** The longest wait for a member's first answer: twice the longest election timeout. */
 const FIRST_ANSWER_MS = 120_000;
 const LOOK_MS = 50;
 
@@ -15,7 +15,7 @@ export class Quorum {
   readonly #node: RaftNode;
   readonly #roster: Roster;
   readonly #settings: MembershipSettings;
-  /** When the leader first missed a member that is silent still. */
+  /** For each member that is silent at present, when the leader first found it so. */
   #silentSinceMs = new Map<NodeId, number>();
 
   constructor(clock: Clock, node: RaftNode, roster: Roster, settings: MembershipSettings) {
@@ -25,7 +25,10 @@ export class Quorum {
     this.#settings = settings;
   }
 
-  /** Whether a member answers; only the leader knows. For two election timeouts, a new leader assumes it of all. */
+  /**
+   * Whether a member answers. Only the leader knows that. A new leader assumes for two election timeouts that all
+   * members do.
+   */
   isActive(id: NodeId): boolean {
     const { core } = this.#node;
     if (id === core.self) return true;

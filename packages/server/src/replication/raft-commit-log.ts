@@ -17,7 +17,7 @@ import { toClientError } from "./replication-error.ts";
 import { type CommandResult, type StoreMachine } from "./store-machine.ts";
 import { WriteClaims } from "./write-claims.ts";
 
-/** Clusters whose histories differ in length by less than this never give out the same session id. */
+/** Two clusters whose numbers of timelines differ, but by less than this, never give out the same session id. */
 const SESSION_ID_STRIDE = 8;
 
 export interface RaftCommitLogDependencies {
@@ -26,7 +26,7 @@ export interface RaftCommitLogDependencies {
   readonly machine: StoreMachine;
   readonly diskSpace: DiskSpace;
   readonly fence: Pick<Fence, "isRaised" | "admits">;
-  /** The length of the cluster's history. */
+  /** The number of the cluster's timelines. */
   readonly timelineCount: () => number;
   /** The term that this node leads, and whose first entry it has applied. */
   readonly term: Term;
@@ -48,8 +48,9 @@ export class RaftCommitLog implements ReplicatedCommitLog {
   readonly #deps: RaftCommitLogDependencies;
   readonly #encoder = new CommandEncoder();
   /**
-   * All commands of earlier terms are applied, and no other node assigns timestamps in this term. Time continues from
-   * the previous leader's, even if its clock was ahead, because values expire by this time.
+   * Assigns the timestamps of this term. They only grow, because all commands of earlier terms are applied, and no
+   * other node assigns any in this term. The clock continues from the previous leader's even if that one was ahead,
+   * because values expire by this time.
    */
   readonly #time: HybridClock;
   /** Settles when all proposals so far are decided. The next proposal clears it. */
@@ -106,12 +107,12 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     this.passed.pass(write, lockKeys, isRefused);
   }
 
-  /** The store has only batches that a majority has synced. */
+  /** There is nothing to sync, because the store gets a batch only after a majority has synced it. */
   sync(): undefined {
     return undefined;
   }
 
-  /** Makes a commit, whose space is taken, a command of the log. */
+  /** Proposes a commit as a command of the Raft log. The caller has taken disk space for it. */
   #submit(commit: Commit): void {
     const { node, term, diskSpace, fence } = this.#deps;
     const { batch, number, dependency, listener } = commit;
@@ -138,9 +139,11 @@ export class RaftCommitLog implements ReplicatedCommitLog {
   }
 
   /**
-   * Begins a session. Returns its id, which is a timestamp. An old primary and the standby that replaces it may open
-   * sessions in the same millisecond, and clients then move from one to the other. With equal ids, one client's write would be
-   * taken for a copy of another's. So the length of the history decides which timestamps a cluster uses.
+   * Begins a session, and returns its id, which is a timestamp.
+   *
+   * An old primary and the standby that replaces it may each open a session in the same millisecond, and clients later
+   * move from one to the other. If the two ids were equal, one client's write would be taken for a repetition of
+   * another's. So a cluster uses only timestamps that equal its number of timelines, modulo `SESSION_ID_STRIDE`.
    *
    * @param owner As `NumberedWrite.owner`.
    */
@@ -161,7 +164,7 @@ export class RaftCommitLog implements ReplicatedCommitLog {
     await this.#send(this.#encoder.encode({ term: this.#deps.term, timestamp }, NO_BATCH, write));
   }
 
-  /** Nobody waits for this. If Raft refuses it, the next write of the session tries again. */
+  /** Closes a write in the background. If Raft refuses the command, the next write of the session closes it instead. */
   #closePassed(write: NumberedWrite): void {
     this.close(write).catch((error: unknown) => {
       if (!isKvsError(error)) throw error;
@@ -231,14 +234,15 @@ class Submission implements Submitter<CommandResult> {
   }
 
   resolve(result: CommandResult): void {
-    // Leadership may have moved and come back before the entry was made: then it had no effect.
+    // The command was evaluated in one term and appended in another, because leadership moved and came back in between.
+    // It had no effect on any node.
     if (result === "refused") return this.reject(notLeader(this.#deps.leader()));
     this.span?.end();
     this.#deps.diskSpace.release(this.#bytes);
     this.#listener.onPublished(this.#timestamp);
   }
 
-  /** A write that certainly had no effect may be repeated. */
+  /** If the write certainly had no effect, its claim is released, so that the client can repeat it. */
   reject(error: unknown): void {
     const { diskSpace, leader } = this.#deps;
     this.span?.end(error);

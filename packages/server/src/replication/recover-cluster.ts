@@ -18,7 +18,7 @@ export interface ClusterRecovery {
   readonly nodeName: string;
   /** The other members of the old cluster. They cannot join the new one with their data. */
   readonly others: readonly NodeRecord[];
-  /** The last entry of the node's log, and its term. What others had beyond it is lost. */
+  /** The index and term of the last entry in the node's log. Later entries that only other nodes had are lost. */
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** Entries up to here are known to be committed. Later ones may never have been acknowledged. */

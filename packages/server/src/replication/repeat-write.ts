@@ -24,11 +24,13 @@ export interface NumberingLog {
 export type Recall<T> = (version: Timestamp) => T | Promise<T>;
 
 /**
- * Answers a write of which another copy may have been executed, may be under way, or may still arrive.
+ * Answers a write that the client has sent more than once. Another copy of it may have been executed, may be in flight,
+ * or may still arrive.
  *
  * 1. If a copy was executed, its answer counts. If one is in flight, this call waits for it.
  * 2. Otherwise the write is evaluated. An answer of "no effect" is given only once no other copy can take effect.
- * 3. A write that is closed is still evaluated, for its answer. If it would now change something, it fails.
+ * 3. A write that is closed is still evaluated, to compute its answer. If it would change something this time, it fails
+ *    with `WRITE_OVERTAKEN`.
  *
  * @param evaluate Uses the leader's engine in the turn in which it is called.
  * @throws {KvsError} `SESSION_EXPIRED`, `WRITE_OVERTAKEN`; as `RaftCommitLog`, and `evaluate`.
@@ -40,7 +42,8 @@ export async function repeatWrite<T>(
   answers: Required<WriteAnswers<T>> & { readonly recall: Recall<T> },
 ): Promise<T> {
   for (;;) {
-    // Only a write that is evaluated within this call can hold back the requests behind it.
+    // Avoid an `await` unless a copy is in flight. The write keeps its place ahead of the client's later requests only
+    // if it is evaluated before this call first yields.
     const version = isUnderWay(log, write) ? await fateOf(log, write) : log.claims.find(write);
     if (version !== undefined && version !== NO_EFFECT) return answers.recall(version);
     let settled: PromiseSettledResult<T>;
@@ -79,7 +82,10 @@ export async function failWrite(
   throw error;
 }
 
-/** What became of a write; one that was not executed by now never will be. */
+/**
+ * Returns the version that a write committed, or `NO_EFFECT`. A write that has not been executed is closed first, so
+ * the answer is final.
+ */
 export async function outcomeOf(log: NumberingLog, write: NumberedWrite): Promise<Timestamp> {
   const known = log.claims.find(write);
   if (known !== undefined) return known;

@@ -34,7 +34,7 @@ const CATCH_UP_MS = 2000;
  * just after it is cut off.
  */
 const CONTACT_MS = 1000;
-/** A member is ready while its data are no older than a ready read replica's may be. */
+/** A member is ready while its data are this fresh. Read replicas have the same limit. */
 const READY: Freshness = { minVersion: 0, maxStalenessMs: 5000 };
 /** How long a readiness check waits for the leader. Kubernetes gives a probe a second. */
 const READY_WAIT_MS = 500;
@@ -52,7 +52,7 @@ export interface ReplicaAccessDependencies {
   /** Compacts the node's files, not only those of its store. */
   readonly compact: NonNullable<EngineDependencies["compact"]>;
   readonly acrossPeers?: EngineDependencies["acrossPeers"];
-  /** Open once the node is a member: until then its empty store says nothing about the cluster's data. */
+  /** Is open once the node is a member. Until then the node's empty store says nothing about the cluster's data. */
   readonly gate: Pick<PeerGate, "isOpen">;
 }
 
@@ -64,7 +64,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
   readonly leadership: Leadership;
   /** Turns a feature on in the whole cluster. `openMembers` sets it before any client connects. */
   enable: EngineDependencies["enable"];
-  /** `openMembers` sets it, too. */
+  /** `openMembers` sets this function too. */
   isKnownToAll: NonNullable<LocalReplica["isKnownToAll"]> = () => undefined;
   readonly #deps: ReplicaAccessDependencies;
   readonly #questions: PacedQuestions;
@@ -142,7 +142,10 @@ export class ReplicaAccess implements LocalReplica, Replica {
     return this.#confirmed.monotonicMs > -Infinity;
   }
 
-  /** A node that has not been in contact since it started knows only the time of its newest commit. */
+  /**
+   * The last wall-clock time at which the data here are known to have been current. A node that has had no confirmation
+   * since its start can only use the time of its newest commit.
+   */
   get currentAtMs(): number {
     if (this.#isAlone) return this.#deps.environment.clock.wallMs();
     return this.hasCaughtUp ? this.#confirmed.wallMs : timestampToMs(this.version);
@@ -242,7 +245,10 @@ export class ReplicaAccess implements LocalReplica, Replica {
     });
   }
 
-  /** As `readShortly`, of one key on a node that is not fresh. */
+  /**
+   * Like `readShortly`, for a get on a node that is not fresh. A leader without a lease reads ahead, as `GetRounds`
+   * explains.
+   */
   get(freshness: Freshness | undefined, get: Get): Promise<RawEntry | undefined> {
     const { node } = this.#deps;
     const asksQuorum = node.role === "leader" && node.core.state.settings.lease === undefined;
@@ -285,7 +291,8 @@ export class ReplicaAccess implements LocalReplica, Replica {
       (answer) => {
         if (isProof(answer)) return answer;
         if (write !== undefined) log.passed.end(write);
-        // A request without `recall` may have had its effect, so it is not sent on to the next leader.
+        // A request without `recall` may have taken effect even though its answer proves nothing. So it does not fail
+        // when another node leads, because the client would then repeat it there.
         return (recall ? this.#confirmLeading(engine) : this.confirm()).then(() => answer);
       },
       (error: unknown) =>
@@ -324,7 +331,10 @@ export class ReplicaAccess implements LocalReplica, Replica {
     return incoming.length === 1 && outgoing.length === 0 && this.leadership.engine !== undefined;
   }
 
-  /** Asks again and again how new the data here are, so that a node that is cut off knows how old they can be. */
+  /**
+   * Asks for a read index every `CONTACT_MS`, so that a node that is suddenly cut off knows a recent bound on the age
+   * of its data.
+   */
   #keepContact(): void {
     const { environment, node, roster } = this.#deps;
     this.#contactTimer = environment.clock.schedule(CONTACT_MS, () => {
@@ -384,7 +394,11 @@ export class ReplicaAccess implements LocalReplica, Replica {
     throw this.explain(error);
   }
 
-  /** `confirm` alone also succeeds on a node that has become a follower, and what that has evaluated may be stale. */
+  /**
+   * Confirms that this node still leads with the same engine. `confirm` alone is not enough. Say this node is deposed
+   * without knowing it, and evaluates a conditional write against stale data. It then becomes a follower and catches
+   * up, so `confirm` succeeds, but the answer is still based on the stale data.
+   */
   async #confirmLeading(engine: DatabaseEngine | undefined): Promise<void> {
     await this.confirm();
     if (this.leadership.engine === engine) return;

@@ -12,7 +12,10 @@ import { SessionFile } from "./session-table.ts";
 
 /** Snapshots for other nodes are not throttled. */
 const SNAPSHOT_BYTES_PER_SECOND: number = 2 ** 40;
-/** Between two attempts to open a snapshot's keys. Each attempt restores the snapshot again, and asks a key service. */
+/**
+ * The pause between two attempts to open a snapshot's keys. Each attempt restores the snapshot again, and asks a key
+ * service.
+ */
 const KEYS_RETRY_MS = 2000;
 
 export interface ReplicaStateDependencies {
@@ -26,7 +29,10 @@ export interface ReplicaStateDependencies {
 
 /** Rows of the store that a node keeps in memory, and that must never be older than what readers see. */
 export interface StoreCopy {
-  /** Reads them from a store to which nothing is applied yet. The returned function puts them to use. */
+  /**
+   * Reads the rows from a store before anything is applied to it. They take effect when the returned function is
+   * called.
+   */
   load(store: Store): Promise<() => void>;
   /** Takes a batch before anybody can read it in the store. */
   follow(batch: Uint8Array): void;
@@ -63,7 +69,8 @@ export class ReplicaState {
   static async open(deps: ReplicaStateDependencies): Promise<ReplicaState> {
     const { environment, file } = deps;
     await requireStoreOrWholeLog(environment, file);
-    // First its lock: what looks left over may be the snapshot that a running node installs.
+    // Open the store first, which takes its lock. A directory that looks left over could otherwise be a snapshot that a
+    // running node is installing.
     const opened = await openStore(deps, file.statePath);
     const { store, useCopy } = opened;
     try {
@@ -77,7 +84,7 @@ export class ReplicaState {
     return new ReplicaState(deps, opened);
   }
 
-  /** Absent if the node keeps none. */
+  /** The in-memory copy of some rows, if the node keeps one. */
   get copy(): StoreCopy | undefined {
     return this.#deps.copy;
   }
@@ -91,12 +98,12 @@ export class ReplicaState {
     return this.#deps.file.statePath;
   }
 
-  /** What the store's history file says; `undefined` if it has none. */
+  /** The content of the store's file `history`, or `undefined` if there is no such file. */
   get historyNote(): HistoryNote | undefined {
     return this.#historyNote;
   }
 
-  /** Replaces the store's history file, durably. */
+  /** Durably replaces the store's file `history`. */
   async noteHistory(note: HistoryNote): Promise<void> {
     await writeHistoryFile(this.#deps.environment, this.path, note);
     this.#historyNote = note;
@@ -107,14 +114,19 @@ export class ReplicaState {
     this.#onReplaced = tell;
   }
 
-  /** All that is applied now, and perhaps some of what is applied while it is read. */
+  /**
+   * Returns a hot copy of the store. It has every commit that is applied at the call, and may have some that are
+   * applied while it is read.
+   */
   snapshot(): AsyncIterable<Uint8Array> {
     return this.#store.hotCopy({ bytesPerSecond: SNAPSHOT_BYTES_PER_SECOND });
   }
 
   /**
-   * Installs a snapshot unless the current store is newer. That can happen because a snapshot may hold commands beyond
-   * its point in the log, and the store may come from one. Either way the store is durable when this resolves.
+   * Installs a snapshot, unless the current store is newer. That can happen because a snapshot may hold commands beyond
+   * its point in the log. Say a snapshot for index 100 already holds the commands up to 120. If a new leader then sends
+   * one for index 110 that holds no more than that, installing it would take the store back. In both cases the store is
+   * durable when this resolves.
    *
    * @param options `historyNote` comes into effect together with the snapshot. `accepts` decides in place of the rule above.
    * @throws {KvsError} `TXN_DAMAGED_COPY`, `KEY_UNAVAILABLE`; errors of the disk. The state is as it was.
@@ -123,12 +135,14 @@ export class ReplicaState {
     const { environment, file } = this.#deps;
     const [oldStore, oldPath] = [this.#store, file.statePath];
     const { accepts = (store) => store.publishedTs >= oldStore.publishedTs } = options;
-    // The snapshot of a promoted cluster may be from before its history row. Without the file, this node could lead next and
+    // By default the new store keeps the old store's file `history`. A promoted cluster may have made the snapshot
+    // before it committed the row with its new timeline. Without the file, this node could be the next leader, and
     // write on the old timeline.
     const { historyNote = this.#historyNote } = options;
     const name = file.nextStateName();
     await file.settle();
-    await removeStore(environment, file.pathOf(name)); // what a failure left
+    // Remove what an earlier, failed attempt may have left.
+    await removeStore(environment, file.pathOf(name));
     await restoreCopy(environment, snapshot, file.pathOf(name));
     if (historyNote) await writeHistoryFile(environment, file.pathOf(name), historyNote);
     const { store, useCopy } = await openStore(this.#deps, file.pathOf(name)).catch(
@@ -144,7 +158,8 @@ export class ReplicaState {
       await file.setState(name);
     } catch (error) {
       await store.close().catch(() => undefined); // the next try needs its lock
-      await file.settle().catch(() => undefined); // or the next try does
+      // If this fails too, the next attempt settles the file.
+      await file.settle().catch(() => undefined);
       throw error;
     }
     this.#historyNote = historyNote;
@@ -161,7 +176,10 @@ export class ReplicaState {
   }
 }
 
-/** A missing store is built again from the log. Once the log has been truncated, it would lack the older writes. */
+/**
+ * Refuses to start if the store is missing and the log has been truncated. A missing store is rebuilt from the log, and
+ * would then lack the older writes. The session file exists once the log may be incomplete.
+ */
 async function requireStoreOrWholeLog(environment: Environment, file: NodeFile): Promise<void> {
   const { pages: path } = storePaths(file.statePath);
   if ((await environment.disk.stat(path)) !== undefined) return;
@@ -215,7 +233,7 @@ export async function removeStore({ disk }: Environment, path: string): Promise<
   await removeTree(disk, log);
   const own = [HISTORY_FILE, ...[lock, pages].map((file) => file.slice(path.length + 1))];
   for (const name of await disk.list(path)) {
-    // The page file may be half restored, the keys half written: a suffix says so.
+    // Files that are only partly written have a suffix, such as a page file that was being restored.
     const isOwn = own.some((file) => name === file || name.startsWith(`${file}.`));
     if (isOwn || name === "keys" || name === "keys.new") await disk.unlink(`${path}/${name}`);
   }

@@ -6,8 +6,8 @@ import { type Leadership } from "./leadership.ts";
 import { type WriteAnswers } from "./repeat-write.ts";
 
 /**
- * What databases and accounts need of a node's copy of the data. `ReplicaAccess` gives it to a member of the Raft group, and
- * explains each method. `FollowerReplica` gives it to a follower, which refuses all writes.
+ * What databases and accounts need from a node's copy of the data. `ReplicaAccess` implements it for a member of the
+ * Raft group, and documents each method. `FollowerReplica` implements it for a stream reader, and refuses all writes.
  */
 export interface Replica {
   readonly engine: DatabaseEngine;

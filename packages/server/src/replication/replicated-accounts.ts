@@ -38,13 +38,13 @@ export interface AccountHolder {
  *
  *   leader: evaluates a change against its view ──▶ the cluster's log ──▶ every node: view, then store
  *
- * 1. The view takes each batch before the store does, and the rows of a snapshot before readers see that. So it is never
- *    older than the data, and on the leader it has every change that was answered.
+ * 1. The in-memory view takes each batch before the store does, and takes the rows of a snapshot before readers see
+ *    that snapshot. So the view is never older than the data, and on the leader it has every change that was answered.
  * 2. One change is evaluated at a time, after the one before it was applied or has failed.
  */
 export class ReplicatedAccounts implements Accounts, StoreCopy {
   revision = 0;
-  /** The other rows of the cluster's database, which the same look at each batch finds. */
+  /** The other rows of the cluster's database. They are kept here because the same pass over each batch finds them. */
   readonly clusterRows: ClusterRows = new ClusterRows();
   readonly #environment: Environment;
   readonly #holder: AccountHolder;
@@ -54,7 +54,10 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
   #follower = new KeyFollower(CLUSTER_DATABASE);
   #replica: Replica | undefined;
   #isComplete: boolean | undefined;
-  /** The question to the leader that is under way, and the one for callers that came after it was sent. */
+  /**
+   * The request to the leader that is in flight, and the next one, which serves callers that arrived after the first
+   * was sent.
+   */
   #asking: Promise<void> | undefined;
   #askingNext: Promise<void> | undefined;
 
@@ -155,7 +158,8 @@ export class ReplicatedAccounts implements Accounts, StoreCopy {
       if (!rows.take(row)) others.push(row);
     }
     const isListed = others.some((row) => listsMember(row, nodeId));
-    // The data of a node that has joined are of its own time once they name it, even if it restarts before that.
+    // A node that has joined replays the cluster's past first. Its accounts count as complete only once its data list
+    // it as a member, which also holds if it restarts during the replay.
     this.#isComplete ??= isInvited ? isListed : store.publishedTs > 0;
     return () => {
       this.#rows = rows;

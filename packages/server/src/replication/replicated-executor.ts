@@ -36,8 +36,8 @@ import { type Replica } from "./replica.ts";
 import { toClientError } from "./replication-error.ts";
 
 /**
- * A node that does not lead cannot know of commits that have their timestamps and are not decided yet. So without a later
- * commit, it answers for a moment only once that lies so far back.
+ * A follower cannot know of commits that have a timestamp but are not decided yet. So unless it has a later commit, it
+ * serves a read at a moment only once that moment is this far in the past.
  */
 const UNDECIDED_MS = 500;
 
@@ -46,11 +46,11 @@ const UNDECIDED_MS = 500;
  *
  * 1. Reads are linearizable, on every node: each sees all that was acknowledged before it began, unless its context
  *    allows older data.
- * 2. Writes and transactions are the leader's; other nodes refuse them, `NOT_LEADER`.
+ * 2. Only the leader executes writes and transactions. Other nodes refuse them with `NOT_LEADER`.
  * 3. The answer of a write that changed nothing, such as a version mismatch, is as fresh as a read.
  * 4. A write with a number is executed once, however often it is asked for.
- * 5. A put may be answered before it is applied. Whatever reads keys without their locks waits for it: reads, the
- *    begin of a transaction, and the requests whose rows say `seesAllKeys`.
+ * 5. A put may be answered before it is applied. So everything that reads keys without locking them first waits until
+ *    such puts are applied: reads, the begin of a transaction, and requests whose format has `seesAllKeys`.
  */
 export class ReplicatedExecutor implements DatabaseExecutor {
   readonly #replica: Replica;
@@ -59,7 +59,8 @@ export class ReplicatedExecutor implements DatabaseExecutor {
 
   /**
    * @param local The database in this node's engine, as it is now.
-   * @param turns A get keeps its owner there while it waits for the cluster. Other reads have `onResume` for that.
+   * @param turns A get that has waited for the cluster restores `turns.owner` before it reads. Other reads do that
+   *   through `onResume`.
    */
   constructor(
     replica: Replica,
@@ -95,11 +96,13 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     const replica = this.#replica;
     replica.leadership.require();
     const transaction = await replica.read(undefined, () => {
-      replica.leadership.require(); // a follower is confirmed, too
+      // Check again, because the confirmation also succeeds on a node that has become a follower meanwhile.
+      replica.leadership.require();
       return this.#local().begin(options);
     });
     try {
-      // Puts that were answered while this call waited. No more are while the transaction is open.
+      // Wait for puts that were answered early while this call waited. No put is answered early while a transaction is
+      // open.
       if (replica.isBehindAnswers) await replica.confirm();
     } catch (error) {
       await transaction.execute({ type: "rollback" }, {});
@@ -164,7 +167,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     });
   }
 
-  /** As `#write`, without what only other writes need. */
+  /** A faster form of `#write` for puts, whose answer is always their version. */
   #put(request: RequestOf<"put">, context: RequestContext): Promise<Timestamp> {
     const evaluate = (): Promise<Timestamp> =>
       this.#local().execute(request, context) as Promise<Timestamp>;
@@ -181,8 +184,9 @@ export class ReplicatedExecutor implements DatabaseExecutor {
 }
 
 /**
- * The reader of a live query may come from a node that was ahead of this one. This node then catches up, or confirms that it
- * has all that the cluster has: after a restore, that is less than the reader has seen.
+ * Raises a read's minimum version to the one that the client of a live query has already seen, perhaps on a node that
+ * was ahead of this one. This node then either catches up, or confirms that it has everything that the cluster has.
+ * After a restore, that can be less than the client has seen.
  */
 function notOlderThan(
   { since }: RequestOf<"live">,
@@ -194,7 +198,7 @@ function notOlderThan(
 
 const copies = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);
 
-/** The value that the engine returns is a view of its page. */
+/** Copies a value, because the engine returns a view of its page, which may change while the get waits. */
 function copyOf(found: RawEntry | undefined): RawEntry | undefined {
   return found && { ...found, value: copies.copy(found.value, 0, found.value.length) };
 }
@@ -221,7 +225,8 @@ class ReplicatedBatches<T> implements Batches<T> {
     if (this.#batches === undefined) await this.#replica.confirm(this.#freshness);
     try {
       this.#batches ??= await this.#open();
-      if (this.#isClosed) await this.#batches.close(); // while the node made sure how new its data are
+      // The cursor may have been closed while this call waited for the confirmation.
+      if (this.#isClosed) await this.#batches.close();
       return await this.#batches.next(itemsMax, bytesMax);
     } catch (error) {
       throw this.#replica.explain(error);
@@ -259,7 +264,10 @@ async function storedAnswer(again: Recall<unknown>, version: Timestamp): Promise
   }
 }
 
-/** The write took effect, so failing to read its answer must not say that it had none, unless the client asks again. */
+/**
+ * Adjusts an error that occurred while reading the stored answer of a write. The write took effect, so a final error
+ * must not have the outcome `none`. A retryable error stays as it is, because the client asks again.
+ */
 function afterEffect(error: unknown): unknown {
   const told = toClientError(error, undefined);
   if (!isKvsError(told) || told.retryable || told.outcome !== "none") return error;

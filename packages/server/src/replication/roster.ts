@@ -25,15 +25,18 @@ export class Roster {
   readonly clusterId: number;
   readonly #location: () => NodeLocation;
   #members: readonly RosterEntry[];
-  /** Where this node is reached, once it knows better than the membership store. */
+  /** This node's own address, once it is known. It overrides the address in the member list. */
   #ownAddress: string | undefined;
-  /** Members that answered at another address than the membership store's. That address counts until the membership store's changes. */
+  /**
+   * Members that answered at another address than the one in the member list, `inBook`. The found address is used until
+   * the list's address changes.
+   */
   readonly #found = new Map<NodeId, { readonly address: string; readonly inBook: string }>();
   /** IP addresses at which members answered while their host names did not. Only Raft's connections use them. */
   readonly #detours = new Map<NodeId, string>();
   /** Members that joined after this node's list was written, as a known member told. */
   #newcomers: readonly NodeRecord[] = [];
-  /** As of the membership store; 0 before it was read. */
+  /** The next free node id according to the member list, or 0 before the list was read. */
   #nextId: NodeId = 0;
   /** The version of the member list. It grows with every change, and is the same on all nodes. */
   version = 0;
@@ -73,14 +76,17 @@ export class Roster {
     if (this.#ownAddress !== undefined) this.move(this.#ownAddress);
   }
 
-  /** Another member answered at this address, and not where it was. */
+  /** Records that another member has answered at a new address. */
   found(id: NodeId, address: string): void {
     const inBook = this.#found.get(id)?.inBook ?? this.node(id)?.address ?? "";
     this.#found.set(id, { address, inBook });
     this.#members = this.#members.map((each) => (each.id === id ? { ...each, address } : each));
   }
 
-  /** Raft reaches another member at this address, whatever clients are told; `undefined`: at its own again. */
+  /**
+   * Makes Raft's connections to a member use this address, whatever address clients are given. `undefined` ends the
+   * detour.
+   */
   detour(id: NodeId, address: string | undefined): void {
     if (address === undefined) this.#detours.delete(id);
     else this.#detours.set(id, address);
@@ -91,7 +97,7 @@ export class Roster {
     return this.#found.get(id)?.address;
   }
 
-  /** This node is reached elsewhere. */
+  /** Sets this node's own address. */
   move(address: string): void {
     const { self } = this;
     this.#ownAddress = address;
@@ -103,8 +109,9 @@ export class Roster {
   }
 
   /**
-   * Takes note of the later members in a known member's list. One of them may lead, and only the leader's entries can
-   * bring this node's list up to date.
+   * Remembers the members in another node's list that joined after this node's list was written. One of them may be the
+   * leader. This node must be able to reach it, because only the leader's entries can bring this node's list up to
+   * date.
    */
   introduce(members: readonly NodeRecord[]): void {
     const firstId = Math.max(this.#nextId, ...this.#members.map(({ id }) => id + 1));
@@ -198,7 +205,7 @@ export class Roster {
     return configuration.witnesses.includes(this.self) ? "witness" : "follower";
   }
 
-  /** A name that is not known yet comes with the log. */
+  /** Returns a placeholder for a node whose entry in the member list has not been applied yet. */
   #nameOf(id: NodeId): string {
     return this.node(id)?.name ?? `node ${id}`;
   }

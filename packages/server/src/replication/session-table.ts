@@ -14,12 +14,12 @@ const SESSIONS_MAX = 10_000;
 const PRUNE_RECORDS = 64;
 const FORMAT = 1;
 
-/** The version that stands for "it had no effect, and never will". */
+/** The version that is recorded for a write that had no effect and never will. */
 export const NO_EFFECT: Timestamp = 0;
 
 /**
- * The writes of one client that were executed, as far back as it may ask for them: those from its floor
- * on. Below the floor every write was answered.
+ * The outcomes of one client's writes, from the session's floor on. The client has the answers to all writes below the
+ * floor, so it will not ask for them again.
  */
 export class SessionState {
   readonly id: number;
@@ -28,7 +28,7 @@ export class SessionState {
   floor = 1;
   /** The highest sequence that was executed or aborted. */
   highest = 0;
-  /** When something was written last, by the log's time. */
+  /** The timestamp of the session's latest command. */
   lastTs: Timestamp;
   isForgotten = false;
   /** Pairs of sequence and version, in log order. Some may be below the floor. */
@@ -183,7 +183,10 @@ export class SessionTable {
     this.#sessions.set(timestamp, session);
   }
 
-  /** The idlest session of the owner with the most, so that one who opens thousands evicts only its own. */
+  /**
+   * Chooses the session to evict: the longest idle one of the owner that has the most sessions. So an account that
+   * opens thousands of sessions evicts only its own.
+   */
   #dispensable(): SessionState {
     const owners = new Map<number | undefined, { count: number; idlest: SessionState }>();
     for (const session of this.#sessions.values()) {
@@ -204,8 +207,8 @@ export class SessionTable {
 const CHECKSUM_BYTES = 4;
 
 /**
- * The file `sessions` of a data directory: the table as it was at some command, behind its CRC-32. The
- * cluster's log is cut only up to there, and brings the table up to date after a start.
+ * The file `sessions` of a data directory: a CRC-32, followed by the session table as it was after some command. The
+ * Raft log is truncated only up to that command, so after a start the rest of the log brings the table up to date.
  */
 export class SessionFile {
   readonly #environment: Environment;
@@ -229,7 +232,7 @@ export class SessionFile {
     if (await this.exists()) await this.#environment.disk.unlink(this.#path);
   }
 
-  /** Without the file, nothing was cut from the log yet. */
+  /** If the file does not exist, the log has never been truncated. */
   async exists(): Promise<boolean> {
     return (await this.#environment.disk.stat(this.#path)) !== undefined;
   }

@@ -8,7 +8,7 @@ const STEADY_MS = 10_000;
 const DOUBLINGS_MAX = 6;
 /** Setbacks are forgotten after this long without one. */
 const FORGET_MS: number = 30 * 60_000;
-/** A member keeps up if it has what was committed one to two times this long ago. */
+/** A member keeps up if it has the entries that were committed between one and two such intervals ago. */
 const LAG_MS = 1000;
 
 /**
@@ -21,7 +21,10 @@ export class SteadyMembers {
   readonly #quorum: Quorum;
   /** Since when each member has answered and kept up, in this term. */
   #sinceMs = new Map<NodeId, number>();
-  /** They outlast the term, because one kind of setback is that leadership comes back to this node. */
+  /**
+   * Each member's recent setbacks. They outlast the term, because one kind of setback is that leadership was handed to
+   * the member and came back to this node.
+   */
   readonly #setbacks = new Map<NodeId, { readonly count: number; readonly atMs: number }>();
   #mark = { term: 0, atMs: 0, commitIndex: 0, dueIndex: 0 };
 
@@ -62,14 +65,14 @@ export class SteadyMembers {
     return this.#clock.monotonicMs() - sinceMs >= STEADY_MS * 2 ** doublings;
   }
 
-  /** The member must be steady anew, and for twice as long as before. */
+  /** Restarts the member's time towards being steady, and doubles the time that it needs. */
   noteSetback(id: NodeId): void {
     const count = (this.#setbacks.get(id)?.count ?? 0) + 1;
     this.#setbacks.set(id, { count, atMs: this.#clock.monotonicMs() });
     this.#sinceMs.delete(id);
   }
 
-  /** The member must be steady anew. */
+  /** Restarts the member's time towards being steady. */
   restart(id: NodeId): void {
     this.#sinceMs.delete(id);
   }

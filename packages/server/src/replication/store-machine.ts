@@ -20,7 +20,7 @@ const MARKS_MAX = 4096;
 /** "refused" if a command has no effect, on any node; `undefined` if it took effect. */
 export type CommandResult = "refused" | undefined;
 
-/** After the entry at `point` the state's newest command is that of `timestamp`. */
+/** When the entry at `point` had been applied, the store's newest batch had this timestamp. */
 interface Mark {
   readonly timestamp: Timestamp;
   readonly point: LogPoint;
@@ -29,13 +29,15 @@ interface Mark {
 /**
  * Applies each of the cluster's commands once, to the store and to the session table.
  *
- * 1. A command whose entry has another term than it was evaluated in has no effect, on any node: what it
- *    was evaluated against may have changed.
- * 2. The timestamp of the store's newest batch is its place in the log. So after a restart commands up to
- *    it are skipped. The table knows its own place.
+ * 1. A command has no effect, on any node, if its entry has another term than the one in which the command was
+ *    evaluated. Say a leader evaluates a write in term 3, is deposed, and leads again in term 5 before the command is
+ *    appended. The leader of term 4 may have changed the data that the evaluation read.
+ * 2. Timestamps grow along the log, so the timestamp of the store's newest batch marks the store's place in the log.
+ *    After a restart, the commands up to that timestamp are skipped. The session table keeps its own timestamp for
+ *    that.
  * 3. While the disk is full the replica waits; nothing is left out.
- * 4. The log may be truncated up to where both are durable. `durablePoint` starts saving the table, so the table lags
- *    by one truncation.
+ * 4. The log may be truncated up to the point at which both the store and the table are durable. The table is saved
+ *    only when `durablePoint` is called, so each truncation can use only the save that the previous one started.
  */
 export class StoreMachine implements StateMachine<readonly CommandResult[] | undefined> {
   readonly sessions: SessionTable = new SessionTable();
@@ -46,7 +48,7 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
   readonly #state: ReplicaState;
   readonly #file: SessionFile;
   #marks: Mark[] = [];
-  /** Where the store is durable, and where the sessions are. */
+  /** The points of the log up to which the store is durable, the session table is saved, and entries are applied. */
   #durable: LogPoint | undefined;
   #saved: LogPoint | undefined;
   #applied: LogPoint | undefined;
@@ -54,7 +56,7 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
   #saving: Promise<void> | undefined;
   /** Commands up to this one were in the store when it was opened. */
   #replayedTs: Timestamp;
-  /** The last of them that the log has; `undefined` before one was seen. */
+  /** The latest of those commands that the replay has met in the log, or `undefined` if it has met none or is over. */
   #seenTs: Timestamp | undefined;
   #isStopped = false;
 
@@ -187,8 +189,9 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
   }
 
   /**
-   * Checks that the store's newest batch is in the log. If the nodes that committed it lost their disks, the others may
-   * have committed different commands in its place, and this node would skip those forever.
+   * Checks that the store's newest batch is in the log. Say this node has applied a command with timestamp 100, and the
+   * other nodes that committed it lose their disks. The cluster may then commit a different command, with timestamp 90,
+   * in its place. This node would skip that command as already applied, and its data would differ forever.
    */
   #follow(timestamp: Timestamp): void {
     if (timestamp <= this.#replayedTs) this.#seenTs = timestamp;
@@ -198,7 +201,10 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
     }
   }
 
-  /** Applies commands from `from` on together, if the store can. Returns the first that is left. */
+  /**
+   * Applies as many commands from `from` on as the store can take in one run. Returns the index of the first that is
+   * left.
+   */
   #applyRun(commands: readonly Command[], from: number): number {
     const { store, copy } = this.#state;
     const end = store.replicated.applyRun(commands, from);
@@ -234,7 +240,8 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
 
   async #restore(snapshot: AsyncIterable<Uint8Array>, point: LogPoint): Promise<void> {
     const { sessions, store } = await splitSnapshot(snapshot);
-    // After a crash in between the table is ahead of the store, and skips what it has.
+    // The table is saved first. After a crash between these two steps it is ahead of the store, which is safe, because
+    // it skips the commands that it already has.
     await this.#file.save(sessions);
     await this.#state.replace(store);
     this.sessions.restore(sessions);
@@ -246,7 +253,7 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
     this.#applied = point;
   }
 
-  /** @param point What is applied; the table may be ahead of it. */
+  /** @param point The last entry that is known to be applied. The table may already hold later commands. */
   async #saveSessions(point: LogPoint | undefined): Promise<void> {
     try {
       await this.#file.save(this.sessions.encode());
@@ -291,7 +298,7 @@ async function* joinSnapshot(
   yield* snapshot.store;
 }
 
-/** @param chunks Of any length, each valid until the next one is asked for. */
+/** @param chunks The chunks may have any length. Each is valid only until the next one is asked for. */
 async function splitSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<SnapshotContent> {
   const source = chunks[Symbol.asyncIterator]();
   let rest: Uint8Array = new Uint8Array(0);

@@ -65,7 +65,10 @@ export function voterCounts({ members, configuration, replicationFactor }: Layou
   return Array.from({ length }, (_, more) => least + more);
 }
 
-/** The largest unit whose loss the best choice of so many voters survives, as an index of `UNITS`. */
+/**
+ * Returns the largest unit whose loss the cluster could survive with the best choice of `voterCount` voters, as an
+ * index into `UNITS`.
+ */
 export function bestRank({ members }: Layout, voterCount: number): number {
   const spare = spareOf(voterCount);
   const canSpread = (unitOf: UnitOf): boolean => {

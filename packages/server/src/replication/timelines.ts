@@ -14,10 +14,13 @@ import { CLUSTER_DATABASE } from "./membership-store.ts";
 import { type NodeFile } from "./node-file.ts";
 import { type ReplicaState } from "./replica-state.ts";
 
-/** The history's row in the cluster's database. */
+/** The key of the row in the cluster's database that lists the timelines. */
 export const HISTORY_KEY = "history";
 
-/** The history of a node's data: that of the file, until the row has all of it. */
+/**
+ * Returns the timelines of a node's data. The row counts once it begins with all timelines of the file. Until then the
+ * file counts.
+ */
 export function historyOf(
   { historyNote }: Pick<ReplicaState, "historyNote">,
   rows: Pick<ClusterRows, "get">,
@@ -39,10 +42,12 @@ export interface TimelinesDependencies {
 }
 
 /**
- * Writes the history of a cluster. A cluster that is never followed or backed up has none.
+ * Begins and records the timelines of a cluster. A cluster has none until it needs one.
  *
- * A new timeline is noted in the history file before the leader's engine opens, because the engine may write at once, for
- * example to remove expired values. After a crash the fork would then be taken for later than it is.
+ * A new timeline is recorded in the file `history` before the leader's engine opens, because the engine may write at
+ * once, for example to remove expired values. Suppose that a restored store ends at commit 80, the engine writes commit
+ * 81, and the node crashes before the timeline is recorded. The next start would put the fork at 81, and so claim that
+ * commit 81 belongs to the original's timeline.
  */
 export class Timelines {
   readonly #deps: TimelinesDependencies;
@@ -57,8 +62,9 @@ export class Timelines {
   }
 
   /**
-   * Whether a promotion has founded this cluster in the place of the one with that history: its primary, or a cluster that
-   * this site has left. Descent is not enough, for the standby of a restored copy descends from the original, too.
+   * Whether a promotion founded this cluster in the place of the cluster with the timelines `earlier`. That cluster
+   * must be the former primary, or one that this site has left. Mere descent is not enough: the standby of a restored
+   * copy also descends from the original, but has not replaced it.
    */
   wasPromotedFrom(earlier: History): boolean {
     const { promotion, departures = [] } = this.#deps.file.site ?? {};
@@ -82,13 +88,14 @@ export class Timelines {
       beginTimeline({ history: earlier, timestamp }, drawTimelineId(environment.random));
     await takeProgramFork(environment, state.path, async (programTs) => {
       if (state.historyNote?.clusterId === clusterId) return;
-      // A program's writes get a timeline of their own, because the feed takes the last fork for the beginning of the log.
+      // If a program has opened the data directly, its writes get a timeline of their own. They are not in the Raft
+      // log, and a commit stream assumes that the log begins at the last fork.
       const earlier = programTs === undefined ? history : begin(history, programTs);
       await state.noteHistory({ history: begin(earlier, state.store.publishedTs), clusterId });
     });
   }
 
-  /** Commits the row if the file is ahead of it. Call it before a new leader takes writes. */
+  /** Writes the row if the file has timelines that the row lacks. Call it before a new leader takes writes. */
   async commitNoted(engine: DatabaseEngine): Promise<void> {
     const { history } = this;
     if (startsWith(rowOf(this.#deps.rows), history)) return;
@@ -99,7 +106,11 @@ export class Timelines {
     }
   }
 
-  /** The newest timeline, for transactions across stores. @param leading The engine for writes, while this node has one. */
+  /**
+   * Gives transactions across stores access to the newest timeline.
+   *
+   * @param leading Returns the engine for writes while this node leads.
+   */
   ofStore(leading: () => DatabaseEngine | undefined): NonNullable<EngineDependencies["timeline"]> {
     return {
       isServer: true,

@@ -1,13 +1,15 @@
 /**
  * Chooses the voters of a cluster, one change at a time.
  *
- * Each set of voters has a cost. Its parts count in this order:
+ * Each set of voters has a cost, which has five parts. They are compared in this order:
  *
- * 1. the voters that a zone has too many of for the cluster to survive its loss
- * 2. the same for regions; a set that survives each region also survives each zone, so the order loses nothing
- * 3. the voters with data that the preferred region lacks to have two: one to lead, and one to take over
- * 4. how unevenly the voters are spread over regions, and then over zones
- * 5. the voters outside the preferred region, because a majority inside it commits without a remote round trip
+ * 1. The number of voters by which zones exceed what the cluster could afford to lose.
+ * 2. The same for regions. A set that survives the loss of each region also survives the loss of each zone, so putting
+ *    zones first costs nothing.
+ * 3. How far the preferred region falls short of two voters with data: one to lead, and one to take over.
+ * 4. How unevenly the voters are spread over regions, and then over zones.
+ * 5. The number of voters outside the preferred region, because a majority inside it commits without a remote round
+ *    trip.
  *
  * An exchange of a voter that answers must lower the cost, so the voters come to rest. They come to rest at the lowest
  * cost: every part is a sum of convex functions of nested groups, and for such a sum a set that no single exchange
@@ -65,7 +67,7 @@ export function voterChanges(placement: Placement): readonly VoterChange[] {
       learners.map(({ id }) => ({ promoted: id })),
     );
   }
-  // Of changes with equal costs the first is made, so the leader comes last.
+  // Among changes of equal cost the first is made. The leader is sorted last, so that it keeps its vote if possible.
   const voters = members
     .filter(({ id }) => incoming.includes(id) && !witnesses.includes(id))
     .toSorted((one, other) => Number(one.id === leader) - Number(other.id === leader));
@@ -91,9 +93,9 @@ function exchanges(
 }
 
 /**
- * Whether fewer voters would survive a larger loss, as three of four founders in three zones do. A cluster never grows
- * beyond its replication factor again, so it keeps its voters while a node is away, or the nodes are being given their
- * locations.
+ * Whether the cluster would survive a larger loss with fewer voters. For example, four founders in three zones do not
+ * survive the loss of the zone with two of them, but three voters do. A cluster never grows beyond its replication
+ * factor again. So it drops no voter while any node is unsteady, or while only some nodes have been given a location.
  */
 function hasHarmfulSurplus(placement: Placement): boolean {
   const { members, configuration } = placement;

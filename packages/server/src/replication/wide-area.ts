@@ -13,14 +13,18 @@ const SETTINGS: Partial<RaftSettings> = {
   // Heartbeats keep their interval, so that nodes without a region can follow this one during a rolling change.
   electionTicksMin: WIDE_AREA_ELECTION_TIMEOUT_MS / TICK_MS,
   electionTicksMax: (2 * WIDE_AREA_ELECTION_TIMEOUT_MS) / TICK_MS,
-  // A leader sends a message in each turn. With 64 of them on the way, writes would wait a second round trip for the window.
+  // A leader sends one message in each turn. If only 64 could be in flight, writes would wait an extra round trip for a
+  // free slot.
   inflightMessagesMax: 2048,
   // One chunk travels in each round trip: 256 KiB would make 1.6 MB/s.
   snapshotChunkBytes: 4 << 20,
   snapshotRetryTicks: 200,
 };
 
-/** A peer answers over a connection of its own, so its first answer can take seven one-way trips, and a lost packet. */
+/**
+ * How long a peer may be silent. A peer answers over a connection that it opens itself, so its first answer can take
+ * seven one-way trips, plus the resending of a lost packet.
+ */
 const PEER_SILENCE_MS = 2000;
 
 /** What differs from Raft's defaults on a node at this location. */
@@ -29,8 +33,9 @@ export function raftSettingsAt({ region }: NodeLocation = {}): Partial<RaftSetti
 }
 
 /**
- * What differs from the transport's defaults. A long election timeout stands for slow links or machines, as a region does.
- * If a connection takes longer to open than a peer may be silent, the nodes keep closing each other's, and none ever leads.
+ * Returns the options that differ from the transport's defaults. A long election timeout, like a region, is taken as a
+ * sign of slow links or machines. If opening a connection took longer than a peer may be silent, the nodes would keep
+ * closing each other's connections, and none would ever lead.
  */
 export function transportOptionsAt(
   { region }: NodeLocation,

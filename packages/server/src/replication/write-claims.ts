@@ -3,7 +3,7 @@ import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
 import { type SessionState, type SessionTable } from "./session-table.ts";
 
-/** How far a session may write ahead of its floor: each executed write is remembered, in 16 bytes. */
+/** The most writes that a session may have above its floor. The table remembers each of them, in 16 bytes. */
 const RECORDS_MAX: number = 1 << 17;
 const PRUNE_CLAIMS = 64;
 /** Beyond this many sessions, twice the table's limit, the claims of expired ones are dropped. */
@@ -41,17 +41,23 @@ export class WriteClaims {
     const claims = this.#claimsOf(write, version);
     const { session } = claims;
     const { sequence } = write;
-    // Writes come in order, nearly always: then there is nothing to look for.
+    // Writes nearly always arrive in order. A sequence above all earlier ones cannot be known, so the search is
+    // skipped.
     if (sequence <= claims.highest || sequence <= session.highest) {
       if (this.#isKnown(claims, sequence)) throw writeKnown(write);
     }
-    // Only a write that is executed moves the floor, so the count alone would refuse a session for ever.
+    // The floor in the table moves only when a write is executed. If the count of records alone could refuse a write, a
+    // full session would be refused forever. So the write's own floor is checked too.
     const isFarAhead = sequence - write.floor >= RECORDS_MAX;
     if (isFarAhead && session.recordCount >= RECORDS_MAX) throw tooManyRecords();
     this.#note(claims, sequence);
   }
 
-  /** Notes nothing. @throws {KvsError} `SERVER_WRITE_KNOWN`, `SESSION_EXPIRED`, as `claim`. */
+  /**
+   * Checks that no copy of the write is known, without claiming it.
+   *
+   * @throws {KvsError} `SERVER_WRITE_KNOWN`, `SESSION_EXPIRED`, as `claim`.
+   */
   requireNew(write: NumberedWrite): void {
     const claims = this.#claimsOf(write, this.#table.lastTs);
     if (this.#isKnown(claims, write.sequence)) throw writeKnown(write);
@@ -93,7 +99,7 @@ export class WriteClaims {
     return this.#claims.get(session)?.sequences.includes(sequence) === true;
   }
 
-  /** The copy that was proposed is certain to have had no effect. */
+  /** Removes a write's claim. Call it only when the proposed copy is certain to have had no effect. */
   release({ session, sequence }: NumberedWrite): void {
     const claims = this.#claims.get(session);
     const at = claims?.sequences.indexOf(sequence) ?? -1;

@@ -8,7 +8,10 @@ import { CatchUp } from "./catch-up.ts";
 import { canReach, forkIn, isAt } from "./promotion.ts";
 import { type PeerRequest } from "./site-peers.ts";
 
-/** How long a vote waits for its node to reach the fork. A longer catch-up goes on, and serves the next ballot. */
+/**
+ * How long a vote waits for this node to reach the fork. After that the vote is declined, but the catch-up goes on for
+ * the next ballot.
+ */
 const REACH_MS = 4000;
 
 export interface AcceptorDependencies {
@@ -20,14 +23,17 @@ export interface AcceptorDependencies {
 }
 
 /**
- * One standby node's vote in the ballots of promotion.ts. Each answer is durable before it is given. The caller makes one
- * call at a time.
+ * The Paxos acceptor of one standby node, for the ballots that promotion.ts describes. Each vote is durable before it
+ * is answered. The caller makes one call at a time.
  */
 export class Acceptor {
-  /** The fork of the last catch-up, if only its sources could tell that this node's commits may not lead there. */
+  /**
+   * The fork that the last catch-up failed to reach because its sources found this node's commits diverged. The
+   * timelines alone had not shown that.
+   */
   missedFork: Position | undefined;
   readonly #deps: AcceptorDependencies;
-  /** When a ballot last paused the follower; `undefined` while it runs. */
+  /** When a ballot last paused the stream reader; `undefined` while it runs. */
   #pausedMs: number | undefined;
   #catchUp: CatchUp | undefined;
 
@@ -40,18 +46,18 @@ export class Acceptor {
     return this.#deps.file.site!.standby!;
   }
 
-  /** The latest attempt to reach a fork, until the follower goes on. */
+  /** The latest attempt to reach a fork. It is cleared when the stream reader resumes. */
   get catchUp(): CatchUp | undefined {
     return this.#catchUp;
   }
 
-  /** How long the follower has waited for a ballot to go on; `undefined` if it does not wait. */
+  /** How long the stream reader has been paused without a sign of the promotion, or `undefined` if it is not paused. */
   get waitedMs(): number | undefined {
     if (this.#pausedMs === undefined) return undefined;
     return this.#deps.environment.clock.monotonicMs() - this.#pausedMs;
   }
 
-  /** Notes that the promotion goes on, although no ballot arrives. */
+  /** Resets `waitedMs`. Call it while the promotion waits for a catch-up, during which no ballot arrives. */
   keepWaiting(): void {
     if (this.#pausedMs !== undefined) this.#pausedMs = this.#deps.environment.clock.monotonicMs();
   }
@@ -66,7 +72,8 @@ export class Acceptor {
     if (request.type === "accept") return this.#accept(request);
     if (request.type === "promise") {
       if (ballot === promised) return false;
-      // The pause makes the newest commits durable, which are the more valuable if the primary is gone.
+      // Pausing fixes the position that the promise reports, and makes the store durable there. If the primary is gone,
+      // these may be the only copies of its newest commits.
       await this.#pause();
       await this.save({ promised: ballot });
       return true;
@@ -77,7 +84,10 @@ export class Acceptor {
     return true;
   }
 
-  /** Lets the follower go on unless a promotion is accepted. A ballot that still runs may then fail here, which is safe. */
+  /**
+   * Resumes the stream reader, unless this node has accepted a promotion. A ballot that is still running may then fail
+   * here, which is safe.
+   */
   async resume(): Promise<void> {
     if (this.#pausedMs === undefined || this.record.accepted !== undefined || this.#isHung) return;
     this.#pausedMs = undefined;
@@ -104,7 +114,8 @@ export class Acceptor {
     const { forkTs, isPlanned, clusterId } = promotion;
     const { accepted, canceledTs } = this.record;
     if (isPlanned && forkTs <= canceledTs) return false;
-    // A later ballot with another promotion proves that the earlier one was not decided.
+    // A later ballot proposes another promotion only if the earlier one cannot have been decided. So the earlier
+    // acceptance can be dropped.
     if (accepted !== undefined && accepted.promotion.clusterId !== clusterId) {
       await this.save({ promised: ballot, accepted: undefined });
     }

@@ -2,9 +2,12 @@ import { type Clock } from "@kvs/env";
 
 /** How long a node runs ballots, not counting its waits between them. */
 const BALLOTS_MS = 20_000;
-/** The first ballot that ends late may have begun a catch-up that succeeds, so one more follows it. */
+/**
+ * How many ballots may end after `BALLOTS_MS`. The first of them may have started a catch-up that then succeeds, so one
+ * more is allowed.
+ */
 const LATE_BALLOTS_MAX = 2;
-/** The first long catch-up that fails may have lost its source, and the next has another. */
+/** How many long catch-ups may fail. The first may just have lost its source, and the second can use another. */
 const FAILED_CATCH_UPS_MAX = 2;
 
 /** Says when a node stops trying to decide a promotion. A catch-up may take any time, but it may fail only so often. */
@@ -24,18 +27,18 @@ export class BallotBudget {
     return this.#lateBallots >= LATE_BALLOTS_MAX || this.#failedWaits >= FAILED_CATCH_UPS_MAX;
   }
 
-  /** The time since the last call went into a ballot that has decided nothing. */
+  /** Counts the time since the previous call as spent on a ballot that decided nothing. */
   noteBallot(): void {
     this.#usedMs += this.#lapMs();
     if (this.#usedMs > BALLOTS_MS) this.#lateBallots++;
   }
 
-  /** The time since the last call went into a wait for a catch-up. */
+  /** Counts the time since the previous call as spent waiting for a catch-up. */
   noteWait(hasSucceeded: boolean): void {
     if (this.#lapMs() > BALLOTS_MS && !hasSucceeded) this.#failedWaits++;
   }
 
-  /** The time since the last call does not count. */
+  /** Leaves the time since the previous call uncounted. */
   skip(): void {
     this.#lapMs();
   }

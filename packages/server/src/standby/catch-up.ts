@@ -7,9 +7,12 @@ import { type Position } from "../timelines/history.ts";
 import { causeOf } from "./other-site.ts";
 import { refused } from "./promotion.ts";
 
-/** A catch-up fails if it neither copies nor applies a commit for so long. Its sources need less to answer, or to time out. */
+/** A catch-up that is not copying fails if it applies no commit for this long. A source answers or times out sooner. */
 const STALL_MS = 8000;
-/** A copy fails if it gets no byte for so long, because a disk hangs. Its end gets none either, while it is synced and opened. */
+/**
+ * A copy fails if no byte arrives for this long, which suggests a hung disk. The limit is generous because no bytes
+ * arrive while the finished copy is synced and opened.
+ */
 const HUNG_MS = 300_000;
 const MEGABYTE = 1_000_000;
 
@@ -19,8 +22,9 @@ export interface CatchUpDependencies {
 }
 
 /**
- * One attempt to bring a standby's node to the fork of a promotion. It has no time limit, because it may need a copy of all
- * data. It ends at the fork, when it is stopped, when its copy fails, or when it stands still. The follower is paused afterwards.
+ * One attempt to bring a standby's node to the fork of a promotion. The attempt has no time limit, because it may need
+ * a copy of all data. It ends when it reaches the fork, is stopped, fails to copy, or makes no progress. The stream
+ * reader is paused afterwards.
  */
 export class CatchUp {
   /** Resolves when the attempt is over, with whether the store is durable at the fork. */
@@ -47,12 +51,15 @@ export class CatchUp {
     this.ended = this.#run(sources);
   }
 
-  /** Whether the attempt has failed and cannot end, because it waits for this node's disk. So would `stop`. */
+  /**
+   * True if the attempt has failed but cannot end, because it waits for this node's disk. A call of `stop` would hang
+   * too.
+   */
   get isHung(): boolean {
     return this.#isHung && this.#isRunning;
   }
 
-  /** Whether it has failed because the store has commits that its sources may lack. */
+  /** True if the attempt has failed because the store has commits that its sources may lack. */
   get hasDiverged(): boolean {
     return this.#hasDiverged;
   }

@@ -25,24 +25,28 @@ export interface FenceOrder {
   readonly environment: Environment;
   readonly follower: StreamFollower;
   readonly other: OtherSiteClient | undefined;
-  /** Of the standby's nodes that are up. */
+  /** The disk ids of the standby's nodes that are up. The fence names them, so that it serves only this standby. */
   readonly disks: readonly string[];
   /** The other nodes that are up. */
   readonly peers: readonly PeerState[];
   readonly isForced: boolean;
   /**
-   * The time of the newest commit that the standby may go without. `--force` covers all, unless the command has waited for a
-   * catch-up: the administrator could not know of commits that the primary has taken since the command began.
+   * The promotion may lose the primary's commits up to this wall-clock time. Without `--force` it may lose none, and
+   * with `--force` normally all. But if a forced command has waited for a catch-up, this is the time at which the
+   * command began. The administrator cannot have agreed to lose commits that the primary took after that.
    */
   readonly mayLoseUpToMs: number;
-  /** The standby's nodes that lack a commit, if a majority does; none otherwise. */
+  /**
+   * Returns the names of the standby's nodes that have not reached a position, or none if a majority has reached it.
+   */
   readonly missing: (position: Position) => Promise<readonly string[]>;
   /** Canceled when the node closes. */
   readonly signal: CancelSignal;
 }
 
 /**
- * @returns The timestamp of the fence, which the follower has applied; `undefined` if a forced promotion goes without one.
+ * @returns The timestamp of the fence, which this node has applied, or `undefined` if a forced promotion goes without a
+ *   fence.
  * @throws {KvsError} `PROMOTION_REFUSED` if the primary is as it was, or else `PROMOTION_UNFINISHED`.
  */
 export async function fencePrimary(order: FenceOrder): Promise<Timestamp | undefined> {
@@ -70,8 +74,9 @@ function whyNotFollowing({ follower }: FenceOrder): string | undefined {
 }
 
 /**
- * The fence that an earlier command has committed for this standby, if the follower has applied it. It does not count once any
- * node has seen the primary without it, as after a rollback or a restore, because that primary takes writes again.
+ * Returns the timestamp of a fence that an earlier command committed for this standby, if this node has applied it.
+ * Such a fence lets a planned switch finish while the primary is down. It does not count once any node has seen the
+ * primary without it, as after a rollback or a restore, because that primary takes writes again.
  */
 function earlierFence({ follower, disks, peers }: FenceOrder): Timestamp | undefined {
   const { history, timestamp } = follower.position;
@@ -87,7 +92,9 @@ function earlierFence({ follower, disks, peers }: FenceOrder): Timestamp | undef
 }
 
 /**
- * @returns Why the primary cannot be asked for a fence, if that is so.
+ * Waits until the standby has nearly caught up, so that the primary is fenced only briefly.
+ *
+ * @returns The reason why the primary cannot be asked for a fence, or `undefined` if it can.
  * @throws {KvsError} `PROMOTION_REFUSED` if the standby is too far behind.
  */
 async function catchUp(order: FenceOrder, other: OtherSiteClient): Promise<string | undefined> {
@@ -106,7 +113,11 @@ async function catchUp(order: FenceOrder, other: OtherSiteClient): Promise<strin
   return undefined;
 }
 
-/** The promotion needs a majority at the fence, so the primary would refuse writes for as long as the laggards copy. */
+/**
+ * Waits until a majority of the standby has the primary's current commit, or refuses the promotion. A promotion needs a
+ * majority at the fence. If the primary were fenced first, it would refuse writes for as long as the lagging nodes
+ * copy.
+ */
 async function requireMajorityAt(
   order: FenceOrder,
   { history, version }: OtherState,
@@ -152,7 +163,7 @@ async function commitFence(order: FenceOrder, other: OtherSiteClient): Promise<T
   throw unfinished("the primary is fenced, and its last commits have not arrived");
 }
 
-/** Whether the follower reaches a commit in time. */
+/** Whether the stream reader reaches a commit in time. */
 async function applies(
   { environment, follower, signal }: FenceOrder,
   timestamp: Timestamp,

@@ -4,7 +4,9 @@ import { describeCopy } from "./catch-up.ts";
 import { isMajority } from "./promotion.ts";
 import { type PeerState } from "./site-peers.ts";
 
-/** A copy may fill a node's link, so that the node misses some questions. It counts as catching up for so long. */
+/**
+ * A node that stops answering still counts as catching up for this long, because its copy may be saturating its link.
+ */
 const SILENT_MS = 10_000;
 
 interface Laggard {
@@ -13,7 +15,10 @@ interface Laggard {
   readonly seenMs: number;
 }
 
-/** The nodes of a standby for whose catch-up a promotion waits, as one node has last heard of them. */
+/**
+ * Tracks the nodes of a standby that are catching up to the fork of a promotion, by what they last reported to this
+ * node.
+ */
 export class Laggards {
   readonly #clock: Clock;
   readonly #count: number;
@@ -25,7 +30,10 @@ export class Laggards {
     this.#count = count;
   }
 
-  /** False once a majority has reached the fork, because the others can get a snapshot from the new cluster. */
+  /**
+   * Whether the promotion has to wait. It need not once a majority is at the fork, because the other nodes can get a
+   * snapshot from the new cluster.
+   */
   get areAwaited(): boolean {
     return this.#byName.size > 0;
   }

@@ -4,7 +4,10 @@ import { type CommitSource } from "../follow/commit-source.ts";
 import { supersedes } from "../timelines/history.ts";
 import { refused } from "./promotion.ts";
 
-/** A fence may wait for a new format, and a canceled promotion for its ballots. */
+/**
+ * The timeout of requests that change the other site. A fence may have to raise the data format, and a cancellation
+ * runs ballots.
+ */
 const CHANGE_MS = 30_000;
 
 /** What `--standby-of` names: the nodes of a cluster, or a backup target. */
@@ -20,7 +23,7 @@ export interface SiteSource extends CommitSource {
   ask?<R extends StandbyRequest>(request: R, timeoutMs?: number): Promise<AnswerTo<R>>;
 }
 
-/** What the other site is. A backup target counts as a primary. */
+/** The role and position of the other site. A backup target counts as a primary. */
 export type OtherState = Pick<StandbyStatus, "role" | "history" | "version">;
 
 /** Asks the other site. It contacts the configured addresses only, and follows no hint to a leader. */
@@ -38,7 +41,8 @@ export class OtherSiteClient {
   }
 
   /**
-   * The state of the node that is furthest, among those that answer within `patienceMs` of the first.
+   * Asks all nodes, and returns the state of the most advanced one among those that answer within `patienceMs` of the
+   * first.
    *
    * @throws {KvsError} if none does.
    */
@@ -47,7 +51,8 @@ export class OtherSiteClient {
     const asked = this.sources.map(async (source) => void states.push(await stateOf(source)));
     await firstOf(asked);
     await within(clock, patienceMs, Promise.allSettled(asked));
-    // A node that a promotion has left out may have a longer history than the new primary.
+    // Superseded nodes are dropped first, because a node that a promotion left out may have more timelines than the new
+    // primary.
     const current = states.filter(
       (each) => !states.some(({ history }) => supersedes(history, each.history)),
     );
@@ -62,7 +67,10 @@ export class OtherSiteClient {
     return firstOf(this.sources.map((source) => source.ask!(request, CHANGE_MS)));
   }
 
-  /** As `ask`, but one address after the other, for a request that every node would act on. */
+  /**
+   * Like `ask`, but tries one address after the other. Use it for a request that every node would act on, not only a
+   * leader.
+   */
   async askInTurn<R extends StandbyRequest>(request: R): Promise<AnswerTo<R>> {
     let failure: KvsError = refused("a backup target cannot be asked");
     for (const source of this.sources) {
@@ -81,7 +89,7 @@ export class OtherSiteClient {
   }
 }
 
-/** The text of an expected failure. A bug is thrown on. */
+/** Returns the message of a `KvsError`, and rethrows any other error, which is a bug. */
 export function causeOf(error: unknown): string {
   if (!isKvsError(error)) throw error;
   return withoutCode(error);
@@ -93,7 +101,10 @@ async function stateOf(source: SiteSource): Promise<OtherState> {
   return { role: "primary", history, version: newestTs };
 }
 
-/** The first success, or else the failure that says most: a bug, a final refusal, a node that does not lead, or any. */
+/**
+ * Returns the first success. If all attempts fail, it throws the most informative failure: a bug before a final
+ * refusal, that before a retryable one, and a network error last.
+ */
 async function firstOf<T>(attempts: readonly Promise<T>[]): Promise<T> {
   try {
     return await Promise.any(attempts);

@@ -1,4 +1,7 @@
-/** A node's part in a primary, fenced or not. promotion.ts has the protocol and the rules that comments here name. */
+/**
+ * What a node does while its site is the primary, fenced or not. promotion.ts has the protocol, and the numbered rules
+ * that the comments here cite.
+ */
 import { FOLLOWERS } from "@kvs/codec";
 import { type HttpRequest, type HttpResponse, Mutex } from "@kvs/env";
 import {
@@ -32,11 +35,16 @@ import { refused } from "./promotion.ts";
 import { type PeerAnswer, type PeerState, SitePeers } from "./site-peers.ts";
 import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-role.ts";
 
-/** How often a node asks the other site: while it takes writes, while it is fenced, and if that is a backup target. */
+/**
+ * The pause between two questions to the other site, by this node's state. `target` applies if the other site is a
+ * backup target.
+ */
 const LOOK_MS = { active: 2000, fenced: 200, diverged: 2000, target: 30_000 } as const;
 /** How often a node that is fenced or has no leader asks its peers. */
 const PEERS_MS = 500;
-/** A node that has missed more changes of role than this must be replaced. */
+/**
+ * The most departures that are remembered. A node that was down for more changes of role than this must be replaced.
+ */
 const DEPARTURES_MAX = 16;
 
 /** The parts of a `ReplicatedNode` that its site works with. */
@@ -103,7 +111,8 @@ export class PrimarySite implements SiteRole {
         throw refused("this cluster is fenced already, and not for that standby");
       }
       const fenceTs = replica.version;
-      await backup?.catchUp(); // the new primary ends the target's timeline
+      // Upload the last commits at once, because the new primary will end the backup target's timeline.
+      await backup?.catchUp();
       return fenceTs;
     });
   }
@@ -195,7 +204,7 @@ export class PrimarySite implements SiteRole {
     };
   }
 
-  /** The last commit that is not a fence. */
+  /** The timestamp of the last commit other than the fence itself. */
   get #lastWriteTs(): Timestamp {
     const { fence, replica } = this.#deps;
     return fence.row?.previousTs ?? replica.version;
@@ -206,7 +215,7 @@ export class PrimarySite implements SiteRole {
     const { history } = this.#deps.timelines;
     const other = this.#otherState;
     if (other?.role !== "primary") return undefined;
-    // A backup target may only lag.
+    // If this cluster's timelines cover those of a backup target, the target merely lags, and is no rival.
     if (this.#other!.isTarget && covers(history, other.history)) return undefined;
     const forkTs = forkOf(history, other.history);
     return forkTs === Infinity ? undefined : forkTs;
@@ -238,14 +247,19 @@ export class PrimarySite implements SiteRole {
     return state === "waiting" ? LOOK_MS.fenced : LOOK_MS[fence.isRaised ? "diverged" : "active"];
   }
 
-  /** Makes a fork that the leader has seen known to all nodes, and follows the new primary if that loses nothing (rule 6). */
+  /**
+   * Runs on the leader of a fenced cluster. If the leader has only seen a fork, it commits a fence row, so that all
+   * nodes learn of the fork. Then, if the new primary has all of this cluster's writes, the site becomes its standby
+   * (rule 6).
+   */
   async #giveWay(): Promise<void> {
     const { fence, replica, roster, timelines } = this.#deps;
     if (!fence.isRaised || this.#isClosed) return;
     const engine = this.#requireLeading();
     await replica.leadership.require().settle();
     const sharedTs = this.#sharedTs();
-    // The row would cost a node that is alone, and has nothing to keep, a whole copy.
+    // A single node without commits beyond the fork writes no row. The row would be a commit that the new primary
+    // lacks, and dropping it would take a full copy.
     const needsRow = roster.members.length > 1 || replica.version > (sharedTs ?? 0);
     if (fence.row === undefined && needsRow) {
       const forkTs = forkOf(timelines.history, this.#otherState!.history)!;
@@ -261,7 +275,8 @@ export class PrimarySite implements SiteRole {
   ): Promise<void> {
     const { environment, fence, replica, timelines } = this.#deps;
     const log = replica.leadership.require();
-    // After a fork the fence is up already and would refuse the format's commit. Without the row, a restart would lower it.
+    // A planned fence first raises the data format. After a fork that is not possible: the fence is already raised, and
+    // would refuse the format's commit. The row is written anyway, because a restart would otherwise lower the fence.
     if (reason.forkTs === undefined) await engine.enable(FOLLOWERS);
     await fence.whileProposing(async () => {
       await log.settle();
@@ -279,7 +294,7 @@ export class PrimarySite implements SiteRole {
     this.#loops[0]?.hurry();
   }
 
-  /** Rule 5. */
+  /** Lifts the fence, and begins a new timeline. Without force, the standby must first cancel the switch (rule 5). */
   async #promoteBack(isForced: boolean): Promise<PromotionResult> {
     const { environment, replica, timelines } = this.#deps;
     const engine = this.#requireLeading();
@@ -365,7 +380,8 @@ export class PrimarySite implements SiteRole {
     const nodeId = roster.self;
     if (file.nextRole !== undefined || this.#isClosed) return;
     if (members.every(({ id }) => id !== nodeId)) return; // a witness, or one that was removed
-    // A node that has not even applied the history cannot prove that it lacks nothing but commits.
+    // A node that has applied no timeline yet cannot prove that its data are an ancestor of the primary's, so it may
+    // discard them.
     const mayDiscard = departure.mayDiscard || timelines.history.length === 0;
     const { discardsFor } = departure;
     const disks = file.founders ?? [];
@@ -393,7 +409,8 @@ export class PrimarySite implements SiteRole {
     const departure = role.site.departures.find(({ clusterId }) => clusterId === roster.clusterId);
     if (departure === undefined || this.#other === undefined) return;
     await this.#changing.run(async () => {
-      // The cluster was promoted back by force while a deposed leader left it.
+      // Ignore a departure from a timeline that this cluster has since left behind. That happens if a deposed leader
+      // decided to become a standby while the other nodes were promoted back by force.
       if (timelines.history.slice(0, -1).some(({ id }) => id === departure.timeline)) return;
       await this.#becomeStandby(role, departure, role.site.standby?.primaryHistory);
     });
@@ -407,7 +424,7 @@ export class PrimarySite implements SiteRole {
   }
 }
 
-/** Whether the other history is this one, or one that this has superseded. */
+/** Whether `history` equals, extends or supersedes `other`. */
 function covers(history: History, other: History): boolean {
   return startsWith(history, other) || supersedes(history, other);
 }

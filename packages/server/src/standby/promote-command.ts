@@ -1,13 +1,13 @@
 import { type CancelSignal, type Clock, type KvsError, isKvsError, sleep } from "@kvs/env";
 import { unfinished } from "./promotion.ts";
 
-/** A caller whose time has run out asks again within this time. */
+/** A caller whose request has timed out is expected to repeat it within this time. */
 const RETURN_MS = 10_000;
 const LOOK_MS = 100;
 
 /** A request that waits for a command. */
 interface Caller {
-  /** A caller without one never leaves. */
+  /** Is canceled when the caller leaves or its request times out. A caller without a signal never leaves. */
   readonly signal: CancelSignal | undefined;
   readonly reject: (error: KvsError) => void;
 }
@@ -21,7 +21,7 @@ export class PromoteCommand {
   readonly #clock: Clock;
   readonly #began: { readonly wallMs: number; readonly monotonicMs: number };
   #callers: readonly Caller[] = [];
-  /** When it was first found without a caller; `undefined` while it has one. */
+  /** When the command was first found to have no caller, or `undefined` while it has one. */
   #leftMs: number | undefined;
   #hasWaited = false;
 
@@ -31,12 +31,12 @@ export class PromoteCommand {
     this.#began = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
   }
 
-  /** Whether it has waited for a catch-up, or long for another command. */
+  /** True if the command has waited for a catch-up, or for longer than `RETURN_MS` behind another command. */
   get hasWaited(): boolean {
     return this.#hasWaited;
   }
 
-  /** Whether it must not go on until a caller returns. */
+  /** True if the command must not go on until a caller returns. */
   get needsCaller(): boolean {
     return this.#hasWaited && !this.#hasCaller;
   }
@@ -49,7 +49,8 @@ export class PromoteCommand {
 
   /**
    * @param signal Canceled when the caller has left, or its time has run out.
-   * @returns A promise that rejects with `PROMOTION_UNFINISHED` if the command waits after that.
+   * @returns A promise that never resolves. It rejects with `PROMOTION_UNFINISHED` if the command is still waiting
+   *   after the signal was canceled.
    */
   addCaller(signal: CancelSignal | undefined): Promise<never> {
     const { promise, reject } = Promise.withResolvers<never>();
@@ -72,8 +73,11 @@ export class PromoteCommand {
   }
 
   /**
-   * Throws the command's failure once a caller is there to hear it, or none has returned. A caller that missed it between two
-   * requests would begin a new command, whose `--force` covers the writes that this one has refused to give up.
+   * Throws the command's failure, but waits until a caller is there to hear it, or until none can be expected.
+   *
+   * Say a forced command waits an hour for a catch-up. Meanwhile the primary returns and takes writes, so the command
+   * refuses to go on. If it failed just between two requests of its caller, the next request would begin a new command,
+   * and that command's `--force` would give up the very writes that this one protected.
    */
   async fail(error: unknown, closing: CancelSignal): Promise<never> {
     while (isKvsError(error) && this.needsCaller && this.#mayReturn()) {
@@ -83,7 +87,10 @@ export class PromoteCommand {
     throw error;
   }
 
-  /** A request holds a place in the server until it is answered, and one over HTTP has no other answer at its deadline. */
+  /**
+   * Answers the callers whose signal was canceled. A request holds a place in the server until it is answered, and a
+   * request over HTTP gets no other answer at its deadline.
+   */
   #dismissLateCallers(): void {
     for (const { reject } of this.#callers.filter(isLate))
       reject(unfinished("the promotion takes longer than this request may", false));

@@ -7,8 +7,9 @@
  *       │   └───────── promoted back ─────────┘   └──▶ diverged ───── discard ─────────┘  │
  *       └─────────────────────────────────── promotion ───────────────────────────────────┘
  *
- * A primary, fenced or not, is a Raft cluster. The nodes of a standby are followers and run no Raft, so they decide their
- * promotion by single-decree Paxos (Lamport, "Paxos Made Simple"). The node that gets the command drives it:
+ * A primary, fenced or not, is a Raft cluster. The nodes of a standby are stream readers and run no Raft, so they
+ * decide their promotion by single-decree Paxos (Lamport, "Paxos Made Simple"). The node that gets the command drives
+ * it:
  *
  *   catch up with the primary
  *   fence ──▶ primary       commits the fence and answers with its timestamp (fence.ts)
@@ -21,23 +22,26 @@
  *
  * 1. The fence is the last commit of its timeline, and names one standby. A planned promotion forks exactly there, so it
  *    loses nothing.
- * 2. A standby decides at most one promotion in each epoch, however many commands run at once or break off. A node that has
- *    accepted one keeps its store at the fork until it knows that the promotion was not decided.
- * 3. So a majority of the new cluster has equal stores, and its log begins after them. Every other node begins with an
- *    empty log: it votes, cannot be elected, and gets a snapshot.
- * 4. A node joins only if its store belongs to the new history, and only with the data directory that the promotion names.
- *    One that lost its disk may have voted, as founding.ts explains.
+ * 2. A standby decides at most one promotion in each epoch, however many commands run at once or break off. A node that
+ *    has accepted a promotion keeps its store at the fork until it knows that this promotion was not decided.
+ * 3. So a majority of the new cluster has equal stores, and the cluster's log begins after their data. Every other node
+ *    begins with an empty log. It votes, cannot be elected, and gets a snapshot.
+ * 4. A node joins only if its store belongs to the new cluster's timelines, and only with the data directory that the
+ *    promotion names. A node that has lost its disk may have voted before, as founding.ts explains.
  * 5. Without `--force`, a fenced cluster takes writes again only after a majority of the standby has canceled the fence,
  *    which is a decision of the same Paxos. So a planned switch never leaves two primaries.
  * 6. Only the leader of a fenced cluster decides by itself that its site becomes a standby, because only it has applied
  *    every commit. The other nodes learn that from their peers.
  * 7. Commits that the other site lacks are dropped only on the administrator's word. The fence itself does not count.
  * 8. A new role is saved in `node.json` before anything closes, so a crash at any step is the same as the reopening.
- * 9. A promise stops a node's catch-up, so that the node stays at the position that it reports. Therefore no node starts a
- *    ballot for a promotion, or takes one for abandoned, while it waits for a catch-up (laggards.ts).
- * 10. The primary may return during a long catch-up, and the administrator may interrupt the command. So no node accepts before a
- *    majority is at the fork, because an acceptance may bind all later ballots. After its wait, a command goes on only for a
- *    caller (promote-command.ts), and a forced one asks the primary again.
+ * 9. A promise stops a node's catch-up, so that the node stays at the position that it reports. Frequent ballots would
+ *    thus keep a long copy from ever finishing. So while a promotion waits for a catch-up (laggards.ts), no node starts
+ *    a ballot for it or treats it as abandoned.
+ * 10. During a long catch-up the primary may return, or the administrator may interrupt the command. Say node A
+ *     accepted a forced promotion at commit 80 while B began an hour's copy. The primary returns and takes more writes.
+ *     A later ballot may be bound by A's acceptance, and would drop those writes. So no node accepts before a majority
+ *     is at the fork, which is what the trial finds out. After such a wait, a command goes on only if a caller is still
+ *     there (promote-command.ts), and a forced command asks the primary again.
  *
  * A forced promotion skips the fence if the primary does not answer. That primary takes writes until it sees the fork.
  */
@@ -64,7 +68,9 @@ import { type PeerAnswer, type PeerRequest, type PeerState } from "./site-peers.
 /** What a ballot is to decide, unless an earlier ballot may have decided a promotion. */
 export type Intent =
   | PromoteIntent
-  /** That there is no promotion, and never will be for a fence up to `fenceTs`. */
+  /**
+   * Decides that the standby is not promoted, and that no fence up to `fenceTs` can serve a planned promotion later.
+   */
   | { readonly type: "cancel"; readonly fenceTs: Timestamp };
 
 export interface PromoteIntent {
@@ -85,14 +91,15 @@ export interface Electorate {
   /** All nodes, also those that are down. */
   readonly count: number;
   readonly epoch: number;
-  /** Higher than any that is known to be promised. */
+  /** The number of this ballot. It is higher than every number that a node is known to have promised. */
   readonly ballot: number;
   /** Asks the nodes that are up, or only these of them. This node's answer comes first. */
   ask(request: PeerRequest, only?: readonly PeerState[]): Promise<readonly PeerAnswer[]>;
 }
 
 /**
- * Runs one ballot. Two nodes may use the same number, because a node promises each number only once.
+ * Runs one ballot. Two nodes may choose the same ballot number. That is safe, because each node promises a number only
+ * once, so at most one of the two gets a majority.
  *
  * @throws {KvsError} `PROMOTION_REFUSED` if the stores do not allow what is intended.
  */
@@ -114,7 +121,8 @@ export async function runBallot(
   }
   const promotion = earlier ?? propose(environment, promises, intent as PromoteIntent);
   if (typeof promotion === "string") {
-    await granting({ type: "cancel", epoch, ballot, fenceTs: 0 }); // the nodes have paused
+    // The promises have paused the nodes, so let them resume.
+    await granting({ type: "cancel", epoch, ballot, fenceTs: 0 });
     throw refused(promotion);
   }
   const accept = { type: "accept", epoch, ballot, promotion } as const;
@@ -169,9 +177,10 @@ export function isAt(position: Position, fork: Position): boolean {
 }
 
 /**
- * Rule 4. A rollback of the primary's files begins no timeline, so the history cannot show that a store is on the other side of one.
+ * Whether a node's store can become part of the promoted cluster (rule 4). A rollback of the primary's files begins no
+ * timeline, so the timelines alone cannot show that a store has commits that the rollback removed.
  *
- * @param isAheadOfSource Whether the store has commits that the primary has lost in that way.
+ * @param isAheadOfSource True if the store has such commits.
  */
 export function belongsTo(
   promotion: Promotion,
@@ -196,7 +205,10 @@ export function canReach(position: Position, record: StandbyRecord, fork: Positi
   return leadsTo(position, fork) || mayDiscardFor(record, fork.history);
 }
 
-/** The fork that a ballot among these nodes would try, if too few of them can reach it without discarding commits. */
+/**
+ * Returns the fork that a ballot among these nodes would choose, if no majority can reach it without discarding
+ * commits. Returns `undefined` if nothing blocks the ballot in that way.
+ */
 export function blockedFork(states: readonly PeerState[], count: number): Position | undefined {
   // A node that has yet to reopen as a standby tells no position.
   const up = states.filter(({ position }) => position !== undefined);
@@ -222,8 +234,13 @@ function undecided(answers: readonly PeerAnswer[]): BallotResult {
 }
 
 /**
- * The accepted promotion with the highest ballot, among those that a majority may hold. Plain Paxos would adopt any accepted
- * one. But the nodes that did not accept it go on following, and could never return to its fork.
+ * Returns the accepted promotion with the highest ballot, among those that a majority may have accepted. A node that
+ * did not answer counts as one that may have.
+ *
+ * Plain Paxos would adopt any accepted promotion. That could block the standby for good. Say only node A accepts a fork
+ * at commit 50, and the command dies. B and C resume, and apply commits up to 90, so they can never return to 50. If
+ * all three answer a later ballot, A's promotion cannot have been decided, and is ignored. If C is silent, A and C may
+ * have been a majority, so the promotion is adopted.
  */
 export function possiblyDecided(
   promises: readonly PeerState[],
@@ -238,7 +255,7 @@ export function possiblyDecided(
   return accepted.toSorted((a, b) => b.ballot - a.ballot).find(mayBeDecided)?.promotion;
 }
 
-/** A promotion at the newest position, or why there can be none. */
+/** Returns a new promotion that forks at the newest position, or a message that says why there can be none. */
 function propose(
   environment: Environment,
   promises: readonly PeerAnswer[],
@@ -279,8 +296,8 @@ function propose(
 }
 
 /**
- * The newest position, also if most nodes have diverged from it: only the administrator may give up its commits (rule 7). If a
- * node has the fence, only the positions from the fence on count.
+ * Chooses the newest position as the fork, even if most nodes have diverged from it, because only the administrator may
+ * give up its commits (rule 7). If some node is at the fence, only positions at or after the fence are considered.
  */
 function chooseFork(nodes: readonly PeerState[], fenceTs: Timestamp | undefined): Position {
   const sorted = nodes.toSorted((a, b) => b.position!.timestamp - a.position!.timestamp);
@@ -292,14 +309,21 @@ function chooseFork(nodes: readonly PeerState[], fenceTs: Timestamp | undefined)
   return (newest ?? sorted[0]!).position!;
 }
 
-/** A later timeline counts before a later commit, for an old primary's nodes replace their diverged stores one by one. */
+/**
+ * Whether a node's position loses against another's, whatever their timestamps. A later timeline beats a later commit.
+ * This matters when an old primary has become a standby: its nodes replace their diverged stores one by one, and a
+ * store that is not yet replaced may have the highest timestamp.
+ */
 function givesWay({ position, role }: PeerState, other: PeerState): boolean {
   const [own, later] = [reachedIn(position!), reachedIn(other.position!)];
   const record = role.site.standby!;
   return supersedes(later, own) || (mayDiscardFor(record, later) && !mayDiscardFor(record, own));
 }
 
-/** The primary may have begun timelines of which only some nodes have heard, and of which the fork has no commit. */
+/**
+ * Returns the longest known list of timelines that continues the fork. The primary may have begun timelines after the
+ * fork, of which only some nodes have heard.
+ */
 function longestHistory(fork: Position, known: readonly History[]): History {
   const later = known.filter((each) => startsWith(each, fork.history) && isAncestor(fork, each));
   return [fork.history, ...later].toSorted((a, b) => b.length - a.length)[0]!;

@@ -9,7 +9,10 @@ import {
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 
-/** What may be asked of a node about the role of its site. Every call can be repeated. promotion.ts has the protocol. */
+/**
+ * The requests that a node answers about the role of its site. Every call can safely be repeated. promotion.ts has the
+ * protocol.
+ */
 export interface SiteControl {
   status(): StandbyStatus;
   /**
@@ -24,13 +27,17 @@ export interface SiteControl {
     readonly signal?: CancelSignal | undefined;
   }): Promise<PromotionResult>;
   /**
-   * Ends the primary's writes for the sake of a standby.
+   * Makes the primary stop taking writes, so that this standby can be promoted without loss.
    *
    * @returns The timestamp of the fence.
    * @throws {KvsError} `PROMOTION_REFUSED`, `NOT_LEADER`, `CLUSTER_VERSION`.
    */
   fence(standby: FenceRequest): Promise<Timestamp>;
-  /** Makes sure that a standby is never promoted by a fence. @throws {KvsError} as `promote`. */
+  /**
+   * Makes sure that this standby is never promoted on the strength of the fence at `fenceTs`.
+   *
+   * @throws {KvsError} as `promote`.
+   */
   cancelPromotion(fenceTs: Timestamp, disks: readonly string[]): Promise<void>;
   /**
    * Drops the commits that the primary lacks, and follows it.

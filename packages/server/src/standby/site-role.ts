@@ -13,7 +13,7 @@ export interface SiteRole extends SiteControl {
 
 /** What both roles get from the loop that opens them. */
 export interface RoleDependencies {
-  /** That in which a node dials other nodes. */
+  /** The environment in which this node connects to other nodes. */
   readonly environment: Environment;
   readonly tls: NetworkTls | undefined;
   readonly otherSite: OtherSite | undefined;
@@ -37,7 +37,10 @@ export class Repeating {
   #running: Promise<void> | undefined;
   #isClosed = false;
 
-  /** @param step Returns the pause until its next run. After a `KvsError` that is a second. */
+  /**
+   * @param step Returns the pause before its next run, in milliseconds. If it throws a `KvsError`, the pause is one
+   *   second.
+   */
   constructor(environment: Environment, step: () => Promise<number>) {
     this.#environment = environment;
     this.#step = step;

@@ -1,4 +1,7 @@
-/** A node's part in a standby. promotion.ts has the protocol and the rules that comments here name. */
+/**
+ * What a node does while its site is a standby. promotion.ts has the protocol, and the numbered rules that the comments
+ * here cite.
+ */
 import {
   CancelSource,
   type HttpRequest,
@@ -46,9 +49,11 @@ import { type PeerAnswer, type PeerRequest, type PeerState, SitePeers } from "./
 import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-role.ts";
 
 const LOOK_MS = 500;
-/** A promotion that has not gone on for so long has lost the node that drove it. */
+/** If a promotion makes no progress for this long, the node that drove it is assumed to be gone. */
 const ABANDONED_MS = 15_000;
-/** The longest pause between two ballots. It is random, so that rivals drift apart. */
+/**
+ * The longest pause between two ballots. The pause is random, so that two competing nodes stop interrupting each other.
+ */
 const BALLOT_PAUSE_MS = 500;
 
 type Condition = Pick<StandbyStatus, "state" | "cause" | "forkVersion">;
@@ -69,14 +74,20 @@ export class StandbySite implements SiteRole {
   readonly #acting = new Mutex();
   /** Held while the node drives a promotion. */
   readonly #driving = new Mutex();
-  /** Held while the node calls a switch off, which must not wait for a promotion's catch-up. */
+  /**
+   * Held while the node cancels a switch. It is separate from `#driving`, because a cancellation must not wait for a
+   * promotion's catch-up.
+   */
   readonly #canceling = new Mutex();
   readonly #laggards: Laggards;
   readonly #closing = new CancelSource();
   readonly #loop: Repeating;
-  /** The names of the follower's sources. */
+  /** The names of the stream reader's sources. */
   #sourceNames: string | undefined;
-  /** The role of a peer that was promoted without this node, and why this node has not joined. */
+  /**
+   * Set if the other nodes are a primary without this node: the role of one of them, and whether diverged commits keep
+   * this node out.
+   */
   #leftOut: { readonly role: NextRole; readonly isDiverged: boolean } | undefined;
   /** The fork of a promotion that cannot succeed unless this node discards commits. */
   #blocked: Position | undefined;
@@ -132,7 +143,8 @@ export class StandbySite implements SiteRole {
       const message = "this cluster has just become a standby; look at its status again";
       return Promise.reject(refused(message));
     }
-    // A caller whose time has run out repeats the command. During a long catch-up such commands would pile up.
+    // A caller whose request times out repeats it. During a long catch-up the repeated request joins the running
+    // command, or commands would pile up.
     const latest = this.#latest;
     if (
       latest?.command.isForced === isForced &&
@@ -163,7 +175,10 @@ export class StandbySite implements SiteRole {
     );
   }
 
-  /** Ends earlier ballots, and fences the primary. The result has no use if the standby is promoted meanwhile. */
+  /**
+   * Settles earlier ballots, and fences the primary. If the standby is promoted meanwhile, the caller ignores the
+   * result.
+   */
   async #prepare(first: readonly PeerState[], command: PromoteCommand): Promise<PromoteIntent> {
     const { environment, follower, members } = this.#deps;
     const { isForced } = command;
@@ -284,7 +299,10 @@ export class StandbySite implements SiteRole {
     return { state, cause: error && withoutCode(error) };
   }
 
-  /** `undefined` unless the node catches up with a promotion, or keeps one from succeeding. */
+  /**
+   * The node's condition if it is catching up for a promotion, or if its diverged commits block one. Otherwise
+   * `undefined`.
+   */
   #ballotCondition(): Condition | undefined {
     const { follower } = this.#deps;
     const { state } = follower.status();
@@ -344,8 +362,9 @@ export class StandbySite implements SiteRole {
   }
 
   /**
-   * Follows the nodes with lower ids, and the primary only if none of them can. So each commit crosses the remote link once,
-   * and no node waits for one that waits for it.
+   * Chooses the reader's sources: first the nodes with lower ids that are following, then the primary. So each commit
+   * normally crosses the remote link once, and no two nodes wait for each other. A node that needs a full copy leaves
+   * the primary out while a node with a lower id has the data or is getting them.
    */
   #chooseSources([own, ...peers]: readonly PeerState[]): void {
     const { follower } = this.#deps;
@@ -374,7 +393,11 @@ export class StandbySite implements SiteRole {
     return this.#peers.others.filter(({ name }) => states.some((state) => state.name === name));
   }
 
-  /** Asks the peers, and acts on their news. @returns The nodes that are standbys of this epoch, this one first. */
+  /**
+   * Asks the peers for their state, and acts on it, for example by joining a promotion that was decided.
+   *
+   * @returns The nodes that are up and are standbys of this epoch, this node first.
+   */
   async #survey(): Promise<readonly PeerState[]> {
     const answers = await this.#peers.ask({ type: "state" });
     return this.#acting.run(async () => {
@@ -399,7 +422,12 @@ export class StandbySite implements SiteRole {
     if (this.#laggards.areAwaited) this.#acceptor.keepWaiting();
   }
 
-  /** Rules 9 and 10. @param up The latest survey. @returns The first one in which the promotion waits for no node or caller. */
+  /**
+   * Waits until the promotion needs neither a node's catch-up nor the return of a caller (rules 9 and 10).
+   *
+   * @param up The latest survey.
+   * @returns A survey from after the wait, or `up` itself if there was no wait.
+   */
   async #afterCatchUp(
     up: readonly PeerState[],
     command: PromoteCommand | undefined,
@@ -432,8 +460,8 @@ export class StandbySite implements SiteRole {
   }
 
   /**
-   * Completes a promotion that some nodes have accepted, or frees them of it. After a wait it also lets the nodes follow again,
-   * which the last ballot has paused.
+   * Completes a promotion that some nodes have accepted, or cancels it if it cannot have been decided. If the command
+   * has waited, a ballot runs in any case, because it resumes the nodes that the last ballot paused.
    *
    * @returns The nodes that are up afterwards.
    */
@@ -484,9 +512,10 @@ export class StandbySite implements SiteRole {
   }
 
   /**
-   * Rule 10. A command without force needs nothing of the kind, because its fence holds until a ballot calls it off.
+   * After a wait, a forced command tries again to fence a primary that has returned (rule 10). A planned command need
+   * not, because its fence holds until a ballot cancels it.
    *
-   * @returns `undefined` if the intent holds after a wait.
+   * @returns The new intent, or `undefined` if the old one still holds.
    */
   async #renew(intent: Intent, command: PromoteCommand | undefined): Promise<Intent | undefined> {
     if (intent.type !== "promote" || !intent.isForced || !(await this.#isPrimaryUp()))
@@ -509,7 +538,10 @@ export class StandbySite implements SiteRole {
     return result;
   }
 
-  /** The node also closes when it is promoted by another node's ballot, which is no failure of the command. */
+  /**
+   * Sleeps, and throws if the node closes. A node also closes when another node's ballot has promoted it, and that does
+   * not fail the command.
+   */
   async #sleep(ms: number): Promise<void> {
     await sleep(this.#deps.environment.clock, ms, this.#closing.signal).catch((error: unknown) => {
       if (this.#promotion === undefined) throw error;
@@ -546,7 +578,8 @@ export class StandbySite implements SiteRole {
   }
 
   async #handle(request: PeerRequest, from: PeerState | undefined): Promise<PeerAnswer> {
-    // A vote can take seconds, and the asker would take this node for down.
+    // Answer without waiting for `#acting`. A vote can hold it for seconds, and the asking node would conclude that
+    // this node is down.
     if (request.type === "state") {
       void this.#acting.run(() => this.#learnFrom(from!)).catch(causeOf);
       return { ...this.#state(), isGranted: false };
@@ -599,7 +632,8 @@ export class StandbySite implements SiteRole {
     if (role.site.standby === undefined) {
       if (peer.isActive === true) this.#leftOut ??= { role, isDiverged: false };
     } else if (role.site.epoch > epoch) {
-      // The site has been a primary since this node last looked, or since it lost its disk.
+      // The site was promoted and has become a standby again while this node was down, or this node has lost its disk.
+      // The node joins the new epoch.
       const nodeId = role.members.find(({ name }) => name === this.#name)?.id;
       const { primaryHistory } = role.site.standby;
       const site = asStandby(role.site, { mayDiscard, discardsFor, primaryHistory });
@@ -658,7 +692,10 @@ function beyondFork(position: Position, fork: Position): Condition {
   return { state: "diverged", cause, forkVersion };
 }
 
-/** The refusal of a promotion that has to give up the commits of some nodes, or those of the others. */
+/**
+ * The error for a standby whose nodes are on two branches, so that any promotion would give up the commits of one
+ * branch.
+ */
 function twoBranches(up: readonly PeerState[], fork: Position): KvsError {
   const diverged = divergedFrom(fork, up);
   const holders = up.filter(({ position }) => position && isAt(position, fork));
@@ -675,18 +712,27 @@ function twoBranches(up: readonly PeerState[], fork: Position): KvsError {
   );
 }
 
-/** The last commit that a diverged store shares with a fork; 0 if the histories do not tell, as after a rollback. */
+/**
+ * Returns the last commit that a diverged store shares with a fork, or 0 if the timelines do not show it, as after a
+ * rollback.
+ */
 function sharedVersion({ history, timestamp }: Position, fork: Position): Timestamp {
   const sharedTs = Math.min(forkOf(history, fork.history) ?? 0, fork.timestamp);
   return sharedTs < timestamp ? sharedTs : 0;
 }
 
-/** The export needs the version, because a standby's node notes no fork, and there may be no new primary to ask yet. */
+/**
+ * The advice names the version, because the export cannot find it: a standby's node records no fork, and there may be
+ * no new primary to ask yet.
+ */
 function discardAdvice(forkVersion: Timestamp | undefined): string {
   return `save them with kvsctl standby export --after ${forkVersion ?? 0}, then run kvsctl standby discard`;
 }
 
-/** What a peer shows to follow this node without TLS: a random number of the data directory that no status reports. */
+/**
+ * The secret that a peer must present to read this node's commit stream without TLS. It is a random number of the data
+ * directory, which no status reports.
+ */
 export function secretOf(file: NodeFile): string {
   return file.logId.join("-");
 }

@@ -1,6 +1,7 @@
 /**
- * The file `history` in a store's directory. A timeline begins before its row can be committed: a promotion decides on it
- * while no cluster runs, and a follower learns of it before it applies the row. The file covers that time.
+ * The file `history` in a store's directory, which lists the store's timelines. Normally a row of the cluster's
+ * database lists them. But a timeline begins before that row can be written: a promotion is decided while no cluster
+ * runs, and a stream reader learns of a timeline before it applies the row. The file bridges that time.
  *
  * Format: docs/formats/history.md.
  */
@@ -16,9 +17,16 @@ export const HISTORY_FILE = "history";
 
 export interface HistoryNote {
   readonly history: History;
-  /** The cluster for which the last timeline was begun, so that it does not begin another one. Followers have none. */
+  /**
+   * The cluster that began the last timeline. With it, that cluster does not begin another after a restart. Stream
+   * readers omit it.
+   */
   readonly clusterId?: number | undefined;
-  /** Of a follower: a source with this history has lacked its newest commit, and no source has given it commits since. */
+  /**
+   * Set on a stream reader when a source with the same timelines lacked the reader's newest commit, as happens after
+   * the source's files were replaced by older ones. It stays set until a source continues the reader's data. Rules 3
+   * and 4 in puller.ts explain its use.
+   */
   readonly isAheadOfSource?: boolean | undefined;
 }
 
@@ -28,7 +36,7 @@ const NOTE = z.object({
   isAheadOfSource: z.optional(z.boolean()),
 });
 
-/** @param directory The store's. The file is durable when this resolves. */
+/** Replaces the file in a store's directory. The file is durable when this resolves. */
 export function writeHistoryFile(
   environment: Environment,
   directory: string,
@@ -46,7 +54,8 @@ export async function readHistoryFile(
   const path = `${directory}/${HISTORY_FILE}`;
   const stat = await disk.stat(path);
   if (stat === undefined) return undefined;
-  await disk.syncDirectory(directory); // a process that was killed may have replaced the file without it
+  // A process may have been killed between replacing the file and syncing the directory.
+  await disk.syncDirectory(directory);
   const bytes = new Uint8Array(stat.sizeBytes);
   const file = await disk.open(path, { readOnly: true });
   await readFullyAt(file, bytes, 0).finally(() => file.close());

@@ -1,7 +1,7 @@
 import * as z from "zod/mini";
 import { type History } from "./history.ts";
 
-/** It is apart from its type, so that the public declarations do not name zod. */
+/** Checks a list of timelines. It has its own file so that the public type declarations do not depend on zod. */
 export const HISTORY: z.ZodMiniType<History> = z.array(
   z.object({
     id: z.string(),

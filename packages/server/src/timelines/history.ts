@@ -1,12 +1,13 @@
 /**
- * A history says which data descend from which. Cluster ids cannot: equal node names give equal ids, and a restored copy
- * has the rows of its original.
+ * A store's list of timelines, its `History`, says which data descend from which. Cluster ids cannot do that: clusters
+ * with the same node names get the same id, and a restored copy has all rows of its original.
  *
  *   timeline A   ●──●──●──●──●──●     the old primary; its last two commits have diverged
  *                         │ fork
  *   timeline B            └──●──●     begun by a promotion, a restore or `recover-cluster`
  *
- * 1. One cluster writes a timeline, so two stores on the same timeline agree up to the older one's timestamp.
+ * 1. Only one cluster writes a timeline. So two stores on the same timeline have the same commits, up to the timestamp
+ *    of the store that is behind.
  * 2. The commits after a timeline's `forkTs` belong to it, up to the `forkTs` of the next one.
  *
  * The idea is that of PostgreSQL's timeline history files. Format: docs/formats/history.md.
@@ -17,36 +18,48 @@ import { type Timestamp } from "@kvs/txn";
 export type Timeline = {
   /** 32 random hexadecimal digits. */
   readonly id: string;
-  /** The last commit that it shares with the timeline before it; 0 for the first. */
+  /** The timestamp of the last commit of the timeline before this one, or 0 for the first timeline. */
   readonly forkTs: Timestamp;
   /** Set by a promotion: the timelines on other branches whose primary must give way to this one. */
   readonly replaces?: readonly string[] | undefined;
 };
 
-/** The oldest timeline comes first. It is empty until a cluster is first followed or backed up. */
+/**
+ * The timelines of a store, oldest first. A cluster has none until it needs one, as for its first stream reader or
+ * backup.
+ */
 export type History = readonly Timeline[];
 
-/** Names the contents of a store. */
+/** Identifies the contents of a store: two stores at the same position hold the same commits. */
 export interface Position {
-  /** It may end with timelines that the store has not reached yet. */
+  /**
+   * The store's timelines. The last ones may begin at or after `timestamp`, so that the store has no commit of them
+   * yet.
+   */
   readonly history: History;
-  /** Of the newest commit; 0 for a store that has none. */
+  /** The timestamp of the store's newest commit, or 0 if the store is empty. */
   readonly timestamp: Timestamp;
 }
 
-/** The timestamp up to which two histories have the same commits: `Infinity` if they are equal, `undefined` if they are unrelated. */
+/**
+ * Returns the timestamp up to which two lists of timelines have the same commits. That is `Infinity` if the lists are
+ * equal, and `undefined` if they are unrelated.
+ */
 export function forkOf(one: History, other: History): Timestamp | undefined {
   const shared = sharedCount(one, other);
   if (shared === 0) return undefined;
   return Math.min(one[shared]?.forkTs ?? Infinity, other[shared]?.forkTs ?? Infinity);
 }
 
-/** Whether every commit of a store belongs to this history. An empty store is an ancestor of all. */
+/** Whether every commit of a store belongs to these timelines. An empty store is an ancestor of all data. */
 export function isAncestor(position: Position, history: History): boolean {
   return position.timestamp <= (forkOf(position.history, history) ?? 0);
 }
 
-/** A backup of an embedded database has no history. Its target proves the ancestry by the chain of its segments. */
+/**
+ * Whether a source with these timelines continues a store. Two empty lists pass too: a backup of an embedded database
+ * may have no timelines, and its target then proves the ancestry by the chain of its segments.
+ */
 export function continues(position: Position, history: History): boolean {
   return isAncestor(position, history) || (position.history.length === 0 && history.length === 0);
 }
@@ -56,7 +69,7 @@ export function leadsTo(position: Position, goal: Position): boolean {
   return position.timestamp <= goal.timestamp && isAncestor(position, goal.history);
 }
 
-/** Whether an administrator's permission to drop diverged commits holds for a source with this history. */
+/** Whether an administrator's permission to drop diverged commits applies to a source with these timelines. */
 export function mayDiscardFor(
   permission: { readonly mayDiscard: boolean; readonly discardsFor?: string | undefined },
   history: History,
@@ -70,20 +83,21 @@ export function startsWith(history: History, prefix: History): boolean {
   return sharedCount(history, prefix) === prefix.length;
 }
 
-/** Whether the cluster with the history `later` has taken the place of the one with `earlier`. */
+/** Whether the cluster with the timelines `later` has taken the place of the one with `earlier`. */
 export function supersedes(later: History, earlier: History): boolean {
   if (sharedCount(later, earlier) === 0) return false;
   if (startsWith(later, earlier)) return later.length > earlier.length;
   return later.some(({ replaces }) => replaces?.includes(earlier.at(-1)!.id));
 }
 
-/** The timelines of which a store has a commit, and the empty ones before them. */
+/** Returns the timelines that began before the store's newest commit. Some of them may be empty. */
 export function reachedIn({ history, timestamp }: Position): History {
   return history.filter(({ forkTs }) => forkTs < timestamp);
 }
 
 /**
- * The history of a cluster that begins to write on top of a store. Timelines of which the store has no commit are left out.
+ * Returns the timelines of a cluster that begins to write on top of a store. Timelines that the store has not reached
+ * are left out.
  *
  * @param id From `drawTimelineId`. All nodes of one promotion use the same.
  */
@@ -93,11 +107,15 @@ export function beginTimeline(position: Position, id: string): History {
 }
 
 /**
- * As `beginTimeline`, for a cluster that takes the place of the one with this history. That cluster gives way only to a history
- * that `supersedes` its own. So the timelines of which the store has no commit stay in the list, as empty ones.
+ * Like `beginTimeline`, for a promoted standby. The old primary fences itself only when it sees timelines that
+ * supersede its own. So the timelines that the store has not reached stay in the list, as empty ones.
  *
- * @param rivals Timelines on which the primary may be. The list cannot hold those from which the store has diverged, so the new
- *   timeline names them.
+ * For example, the primary begins timeline B at commit 90, and the standby has heard of B but applied only commit 80.
+ * The standby is promoted with timeline C. The list [A, C] would look like a rival branch to a primary on [A, B].
+ * The list [A, B, C], in which both B and C fork at 80, shows the primary that it has been replaced.
+ *
+ * @param rivals Timelines on which the primary may be. Those on another branch than the store cannot be part of the
+ *   list, so the new timeline names them in `replaces`.
  */
 export function supersede(
   { history, timestamp }: Position,

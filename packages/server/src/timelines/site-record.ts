@@ -6,17 +6,17 @@ import { type History } from "./history.ts";
 /** Everything on which the nodes of a standby must agree before they found a cluster. */
 export interface Promotion {
   readonly clusterId: number;
-  /** It ends with the new timeline. */
+  /** The timelines of the new cluster. The last one is the timeline that the promotion begins. */
   readonly history: History;
   /** The last commit that the new cluster takes over. */
   readonly forkTs: Timestamp;
   /** Whether that commit is the primary's fence. */
   readonly isPlanned: boolean;
-  /** Whether it is a commit that the primary has lost in a rollback of its files. */
+  /** Whether that commit is one that the primary lost when its files were replaced by older ones. */
   readonly isAheadOfSource?: boolean | undefined;
   /** The first voters, also those that are down. */
   readonly members: readonly NodeRecord[];
-  /** The one data directory of each node that may become a member. */
+  /** The disk id of each node. Only a node with that very data directory may become a member. */
   readonly founders: readonly Founder[];
 }
 
@@ -27,7 +27,10 @@ export interface Departure {
   readonly timeline: string;
   /** Whether a node may drop commits that the other site lacks. */
   readonly mayDiscard: boolean;
-  /** The other site's newest timeline at that time. If that site is later made anew or restored without it, nothing is dropped. */
+  /**
+   * The other site's newest timeline at the departure. `mayDiscard` applies only to a source that has this timeline. So
+   * if the other site is later recreated, or restored to an earlier time, no commit is dropped.
+   */
   readonly discardsFor?: string | undefined;
 }
 
@@ -36,15 +39,18 @@ export interface StandbyRecord {
   readonly disks: readonly Founder[];
   /** The highest ballot that this node has promised. */
   readonly promised: number;
-  /** While there is one, the store stays at its fork. */
+  /** The promotion that this node has accepted. While there is one, the store stays at that promotion's fork. */
   readonly accepted?: { readonly ballot: number; readonly promotion: Promotion } | undefined;
-  /** No planned promotion is accepted for a fence up to this one. */
+  /** This node accepts no planned promotion whose fence is at or before this timestamp. */
   readonly canceledTs: Timestamp;
-  /** As `Departure.mayDiscard`, until the store follows the other site. */
+  /** As `Departure.mayDiscard`. It is cleared once the store follows the other site. */
   readonly mayDiscard: boolean;
   /** As `Departure.discardsFor`. */
   readonly discardsFor?: string | undefined;
-  /** The other site's history when this site became its standby. The store learns it only when it first follows. */
+  /**
+   * The other site's timelines when this site became its standby. The store itself learns them only when it first
+   * follows that site.
+   */
   readonly primaryHistory?: History | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** Checks the records of site-record.ts. They are apart, so that the public declarations do not name zod. */
+/**
+ * The schemas of the records in site-record.ts. They have their own file so that the public type declarations do not
+ * depend on zod.
+ */
 
 import * as z from "zod/mini";
 import { HISTORY } from "./history-schema.ts";
