@@ -522,6 +522,9 @@ importers:
 
   apps/kvsdb:
     dependencies:
+      '@kvs/btree':
+        specifier: workspace:*
+        version: link:../../packages/btree
       '@kvs/client':
         specifier: workspace:*
         version: link:../../packages/client
@@ -540,18 +543,33 @@ importers:
       '@kvs/memory-server-app':
         specifier: workspace:*
         version: link:../memory-server
+      '@kvs/node':
+        specifier: workspace:*
+        version: link:../../packages/node
+      '@kvs/pager':
+        specifier: workspace:*
+        version: link:../../packages/pager
       '@kvs/protocol':
         specifier: workspace:*
         version: link:../../packages/protocol
       '@kvs/query':
         specifier: workspace:*
         version: link:../../packages/query
+      '@kvs/raft':
+        specifier: workspace:*
+        version: link:../../packages/raft
       '@kvs/server-app':
         specifier: workspace:*
         version: link:../server
       '@kvs/sharing':
         specifier: workspace:*
         version: link:../../packages/sharing
+      '@kvs/txn':
+        specifier: workspace:*
+        version: link:../../packages/txn
+      '@kvs/wal':
+        specifier: workspace:*
+        version: link:../../packages/wal
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -1123,10 +1141,10 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
-    devDependencies:
       '@kvs/node':
         specifier: workspace:*
         version: link:../node
+    devDependencies:
       '@kvs/sim':
         specifier: workspace:*
         version: link:../sim
@@ -1231,13 +1249,13 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      '@kvs/node':
+        specifier: workspace:*
+        version: link:../node
       '@kvs/wal':
         specifier: workspace:*
         version: link:../wal
     devDependencies:
-      '@kvs/node':
-        specifier: workspace:*
-        version: link:../node
       '@kvs/sim':
         specifier: workspace:*
         version: link:../sim
@@ -1421,6 +1439,9 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
+      '@kvs/node':
+        specifier: workspace:*
+        version: link:../node
       '@kvs/pager':
         specifier: workspace:*
         version: link:../pager
@@ -1428,9 +1449,6 @@ importers:
         specifier: workspace:*
         version: link:../wal
     devDependencies:
-      '@kvs/node':
-        specifier: workspace:*
-        version: link:../node
       '@kvs/sim':
         specifier: workspace:*
         version: link:../sim
@@ -1465,10 +1483,10 @@ importers:
       '@kvs/env':
         specifier: workspace:*
         version: link:../env
-    devDependencies:
       '@kvs/node':
         specifier: workspace:*
         version: link:../node
+    devDependencies:
       '@kvs/sim':
         specifier: workspace:*
         version: link:../sim

@@ -2,9 +2,10 @@
  * `node build.mjs [FOLDER]` builds the package `kvsdb` into `dist`, or into `FOLDER/dist`, from the sources of this checkout:
  *
  *     dist/index.js, level.js, keyv.js    what a program imports; `.cjs` beside them for `require`
+ *     dist/wal.js, pager.js …             the layers, likewise
  *     dist/web.js                         the client for browsers
  *     dist/react.js, react.cjs            the hook for React, which imports nothing else
- *     dist/library.cjs                    the three once more, for loaders that cannot require ES modules, such as Jest's
+ *     dist/library.cjs                    all those once more, for loaders that cannot require ES modules, such as Jest's
  *     dist/kvs-server.js, kvsctl.js       the programs
  *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
  *     dist/opentelemetry.cjs              the SDK, which it loads only if it exports traces or metrics
@@ -34,7 +35,7 @@ import { buildConsole } from "../../packages/console/build.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 /** What users import, by the name of its file. */
-const ENTRIES = ["index", "level", "keyv"];
+const ENTRIES = ["index", "level", "keyv", "env", "wal", "pager", "btree", "txn", "raft"];
 /** What the files in `programs` start. */
 const PROGRAMS = {
   main: "apps/server/src/main.ts",

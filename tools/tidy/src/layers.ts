@@ -31,7 +31,7 @@ export interface Area {
 /** Stands above the simulator and the real environment, so its tests may use both. */
 const ABOVE_SIM = ["sim", "node"];
 
-/** Where `open()` and `connect()` bind the real environment: a TypeScript project of its own. */
+/** Where functions such as `open()` and `connect()` bind the real environment: a TypeScript project of its own. */
 function wiring(...imports: string[]): Area {
   return { folder: "wiring/", imports: [...imports, "node"], externals: ["node:*"] };
 }
@@ -49,10 +49,10 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   search: pure(["env", "codec"], {
     externals: ["@orama/stemmers", "node:module", "porter2", "stemmer"],
   }),
-  pager: pure(["env", "codec"]),
-  wal: pure(["env", "codec"]),
-  btree: pure(["env", "codec", "pager"]),
-  txn: pure(["env", "codec", "pager", "wal", "btree"]),
+  pager: pure(["env", "codec"], { areas: [wiring("env")] }),
+  wal: pure(["env", "codec"], { areas: [wiring()] }),
+  btree: pure(["env", "codec", "pager"], { areas: [wiring("pager")] }),
+  txn: pure(["env", "codec", "pager", "wal", "btree"], { areas: [wiring()] }),
   archive: pure(["env", "codec", "txn"], {
     areas: [{ ...wiring("env", "codec", "txn"), externals: ["node:*", "croner"] }],
   }),
@@ -60,7 +60,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   series: pure(["env", "codec"], { testImports: [] }),
   vector: pure(["env", "codec"], { testImports: [] }),
   raft: pure(["env", "codec", "wal"], {
-    areas: [{ folder: "src/core/", imports: ["env"], externals: [] }],
+    areas: [{ folder: "src/core/", imports: ["env"], externals: [] }, wiring()],
   }),
   // The other entries of msgpackr load a native add-on, those of zod compile schemas with `new Function`.
   protocol: pure(["env", "codec"], {
@@ -204,8 +204,13 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
   // Its tests hold programs of users.
   "apps/kvsdb": [
     "kvsdb",
+    "kvsdb/btree",
     "kvsdb/keyv",
     "kvsdb/level",
+    "kvsdb/pager",
+    "kvsdb/raft",
+    "kvsdb/txn",
+    "kvsdb/wal",
     "publint",
     "publint/utils",
     "linkedom",

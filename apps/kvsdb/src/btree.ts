@@ -1,0 +1,2 @@
+export * from "@kvs/btree";
+export * from "@kvs/btree/node";

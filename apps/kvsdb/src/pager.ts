@@ -1,0 +1,2 @@
+export * from "@kvs/pager";
+export * from "@kvs/pager/node";

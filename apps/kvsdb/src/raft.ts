@@ -1,0 +1,3 @@
+export * from "@kvs/raft";
+export * from "@kvs/raft/node";
+export * from "@kvs/raft/wal";

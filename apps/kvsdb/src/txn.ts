@@ -1,0 +1,2 @@
+export * from "@kvs/txn";
+export * from "@kvs/txn/node";

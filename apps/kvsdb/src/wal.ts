@@ -1,0 +1,2 @@
+export * from "@kvs/wal";
+export * from "@kvs/wal/node";

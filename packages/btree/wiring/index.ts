@@ -1,0 +1,1 @@
+export { type OpenBTreeOptions, type OpenedBTree, openBTree } from "./open-btree.ts";

@@ -1,0 +1,72 @@
+import { type Environment, isKvsError, parentOf } from "@kvs/env";
+import { createNodeEnvironment } from "@kvs/node";
+import { noLog } from "../src/log-gate.ts";
+import { createPageFile } from "../src/page-file.ts";
+import { NO_PAGE, toPageLsn } from "../src/page-id.ts";
+import { type PagerOptions } from "../src/pager-options.ts";
+import { Pager } from "../src/pager.ts";
+
+/** By default pages wait for no log, and `fileId` and `epoch` are 1. */
+export type OpenPagerOptions = Partial<Omit<PagerOptions, "path" | "readOnly">>;
+
+/**
+ * Opens the page file in a folder, or makes one that holds only its header. The folder stays locked until the pager is closed.
+ *
+ * @param path A folder of its own, made if absent. The file in it is called `pages`.
+ * @throws {KvsError} `DISK_LOCKED` if the file is open, in this process or another; as `Pager.open`.
+ *
+ * @example
+ * ```ts
+ * const pager = await openPager("./pages", { memoryBytes: 1 << 20 });
+ * await pager.grow(100);
+ * await pager.close();
+ * ```
+ */
+export async function openPager(path: string, options: OpenPagerOptions = {}): Promise<Pager> {
+  const environment = createNodeEnvironment();
+  const { disk } = environment;
+  const settings = { gate: noLog, fileId: 1, epoch: 1, ...options, path: `${path}/pages` };
+  await disk.makeDirectory(path);
+  const lock = await disk.lock(`${path}/lock`);
+  try {
+    if ((await disk.stat(settings.path)) === undefined) {
+      await syncParents(environment, path);
+      await createEmptyFile(environment, settings);
+    }
+    const pager = await Pager.open(environment, settings);
+    const closeFile = pager.close.bind(pager);
+    let closing: Promise<void> | undefined;
+    // A second `Pager.close` returns at once, and must not release the lock while the first still waits for writes.
+    pager.close = () => (closing ??= closeFile().finally(() => lock.release()));
+    return pager;
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+}
+
+/** Makes the name of a new folder durable, and the names of the folders that were made on the way to it. */
+async function syncParents({ disk }: Environment, folder: string): Promise<void> {
+  for (let path = folder; path !== parentOf(path); path = parentOf(path)) {
+    await disk.syncDirectory(parentOf(path)).catch((error: unknown) => {
+      // This process has not made a folder that it may not read.
+      if (!isKvsError(error, "DISK_DENIED")) throw error;
+    });
+  }
+}
+
+function createEmptyFile(environment: Environment, options: PagerOptions): Promise<void> {
+  const { random } = environment;
+  return createPageFile(environment, options.path, {
+    storeId: [random.nextUint32(), random.nextUint32()],
+    fileId: options.fileId,
+    epoch: options.epoch,
+    checkpointLsn: toPageLsn(0),
+    redoLsn: toPageLsn(0),
+    catalogRoot: NO_PAGE,
+    regionCount: 0,
+    publishedTimestamp: 0,
+    nextTreeId: 1,
+    isClean: true,
+  });
+}

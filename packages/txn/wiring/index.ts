@@ -1,0 +1,1 @@
+export { type OpenStoreOptions, type OpenedStore, openStore } from "./open-store.ts";

@@ -1,0 +1,1 @@
+export { type OpenWalOptions, openWal } from "./open-wal.ts";

@@ -1,0 +1,39 @@
+import { createNodeEnvironment } from "@kvs/node";
+import { type WalOptions } from "../src/wal-options.ts";
+import { Wal } from "../src/wal.ts";
+
+export type OpenWalOptions = Omit<WalOptions, "path">;
+
+/** A segment is filled with zeros when it is made, so a new log begins with a short one. */
+const GROWING_SEGMENTS = { smallestSegmentBytes: 64 << 10 };
+
+/**
+ * Opens the log in a folder, or makes an empty one. The folder stays locked until the log is closed.
+ *
+ * @param path A folder of its own, made if absent.
+ * @param options Without `segmentBytes`, segments grow with the use of the log, from 64 KiB to 64 MiB.
+ * @throws {KvsError} `DISK_LOCKED` if the log is open, in this process or another; as `Wal.open`.
+ *
+ * @example
+ * ```ts
+ * const wal = await openWal("./log");
+ * wal.append(1, new TextEncoder().encode("deposit 100"));
+ * await wal.sync();
+ * await wal.close();
+ * ```
+ */
+export async function openWal(path: string, options: OpenWalOptions = {}): Promise<Wal> {
+  const environment = createNodeEnvironment();
+  await environment.disk.makeDirectory(path);
+  const lock = await environment.disk.lock(`${path}/lock`);
+  try {
+    const defaults = options.segmentBytes === undefined ? GROWING_SEGMENTS : {};
+    const wal = await Wal.open(environment, { ...defaults, ...options, path });
+    const closeFiles = wal.close.bind(wal);
+    wal.close = () => closeFiles().finally(() => lock.release());
+    return wal;
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+}
