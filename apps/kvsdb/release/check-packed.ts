@@ -113,7 +113,7 @@ function isFound(specifier: string, from: string, manifest: PackedManifest): boo
   }
   const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
   if (librariesOf(from, manifest)[name] !== undefined) return true;
-  // Layers are installed together, and name each other in no manifest.
+  // Layers that keep the scope `@kvs` are installed together, and name each other in no manifest.
   return manifest.name.startsWith("@kvs/") && name.startsWith("@kvs/");
 }
 

@@ -7,6 +7,9 @@
  *
  * `--versions` also installs the last commit from git, with several versions of npm and Node.js: that takes minutes.
  * Without `--dry-run` it publishes the first two then. `--into FOLDER` takes the place of `release`.
+ *
+ * `pnpm release --scope @NAME` packs and checks only the layers, as `@NAME/wal` and so on, ready for a registry. It never
+ * publishes, with or without `--dry-run`.
  */
 import { spawnSync } from "node:child_process";
 import {
@@ -24,6 +27,7 @@ import { parseArgs } from "node:util";
 import { type Options, publint } from "publint";
 import { formatMessage } from "publint/utils";
 import { checkPacked, entriesOf } from "./check-packed.ts";
+import { findScopeProblem, moveToScope } from "./own-scope.ts";
 import { tryVersions } from "./try-versions.ts";
 
 /** Libraries whose types those of ours name. */
@@ -36,82 +40,123 @@ const { values: options } = parseArgs({
   options: {
     "dry-run": { type: "boolean", default: false },
     into: { type: "string" },
+    scope: { type: "string" },
     versions: { type: "boolean", default: false },
   },
 });
+const { scope } = options;
 const into = resolve(options.into ?? join(root, "release"));
 const unpacked = join(into, "unpacked");
-const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
-  version: string;
-};
+// Changesets sets the one version of all layers, and leaves that of `kvsdb` alone.
+const { version } = readManifest(scope === undefined ? root : join(root, "packages", "env"));
 
+if (scope !== undefined) {
+  const problem = findScopeProblem(scope);
+  if (problem !== undefined) fail(`--scope: ${problem}`);
+  if (options.versions) fail("--versions tries the package kvsdb, which --scope does not pack");
+}
 rmSync(into, { recursive: true, force: true });
 mkdirSync(unpacked, { recursive: true });
 process.env["TURBO_TELEMETRY_DISABLED"] = "1";
 run("turbo", "run", "build", "--output-logs=errors-only");
 run("pnpm", "--silent", "--filter", "./packages/*", "-r", "pack", "--pack-destination", into);
-run("npm", "pack", "--silent", "--pack-destination", into);
-const memoryServer = join(unpacked, "memory-server");
-run("node", "apps/kvsdb/build-memory-server.mjs", memoryServer);
-run("npm", "pack", memoryServer, "--silent", "--pack-destination", into);
+if (scope === undefined) packBundles();
 
 const findings: string[] = [];
 const packages = readdirSync(into).filter((file) => file.endsWith(".tgz"));
-const entries = packages.flatMap((file) => {
-  const name = file.replace(`-${version}.tgz`, "").replace(/^kvs-/, "@kvs/");
-  const folder = unpack(file, name);
+const entries = packages.flatMap((packed) => {
+  const name = packed.replace(`-${version}.tgz`, "").replace(/^kvs-/, `${scope ?? "@kvs"}/`);
+  const { folder, file } = unpack(packed, name);
   findings.push(...checkPacked(folder, { name, version }));
   const kilobytes = Math.ceil(statSync(join(into, file)).size / 1000);
   console.log(`${name.padEnd(19)} ${version} ${String(kilobytes).padStart(5)} kB  ${file}`);
   return entriesOf(folder).map((entry) => `${name}${entry.slice(1)}`);
 });
 checkTypes(entries);
-for (const layer of readdirSync(join(unpacked, "node_modules", "@kvs"))) {
-  findings.push(...(await lintPackage(join(unpacked, "node_modules", "@kvs", layer), false)));
+const layers = join(unpacked, "node_modules", scope ?? "@kvs");
+for (const layer of readdirSync(layers)) {
+  findings.push(...(await lintPackage(join(layers, layer), false)));
 }
-for (const app of UNRELEASED_APPS) findings.push(...(await lintPackage(join(root, app), "pnpm")));
+for (const app of scope === undefined ? UNRELEASED_APPS : []) {
+  findings.push(...(await lintPackage(join(root, app), "pnpm")));
+}
 if (options.versions) {
   findings.push(...tryVersions(root, join(into, `kvsdb-${version}.tgz`), unpacked));
 }
 rmSync(unpacked, { recursive: true });
-if (findings.length > 0) {
-  console.error(findings.join("\n"));
-  process.exit(1);
-}
-for (const name of options["dry-run"] ? [] : ["kvsdb", "kvsdb-memory-server"]) {
-  run("npm", "publish", join(into, `${name}-${version}.tgz`));
+if (findings.length > 0) fail(findings.join("\n"));
+if (scope !== undefined) {
+  adviseOnPublishing();
+} else if (!options["dry-run"]) {
+  for (const name of ["kvsdb", "kvsdb-memory-server"])
+    run("npm", "publish", join(into, `${name}-${version}.tgz`));
 }
 
-/** Puts it where it lies once it is installed, so that the check finds what a program would find. */
-function unpack(file: string, name: string): string {
-  const folder = join(unpacked, "node_modules", name);
-  mkdirSync(dirname(folder), { recursive: true });
-  run("tar", "-xzf", join(into, file), "-C", unpacked);
-  if (name.startsWith("@kvs/")) {
-    forgetLayers(join(unpacked, "package", "package.json"));
-    run("tar", "-czf", join(into, file), "-C", unpacked, "package");
-  }
-  renameSync(join(unpacked, "package"), folder);
-  return folder;
+function packBundles(): void {
+  run("npm", "pack", "--silent", "--pack-destination", into);
+  const memoryServer = join(unpacked, "memory-server");
+  run("node", "apps/kvsdb/build-memory-server.mjs", memoryServer);
+  run("npm", "pack", memoryServer, "--silent", "--pack-destination", into);
 }
 
 /**
- * On the public registry the scope `@kvs` belongs to others, so no installation may ask for a package of ours there. npm
- * asks for each name of a manifest that is not installed yet, optional peers included. So a packed layer names libraries
- * of others only, and finds the layers below it where they were installed together.
+ * Puts a package where it lies once it is installed, so that the check finds what a program would find. A layer is first
+ * finished and packed again, into `file`.
  */
-function forgetLayers(file: string): void {
-  const manifest = JSON.parse(readFileSync(file, "utf8")) as Record<string, unknown>;
-  const { scripts: _scripts, devDependencies: _tools, dependencies, ...packed } = manifest;
-  const libraries = Object.entries(dependencies ?? {}).filter(
+function unpack(packed: string, name: string): { folder: string; file: string } {
+  const folder = join(unpacked, "node_modules", name);
+  const file = `${name.replace("@", "").replace("/", "-")}-${version}.tgz`;
+  mkdirSync(dirname(folder), { recursive: true });
+  run("tar", "-xzf", join(into, packed), "-C", unpacked);
+  if (name.startsWith("@")) {
+    if (scope !== undefined) moveToScope(join(unpacked, "package"), scope);
+    trimManifest(join(unpacked, "package"));
+    rmSync(join(into, packed));
+    run("tar", "-czf", join(into, file), "-C", unpacked, "package");
+  }
+  renameSync(join(unpacked, "package"), folder);
+  return { folder, file };
+}
+
+/**
+ * Removes what only contributors need from the manifest of a layer, and its dependencies in the scope `@kvs`.
+ *
+ * On the public registry that scope belongs to others, so no installation may ask for a package of ours there. npm asks
+ * for each name of a manifest that is not installed yet, optional peers included. So a layer that keeps the scope names
+ * libraries of others only, and finds the layers below it where they were installed together.
+ */
+function trimManifest(folder: string): void {
+  const { scripts: _scripts, devDependencies: _tools, ...packed } = readManifest(folder);
+  const kept = Object.entries(packed.dependencies ?? {}).filter(
     ([name]) => !name.startsWith("@kvs/"),
   );
-  const text = JSON.stringify(
-    { ...packed, dependencies: Object.fromEntries(libraries) },
-    undefined,
-    2,
+  const text = JSON.stringify({ ...packed, dependencies: Object.fromEntries(kept) }, undefined, 2);
+  writeFileSync(join(folder, "package.json"), `${text}\n`);
+}
+
+interface Manifest {
+  readonly version: string;
+  readonly scripts?: object;
+  readonly dependencies?: object;
+  readonly devDependencies?: object;
+}
+
+function readManifest(folder: string): Manifest {
+  return JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as Manifest;
+}
+
+function adviseOnPublishing(): void {
+  const { length } = readdirSync(join(root, ".changeset")).filter(
+    (file) => file.endsWith(".md") && file !== "README.md",
   );
-  writeFileSync(file, `${text}\n`);
+  if (length > 0) {
+    console.error(
+      `\nChangesets that are in no version or changelog yet: ${length}. To include them, run "pnpm changeset version" and pack again.`,
+    );
+  }
+  console.error(
+    `\nNothing was published. To publish:\n  for file in "${into}"/*.tgz; do npm publish "$file"; done`,
+  );
 }
 
 /**
@@ -142,8 +187,10 @@ function run(program: string, ...programArguments: string[]): void {
     stdio: ["ignore", 2, 2],
   });
   if (status === 0) return;
-  console.error(
-    `${program} ${programArguments.join(" ")}: ${error?.message ?? `ended with ${status}`}`,
-  );
+  fail(`${program} ${programArguments.join(" ")}: ${error?.message ?? `ended with ${status}`}`);
+}
+
+function fail(message: string): never {
+  console.error(message);
   process.exit(1);
 }

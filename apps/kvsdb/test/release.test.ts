@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { LAYERS, PRINTED, checkExampleTypes, runTwice, saveExample } from "./layer-examples.ts";
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -86,6 +87,7 @@ test("the examples of the layers run in a folder of the reader's own", async () 
   const failures: string[] = [];
   let count = 0;
   for (const layer of await readdir(join(user, "node_modules", "@kvs"))) {
+    if (layer in PRINTED) continue; // the tests of kvsdb's layers run these, twice
     const readme = await readFile(join(user, "node_modules", "@kvs", layer, "README.md"), "utf8");
     for (const [, example] of readme.matchAll(/^```ts\n(.*?)^```$/gms)) {
       const own = join(user, `${layer}-${++count}`);
@@ -100,6 +102,95 @@ test("the examples of the layers run in a folder of the reader's own", async () 
 
   expect(failures).toEqual([]);
   expect(count).toBeGreaterThan(14);
+});
+
+describe("a project that has installed only kvsdb", () => {
+  let own = "";
+  const saveExampleOf = (layer: string): Promise<string> =>
+    saveExample(join(user, "node_modules", "@kvs", layer, "README.md"), join(own, layer));
+
+  // A copy of the installed package takes less time than another installation.
+  beforeAll(async () => {
+    own = join(folder, "layers");
+    const kvsdb = join("node_modules", "kvsdb");
+    await cp(join(user, kvsdb), join(own, kvsdb), { recursive: true });
+  });
+
+  test.for(LAYERS)("the example of %s finds the data of its first run", async (layer) => {
+    expect(await runTwice(await saveExampleOf(layer))).toEqual(PRINTED[layer]);
+  });
+
+  test("the examples of the layers compile under strict", async () => {
+    expect(await checkExampleTypes(await Promise.all(LAYERS.map(saveExampleOf)), own)).toBe("");
+  });
+
+  test.for([
+    ["env", []],
+    ["wal", ["codec", "wal"]],
+    ["pager", ["codec", "pager"]],
+    ["btree", ["codec", "pager", "btree"]],
+    ["txn", ["codec", "wal", "pager", "btree", "txn"]],
+    ["raft", ["codec", "wal", "raft"]],
+  ] as const)("an import of kvsdb/%s loads only the environment and %j", async ([layer, below]) => {
+    const code = `import { registerHooks } from "node:module";
+      registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
+      await import("kvsdb/${layer}");`;
+
+    const { stdout } = await run("node", ["--input-type=module", "-e", code], { cwd: own });
+
+    const files = stdout.split("\n").filter((url) => url.startsWith("file:"));
+    const texts = await Promise.all(files.map((url) => readFile(new URL(url), "utf8")));
+    // The bundler begins the code of each source with a comment that names the source.
+    const sources = texts
+      .join("\n")
+      .matchAll(/^\/\/ (?:\S*\/)?(?:node_modules|packages|apps)\/([^/]+)/gm);
+    const loaded = new Set(Array.from(sources, ([, name]) => name));
+    expect(loaded).toEqual(new Set(["env", "node", "ws", ...below]));
+  });
+
+  test("a second process is refused the folder of each layer, until the first has closed it", async () => {
+    await writeFile(
+      join(own, "hold.cjs"),
+      `const { execFileSync } = require("node:child_process");
+      const { InProcessHub, openReplica } = require("kvsdb/raft");
+      const opens = [
+        () => require("kvsdb/wal").openWal("held/wal"),
+        () => require("kvsdb/pager").openPager("held/pager"),
+        () => require("kvsdb/btree").openBTree("held/btree"),
+        () => require("kvsdb/txn").openStore("held/txn"),
+        () => openReplica("held/raft", { self: 1, members: [1, 2], network: new InProcessHub() }),
+      ];
+      const tryOpen = (open) => open().then((part) => part.close()).then(() => "opened", (error) => error.code);
+      const second = () => execFileSync(process.execPath, [__filename, "second"], { stdio: "inherit" });
+      (async () => {
+        if (process.argv[2] === "second") return console.log(...new Set(await Promise.all(opens.map(tryOpen))));
+        const parts = await Promise.all(opens.map((open) => open()));
+        second();
+        for (const part of parts) await part[Symbol.asyncDispose]();
+        second();
+      })();`,
+    );
+
+    const { stdout } = await run("node", ["hold.cjs"], { cwd: own });
+
+    expect(stdout).toBe("DISK_LOCKED\nopened\n");
+  });
+});
+
+test.for([
+  ["acme", '"acme" is no scope; write @ and'],
+  ["@Acme", '"@Acme" is no scope'],
+  ["@acme/wal", '"@acme/wal" is no scope'],
+  ["", '"" is no scope'],
+  ["@kvs", "the scope @kvs belongs to others"],
+] as const)("the scope %j is refused before anything is removed", async ([scope, message]) => {
+  const into = join(folder, "release");
+  const words = ["apps/kvsdb/release/main.ts", "--dry-run", "--scope", scope, "--into", into];
+
+  const { code, stderr } = await run("node", words, { cwd: root }).catch((error) => error);
+
+  expect([code, stderr]).toEqual([1, expect.stringContaining(message)]);
+  expect(await readdir(into)).toContain("kvsdb-0.1.0.tgz");
 });
 
 const PROGRAM = `

@@ -1,5 +1,8 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 
 import { examplesOf, withExample } from "./examples.ts";
 
@@ -7,14 +10,19 @@ test("the counter of the README runs on three nodes of one process, and prints i
   const [example, ...others] = await examplesOf("../README.md", "ts");
   const printed: unknown[] = [];
   const log = vi.spyOn(console, "log").mockImplementation((line) => printed.push(line));
+  const folder = await mkdtemp(join(tmpdir(), "kvs-readme-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const program = example!
 
-  await withExample(example!, (file) => import(pathToFileURL(file).href));
+    .replace("./node-", `${folder.replaceAll("\\", "/")}/node-`);
+
+  await withExample(program, (file) => import(pathToFileURL(file).href));
   log.mockRestore();
 
   expect(others).toEqual([]);
   expect(example!.split("\n").length).toBeLessThanOrEqual(61);
   const [shown] = await examplesOf("../README.md", "text");
-  expect(shape(String(printed[0]))).toEqual(shape(shown!));
+  expect(shape(String(printed.at(-1)))).toEqual(shape(shown!));
 });
 
 test("the example of the core alone runs", async () => {
@@ -23,9 +31,12 @@ test("the example of the core alone runs", async () => {
   await withExample(examples[0]!, (file) => import(pathToFileURL(file).href));
 });
 
-/** What a replica prints, without what elections decide, and which votes came late. */
+/** What a replica prints, without what elections decide, which votes came late, and how far each disk is. */
 function shape(text: string): string[] {
   const names = text.replaceAll(/\bn\d/g, "n").replaceAll(/term=\d+|log=\d+/g, "term");
-  const lines = names.trimEnd().split("\n");
+  const lines = names
+    .replaceAll(/(?<=^ +n) .*$| persisted=\d+/gm, "")
+    .trimEnd()
+    .split("\n");
   return lines.filter((line) => !line.includes("dropped"));
 }

@@ -84,7 +84,10 @@ function readersConfig(): object {
   const entryOf = (name: string): string[] => [
     bundled(`types/${name}.d.ts`) ?? join(ROOT, `apps/kvsdb/src/${name}.ts`),
   ];
-  const entries = ["web", "react", "level", "keyv"].map((name) => [`kvsdb/${name}`, entryOf(name)]);
+  const entries = ["web", "react", "level", "keyv", "env", "wal"].map((name) => [
+    `kvsdb/${name}`,
+    entryOf(name),
+  ]);
   const react = join(ROOT, "apps/kvsdb/node_modules/@types/react");
   return {
     compilerOptions: {
