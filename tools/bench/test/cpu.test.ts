@@ -1,15 +1,16 @@
 import { expect, test } from "vitest";
-import { cpuMicrosOf, parseCpuMicros } from "../src/cpu.ts";
+import { cpuMicrosOf } from "../src/cpu.ts";
+import { parseProcessStat } from "../../toolchain/process-stat.ts";
 
 test("user and system time are read past a name with spaces and parentheses", () => {
   const line =
     "812 (my (odd) name) S 1 812 812 0 -1 4194560 901 0 2 0 150 25 3 4 20 0 11 0 8231 1 2 3";
 
-  expect(parseCpuMicros(line)).toBe(1_750_000);
+  expect(parseProcessStat(line).processorMs).toBe(1750);
 });
 
 test("a line without numbers is refused", () => {
-  expect(() => parseCpuMicros("1 (sh) S")).toThrow("no processor times");
+  expect(() => parseProcessStat("1 (sh) S")).toThrow("no processor times");
 });
 
 test("the time of this process grows as it works, seen from inside and from outside", () => {

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { type Readable } from "node:stream";
 import { json } from "node:stream/consumers";
+import { readProcessStat } from "../../toolchain/process-stat.ts";
 
 /** What stands for an image: folders of this machine over its `/usr`, and the settings of a Dockerfile. */
 export interface Image {
@@ -44,7 +45,6 @@ const LAST_OUTPUT_LENGTH = 2048;
 /** The exit code after SIGKILL. */
 export const KILLED = 137;
 /** Linux counts processor time in hundredths of a second, and memory in pages. */
-const TICK_MS = 10;
 const PAGE_BYTES = 4096;
 
 /** A program as process 1 of namespaces of its own, with its own root, as its user, and without capabilities. */
@@ -113,15 +113,8 @@ export class Container {
 
   /** Of process 1, with its threads. */
   usage(): { readonly processorMs: number; readonly memoryBytes: number } {
-    const line = readFileSync(`/proc/${this.processId}/stat`, "utf8");
-    const fields = line
-      .slice(line.lastIndexOf(")") + 2)
-      .split(" ")
-      .map(Number);
-    return {
-      processorMs: (fields[11]! + fields[12]!) * TICK_MS,
-      memoryBytes: fields[21]! * PAGE_BYTES,
-    };
+    const { processorMs, residentPages } = readProcessStat(this.processId);
+    return { processorMs, memoryBytes: residentPages * PAGE_BYTES };
   }
 
   #asUser(command: readonly string[]): string[] {

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
-import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
+import { readProcessStat } from "../../toolchain/process-stat.ts";
 
 /** How a program ended. */
 export interface Ended {
@@ -18,9 +19,6 @@ interface RunOptions {
 }
 
 const SAMPLE_MS = 250;
-/** The unit of times in `/proc`, on every architecture that Node supports. */
-const TICK_MS = 10;
-
 /**
  * Runs a program with all that it starts, until it ends or has used its time.
  *
@@ -70,26 +68,17 @@ function sampleGroup(group: number): { computedMs: number; isAsleep: boolean } {
   if (!existsSync("/proc/self/stat")) return sample;
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/u.test(name))) {
     try {
-      const status = readStatus(`/proc/${pid}`);
+      const status = readProcessStat(Number(pid));
       if (status.group !== group) continue;
-      sample.computedMs += status.computedMs;
+      sample.computedMs += status.processorMs + status.endedChildrenMs;
       sample.isAsleep &&= readdirSync(`/proc/${pid}/task`).every(
-        (thread) => readStatus(`/proc/${pid}/task/${thread}`).isAsleep,
+        (thread) => !["R", "D"].includes(readProcessStat(Number(pid), Number(thread)).state),
       );
     } catch {
       // It has ended since it was listed.
     }
   }
   return sample;
-}
-
-/** The fields are those of proc_pid_stat(5). The time includes that of children which have ended. */
-function readStatus(folder: string): { group: number; computedMs: number; isAsleep: boolean } {
-  const text = readFileSync(`${folder}/stat`, "utf8");
-  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-  const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
-  const isAsleep = fields[0] !== "R" && fields[0] !== "D";
-  return { group: Number(fields[2]), computedMs: ticks * TICK_MS, isAsleep };
 }
 
 function killGroup(pid: number): void {

@@ -11,9 +11,10 @@ import {
 import { isTestFile, listProjects, listSources, type Project } from "./project.ts";
 import { type SourceTree } from "./source-tree.ts";
 
-/** The configurations of tests, which every project may import. */
+/** The configurations of tests and the helpers of tools, which every project may import. */
 const SHARED_FILES = new Set([
   "vitest.config.ts",
+  "tools/toolchain/process-stat.ts",
   "tools/toolchain/rigs.config.ts",
   "tools/toolchain/rigs.services.ts",
 ]);

@@ -1,7 +1,5 @@
 import { readFileSync } from "node:fs";
-
-/** Linux counts these times in ticks of 10 ms on every architecture that Node.js runs on: USER_HZ in proc(5). */
-const TICK_MS = 10;
+import { type ProcessStat, readProcessStat } from "../../toolchain/process-stat.ts";
 
 /** The processor time of this process so far, together with that of all programs that it has started. */
 export function processorMs(): number {
@@ -19,16 +17,17 @@ export function childrenProcessorMs(): number {
 }
 
 function treeMs(pid: number): number {
-  const { ownMs, endedChildrenMs } = timesOf(pid);
+  const { processorMs: ownMs, endedChildrenMs } = timesOf(pid);
   return childrenOf(pid).reduce((sum, child) => sum + treeMs(child), ownMs + endedChildrenMs);
 }
 
-function timesOf(pid: number): { readonly ownMs: number; readonly endedChildrenMs: number } {
-  const status = readProc(`${pid}/stat`);
-  // The program's name may hold spaces. The twelfth field after it is `utime`, and `stime`, `cutime` and `cstime` follow.
-  const fields = status.slice(status.lastIndexOf(") ") + 2).split(" ");
-  const [user = 0, system = 0, childUser = 0, childSystem = 0] = fields.slice(11, 15).map(Number);
-  return { ownMs: (user + system) * TICK_MS, endedChildrenMs: (childUser + childSystem) * TICK_MS };
+/** Both times are 0 if the process has just ended, or the system has no /proc. */
+function timesOf(pid: number): Pick<ProcessStat, "processorMs" | "endedChildrenMs"> {
+  try {
+    return readProcessStat(pid);
+  } catch {
+    return { processorMs: 0, endedChildrenMs: 0 };
+  }
 }
 
 function childrenOf(pid: number): number[] {

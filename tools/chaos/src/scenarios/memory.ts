@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { type Socket, connect as connectSocket } from "node:net";
 import { setTimeout as wait } from "node:timers/promises";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
@@ -14,6 +13,7 @@ import { sendHalfFrame } from "../half-frame.ts";
 import { SmallGets } from "../small-gets.ts";
 import { type Scenario, type ScenarioContext, type ScenarioResult } from "../scenario.ts";
 import { type Tally, emptyTally, note } from "../tally.ts";
+import { readProcessStat } from "../../../toolchain/process-stat.ts";
 
 const MIB: number = 1 << 20;
 /** Processor time that a server may spend on requests after their client has gone; to their end they take many times that. */
@@ -437,11 +437,11 @@ async function abandonFinds(server: LoadedServer): Promise<void> {
 
 /**
  * The processor time of a process, and whether its main thread waits for events. Neither depends on how busy the machine
- * is: a thread that waits for a processor is not asleep. Source: proc_pid_stat(5), fields 3, 14 and 15.
+ * is: a thread that waits for a processor is not asleep.
  */
 function activityOf(pid: number): { readonly seconds: number; readonly isAsleep: boolean } {
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)!.split(" ");
-  return { seconds: (Number(fields[11]) + Number(fields[12])) / 100, isAsleep: fields[0] === "S" };
+  const { processorMs, state } = readProcessStat(pid);
+  return { seconds: processorMs / 1000, isAsleep: state === "S" };
 }
 
 /**
