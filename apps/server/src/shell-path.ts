@@ -2,8 +2,7 @@ import type { ChildProcess, StdioOptions } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-
-const IS_WINDOWS = process.platform === "win32";
+import { IS_WINDOWS } from "@kvs/node";
 
 /**
  * On Windows, `kill` ends a process at once, whatever the signal. There a parent stops the server by this message over

@@ -16,7 +16,7 @@ import { randomUUID } from "node:crypto";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { followLinks } from "@kvs/node";
+import { followLinks, IS_WINDOWS } from "@kvs/node";
 import { type ListedObject, isObjectName } from "../src/object-store.ts";
 import { type Failure, type Service, refusal, wordOf } from "./service.ts";
 
@@ -34,7 +34,6 @@ const KNOWN_FOLDERS_MAX = 4;
 const READ_ENTRIES = 4096;
 /** If one of these calls is refused, the object has not got its name. */
 const BEFORE_THE_NAME: ReadonlySet<string | undefined> = new Set(["mkdir", "write", "link"]);
-const IS_WINDOWS = process.platform === "win32";
 /** How a file system says that it syncs no folders, and that it has no hard links. EISDIR is ERROR_INVALID_FUNCTION in libuv. */
 const NO_SYNC: readonly (string | undefined)[] = IS_WINDOWS
   ? ["EINVAL", "EISDIR", "ENOTSUP", "EPERM"]

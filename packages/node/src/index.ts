@@ -16,7 +16,7 @@ export {
   type FileWatchOptions,
   type WatchedPaths,
 } from "./file-watch.ts";
-export { renameFile } from "./windows-files.ts";
+export { IS_WINDOWS, renameFile } from "./windows-files.ts";
 export { variableKeyProvider } from "./variable-key-provider.ts";
 export { type KeySource, keyProvider, parseKeySource } from "./key-source.ts";
 export { canonicalPath, followLinks, withoutLinks } from "./folder-links.ts";

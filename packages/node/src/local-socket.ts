@@ -28,8 +28,8 @@ import { errnoOf } from "./disk-error.ts";
 import { fromSocketError, networkError } from "./network-error.ts";
 import { clearTimeout, setTimeout } from "./real-timers.ts";
 import { SocketStream } from "./socket-stream.ts";
+import { IS_WINDOWS } from "./windows-files.ts";
 
-const IS_WINDOWS: boolean = process.platform === "win32";
 const PIPE_PREFIX = "\\\\.\\pipe\\kvsdb-";
 const SOCKET_ADDRESS = /\/kvsdb-\w{6}\/socket$/u;
 /** macOS allows 104 bytes with the final zero, and Node.js cuts a longer path without a word. */

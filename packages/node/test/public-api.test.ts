@@ -6,6 +6,7 @@ test("the package exports these names", () => {
     [
       "ClientTlsFiles",
       "FileWatch",
+      "IS_WINDOWS",
       "TlsFiles",
       "canonicalPath",
       "createNodeEnvironment",

@@ -44,7 +44,7 @@ const SYSTEM = [
 const LAST_OUTPUT_LENGTH = 2048;
 /** The exit code after SIGKILL. */
 export const KILLED = 137;
-/** Linux counts processor time in hundredths of a second, and memory in pages. */
+/** Linux counts memory in pages. */
 const PAGE_BYTES = 4096;
 
 /** A program as process 1 of namespaces of its own, with its own root, as its user, and without capabilities. */

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import { createNodeEnvironment } from "@kvs/node";
+import { createNodeEnvironment, IS_WINDOWS } from "@kvs/node";
 import { type Database } from "@kvs/protocol";
 import { open, openEngine } from "@kvs/query";
 import { bundled } from "@kvs/server-app/testing";
@@ -29,7 +29,6 @@ export const CHECKS: ReadonlyMap<string, (folder: string) => Promise<void>> = ne
   ["client", checkClient],
 ]);
 
-const IS_WINDOWS = process.platform === "win32";
 const SMALL = ["--memory", "16MB", "--wal-segment-size", "1MB"];
 /** The writers fill a segment of the log with some sixty of these, so segments are renamed and removed while they run. */
 const VALUE_BYTES = 16_000;
