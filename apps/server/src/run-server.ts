@@ -26,6 +26,7 @@ import {
   SiteNode,
   addressOf,
   warmUp,
+  type ReplicatedNodeOptions,
 } from "@kvs/server";
 import { auditOptionsOf } from "./settings/audit-settings.ts";
 import { isEverywhere } from "./settings/contradictions.ts";
@@ -38,14 +39,15 @@ import { loadBackup, warnOfMissingTarget } from "./load-backup.ts";
 import { type LoadedSite, loadOtherSite } from "./load-other-site.ts";
 import { jwtOptionsOf, loginOptionsOf } from "./settings/login-settings.ts";
 import { loadGateway } from "./settings/mongodb-settings.ts";
-import { startReadReplica } from "./read-replica.ts";
 import { splitMemory } from "./request-memory.ts";
 import { restoreAtStart } from "./restore-at-start.ts";
 import { compressionOf, nodeOptionsOf } from "./served-data.ts";
 import { SettingFiles } from "./settings/setting-files.ts";
-import { type ServerConfig } from "./settings/settings.ts";
+import type { ServerConfig } from "./settings/settings.ts";
 import { counter, readSystemMetrics } from "./system-metrics.ts";
 import { type ServedTls, followFiles, openTls } from "./settings/tls-settings.ts";
+import { protocolError } from "@kvs/protocol";
+import { findMembers } from "./find-members.ts";
 
 /** Free space below which health warns, and fails: 5 % and 1 % of the disk. */
 const SPACE_WARN_SHARE = 0.05;
@@ -354,4 +356,38 @@ function explainListening(
     return `${config.host} is no address of this machine; choose another --host, such as 127.0.0.1`;
   }
   return undefined;
+}
+
+/**
+ * Opens a read replica, and has it served.
+ *
+ * @param node What a member with the same settings would open with.
+ * @returns What closes both. The replica leaves the lists of clients before its server stops answering.
+ * @throws {KvsError} as `ReadReplica.open` and `serve`. Nothing is left open.
+ */
+async function startReadReplica(
+  environment: Environment,
+  { nodeId: name, nodeAddress, host, port, join, joinToken }: ServerConfig,
+  { store, location, currentZone, tls, onFailure, membership }: ReplicatedNodeOptions,
+  serve: (replica: ReadReplica) => Promise<Server>,
+): Promise<{ close(): Promise<void> }> {
+  if (port === 0 && nodeAddress === "") {
+    throw protocolError("BAD_OPTION", "a read replica has a port that others know: say --port");
+  }
+  const address = nodeAddress === "" ? addressOf(host, port) : nodeAddress;
+  const seeds = (): Promise<readonly string[]> => findMembers(join);
+  const token = joinToken || membership?.sharedToken;
+  const options = { name, address, seeds, token, location, currentZone, store, tls, onFailure };
+  const replica = await ReadReplica.open(environment, options);
+  const server = await serve(replica).catch(async (error: unknown) => {
+    await replica.close().catch(() => undefined); // the first error is the one to report
+    throw error;
+  });
+  return {
+    close: async () => {
+      await server.drain();
+      await replica.handOver();
+      await server.close().finally(() => replica.close());
+    },
+  };
 }

@@ -20,10 +20,10 @@ import {
   parseClusterNodes,
 } from "@kvs/server";
 import { findMembers } from "./find-members.ts";
-import { followSharedToken } from "./join-secret.ts";
 import { encryptionOf } from "./settings/key-settings.ts";
-import { type SettingFiles } from "./settings/setting-files.ts";
+import type { SettingFiles } from "./settings/setting-files.ts";
 import { SETTINGS, type ServerConfig } from "./settings/settings.ts";
+import { createHash } from "node:crypto";
 
 /** Length of a tick of Raft: times of elections and heartbeats are rounded to it. */
 const TICK_MS = 10;
@@ -220,4 +220,34 @@ async function askToJoin(
   });
   const request = { ...identity, token, name: nodeId, address, version: CLUSTER_VERSION };
   return database.cluster().joinCluster(request);
+}
+
+/** The join secret never expires, so it must be too long to guess: this many hexadecimal digits are 128 bits. */
+const SECRET_CHARACTERS_MIN = 32;
+
+/**
+ * Gives the join token that the cluster's shared secret stands for now; `undefined` without a secret.
+ *
+ * @throws {KvsError} `BAD_OPTION` if the file cannot be read, or is too short.
+ */
+async function followSharedToken(
+  { joinSecretFile: path = "" }: ServerConfig,
+  files: SettingFiles,
+): Promise<(() => string) | undefined> {
+  if (path === "") return undefined;
+  const setting = SETTINGS.joinSecretFile.path;
+  const text = await readFile(path, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+    throw badArgument(setting, `${setting}: ${path} cannot be read (${code})`);
+  });
+  return files.follow("joinSecretFile", { text, parse: (content) => tokenOf(content, path) });
+}
+
+function tokenOf(content: string, path: string): string {
+  const setting = SETTINGS.joinSecretFile.path;
+  const secret = content.trim();
+  if (secret.length < SECRET_CHARACTERS_MIN) {
+    const message = `${path} needs at least ${SECRET_CHARACTERS_MIN} characters; fill it with: openssl rand -hex 32`;
+    throw badArgument(setting, `${setting}: ${message}`);
+  }
+  return createHash("sha256").update(secret).digest("hex");
 }

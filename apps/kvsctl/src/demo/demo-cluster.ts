@@ -5,7 +5,8 @@ import { connect } from "@kvs/client";
 import { isKvsError } from "@kvs/env";
 import { DemoNode } from "./demo-node.ts";
 import type { DemoSecurity } from "./demo-security.ts";
-import { freePorts } from "./free-ports.ts";
+import { once } from "node:events";
+import { type Server, createServer } from "node:net";
 
 export interface DemoOptions {
   readonly nodes: number;
@@ -102,4 +103,18 @@ export class DemoCluster {
 
 function nameOf(at: number): string {
   return `node${at + 1}`;
+}
+
+/** Ports of the loopback address that nobody listens on at the moment. */
+async function freePorts(count: number): Promise<number[]> {
+  const servers: Server[] = [];
+  const ports: number[] = [];
+  for (let at = 0; at < count; at++) {
+    const server = createServer().listen(0, "127.0.0.1");
+    servers.push(server); // held until all are found, so that each is another one
+    await once(server, "listening");
+    ports.push((server.address() as { readonly port: number }).port);
+  }
+  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+  return ports;
 }

@@ -51,8 +51,7 @@ import { STANDBY_ROWS, type StandbyAnswers, type StandbyRequest } from "./standb
 import { STORE_ROWS, type StoreAnswers, type StoreRequest } from "./store-requests.ts";
 import { MOVE_ROWS, type MoveAnswers, type MoveRequest } from "./move-requests.ts";
 import { TENANT_ROWS, type TenantAnswers, type TenantRequest } from "./tenant-requests.ts";
-import { completeRow } from "./complete-row.ts";
-import type { Target } from "./targets.ts";
+import { type Target, completeTarget } from "./targets.ts";
 import {
   TRANSACTION_ROWS,
   type TransactionAnswers,
@@ -247,3 +246,37 @@ type CodeName<T extends RequestType> = T extends keyof ClusterCodeNames
 type Capitals<Name extends string> = Name extends `${infer First}${infer Rest}`
   ? `${First extends Lowercase<First> ? "" : "_"}${Uppercase<First>}${Capitals<Rest>}`
   : "";
+
+/** Fills in the defaults of a row. All rows get the same members in the same order, so that the code that reads them sees one shape of object. */
+function completeRow(
+  type: RequestType,
+  rows: Readonly<Record<RequestType, RequestRow>>,
+): Omit<RequestFormat, "kind"> {
+  const row = rows[type];
+  const { access, scope, fields, write, read, readInSteps, answer, audit = {} } = row;
+  const { onRepeat, endsTransaction, isOfNode, seesAllKeys, isOneValue, isLong } = row;
+  const targets = row.targets.map((target) => {
+    const { operation = type } = target;
+    const granted = operation in rows ? rows[operation as RequestType].access : "admin";
+    return completeTarget(target, { operation, access: granted });
+  });
+  return {
+    access,
+    scope,
+    targets,
+    forTenants: row.forTenants,
+    audit,
+    onRepeat,
+    endsTransaction,
+    isOfNode,
+    seesAllKeys,
+    isOneValue,
+    isLong,
+    fields,
+    write,
+    read,
+    readInSteps,
+    afterItemsMax: row.afterItemsMax,
+    answer,
+  } as Omit<RequestFormat, "kind">;
+}
