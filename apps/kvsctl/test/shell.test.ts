@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { type Invocation, newInvocation } from "../src/invocation.ts";
 import { Completer } from "../src/shell/completer.ts";
 import { Evaluator, isIncomplete } from "../src/shell/evaluator.ts";
-import { History } from "../src/shell/history.ts";
+import { SavedInputs } from "../src/shell/saved-inputs.ts";
 import { ShellConnection } from "../src/shell/shell-connection.ts";
 import { contentsOf } from "./folder-contents.ts";
 import { RUNAWAY_FILTER, fillRunaway, untilOperations } from "./runaway-query.ts";
@@ -352,7 +352,7 @@ test("the history is for its owner alone, and has no input with a secret", () =>
   chmodSync(path, 0o644);
   vi.stubEnv("KVS_HISTORY", path);
   onTestFinished(() => void vi.unstubAllEnvs());
-  const history = new History();
+  const history = new SavedInputs();
 
   for (const input of [
     'db.users().create("ann", {\n password:\n "hidden" })\n',
@@ -364,7 +364,7 @@ test("the history is for its owner alone, and has no input with a secret", () =>
   ])
     history.add(input);
 
-  expect(new History().lines).toEqual(["db.name", "db.users.count({", "})"]);
+  expect(new SavedInputs().lines).toEqual(["db.name", "db.users.count({", "})"]);
   expect(readFileSync(path, "utf8")).not.toContain("hidden");
   expect(statSync(path).mode & 0o777).toBe(0o600);
 });

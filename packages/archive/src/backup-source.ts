@@ -53,7 +53,7 @@ export interface BackupSource extends SourceContents {
    * database. A writer calls this before its first upload, and once more after it has begun the database's first timeline.
    */
   updateState(change: (state: string | undefined) => string): Promise<void>;
-  /** Says, as JSON, from which other databases this one descends. Each full backup records it for followers of the target. */
+  /** Says, as JSON, from which other databases this one descends. Each full backup records it for those who tail the target. */
   history?(): Promise<unknown>;
   /** Whether this database has replaced the one that began a timeline, as a promoted standby has. It then takes the target over. */
   isSuccessorOf?(owner: Pick<TimelineRecord, "history" | "lineageId">): boolean;
@@ -68,7 +68,7 @@ export type CommitsAfter =
   | { readonly type: "commits"; readonly commits: readonly SourceCommit[] }
   /** Some commits after the timestamp are not in the stream. */
   | { readonly type: "gone" }
-  /** The stream covers that time and has no commit with this timestamp: it is from another history. */
+  /** The stream covers that time and has no commit with this timestamp: it is from another timeline. */
   | { readonly type: "diverged" };
 
 export interface SourceCommit extends StampedBatch {

@@ -34,7 +34,7 @@ const POLL = { share: 1 / 10, msMin: 200, msMax: 3000 } as const;
 const CHECK = { ms: 30_000, pauses: 10 } as const;
 /** Where a segment is absent, the reader looks this far behind it for a later one. A longer loss shows in the next manifest. */
 const PROBE_DISTANCES = [1, 2, 16] as const;
-/** The follower tries again by itself, and must report an unreachable target soon. */
+/** The reader of the tail tries again by itself, and must report an unreachable target soon. */
 const TRIES = 3;
 
 export interface TailOptions extends Omit<ReadOptions, "signal"> {

@@ -9,7 +9,7 @@
  *   hashes/T/VERSION       a hash of the source's contents at that version
  *   proofs/T/TIME          a restore has matched a hash
  *
- * 1. A timeline is one unbroken history. Its log segments are numbered from 0, and each names the last timestamp of its
+ * 1. A timeline is one unbroken sequence of commits. Its log segments are numbered from 0, and each names the last timestamp of its
  *    predecessor. A listing therefore shows a missing segment, and reading shows a wrong one.
  * 2. Objects are created and never overwritten. Whoever creates the next segment, or the next timeline, has won that place.
  * 3. A timeline ends with a marker in the place of its next segment, which stops every writer that is still at work on it.

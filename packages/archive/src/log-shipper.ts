@@ -158,7 +158,7 @@ export class LogShipper {
     this.writerId = drawId(deps.environment.random);
   }
 
-  /** The end of the log when it was last seen, with this writer's id. All of it is this database's history. */
+  /** The end of the log when it was last seen, with this writer's id. All commits up to it are this database's. */
   get head(): LogHead | undefined {
     return this.#head;
   }

@@ -73,7 +73,7 @@ export class Topology {
     return this.#readNodes;
   }
 
-  /** The hosts of the URL that may be of another site. There is none unless the cluster has a history. */
+  /** The hosts of the URL that may be of another site. There is none unless the cluster has timelines. */
   get otherSeeds(): readonly HostAddress[] {
     if (this.#timelineStart === undefined) return [];
     return this.#addresses

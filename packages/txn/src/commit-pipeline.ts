@@ -226,7 +226,7 @@ export class CommitPipeline {
       this.#validate(committing);
       // A short batch is encoded within this turn, and so only if it has no conflict.
       const batch = long ?? this.#encodeNow((writer) => writes.encode(writer));
-      const history: Commit["history"] = () => writes.history();
+      const history: Commit["history"] = () => writes.pastWrites();
       owner.decided = this.#propose({ batch, keys: writes.writtenKeys(), route, owner, history });
       hotKeys.release(owner);
     } finally {
@@ -660,11 +660,11 @@ export class CommitPipeline {
   applied(owner: AutocommitWrite | Transaction): void {
     if (!this.#deps.shortcuts["commit-following"].isOn) return;
     owner.canBeFollowed = true;
-    this.#deps.locks.passToFollowers(owner);
+    this.#deps.locks.passToNextWriters(owner);
   }
 
   /**
-   * A replicated log has begun to replicate the batch. The store does not have it yet, so followers read it from
+   * A replicated log has begun to replicate the batch. The store does not have it yet, so the next writers read it from
    * `ProposedRows`, which would take too long for a large write. Nobody follows a write that has itself followed a refused
    * one: the refusal would pass from write to write for as long as anybody waits for the key.
    */

@@ -46,7 +46,7 @@ export interface StoreOptions {
   readonly encryption?: EncryptionOptions;
   /**
    * Gets every segment of the log that is full, and keeps it from being dropped until it was taken, to
-   * keep the history of a store elsewhere. A segment that is not taken stays, so the log grows:
+   * keep the whole log of a store elsewhere. A segment that is not taken stays, so the log grows:
    * watch `stats().wal.archiveError`. Closing waits for a segment that is being taken. Default: none.
    */
   readonly archive?: WalArchive;

@@ -35,7 +35,7 @@ export interface TreeLoaderDependencies extends TreeMakerDependencies {
   readonly hooks: Environment["hooks"];
   readonly space: SpaceReservation;
   readonly checkpointer: Checkpointer;
-  /** Whether the log has to hold every page: an archive of it is the store's history. */
+  /** Whether the log has to hold every page: an archive of the log must be able to rebuild the store. */
   readonly logsAll: boolean;
   readonly packing: ValuePacking | undefined;
 }

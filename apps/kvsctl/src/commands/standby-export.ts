@@ -91,10 +91,11 @@ async function forkVersionOf(
     const advice = "name the new primary with --primary URL, or the fork with --after VERSION";
     throw new CommandFailure(`${dataDir} has not noted a fork; ${advice}`);
   }
-  const { history } = await withDatabase({ output, options: { ...options, url } }, (database) =>
-    database.cluster().standbyStatus(),
+  const { history: timelines } = await withDatabase(
+    { output, options: { ...options, url } },
+    (database) => database.cluster().standbyStatus(),
   );
-  const forkVersion = stopped.forkWith(history);
+  const forkVersion = stopped.forkWith(timelines);
   if (forkVersion === undefined) {
     const cause = `${dataDir} shares no history with the site of --primary, or is an embedded database`;
     throw new CommandFailure(`${cause}; check the URL, or give the fork with --after VERSION`);

@@ -162,7 +162,7 @@ async function fencePrimary(
   url: string,
   standby: StandbyStatus,
 ): Promise<number> {
-  const { history, disks, state } = standby;
+  const { history: timelines, disks, state } = standby;
   const advice = "if the primary is fenced already, leave the flag out";
   if (disks === undefined || state !== "following") {
     throw new CommandFailure(
@@ -180,7 +180,7 @@ async function fencePrimary(
     );
   }
   return ask(at(invocation, url), (cluster) =>
-    cluster.fence({ timeline: history.at(-1)?.id ?? "", disks }),
+    cluster.fence({ timeline: timelines.at(-1)?.id ?? "", disks }),
   );
 }
 

@@ -12,7 +12,7 @@ import { Readable } from "node:stream";
 import { harmless } from "../output.ts";
 import { Completer } from "./completer.ts";
 import { isIncomplete } from "./evaluator.ts";
-import { History } from "./history.ts";
+import { SavedInputs } from "./saved-inputs.ts";
 import { describeError } from "./printer.ts";
 import type { Shell } from "./shell.ts";
 
@@ -24,12 +24,12 @@ const PASTE_ENDS = "\u001B[201~";
 
 /** Runs inputs until the user leaves. */
 export async function prompt(shell: Shell): Promise<void> {
-  const history = new History();
+  const saved = new SavedInputs();
   const completer = new Completer(shell.connection, shell.evaluator);
   const keys = new Keys();
   const promptText = (): string => `${harmless(shell.connection.database.name)}> `;
   const run = async (code: string, finish: () => void): Promise<void> => {
-    history.add(code);
+    saved.add(code);
     keys.setMode(false);
     const ending = await shell.run({ code, showsValue: true });
     completer.forget();
@@ -60,7 +60,7 @@ export async function prompt(shell: Shell): Promise<void> {
     },
   });
   // Its own way with a file of history would also save lines with secrets.
-  (server as REPLServer & { history: string[] }).history.push(...history.lines.toReversed());
+  (server as REPLServer & { history: string[] }).history.push(...saved.lines.toReversed());
   keys.listen(() => server.close());
   try {
     await once(server, "exit");

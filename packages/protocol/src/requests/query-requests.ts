@@ -20,7 +20,7 @@ export interface TailPosition {
   readonly id: number;
   /** The sequence number of the last document that was tested. */
   readonly after: number;
-  /** Tells this position from the same number in another history. Absent at the number 0, and with programs of 3f42e9e0. */
+  /** Tells this position from the same number on another timeline. Absent at the number 0, and with programs of 3f42e9e0. */
   readonly proof?: string | undefined;
 }
 

@@ -56,7 +56,7 @@ export interface ClusterStatus extends SiteState {
 export interface SiteState {
   /** True on the nodes of a standby, and of a primary that is fenced. */
   readonly isStandby?: boolean | undefined;
-  /** The version at which the node's timeline began. Each promotion gives a greater one. Absent without a history. */
+  /** The version at which the node's timeline began. Each promotion gives a greater one. Absent if the node has no timelines. */
   readonly timelineStart?: number | undefined;
 }
 

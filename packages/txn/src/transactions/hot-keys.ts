@@ -10,7 +10,7 @@
  *    open itself, and within `WAIT_MS_MAX` and `RUNNING_FACTOR`. A wait in which no reader ends suspends this rule for the key.
  *    It applies only above a replicated log, and to a writer that has all its locks, so no later write of its keys overtakes it.
  *
- * Neither rule changes what is validated, so every history is as serializable as without them. Reads and autocommit writes
+ * Neither rule changes what is validated, so every schedule is as serializable as without them. Reads and autocommit writes
  * never wait here. With one warehouse, a transaction of TPC-C runs about 1.15 times, and 1.5 times without these rules.
  *
  * Source: rule 2 is the certify lock of two-version locking, with a time limit in place of the lock. Bernstein, Hadzilacos &

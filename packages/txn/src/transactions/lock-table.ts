@@ -39,7 +39,7 @@ export interface LockOwner extends LockParty {
   readonly isAutocommit?: boolean;
   /** Whether it has its locks, and only waits until writes are proposed that were called for before. */
   readonly waitsForTurn?: boolean;
-  /** True once its batch is certain to precede all later ones. A follower may then take its locks, and read what it wrote. */
+  /** True once its batch is certain to precede all later ones. The next writer may then take its locks, and read what it wrote. */
   readonly canBeFollowed?: boolean;
   /** Whether it is known what became of them. */
   readonly isDecided?: boolean;
@@ -227,12 +227,12 @@ export class LockTable {
     if (set.endedBy !== undefined) throw set.endedBy();
   }
 
-  /** Gives the locks of an owner that can be followed now to those who wait for them and may follow it. */
-  passToFollowers(owner: LockOwner): void {
+  /** Called once an owner can be followed. Passes each of its locks to the next writer in the queue, if that writer may follow. */
+  passToNextWriters(owner: LockOwner): void {
     if (this.waitCount === 0 || owner.heldKeys === undefined) return;
     for (const key of owner.heldKeys) {
       const lock = this.#locks.get(key);
-      if (lock instanceof Lock && lock.holder === owner) this.#passToFollower(lock);
+      if (lock instanceof Lock && lock.holder === owner) this.#passToNextWriter(lock);
     }
   }
 
@@ -574,14 +574,14 @@ export class LockTable {
     this.#locks.delete(key);
   }
 
-  #passToFollower(lock: Lock): void {
+  #passToNextWriter(lock: Lock): void {
     const next = lock.queue[0]?.owner;
     if (next === undefined || !this.#mayFollow(next, lock.key, lock.holder)) return;
     next.follow!(lock.key, lock.holder);
     this.#give(lock, next);
   }
 
-  /** A guard ends a chain of followers, unless its own owner is the one that is followed. */
+  /** A guard ends a chain of writers that follow each other, unless its own owner is the one that is followed. */
   #mayFollow(owner: LockOwner, key: string, holder?: LockOwner): boolean {
     return owner.mayFollow === true && (this.#guards.guardianOf(key, owner) ?? holder) === holder;
   }
@@ -594,7 +594,7 @@ export class LockTable {
     if (before !== undefined && before.isDecided !== true) {
       if (lock instanceof Lock) {
         lock.holder = before;
-        this.#passToFollower(lock);
+        this.#passToNextWriter(lock);
       } else this.#locks.set(key, before);
       return;
     }

@@ -131,7 +131,7 @@ export class WriteSet {
   }
 
   /** Every write in its order, also those that were overwritten. Nothing is written or taken back meanwhile. */
-  *history(): Generator<PastWrite, void, undefined> {
+  *pastWrites(): Generator<PastWrite, void, undefined> {
     const firsts = this.#places.keys(); // a map keeps the order in which its keys were first set
     const lockKeys: string[] = [];
     for (let place = 0; place < this.#count; place++) {

@@ -88,7 +88,7 @@ test("who holds a lock gets it again at once, and who asked twice gets both answ
 test("who may follow gets the locks of one that is placed, and nobody else does", async () => {
   const [table] = makeTable();
   const [placed, stranger] = owners(table, 2);
-  const follower = new (class extends TestOwner {
+  const nextWriter = new (class extends TestOwner {
     readonly mayFollow = true;
     readonly followed: string[] = [];
     follow(key: string, holder: TestOwner): void {
@@ -97,13 +97,13 @@ test("who may follow gets the locks of one that is placed, and nobody else does"
   })(table, 3);
   await placed!.lock("a");
   await placed!.lock("b");
-  const waiting = [follower.lock("a"), stranger!.lock("b")];
+  const waiting = [nextWriter.lock("a"), stranger!.lock("b")];
 
-  table.passToFollowers(placed!);
+  table.passToNextWriters(placed!);
 
-  expect(table.holds(follower, "a")).toBe(true);
+  expect(table.holds(nextWriter, "a")).toBe(true);
   expect(await waiting[0]).toBe("held");
-  expect(follower.followed).toEqual(["a of T1"]);
+  expect(nextWriter.followed).toEqual(["a of T1"]);
   expect(table.holds(stranger!, "b")).toBe(false);
   placed!.end();
   expect(await waiting[1]).toBe("held");
@@ -111,11 +111,11 @@ test("who may follow gets the locks of one that is placed, and nobody else does"
 
 test("an owner that may follow does not overtake one that waits", async () => {
   const [table] = makeTable();
-  const [placed, waiter, follower] = owners(table, 3);
+  const [placed, waiter, nextWriter] = owners(table, 3);
   await Object.assign(placed!, { canBeFollowed: true }).lock("k");
   void waiter!.lock("k");
 
-  void Object.assign(follower!, { mayFollow: true, follow: () => undefined }).lock("k");
+  void Object.assign(nextWriter!, { mayFollow: true, follow: () => undefined }).lock("k");
   placed!.end();
 
   expect(table.holds(waiter!, "k")).toBe(true);

@@ -75,11 +75,11 @@ test("its history has each write with its note, in their order, but none that wa
   writes.annotate(b!, "kept");
   writes.delete(a!);
 
-  const history = Array.from(writes.history(), (write) => {
+  const pastWrites = Array.from(writes.pastWrites(), (write) => {
     const { key, value, earlier, note, isOverwritten } = write;
     return [key[0], earlier?.value?.[0], value?.[0], note, isOverwritten];
   });
-  expect(history).toEqual([
+  expect(pastWrites).toEqual([
     [2, undefined, 10, undefined, true],
     [1, undefined, 11, undefined, true],
     [2, 10, 12, "kept", false],

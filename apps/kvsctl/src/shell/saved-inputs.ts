@@ -13,9 +13,9 @@ const SECRET =
 
 /**
  * The lines of earlier sessions, in `~/.kvsctl_history` or the file that `KVS_HISTORY` names; none if that is empty.
- * Inputs are appended one by one, so several shells can share the file. A file that fails costs only the history.
+ * Inputs are appended one by one, so several shells can share the file. A file that fails costs only the saved inputs.
  */
-export class History {
+export class SavedInputs {
   /** The oldest first. */
   readonly lines: string[] = [];
   #path = process.env["KVS_HISTORY"] ?? join(homedir(), ".kvsctl_history");
