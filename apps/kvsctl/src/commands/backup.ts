@@ -10,7 +10,7 @@ import {
   callersPath,
   withDatabase,
 } from "../invocation.ts";
-import { sizeOf } from "./copy.ts";
+import { sizeOf } from "../units.ts";
 
 /** Between two looks at how far it is. */
 const UPDATE_MS = 200;

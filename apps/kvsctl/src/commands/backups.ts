@@ -16,7 +16,7 @@ import { isKvsError, withoutCode } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { CommandFailure, type Invocation, callersPath, withDatabase } from "../invocation.ts";
 import type { Output } from "../output.ts";
-import { sizeOf } from "./copy.ts";
+import { sizeOf } from "../units.ts";
 import { KEY_FLAGS, type OfflineFlags, providerOf } from "./encryption.ts";
 
 export interface TargetFlags extends Omit<OfflineFlags, "dataDir"> {

@@ -13,7 +13,7 @@ import { withSource } from "../with-source.ts";
 import { parseObject } from "../json-arguments.ts";
 import { type Output, counted } from "../output.ts";
 import { queryOptionsOf } from "./queries.ts";
-import { megabytes } from "./stats.ts";
+import { megabytes } from "../units.ts";
 
 export interface CollectionFlags {
   readonly collation?: string;

@@ -1,5 +1,5 @@
 import { type Invocation, withDatabase } from "../invocation.ts";
-import { megabytes } from "./stats.ts";
+import { megabytes } from "../units.ts";
 
 /** Gives disk space back, and says which nodes that has reached. */
 export function compact(invocation: Invocation): Promise<void> {

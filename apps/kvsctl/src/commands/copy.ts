@@ -5,6 +5,7 @@ import { restoreCopy, storePaths } from "@kvs/txn";
 import { CommandFailure, type Invocation, callersPath, unreadable } from "../invocation.ts";
 import type { OfflineFlags } from "./encryption.ts";
 import { withStoppedNode } from "./stopped-data.ts";
+import { sizeOf } from "../units.ts";
 
 const READ_BYTES: number = 1 << 20;
 
@@ -51,9 +52,4 @@ function requireNoTruncatedLog(dataDir: string): void {
   const path = callersPath(dataDir);
   if (!existsSync(join(path, "sessions")) || existsSync(storePaths(path).pages)) return;
   throw new CommandFailure(`${dataDir} holds the log of a node; restore into an empty directory`);
-}
-
-/** So many bytes, for people. */
-export function sizeOf(bytes: number): string {
-  return bytes < 1e6 ? `${(bytes / 1e3).toFixed(1)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
 }

@@ -2,6 +2,7 @@ import type { ConnectedDatabase } from "@kvs/client";
 import type { CallerDescription, OperationDescription, SlowQuery, Usage } from "@kvs/protocol";
 import { CommandFailure, type Invocation, withDatabase } from "../invocation.ts";
 import { type Output, counted } from "../output.ts";
+import { duration } from "../units.ts";
 
 /** Prints a few lines for each operation. A table would cut the query, which is what tells two of them apart. */
 export function listOperations(invocation: Invocation): Promise<void> {
@@ -166,10 +167,4 @@ function cellsOf(...usages: readonly Usage[]): [count: number, time: string] {
 
 function noteOmitted(count: number): void {
   if (count > 0) process.stderr.write(`kvsctl: ${count} younger ones are left out\n`);
-}
-
-function duration(ms: number): string {
-  if (ms < 1000) return `${Math.round(ms)} ms`;
-  if (ms < 120_000) return `${(ms / 1000).toFixed(1)} s`;
-  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
 }

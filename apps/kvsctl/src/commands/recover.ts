@@ -3,6 +3,7 @@ import { type RecoveryProgress, type RecoveryReport, Store } from "@kvs/txn";
 import type { Invocation } from "../invocation.ts";
 import { type OfflineFlags, encryptionOf } from "./encryption.ts";
 import { stoppedData } from "./stopped-data.ts";
+import { inSeconds } from "../units.ts";
 
 /** Page cache while a store is recovered: pages that the log names are brought in once in a while. */
 const RECOVER_MEMORY_BYTES: number = 256 << 20;
@@ -30,7 +31,7 @@ function linesOf(report: RecoveryReport, shown: string): readonly string[] {
   const { wasClean, records, bytes, opsRedone, pages, undoneBatches, durationMs } = report;
   if (wasClean) return [`${shown} had been closed: nothing to recover`];
   return [
-    `${shown} is recovered, in ${(durationMs / 1000).toFixed(1)} s`,
+    `${shown} is recovered, in ${inSeconds(durationMs)}`,
     `log read: ${(bytes / MIB).toFixed(1)} MiB, ${records} records`,
     `pages brought up to date: ${pages}, with ${opsRedone} changes`,
     `batches without a decision, taken back: ${undoneBatches}`,

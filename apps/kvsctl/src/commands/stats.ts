@@ -2,6 +2,7 @@ import type { HistoryStatus } from "@kvs/protocol";
 import type { Invocation } from "../invocation.ts";
 import { withSource } from "../with-source.ts";
 import { momentOf } from "../version-time.ts";
+import { megabytes, inSeconds } from "../units.ts";
 
 /** Prints what the database holds. */
 export function stats(invocation: Invocation): Promise<void> {
@@ -25,7 +26,7 @@ export function stats(invocation: Invocation): Promise<void> {
         ["log since checkpoint", megabytes(figures.logBytes)],
         ["open cursors", figures.openCursors],
         ["open transactions", transactions.open],
-        ["oldest of them", `${(transactions.oldestMs / 1000).toFixed(1)} s`],
+        ["oldest of them", inSeconds(transactions.oldestMs)],
         ["locked keys, waits", `${transactions.locks}, ${transactions.waits}`],
         ["in doubt", transactions.inDoubt],
         ["committed, rolled back", `${transactions.committed}, ${transactions.rolledBack}`],
@@ -42,8 +43,4 @@ function historyRows({ oldestVersion, isShortened, bytes, maxBytes }: HistorySta
     ["oldest kept moment", momentOf(oldestVersion) + cause],
     ...(bytes === undefined ? [] : [["history on disk", megabytes(bytes) + limit]]),
   ];
-}
-
-export function megabytes(bytes: number): string {
-  return `${(bytes / 1e6).toFixed(1)} MB`;
 }

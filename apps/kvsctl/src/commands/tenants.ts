@@ -2,6 +2,7 @@ import { text as readText } from "node:stream/consumers";
 import type { TenantCredentials, TenantDescription, TenantQuotas, Tenants } from "@kvs/protocol";
 import { askPerson } from "../ask-person.ts";
 import { CommandFailure, type Invocation, withDatabase } from "../invocation.ts";
+import { showSize } from "../units.ts";
 
 export interface TenantFlags {
   readonly storage?: number;
@@ -173,10 +174,4 @@ async function tell({ output }: Invocation, name: string, outcome: string): Prom
 
 function storageOf({ storageBytes, quotas: { storageBytes: max } }: TenantDescription): string {
   return `${showSize(storageBytes)}${max === undefined ? "" : ` of ${showSize(max)}`}`;
-}
-
-/** In the units that the flags take. */
-function showSize(bytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${Number((bytes / 1024 ** power).toFixed(1))} ${["B", "KB", "MB", "GB", "TB"][power]!}`;
 }
