@@ -1,15 +1,10 @@
 import { expect, test } from "vitest";
-import {
-  type Explanation,
-  type Plan,
-  type Step,
-  findingsOf,
-  treeOf,
-} from "../src/pages/queries/explanation.ts";
+import { type Step, findingsOf, treeOf } from "../src/pages/queries/explanation.ts";
+import type { Explanation, PlanDescription } from "@kvs/protocol";
 
 const READ = { index: "a_1", bounds: { a: "1 value" }, isReverse: false };
 
-function explained(plan: Partial<Plan>, figures: Partial<Explanation>) {
+function explained(plan: Partial<PlanDescription>, figures: Partial<Explanation>) {
   const plain = {
     type: "scan",
     reads: [],
@@ -19,7 +14,13 @@ function explained(plan: Partial<Plan>, figures: Partial<Explanation>) {
     estimatedRows: 0,
   } as const;
   const none = { keysExamined: 0, documentsExamined: 0, documentsReturned: 0, timeMs: 1 };
-  const query = { plan: { ...plain, ...plan }, rejectedPlans: [], ...none, ...figures };
+  const query = {
+    plan: { ...plain, ...plan },
+    rejectedPlans: [],
+    isCached: false,
+    ...none,
+    ...figures,
+  };
   return { ...query, query, stages: [] };
 }
 

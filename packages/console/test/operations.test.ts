@@ -4,7 +4,8 @@ import { type SlowShape, mergeShapes } from "../src/pages/queries/slow-shapes.ts
 
 function operation(id: number, more: Partial<Operation>): Operation {
   const caller = { node: "n1", protocol: "kvs", account: "", address: "", client: "", ageMs: 0 };
-  return { ...caller, id, type: "request", isActive: true, isKilled: false, ...more };
+  const login = { connection: 1, accountType: "anonymous" } as const;
+  return { ...caller, ...login, id, type: "request", isActive: true, isKilled: false, ...more };
 }
 
 test("the holder at the head of a chain comes first, and a transaction waits once", () => {

@@ -200,13 +200,15 @@ export {
   listOf,
 } from "./api/document-input.ts";
 export { readError, toKvsError, writeError, writeGoodbye } from "./wire/error-message.ts";
-export type {
-  Explanation,
-  IndexAdvice,
-  IndexRead,
-  PipelineExplanation,
-  PlanDescription,
-  StageExplanation,
+export {
+  type Explanation,
+  type IndexAdvice,
+  type IndexRead,
+  type PipelineExplanation,
+  type PlanDescription,
+  type StageExplanation,
+  describeBounds,
+  describeSearch,
 } from "./data/explanation.ts";
 export { FrameReader } from "./wire/frame-reader.ts";
 export { checkFrame } from "./wire/frame-scan.ts";
@@ -571,3 +573,4 @@ export {
   type LiveStep,
 } from "./requests/live-requests.ts";
 export { TAIL_WAIT_MS } from "./requests/query-requests.ts";
+export type { IndexUsage } from "./requests/operation-requests.ts";

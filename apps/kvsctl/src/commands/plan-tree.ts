@@ -1,10 +1,12 @@
 /** Draws an explanation as a tree. The steps stand in the order in which the documents pass them. */
-import type {
-  Explanation,
-  IndexRead,
-  PipelineExplanation,
-  PlanDescription,
-  StageExplanation,
+import {
+  type Explanation,
+  type IndexRead,
+  type PipelineExplanation,
+  type PlanDescription,
+  type StageExplanation,
+  describeBounds,
+  describeSearch,
 } from "@kvs/protocol";
 import { counted } from "../output.ts";
 
@@ -63,19 +65,15 @@ function planOf({ type, reads, estimatedRows }: PlanDescription): Branch {
   return { text: `${type}, ${estimate}`, branches: reads.map((read) => ({ text: readOf(read) })) };
 }
 
-function readOf({ index, bounds, isReverse }: IndexRead): string {
-  const fields = Object.entries(bounds).map(([field, range]) => `${field}: ${range}`);
-  return `read index ${index}${isReverse ? " backwards" : ""} (${fields.join(", ")})`;
+function readOf(read: IndexRead): string {
+  return `read index ${read.index}${read.isReverse ? " backwards" : ""} (${describeBounds(read)})`;
 }
 
 function stageOf(stage: StageExplanation): Branch {
   const { name, documentsReturned, method, keysExamined, documentsExamined, hasSpilled } = stage;
   const branches: Branch[] = [];
-  if (stage.search !== undefined) {
-    const { index, ...facts } = stage.search;
-    const told = Object.entries(facts).map(([fact, value]) => `${fact}: ${value}`);
-    branches.push({ text: `read index ${index}${told.length > 0 ? ` (${told.join(", ")})` : ""}` });
-  }
+  if (stage.search !== undefined)
+    branches.push({ text: `read index ${describeSearch(stage.search)}` });
   if (method !== undefined)
     branches.push({ text: method === "count" ? "counted by the query" : `${method} join` });
   if (keysExamined !== undefined || documentsExamined !== undefined)

@@ -1,13 +1,10 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import { type Api } from "./api.ts";
+import type { Identity } from "@kvs/protocol";
 
 /** The answer of `GET /v1/me`. */
-export interface Caller {
-  readonly type: "anonymous" | "user" | "key" | "jwt" | "node";
-  readonly name: string;
-  readonly roles: readonly string[];
-}
+export type Caller = Pick<Identity, "type" | "name" | "roles">;
 
 export interface Session {
   readonly api: Api;

@@ -80,3 +80,23 @@ export interface IndexRead {
   readonly bounds: Readonly<Record<string, string>>;
   readonly isReverse: boolean;
 }
+
+/** The bounds of a read for people, such as `city: 1 value, age: 2 ranges`. */
+export function describeBounds({ bounds }: IndexRead): string {
+  return listOf(bounds);
+}
+
+/** The index of a search and how it has answered, for people: `default (method: exact)`. */
+export function describeSearch({
+  index,
+  ...facts
+}: NonNullable<StageExplanation["search"]>): string {
+  const list = listOf(facts);
+  return list === "" ? index : `${index} (${list})`;
+}
+
+function listOf(members: Readonly<Record<string, string | number | boolean>>): string {
+  return Object.entries(members)
+    .map(([name, value]) => `${name}: ${value}`)
+    .join(", ");
+}

@@ -43,7 +43,7 @@ export interface OperationAnswers {
 }
 
 /** How many queries have read each index of a collection. A look-up of one `_id` is not counted. */
-interface IndexUsage {
+export interface IndexUsage {
   /** When counting began, in milliseconds since 1970. */
   readonly sinceMs: number;
   readonly indexes: readonly {

@@ -1,44 +1,27 @@
 /** Accounts as the HTTP API has them, and what the forms make of them. */
-export interface Account {
-  readonly name: string;
-  readonly roles: readonly string[];
-  readonly limits: Limits;
-  readonly createdAtMs: number;
-}
+import type {
+  UserDescription,
+  ApiKeyDescription,
+  RoleDescription,
+  CallerLimits,
+} from "@kvs/protocol";
 
-export interface User extends Account {
-  readonly hasPassword: boolean;
-  readonly isDisabled: boolean;
-}
+export type Account = Pick<User | ApiKey, "name" | "roles" | "limits" | "createdAtMs">;
 
-export interface ApiKey extends Account {
-  readonly id: string;
-  readonly expiresAtMs?: number;
-}
+export type User = UserDescription;
 
-export interface Grant {
-  readonly access: "read" | "write" | "admin";
-  readonly database?: string;
-  readonly collection?: string;
-  readonly operations?: readonly string[];
-}
+export type ApiKey = ApiKeyDescription;
 
-export interface Role {
-  readonly name: string;
-  readonly grants: readonly Grant[];
-  readonly isBuiltIn: boolean;
-}
+export type Role = RoleDescription;
 
 export const LIMIT_TITLES = {
   requestsPerSecond: "Requests a second",
   bytesPerSecond: "Bytes a second",
   connections: "Connections",
   queryMemoryBytes: "Bytes of memory for a query",
-} as const;
+} as const satisfies Record<keyof CallerLimits, string>;
 
 export type LimitName = keyof typeof LIMIT_TITLES;
-type Limits = Partial<Record<LimitName, number>>;
-
 /** What the form of a user or a key holds. An empty database means all, and an empty limit the server's. */
 export interface AccountDraft {
   readonly roles: readonly { readonly role: string; readonly database: string }[];
@@ -62,7 +45,7 @@ export function accountOf(draft: AccountDraft): Pick<Account, "roles" | "limits"
   const held = draft.roles.map(({ role, database }) =>
     database.trim() === "" ? role : `${role}@${database.trim()}`,
   );
-  const limits: Limits = {};
+  const limits: Partial<Record<LimitName, number>> = {};
   for (const [name, text] of Object.entries(draft.limits) as [LimitName, string][]) {
     if (text.trim() === "") continue;
     if (!/^\s*(?:\d+|\d{1,3}(?:[, _]\d{3})+)\s*$/.test(text)) {

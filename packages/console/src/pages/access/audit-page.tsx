@@ -12,6 +12,7 @@ import { Loaded } from "../../ui/loaded.tsx";
 import { Page } from "../../ui/page.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { Name } from "./account-fields.tsx";
+import type { AuditPage } from "@kvs/protocol";
 
 /** docs/formats/audit.md lists the members. */
 interface AuditRecord {
@@ -28,11 +29,8 @@ interface AuditRecord {
   readonly details?: object;
 }
 
-interface Found {
-  readonly node: string;
-  readonly isOn: boolean;
+interface Found extends Omit<AuditPage, "lines"> {
   readonly records: readonly AuditRecord[];
-  readonly next?: string;
 }
 
 /** The members of the URL's query that go to the server. */

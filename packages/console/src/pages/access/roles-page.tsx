@@ -10,7 +10,8 @@ import { Loaded } from "../../ui/loaded.tsx";
 import { Page } from "../../ui/page.tsx";
 import { Table } from "../../ui/table.tsx";
 import { Lines, Name, RowActions } from "./account-fields.tsx";
-import { type Grant, type Role } from "./accounts.ts";
+import type { Role } from "./accounts.ts";
+import type { Grant } from "@kvs/protocol";
 
 type Task = { readonly type: "new" } | { readonly type: "edit" | "delete"; readonly role: Role };
 
@@ -118,8 +119,9 @@ function RoleDialog({
   const [typed, setTyped] = useState("");
   const [lines, setLines] = useState<readonly GrantDraft[]>(
     role?.grants.map((grant) => ({
-      ...BLANK,
-      ...grant,
+      access: grant.access,
+      database: grant.database ?? BLANK.database,
+      collection: grant.collection ?? BLANK.collection,
       operations: grant.operations?.join(", ") ?? "",
     })) ?? [BLANK],
   );

@@ -1,23 +1,9 @@
 /** Tenants as the HTTP API has them, and what the form makes of their quotas. */
-export interface Tenant {
-  readonly name: string;
-  readonly state: "active" | "readOnly" | "suspended" | "moved" | "dropping";
-  readonly movedTo?: string;
-  readonly quotas: Quotas;
-  readonly storageBytes: number;
-  readonly usage: {
-    readonly requests: number;
-    readonly bytesIn: number;
-    readonly bytesOut: number;
-  };
-}
+import type { TenantDescription, TenantCredentials, TenantQuotas } from "@kvs/protocol";
 
-export interface Credentials {
-  readonly user: string;
-  readonly password: string;
-  readonly url: string;
-  readonly mongodbUrl?: string;
-}
+export type Tenant = TenantDescription;
+
+export type Credentials = TenantCredentials;
 
 export const QUOTA_FIELDS = {
   storageBytes: { title: "Storage", example: "1 GB" },
@@ -25,10 +11,9 @@ export const QUOTA_FIELDS = {
   bytesPerSecond: { title: "Bytes a second", example: "10 MB" },
   connections: { title: "Connections", example: "100" },
   queryMemoryBytes: { title: "Memory for queries", example: "64 MB" },
-} as const;
+} as const satisfies Record<keyof TenantQuotas, object>;
 
 export type QuotaName = keyof typeof QUOTA_FIELDS;
-export type Quotas = Partial<Record<QuotaName, number>>;
 /** An empty text means no quota. */
 export type QuotaDraft = Readonly<Record<QuotaName, string>>;
 
@@ -36,7 +21,7 @@ export const QUOTA_NAMES = Object.keys(QUOTA_FIELDS) as readonly QuotaName[];
 const UNITS = ["", "k", "m", "g", "t"];
 
 /** A size is written in the largest unit that keeps it exact. */
-export function draftOfQuotas(quotas: Quotas): QuotaDraft {
+export function draftOfQuotas(quotas: TenantQuotas): QuotaDraft {
   const textOf = (name: QuotaName): string => {
     const max = quotas[name];
     if (max === undefined) return "";
@@ -51,7 +36,7 @@ export function draftOfQuotas(quotas: Quotas): QuotaDraft {
  *
  * @throws {Error} for a text that is no size or number.
  */
-export function changedQuotas(before: Quotas, draft: QuotaDraft): Quotas {
+export function changedQuotas(before: TenantQuotas, draft: QuotaDraft): TenantQuotas {
   const all = QUOTA_NAMES.map((name) => [name, quotaOf(name, draft[name])] as const);
   return Object.fromEntries(all.filter(([name, max]) => max !== (before[name] ?? 0)));
 }

@@ -11,14 +11,14 @@ import { TextField } from "../../ui/field.tsx";
 import { formatBytes, formatCount } from "../../ui/format.ts";
 import { type Column } from "../../ui/table.tsx";
 import { KindFields, ORDINARY, optionsOfDraft } from "./collection-kind.tsx";
+import type { CollectionSizes } from "@kvs/protocol";
 
 /** The server's estimate reads so many documents of a collection, and is exact for a smaller one. */
 const SAMPLE_DOCUMENTS = 1000;
 const ROWS_STEP = 100;
 
-interface Sizes {
-  readonly documentCount: number;
-  readonly documentBytes: number;
+/** JSON has an object in place of the map. */
+interface Sizes extends Omit<CollectionSizes, "indexBytes"> {
   readonly indexBytes: Readonly<Record<string, number>>;
 }
 

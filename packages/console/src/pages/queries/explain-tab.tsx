@@ -10,8 +10,8 @@ import { ErrorNotice } from "../../ui/notice.tsx";
 import { readObject } from "../../values/read-value.ts";
 import { QueryBar, useUrlQuery } from "../data/query-bar.tsx";
 import { ExplanationView } from "./explanation-view.tsx";
-import { type Explanation } from "./explanation.ts";
 import { Running } from "./running.tsx";
+import type { Explanation } from "@kvs/protocol";
 
 /** Explains the query in the URL. The link from a slow query adds its `skip`, `limit` and `collation` as `options`. */
 export function ExplainTab(name: CollectionName): VNode {

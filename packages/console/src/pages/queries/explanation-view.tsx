@@ -3,15 +3,9 @@ import { type CollectionName } from "../../api/documents.ts";
 import { formatCount, formatDuration } from "../../ui/format.ts";
 import { Notice } from "../../ui/notice.tsx";
 import { Section } from "../../ui/page.tsx";
-import {
-  type PipelineExplanation,
-  type Step,
-  findingsOf,
-  summaryOfPlan,
-  treeOf,
-  verdictOf,
-} from "./explanation.ts";
+import { type Step, findingsOf, summaryOfPlan, treeOf, verdictOf } from "./explanation.ts";
 import { SuggestedIndex } from "./suggested-index.tsx";
+import type { PipelineExplanation } from "@kvs/protocol";
 
 interface ExplanationViewProps {
   readonly name: CollectionName;

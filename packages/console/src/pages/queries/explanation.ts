@@ -1,49 +1,17 @@
 /** The answers of `explain` as a tree of steps, and in plain words. docs/plans.md describes their members. */
-import type { IndexAdvice, StageExplanation } from "@kvs/protocol";
+import {
+  type StageExplanation,
+  type PlanDescription,
+  type Explanation,
+  type PipelineExplanation,
+  type IndexRead,
+  describeBounds,
+  describeSearch,
+} from "@kvs/protocol";
 import { formatCount } from "../../ui/format.ts";
 import { printName } from "../../values/print-value.ts";
 
 export type IndexKey = Readonly<Record<string, number | string>>;
-
-export interface Plan {
-  readonly type: "scan" | "id" | "index" | "union" | "intersection";
-  readonly reads: readonly {
-    readonly index: string;
-    readonly bounds: Readonly<Record<string, string>>;
-    readonly isReverse: boolean;
-  }[];
-  readonly isCovered: boolean;
-  readonly filtersDocuments: boolean;
-  readonly sortsDocuments: boolean;
-  readonly estimatedRows: number;
-}
-
-export interface Explanation extends IndexAdvice {
-  readonly plan: Plan;
-  readonly rejectedPlans: readonly Plan[];
-  readonly keysExamined: number;
-  readonly documentsExamined: number;
-  readonly documentsReturned: number;
-  readonly timeMs: number;
-}
-
-interface StageReport {
-  readonly name: string;
-  readonly documentsReturned: number;
-  readonly method?: "index" | "hash" | "scan" | "count";
-  readonly keysExamined?: number;
-  readonly documentsExamined?: number;
-  readonly search?: StageExplanation["search"];
-  readonly hasSpilled?: true;
-}
-
-/** A query is shown as a pipeline without stages. */
-export interface PipelineExplanation {
-  readonly query?: Explanation;
-  readonly stages: readonly StageReport[];
-  readonly documentsReturned: number;
-  readonly timeMs: number;
-}
 
 /** A step takes the output of its inputs. */
 export interface Step {
@@ -83,7 +51,7 @@ export function treeOf(explanation: PipelineExplanation): Step | undefined {
     const { name, method, documentsReturned, documentsExamined, hasSpilled } = stage;
     const details = [
       method && METHODS[method],
-      stage.search && searchOf(stage.search),
+      stage.search && `Searches the index ${describeSearch(stage.search)}.`,
       documentsExamined !== undefined && `Examined ${counted(documentsExamined, "document")}.`,
       hasSpilled && "Did not fit in memory.",
     ];
@@ -96,11 +64,6 @@ export function treeOf(explanation: PipelineExplanation): Step | undefined {
     };
   }
   return step;
-}
-
-function searchOf({ index, ...facts }: NonNullable<StageReport["search"]>): string {
-  const told = Object.entries(facts).map(([fact, value]) => `${fact}: ${value}`);
-  return `Searches the index ${index}${told.length > 0 ? ` (${told.join(", ")})` : ""}.`;
 }
 
 function stepsOfQuery(query: Explanation): Step {
@@ -151,9 +114,9 @@ function readingOf(query: Explanation): Step {
   return { title: "Fetch", detail: "Reads the document of each key.", figure, inputs: [keys] };
 }
 
-function boundsOf(read: Plan["reads"][number] | undefined): string {
-  const fields = Object.entries(read?.bounds ?? {}).map(([path, bounds]) => `${path}: ${bounds}`);
-  return fields.join(", ") + (read?.isReverse === true ? ", backwards" : "");
+function boundsOf(read: IndexRead | undefined): string {
+  if (read === undefined) return "";
+  return describeBounds(read) + (read.isReverse ? ", backwards" : "");
 }
 
 /** Why it is slow, one cause after the other. The list is empty if it wastes nothing. */
@@ -183,7 +146,7 @@ function findingOfStage({
   method,
   documentsExamined = 0,
   hasSpilled,
-}: StageReport): string | undefined {
+}: StageExplanation): string | undefined {
   if (method === "scan" && documentsExamined >= FEW)
     return `${name} reads the other collection for each document, ${counted(documentsExamined, "document")} in all. An index on the joined field of that collection avoids this.`;
   return hasSpilled && `${name} has more groups than fit in memory, and sorts them on disk.`;
@@ -200,7 +163,7 @@ export function verdictOf(explanation: PipelineExplanation): string {
     : "The query returns much of what it reads, so an index would gain little.";
 }
 
-export function summaryOfPlan({ type, reads, sortsDocuments }: Plan): string {
+export function summaryOfPlan({ type, reads, sortsDocuments }: PlanDescription): string {
   const names = [...new Set(reads.map(({ index }) => index))].join(", ");
   const kind = {
     scan: "Collection scan",

@@ -1,19 +1,9 @@
 import { type Api } from "../../api/api.ts";
 import { type CollectionName, collectionPath, exactBody } from "../../api/documents.ts";
 import { pause } from "../../api/use-load.ts";
+import type { IndexUsage } from "@kvs/protocol";
 
 export const PROGRESS_MS = 1000;
-
-/** The answer of `GET …/indexUsage`. */
-export interface IndexUsage {
-  readonly sinceMs: number;
-  readonly indexes: readonly {
-    readonly name: string;
-    readonly count: number;
-    readonly bytes?: number;
-    readonly progress?: number;
-  }[];
-}
 
 export function askUsage(
   api: Api,

@@ -1,14 +1,11 @@
 /** Each node knows only its own operations, slow queries and reads of indexes, so these pages ask all of them. */
 import { type Api } from "../../api/api.ts";
+import type { ClusterStatus } from "@kvs/protocol";
 
 /** A node that is down must not hold up the answers of the others for long. */
 const OTHER_NODE_MS = 10_000;
 
-interface Cluster {
-  readonly nodeName: string;
-  readonly members: readonly { readonly name: string; readonly role: string }[];
-  readonly replicas?: readonly { readonly name: string }[];
-}
+type Cluster = Pick<ClusterStatus, "nodeName" | "members" | "replicas">;
 
 export interface NodeAnswers<T> {
   /** That of the node which serves the console comes first. */

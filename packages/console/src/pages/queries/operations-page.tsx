@@ -27,6 +27,7 @@ import {
 } from "./operations.ts";
 import { LeftOut, MissingNodes, ROWS_MAX } from "./parts.tsx";
 import { CallerCell, Connections, Top } from "./usage-tables.tsx";
+import type { OperationList } from "@kvs/protocol";
 
 const REFRESH_MS = 2000;
 const TABS = [
@@ -42,11 +43,6 @@ const BADGES = {
   running: "accent",
   idle: "plain",
 } as const;
-
-interface OperationList {
-  readonly operations: readonly Omit<Operation, "node">[];
-  readonly omittedCount: number;
-}
 
 type Stop = (operation: Operation) => void;
 

@@ -1,33 +1,11 @@
 /** The answers of `GET /operations` and `GET /connections`, with the node that has given them. */
+import type { CallerDescription, OperationDescription } from "@kvs/protocol";
 
-export interface Caller {
+export interface Caller extends CallerDescription, Pick<OperationDescription, "ageMs"> {
   readonly node: string;
-  readonly protocol: string;
-  readonly account: string;
-  readonly address: string;
-  readonly client: string;
-  readonly appName?: string;
-  readonly ageMs: number;
 }
 
-export interface Operation extends Caller {
-  readonly id: number;
-  readonly type: "request" | "cursor" | "transaction" | "indexBuild";
-  readonly name?: string;
-  readonly database?: string;
-  readonly collection?: string;
-  readonly isActive: boolean;
-  readonly isKilled: boolean;
-  readonly transaction?: string;
-  readonly shape?: string;
-  readonly query?: string;
-  readonly waitsFor?: {
-    readonly holder: string;
-    readonly operation?: number;
-    readonly waitedMs: number;
-    readonly key?: string;
-  };
-}
+export type Operation = OperationDescription & Caller;
 
 /** The holder of some locks, and those who wait for them. */
 export interface Blockage {

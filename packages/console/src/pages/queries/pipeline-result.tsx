@@ -8,10 +8,11 @@ import { useLoad } from "../../api/use-load.ts";
 import { Button } from "../../ui/button.tsx";
 import { ErrorNotice } from "../../ui/notice.tsx";
 import { ExplanationView } from "./explanation-view.tsx";
-import { type PipelineExplanation, counted } from "./explanation.ts";
+import { counted } from "./explanation.ts";
 import { Running } from "./running.tsx";
 import { DocumentCards } from "./stage-card.tsx";
 import { resultPages } from "./use-previews.ts";
+import type { PipelineExplanation } from "@kvs/protocol";
 
 const PAGE_DOCUMENTS = 50;
 /** Each is a tree on the page. */

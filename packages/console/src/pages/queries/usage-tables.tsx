@@ -9,20 +9,14 @@ import { type Column, Table } from "../../ui/table.tsx";
 import { askNodes, itemsOf } from "./nodes.ts";
 import { type Caller } from "./operations.ts";
 import { CollectionLink, LeftOut, MissingNodes, ROWS_MAX } from "./parts.tsx";
+import type { ConnectionDescription, UsageKind, CollectionUsage } from "@kvs/protocol";
 
-interface Connection extends Caller {
-  readonly database?: string;
-  readonly operationCount: number;
-}
+type Connection = ConnectionDescription & Caller;
 
-type Kind = "total" | "queries" | "steps" | "inserts" | "updates" | "deletes";
+type Kind = "total" | Exclude<UsageKind, "other">;
 
-interface Usage extends Readonly<
-  Record<Kind, { readonly count: number; readonly timeMs: number }>
-> {
+interface Usage extends CollectionUsage {
   readonly node: string;
-  readonly database: string;
-  readonly collection: string;
 }
 
 const CONNECTION_COLUMNS: readonly Column<Connection>[] = [

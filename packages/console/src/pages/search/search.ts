@@ -8,6 +8,7 @@ import {
   toPlain,
 } from "@kvs/codec";
 import { BadValue, readValue } from "../../values/read-value.ts";
+import type { IndexDescription, SearchHighlight } from "@kvs/protocol";
 
 export const PAGE_HITS = 20;
 /** Each page ranks all results before it, so the pages end somewhere. */
@@ -29,12 +30,7 @@ export interface Searchable {
 }
 
 /** A member of the answer of `GET …/indexes`. */
-export interface ListedIndex {
-  readonly name: string;
-  readonly key: Readonly<Record<string, unknown>>;
-  readonly state: "building" | "ready";
-  readonly hidden?: boolean;
-}
+export type ListedIndex = Pick<IndexDescription, "name" | "key" | "state" | "hidden">;
 
 export function searchKindOf(orders: readonly unknown[]): "search" | "vector" | undefined {
   return (["search", "vector"] as const).find((kind) => orders.includes(kind));
@@ -112,11 +108,7 @@ export function stagesOf({ index, query, filter, page }: Search): AnyDocument[] 
   return [{ $vectorSearch }, ...paging, { $replaceWith }];
 }
 
-/** A passage of a field, cut into the words that were found and the text between them. */
-export interface Highlight {
-  readonly path: string;
-  readonly texts: readonly { readonly value: string; readonly type: "hit" | "text" }[];
-}
+export type Highlight = Omit<SearchHighlight, "score">;
 
 export interface Hit {
   readonly document: AnyDocument;
