@@ -21,6 +21,7 @@ import {
 } from "@kvs/protocol";
 import { type CollectionService } from "./collection-service.ts";
 import { type DocumentRows } from "../execution/document-rows.ts";
+import { insertInto } from "../execution/collection-writes.ts";
 import { ModifyDocuments } from "../execution/modify-documents.ts";
 import { whileMoved } from "../indexes/space-list.ts";
 import { emptiedMark } from "../rows/change-log-rows.ts";
@@ -142,7 +143,7 @@ export class AggregateInto {
           const limited = part.length > 1 ? staged.asPart() : staged;
           const modify = async (operations: readonly Modification[]): Promise<void> => {
             const documents = operations.map(({ content }) => new Encoded(content!));
-            await limited.insert({ type: "insert", collection, documents }, {});
+            await insertInto(limited, { type: "insert", collection, documents }, {});
           };
           return writer.write(part, { source: staged.source(collection), makesObjectIds, modify });
         };

@@ -31,6 +31,7 @@ import { PipelineResults, aggregateResults } from "../execution/aggregate/aggreg
 import { searchResults } from "../execution/search/search.ts";
 import { checkSchema, readSchema } from "./schema-requests.ts";
 import { withSizes } from "../indexes/collection-sizes.ts";
+import { insertInto } from "../execution/collection-writes.ts";
 import { DocumentRows } from "../execution/document-rows.ts";
 import { ModifyDocuments } from "../execution/modify-documents.ts";
 import { QUERIES } from "../execution/queries.ts";
@@ -163,7 +164,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   insert(request: RequestOf<"insert">, context: RequestContext): Promise<Answers["insert"]> {
-    return this.#documents.insert(request, context);
+    return insertInto(this.#documents, request, context);
   }
 
   fetch({ collection, id }: RequestOf<"fetch">): Promise<Answers["fetch"]> {

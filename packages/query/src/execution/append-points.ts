@@ -1,31 +1,28 @@
-/** The appended rows of a time series, as every write of it makes them. An insert reads nothing, and locks only its new rows. */
+/** Every write of a time series appends rows, which are made here. An insert reads nothing, and locks only its new rows. */
 import {
   ByteWriter,
   type DocumentObject,
   type DocumentValue,
   MemberNames,
   MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   checkDocument,
-  checkDocumentInTurns,
+  checkDocumentSoon,
   encodeDocument,
-  isEncodedObject,
   prependMember,
 } from "@kvs/codec";
-import { Encoded, type InsertRequest, type RequestContext } from "@kvs/protocol";
+import { type Steps, finish } from "@kvs/env";
+import { Encoded, type InsertRequest } from "@kvs/protocol";
 import type { DependentWrite, Mutation } from "@kvs/txn";
-import type { Catalog, Catalogs } from "../indexes/catalog.ts";
+import type { Catalog } from "../indexes/catalog.ts";
 import { PointPlacer } from "../indexes/series/points.ts";
 import { Kind, type Point, encodeRecords } from "../indexes/series/series-rows.ts";
 import { collectionMoved } from "../indexes/space-list.ts";
-import { wholeBytes } from "../language/sort/sorted-runs.ts";
-import { splitChecked } from "../rows/document-input.ts";
-import type { RowAccess } from "../rows/row-access.ts";
-import { storedDocument } from "../rows/rows.ts";
-import type { SessionRow } from "../rows/session-rows.ts";
-import type { DocumentChange, PartSize } from "../rows/write-parts.ts";
+import { idAt, requireObject } from "../rows/document-input.ts";
+import type { StoredCollection } from "./collection-resolver.ts";
+import type { HeldPlace, InsertCall } from "./insert-documents.ts";
+import type { CollectionRows } from "./mutations-for.ts";
 
-/** Of one appended row, which an update or a delete of one point rewrites. */
+/** The limits of one appended row. An update or a delete of one point rewrites all of its row. */
 const ROW_RECORDS_MAX = 1024;
 const ROW_BYTES: number = 128 << 10;
 /** Points between two looks at the clock. */
@@ -34,23 +31,14 @@ const SLICE_POINTS = 128;
 const ID_MEMBER_BYTES = 48;
 const ID = new MemberNames(new Set(["_id"]));
 
-/** A time series that is written: the part of `CollectionRows` that it needs. */
-export interface SeriesRows {
-  readonly space: number;
-  readonly rows: RowAccess;
-  readonly catalogs: Catalogs;
-  readonly requireNamed?: () => void;
-  readonly part?: PartSize | undefined;
-}
-
 /** Gathers the records of one write into new rows. */
 export class AppendedRows {
-  readonly #target: SeriesRows;
+  readonly #target: CollectionRows;
   readonly #mutations: Mutation[] = [];
   #records: [number, Point][] = [];
   #bytes = 0;
 
-  constructor(target: SeriesRows) {
+  constructor(target: CollectionRows) {
     this.#target = target;
   }
 
@@ -63,7 +51,7 @@ export class AppendedRows {
     if (this.#records.length >= ROW_RECORDS_MAX || this.#bytes >= ROW_BYTES) this.#endRow();
   }
 
-  /** The rows. Their write must lock their keys: that is how the packer hears of them. */
+  /** The rows. Their write must lock their keys: that is how the packer learns of them. */
   end(): Mutation[] {
     if (this.#records.length > 0) this.#endRow();
     return this.#mutations;
@@ -79,13 +67,13 @@ export class AppendedRows {
 }
 
 /**
- * Waits while the packer is too far behind. An implicit transaction may be keeping the packer out, so its request waits
- * before it begins one.
+ * Waits while the packer is too far behind. An implicit transaction does not wait, because it may be keeping the packer out.
+ * Its request waits instead, before it begins that transaction.
  *
  * @throws {KvsError} as `Backlog.untilRoom`.
  */
 export function untilRoom(
-  { rows, catalogs }: Pick<SeriesRows, "rows" | "catalogs">,
+  { rows, catalogs }: Pick<CollectionRows, "rows" | "catalogs">,
   space: number,
 ): Promise<void> | undefined {
   if (rows.type === "transaction" && rows.isImplicit) return undefined;
@@ -93,25 +81,32 @@ export function untilRoom(
 }
 
 /** The catalog on which a write depends. @throws {KvsError} `COLLECTION_MOVED`. */
-export async function seriesCatalog(target: SeriesRows, collection: string): Promise<Catalog> {
+export async function seriesCatalog(target: CollectionRows, collection: string): Promise<Catalog> {
   const catalog = await target.catalogs.current(target.space);
   target.requireNamed?.();
   if (catalog.series === undefined) throw collectionMoved(collection);
   return catalog;
 }
 
-/** One request's points, each with its `_id` as its first member. */
+/**
+ * The points of one insert, each with its `_id` as its first member. It has the members of `DocumentInsertion`: call `prepare`,
+ * and then `write` once for each try.
+ */
 export class PointInsertion {
+  readonly type = "series";
+  /** A time series takes any `_id`, also twice. */
+  readonly refusal: undefined = undefined;
+  readonly ids: DocumentValue[] = [];
+  readonly #call: InsertCall;
   readonly #request: InsertRequest;
-  readonly #rows: RowAccess;
-  readonly #ids: DocumentValue[] = [];
   readonly #points: Uint8Array[] = [];
-  #copies: ByteWriter | undefined;
+  /** Holds a point while it gets its `_id`. */
+  #scratch: ByteWriter | undefined;
 
   /** Encodes the documents that are objects at once, because their caller may change them. @throws {KvsError} `CODEC_…`. */
-  constructor(request: InsertRequest, rows: RowAccess) {
+  constructor(call: InsertCall, request: InsertRequest) {
+    this.#call = call;
     this.#request = request;
-    this.#rows = rows;
     if (request.documents.every((document) => document instanceof Encoded)) return;
     for (const each of request.documents) {
       if (each instanceof Encoded) checkDocument(each.bytes);
@@ -119,132 +114,88 @@ export class PointInsertion {
     }
   }
 
-  /** The documents for another kind of collection, once `write` has found that the time series is gone. */
-  get request(): InsertRequest {
+  /** Whether `write` may pause before it asks for its locks. */
+  get isLong(): boolean {
+    return this.#points.length > SLICE_POINTS;
+  }
+
+  /** The same insert in a form that its caller cannot change. Call it after `prepare`. */
+  get encodedRequest(): InsertRequest {
     return { ...this.#request, documents: this.#points.map((bytes) => new Encoded(bytes)) };
   }
 
-  /**
-   * Takes its place among the writes within the call.
-   *
-   * @returns The ids.
-   * @throws {KvsError} `BAD_OPTION`, `CODEC_…`, `COLLECTION_MOVED`, `TXN_OVERLOADED`; as `RowAccess.write`.
-   */
-  async write(
-    target: SeriesRows,
-    context: RequestContext,
-    session: SessionRow | undefined,
-  ): Promise<DocumentValue[]> {
-    const { collection, documents } = this.#request;
-    const rows = this.#rows;
-    const call = rows.begin();
-    const release = documents.length > SLICE_POINTS ? context.hold?.() : undefined;
-    try {
-      await this.#check();
-      const mutations = await appendInserted(
-        target,
-        await seriesCatalog(target, collection),
-        this.#points,
-      );
-      const keys = mutations.map(({ key }) => key);
-      const evaluate = async (): Promise<DependentWrite> => {
-        await untilRoom(target, target.space);
-        return { catalog: await seriesCatalog(target, collection), mutations };
-      };
-      const written = rows.write(
-        session === undefined ? keys : [...keys, session.key],
-        session?.around(evaluate, () => ({ inserted: [...this.#ids.entries()] })) ?? evaluate,
-        context.write,
-        call,
-        context,
-      );
-      release?.();
-      await written;
-      return this.#ids;
-    } finally {
-      release?.();
-      rows.end(call);
-    }
+  /** Checks the encoded documents. It returns a promise only if it has to pause. @throws {KvsError} `BAD_OPTION`, `CODEC_…`. */
+  prepare(): Promise<void> | undefined {
+    const checking = finish(this.#check());
+    return checking instanceof Promise ? checking : undefined;
   }
 
-  async #check(): Promise<void> {
+  *#check(): Steps {
     const { documents } = this.#request;
-    const { budget } = this.#rows;
+    const { budget } = this.#call.documents.rows;
     for (let at = this.#points.length; at < documents.length; at++) {
-      if (at % SLICE_POINTS === SLICE_POINTS - 1) await budget.wait();
+      if (at % SLICE_POINTS === SLICE_POINTS - 1) yield budget.wait();
       const { bytes } = documents[at] as Encoded;
-      if (bytes.length <= SHORT_DOCUMENT_BYTES) checkDocument(bytes);
-      else await checkDocumentInTurns(bytes, budget);
+      const checking = checkDocumentSoon(bytes, budget);
+      if (checking !== undefined) yield checking;
       this.#add(bytes);
     }
   }
 
   #add(bytes: Uint8Array): void {
-    const walk = isEncodedObject(bytes) ? new MemberWalk(bytes, ID) : undefined;
-    const firstAt = walk?.to ?? 0;
-    if (walk?.find() === "found" && walk.to - walk.from <= SHORT_DOCUMENT_BYTES) {
-      this.#ids.push(walk.exactValue());
+    requireObject(bytes);
+    const walk = new MemberWalk(bytes, ID);
+    const firstAt = walk.to;
+    if (walk.find() === "found") {
+      this.ids.push(idAt(walk));
       this.#points.push(walk.memberFrom === firstAt ? bytes : this.#moveId(bytes, walk, firstAt));
       return;
     }
-    const { rest } = splitChecked(bytes); // it refuses what is no object, and a long `_id`
-    const id = this.#request.ids?.[this.#ids.length] ?? this.#rows.uuids.next();
-    const writer = this.#roomFor(rest.length + ID_MEMBER_BYTES);
-    const from = writer.position;
-    prependMember(writer, "_id", id, rest);
-    this.#ids.push(id);
-    this.#points.push(writer.view(from));
+    const { rows, memory } = this.#call.documents;
+    const id = this.#request.ids?.[this.ids.length] ?? rows.uuids.next();
+    const writer = (this.#scratch ??= new ByteWriter({
+      initialBytes: bytes.length + ID_MEMBER_BYTES,
+    }));
+    writer.reset();
+    prependMember(writer, "_id", id, bytes);
+    this.ids.push(id);
+    this.#points.push(memory.copy(writer.buffer, 0, writer.position));
   }
 
-  /** A copy of a point with the member that `walk` has found at `firstAt`. Clients add `_id` as the last member. */
+  /** Copies a point, and moves the member that `walk` has found to `firstAt`. Clients add `_id` as the last member. */
   #moveId(bytes: Uint8Array, { memberFrom, to }: MemberWalk, firstAt: number): Uint8Array {
-    const writer = this.#roomFor(bytes.length);
-    const from = writer.position;
-    writer.bytes(bytes);
-    const copy = writer.view(from);
+    const copy = this.#call.documents.memory.take(bytes.length);
+    copy.set(bytes);
     copy.copyWithin(firstAt + to - memberFrom, firstAt, memberFrom);
     for (let at = memberFrom; at < to; at++) copy[firstAt + at - memberFrom] = bytes[at]!;
     return copy;
   }
 
-  /** Copies of points share their storage, because an allocation costs more than the copy does. */
-  #roomFor(bytes: number): ByteWriter {
-    const writer = this.#copies;
-    if (writer !== undefined && writer.position + bytes <= writer.buffer.length) return writer;
-    const left = this.#request.documents.length - this.#points.length;
-    const initialBytes = Math.max(bytes, Math.min(left * bytes, ROW_BYTES));
-    return (this.#copies = new ByteWriter({ initialBytes }));
+  /** Appends the points. @throws {KvsError} `BAD_OPTION`, `COLLECTION_MOVED`, `TXN_OVERLOADED`; as `RowAccess.write`. */
+  async write(collection: StoredCollection, place: HeldPlace): Promise<unknown> {
+    const { documents, context, session } = this.#call;
+    const target = documents.target(collection);
+    const catalog = await seriesCatalog(target, collection.name);
+    const mutations = await appendInserted(target, catalog, this.#points);
+    const keys = mutations.map(({ key }) => key);
+    const evaluate = async (): Promise<DependentWrite> => {
+      await untilRoom(target, target.space);
+      return { catalog: await seriesCatalog(target, collection.name), mutations };
+    };
+    const written = documents.rows.write(
+      session === undefined ? keys : [...keys, session.key],
+      session?.around(evaluate, () => ({ inserted: [...this.ids.entries()] })) ?? evaluate,
+      context.write,
+      place.call,
+      context,
+    );
+    place.release?.();
+    return await written;
   }
 }
 
-/** @param rest An encoded point without an `_id`. */
-export function withId(id: DocumentValue, rest: Uint8Array): Uint8Array {
-  const writer = new ByteWriter({ initialBytes: rest.length + ID_MEMBER_BYTES });
-  prependMember(writer, "_id", id, rest);
-  return writer.view();
-}
-
-/**
- * The write of documents that were prepared for an ordinary collection, because nobody knew yet that theirs is a time series.
- *
- * @param changes All are inserts: a time series has no rows of documents that could have been found.
- */
-export async function asPoints(
-  target: SeriesRows,
-  catalog: Catalog,
-  changes: readonly DocumentChange[],
-): Promise<DependentWrite> {
-  const points = changes.flatMap((change) =>
-    change.type === "put" ? [wholeBytes(storedDocument(change.key, change.value))] : [],
-  );
-  const mutations = await appendInserted(target, catalog, points);
-  await untilRoom(target, target.space);
-  const keys = mutations.map(({ key }) => key);
-  return { catalog, mutations, secondary: { keys, mutations: async () => [] } };
-}
-
 async function appendInserted(
-  target: SeriesRows,
+  target: CollectionRows,
   { series }: Catalog,
   points: readonly Uint8Array[],
 ): Promise<Mutation[]> {

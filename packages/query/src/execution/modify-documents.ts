@@ -1,17 +1,23 @@
-import { type DocumentValue, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
-import {
-  KvsError,
-  type Soon,
-  type Steps,
-  andThen,
-  awaited,
-  finish,
-  isKvsError,
-  throwIfCanceled,
-} from "@kvs/env";
+/**
+ * Executes the request `modify`, which takes effect as one serializable transaction. `strategyOf` names the cheapest way that
+ * keeps this promise for one operation:
+ *
+ * 1. `transaction` is the plain case. Most operations rely on documents that are *not* there: none that sorts earlier, no
+ *    further one that matches, none at all before an upsert. Only a transaction, whose reads are validated, can rely on that.
+ * 2. `by-key`. If the filter names one `_id`, the lock of that key protects all that the operation reads. So the operation is
+ *    an autocommit write, which takes effect in the order of the calls.
+ * 3. `any-match`. If any one matching document will do, a query finds one at a snapshot, and it is written as in 2 if it still
+ *    matches. It then matches at the moment of the commit, which is all that was asked.
+ * 4. `in-parts`. A write of many documents that needs to be atomic only for each of them takes several commits, as
+ *    write-parts.ts describes. A write with a number is not cut here, because a number covers one commit.
+ *
+ * A list of operations is one transaction. If it needs to be atomic only for each document, it counts as one part, which its
+ * caller cuts if it is refused. A `Modifier` does what depends on the type of the collection.
+ */
+import { type DocumentValue } from "@kvs/codec";
+import { type KvsError, type Soon, isKvsError, throwIfCanceled, unreachable } from "@kvs/env";
 import {
   Encoded,
-  type FindQuery,
   type Modification,
   type ModifyAnswer,
   type ModifyRequest,
@@ -19,95 +25,29 @@ import {
   afterParts,
   checkCollectionName,
   decodeModifyAnswer,
-  encodeModifyAnswer,
-  hasModified,
 } from "@kvs/protocol";
-import {
-  BATCH_BYTES_MAX,
-  type Evaluation,
-  type Mutation,
-  type VersionedValue,
-  type WriteCall,
-} from "@kvs/txn";
-import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
-import { type CompiledUpdate, type UpdateContext } from "../language/update/compile-update.ts";
-import { type DocumentSource } from "../plans/collection-view.ts";
-import {
-  duplicateId,
-  idOf,
-  checkedIdKey,
-  rowKeyOfId,
-  versionMismatch,
-} from "../rows/document-id.ts";
-import { documentRow, splitChecked, splitInTurns } from "../rows/document-input.ts";
-import { type DocumentRows } from "./document-rows.ts";
-import { untilRoom, withId } from "./append-points.ts";
-import { FoundKeys, tooLarge } from "./found-keys.ts";
-import { ModifyPoints, copyOfPoint } from "./modify-points.ts";
-import { Total } from "./modify-total.ts";
-import { catalogForWrite, mutationsFor } from "./mutations-for.ts";
-import { QUERIES } from "./queries.ts";
-import { QueryExecution } from "./query-execution.ts";
-import { type WriteScope } from "../rows/row-access.ts";
-import {
-  type DocumentRow,
-  decodeDocumentRow,
-  encodeDocumentRow,
-  storedDocument,
-} from "../rows/rows.ts";
-import { type SessionRow } from "../rows/session-rows.ts";
-import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
+import { type WriteCall } from "@kvs/txn";
 import { whileMoved } from "../indexes/space-list.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
+import { LIST_BYTES, LIST_DOCUMENTS, partError, writeInParts } from "../rows/write-parts.ts";
+import type { ResolvedCollection } from "./collection-resolver.ts";
+import { insertInto, modifierOf } from "./collection-writes.ts";
+import type { DocumentRows } from "./document-rows.ts";
+import { type Modifier, ModifyCall } from "./modify-call.ts";
+import { ModifyRows } from "./modify-rows.ts";
+import { Total } from "./modify-total.ts";
+import { QueryExecution } from "./query-execution.ts";
 import { WriteOperation } from "./write-operation.ts";
-import {
-  LIST_BYTES,
-  LIST_DOCUMENTS,
-  partError,
-  writeInParts,
-  type DocumentChange,
-} from "../rows/write-parts.ts";
-import { withMeta } from "../language/document-meta.ts";
 
-/** The limit of a document counts its `_id`. A result of this length fits with any, and is copied within a turn. */
-const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
-/** How often a write of any one document looks for another, after others have changed the one that it found. */
+/** How often `any-match` looks for a document, if others keep changing the one that it found. Then it takes a transaction. */
 const LOOKS_MAX = 2;
-/** About what a transaction holds for a key beside its bytes: its lock, and its entry among the writes. */
-const KEY_BYTES = 200;
-/** A write of a time series holds each point twice, as it was found and in its batch. More than this cannot be committed. */
-const POINTS_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
 
-/**
- * Executes the request `modify`, which is one serializable transaction. It takes the cheapest way that keeps it so:
- *
- * 1. One document, named by its `_id`: an autocommit write under the lock of that key, in the order of the calls.
- * 2. Any one document that matches: found at a snapshot, and then written as in 1 if it still matches. It matches at the
- *    moment of the commit, which is all that was asked.
- * 3. All else relies on documents that are *not* there: none earlier in the sort, none further that matches, none at
- *    all before an upsert. That takes a transaction, whose reads are validated.
- *
- * The points of a time series have no keys, so they always take the third way.
- *
- * A request that needs to be atomic only for each document is bounded as write-parts.ts describes. A list is one part,
- * which its caller cuts if it is refused. A write of many documents is cut here, unless it has a number: a number covers
- * one commit.
- */
+/** One request `modify`. Call `run` once. */
 export class ModifyDocuments {
-  readonly #request: ModifyRequest;
-  readonly #context: RequestContext;
+  readonly #call: ModifyCall;
   readonly #answers: StoredAnswers;
-  readonly #documents: DocumentRows;
-  /** Of a write that a gateway has numbered. */
-  readonly #session: SessionRow | undefined;
-  /** One time for all documents of the request. */
-  #nowMs: number | undefined;
-  /** The memory of what the current attempt has found and changed by filters of many. It holds them until it commits. */
-  #heldBytes = 0;
-  /** The memory of documents that updates have made longer, until their write has ended. */
-  #grownBytes = 0;
-  /** The only operation. A second try must not read the query again: its caller may have changed it. */
-  #compiling: WriteOperation | Promise<WriteOperation> | undefined;
+  /** The only operation. A second try must not read the query again, because its caller may have changed it. */
+  #compiling: Soon<WriteOperation> | undefined;
 
   constructor(
     documents: DocumentRows,
@@ -115,30 +55,26 @@ export class ModifyDocuments {
     request: ModifyRequest,
     context: RequestContext,
   ) {
-    this.#documents = request.bypassValidation ? documents.within(documents.rows, true) : documents;
+    this.#call = new ModifyCall(documents, answers, request, context);
     this.#answers = answers;
-    this.#request = request;
-    this.#context = context;
-    const { retryable, answerOwner } = context;
-    this.#session =
-      retryable &&
-      answers.sessions.rowOf(retryable, answerOwner, `${documents.database}.${request.collection}`);
   }
 
   /** Everything that a caller may change afterwards is read before the first wait. */
   run(): Promise<ModifyAnswer> {
+    const { session, context } = this.#call;
     try {
-      const run = (): Promise<ModifyAnswer> => whileMoved((isFirst) => this.#run(isFirst));
-      return this.#session?.answer(run, this.#context.onCommit) ?? run();
+      const run = (): Promise<ModifyAnswer> => whileMoved((isFirst) => this.#attempt(isFirst));
+      return session?.answer(run, context.onCommit) ?? run();
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  /** No async function: each on the way of a write of one `_id` would cost it three promises. */
-  #run(isFirst: boolean): Promise<ModifyAnswer> {
-    const { collection, operations, onError, returns } = this.#request;
-    const { write, executedAt } = this.#context;
+  /** This is no async function, because each of those on the way of a write by `_id` would cost it three promises. */
+  #attempt(isFirst: boolean): Promise<ModifyAnswer> {
+    const { request, context, documents } = this.#call;
+    const { collection, operations, onError, returns } = request;
+    const { write, executedAt } = context;
     checkCollectionName(collection);
     if (write !== undefined && executedAt !== undefined) {
       return this.#answers
@@ -147,196 +83,173 @@ export class ModifyDocuments {
     }
     const [only] = operations;
     if (only === undefined) return Promise.resolve({});
-    if (this.#takesInsertList) return this.#counted(() => this.#runInserts());
     if (operations.length > 1 || onError !== "undo" || only.type === "insert")
-      return this.#counted(() => this.#runList());
-    const compiling = (this.#compiling ??= WriteOperation.of(only, this.#documents.rows, returns));
-    const finding = this.#documents.space(collection, only.upsert === true);
-    const isKnown = typeof finding === "number" && !(compiling instanceof Promise);
-    if (isKnown)
-      return this.#runOne(finding, compiling.under(this.#documents.collationOf(finding)));
-    return this.#counted(() => this.#runWhenKnown(finding, compiling, isFirst));
+      return this.#counted(() => (this.#isInsertList ? this.#runInserts() : this.#runList()));
+    const compiling = (this.#compiling ??= WriteOperation.of(only, documents.rows, returns));
+    const resolving = documents.resolver.resolve(collection, only.upsert === true);
+    if (resolving instanceof Promise || compiling instanceof Promise)
+      return this.#counted(() => this.#runWhenKnown(resolving, compiling, isFirst));
+    const modifier = modifierOf(this.#call, resolving);
+    const operation = compiling.under(modifier?.collection.collation);
+    return this.#runBy(strategyOf(operation, modifier, this.#call), operation);
   }
 
-  /** A write of one `_id` keeps the place of its call meanwhile. */
+  /** Waits for the name and the query. The write keeps its place meanwhile, since it may turn out to be one by a key. */
   async #runWhenKnown(
-    finding: ReturnType<DocumentRows["space"]>,
-    compiling: WriteOperation | Promise<WriteOperation>,
+    resolving: Soon<ResolvedCollection>,
+    compiling: Soon<WriteOperation>,
     isFirst: boolean,
   ): Promise<ModifyAnswer> {
-    const { rows } = this.#documents;
-    const call = rows.begin();
-    const release = isFirst ? this.#context.hold?.() : undefined;
+    const { rows } = this.#call.documents;
+    const place = rows.begin();
+    const release = isFirst ? this.#call.context.hold?.() : undefined;
     let answer: Promise<ModifyAnswer>;
     try {
-      const [space, compiled] = await Promise.all([finding, compiling]);
-      const operation = compiled.under(this.#documents.collationOf(space));
-      const isByKey = space !== undefined && this.#keyOf(space, operation) !== undefined;
-      answer = space === undefined ? nothingFound(operation) : this.#runOne(space, operation, call);
+      const [collection, compiled] = await Promise.all([resolving, compiling]);
+      const modifier = modifierOf(this.#call, collection);
+      const operation = compiled.under(modifier?.collection.collation);
+      const strategy = strategyOf(operation, modifier, this.#call);
+      answer = this.#runBy(strategy, operation, place);
       release?.();
-      if (isByKey) return await answer;
+      if (strategy.type === "by-key") return await answer;
     } finally {
       release?.();
-      rows.end(call); // what goes another way takes a new place, and must not wait for this one
+      rows.end(place); // the other strategies take new places, and would wait for this one for ever
     }
     return answer;
   }
 
-  #runOne(space: number, operation: WriteOperation, call?: WriteCall): Promise<ModifyAnswer> {
-    const documents = this.#documents;
-    const key = this.#keyOf(space, operation);
-    if (key !== undefined)
-      return this.#write({ documents, space, operation, keys: [key], isLast: true, call });
-    return this.#counted(() => this.#runByFilter(space, operation));
+  #runBy(strategy: Strategy, operation: WriteOperation, place?: WriteCall): Promise<ModifyAnswer> {
+    switch (strategy.type) {
+      case "transaction":
+        return this.#counted(() => this.#runInTransaction(strategy.modifier, operation));
+      case "by-key":
+        return strategy.modifier.writeByKey(operation, strategy.key, place);
+      case "any-match":
+        return this.#counted(() => this.#runOnAnyMatch(strategy.modifier, operation));
+      case "in-parts":
+        return this.#counted(() => this.#runInParts(strategy.modifier, operation));
+      case "no-collection":
+        return operation.nothingFound();
+      default:
+        return unreachable(strategy);
+    }
   }
 
-  /** The row key of the only document that can match. */
-  #keyOf(space: number, { id }: WriteOperation): Uint8Array | undefined {
-    return id === undefined || this.#documents.isSeries(space) ? undefined : rowKeyOfId(space, id);
-  }
-
-  /** Closing the database waits for a write from its call on, also while it only looks for its documents. */
+  /** Counts a write as under way from its call on, so that closing the database also waits while it looks for its documents. */
   async #counted(body: () => Promise<ModifyAnswer>): Promise<ModifyAnswer> {
-    const { rows } = this.#documents;
+    const { rows } = this.#call.documents;
     const call = rows.begin(false);
     try {
       return await body();
     } finally {
-      this.#giveHeld();
+      this.#call.releaseHeld();
       rows.end(call);
     }
   }
 
-  async #runByFilter(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
-    const documents = this.#documents;
-    const { isMany, upsert } = operation.given;
-    if (isMany === true && this.#mayTakeSeveralCommits) return this.#runMany(space, operation);
-    const shortcut = documents.rows.shortcuts["write-any-match"];
-    const looksMax =
-      shortcut.isOn && operation.isOfAny && !documents.isSeries(space) ? LOOKS_MAX : 0;
-    for (let looks = 0; looks < looksMax; looks++) {
-      shortcut.noteTaken();
-      const [keys] = await this.#find(documents, space, operation);
-      if (keys === undefined && upsert !== true) return nothingFound(operation);
-      if (keys === undefined) break;
-      const answer = await this.#write({ documents, space, operation, keys, isLast: false });
-      if (answer.matched !== 0) return answer;
-    }
-    return this.#runInTransaction(space, operation);
-  }
-
-  /** A client that numbers its writes cuts one of many documents itself, into requests that are parts. */
-  async #runInTransaction(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
-    const isNumbered = operation.given.isMany === true && this.#context.write !== undefined;
-    const isPart = isNumbered && this.#request.atomicity === "document";
+  async #runInTransaction(modifier: Modifier, operation: WriteOperation): Promise<ModifyAnswer> {
+    const { request, context } = this.#call;
+    // A client that numbers its writes cuts a write of many documents itself, into requests that are parts.
+    const isNumbered = operation.given.isMany === true && context.write !== undefined;
+    const isPart = isNumbered && request.atomicity === "document";
     try {
-      return await this.#atomically({ space, isPart }, (within) =>
-        this.#runWithin(within, space, operation),
+      return await modifier.atomically(isPart, (within) =>
+        this.#runWithin(within, modifier, operation),
       );
     } catch (error) {
       throw isPart ? partError(error, LIST_DOCUMENTS) : error;
     }
   }
 
-  async #runMany(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
-    const answer = await this.#runInParts(space, operation);
+  /** Runs one operation within a transaction, with its upsert if nothing matches. */
+  async #runWithin(
+    within: DocumentRows,
+    modifier: Modifier,
+    operation: WriteOperation,
+  ): Promise<ModifyAnswer> {
+    const answer = await modifier.writeMatches(within, operation);
     if (answer.matched !== 0) return answer;
-    if (operation.given.upsert !== true) return nothingFound(operation);
-    return this.#runInTransaction(space, operation);
+    const none = await operation.nothingFound();
+    const update = await operation.update();
+    if (operation.given.upsert !== true || update === undefined) return none;
+    const call = this.#call;
+    const bytes = operation.withUpsertId(await update.upsert(call.updateContext()));
+    const id = await this.#insert(within, bytes);
+    if (call.request.returns !== "after") return { upserted: [[0, id]], document: undefined };
+    const made = await modifier.upserted(within, id, bytes);
+    return { upserted: [[0, id]], document: await call.project(operation, made) };
   }
 
-  get #mayTakeSeveralCommits(): boolean {
-    const { write, retryable } = this.#context;
-    const isAlone = this.#documents.rows.type === "store";
-    return this.#request.atomicity === "document" && (write ?? retryable) === undefined && isAlone;
+  async #insert(within: DocumentRows, bytes: Uint8Array): Promise<DocumentValue> {
+    const { collection } = this.#call.request;
+    const documents = [new Encoded(bytes)];
+    const [id] = await insertInto(within, { type: "insert", collection, documents }, {});
+    return id!;
   }
 
-  /** Whether the request is a list that its caller cuts if it is refused. */
-  get #isPart(): boolean {
-    return this.#request.atomicity === "document" && this.#request.operations.length > 1;
+  async #runOnAnyMatch(modifier: ModifyRows, operation: WriteOperation): Promise<ModifyAnswer> {
+    const { documents } = this.#call;
+    for (let looks = 0; looks < LOOKS_MAX; looks++) {
+      documents.rows.shortcuts["write-any-match"].noteTaken();
+      const [keys] = await modifier.findKeys(documents, operation);
+      if (keys === undefined && operation.given.upsert !== true) return operation.nothingFound();
+      if (keys === undefined) break;
+      const answer = await modifier.writePart(operation, keys);
+      if (answer.matched !== 0) return answer;
+    }
+    return this.#runInTransaction(modifier, operation);
+  }
+
+  async #runInParts(modifier: Modifier, operation: WriteOperation): Promise<ModifyAnswer> {
+    const answer = await this.#writeParts(modifier, operation);
+    if (answer.matched !== 0) return answer;
+    if (operation.given.upsert !== true) return operation.nothingFound();
+    return this.#runInTransaction(modifier, operation);
   }
 
   /** Takes the documents that match at one moment, and writes each once if it still matches when it is locked. */
-  async #runInParts(space: number, operation: WriteOperation): Promise<ModifyAnswer> {
-    const documents = this.#documents;
+  async #writeParts(modifier: Modifier, operation: WriteOperation): Promise<ModifyAnswer> {
+    const { documents, context } = this.#call;
     const total = new Total();
-    const isSeries = documents.isSeries(space);
-    const writePoints = async (points: readonly Uint8Array[]): Promise<void> => {
-      const body = (within: DocumentRows): Promise<ModifyAnswer> =>
-        this.#points(within, space, operation).write(points);
-      total.add(await this.#atomically({ space, isPart: points.length > 1 }, body), 0);
-    };
-    const writeDocuments = async (keys: readonly Uint8Array[]): Promise<void> => {
-      const batch = { documents, space, operation, keys, isLast: false };
-      const answer = await (keys.length === 1
-        ? this.#write(batch)
-        : this.#atomically({ space, isPart: true }, (within) =>
-            this.#write({ ...batch, documents: within, isWithin: true }),
-          ));
-      total.add(answer, 0);
-    };
-    const write = isSeries ? writePoints : writeDocuments;
-    const means = { rows: documents.rows, context: this.#context };
-    const execution = new QueryExecution(operation.plan, this.#source(documents), false);
-    const keys: Uint8Array[] = [];
+    const write = async (part: readonly Uint8Array[]): Promise<void> =>
+      total.add(await modifier.writePart(operation, part), 0);
+    const means = { rows: documents.rows, context };
+    const execution = new QueryExecution(operation.plan, this.#call.source(documents), false);
+    const locators: Uint8Array[] = [];
     let bytes = 0;
     try {
       for await (const some of execution.found()) {
         for (const document of some) {
-          keys.push(isSeries ? copyOfPoint(document) : rowKeyOfId(space, idOf(document))!);
+          locators.push(modifier.locatorOf(document));
           bytes += document.data.length + (operation.given.content?.length ?? 0);
-          if (keys.length < LIST_DOCUMENTS && bytes < LIST_BYTES) continue;
-          await writeInParts(keys.splice(0), write, means);
+          if (locators.length < LIST_DOCUMENTS && bytes < LIST_BYTES) continue;
+          await writeInParts(locators.splice(0), write, means);
           bytes = 0;
         }
       }
-      if (keys.length > 0) await writeInParts(keys, write, means);
+      if (locators.length > 0) await writeInParts(locators, write, means);
       return total.answer;
     } catch (error) {
       throw afterParts(error, total.writtenCount);
     }
   }
 
-  get #takesInsertList(): boolean {
-    const isPlain = this.#context.write === undefined;
-    return isPlain && this.#request.operations.every(({ type }) => type === "insert");
-  }
-
-  /**
-   * Inserts need no transaction, unless it has to be found out which of them fail. This is no shortcut with a switch, because
-   * it is also what gives the inserts their place in the order of the calls.
-   */
-  async #runInserts(): Promise<ModifyAnswer> {
-    const { collection, operations, onError } = this.#request;
-    const documents = operations.map(({ content }) => new Encoded(content!));
-    try {
-      const request = { type: "insert", collection, documents } as const;
-      const target = this.#isPart ? this.#documents.asPart() : this.#documents;
-      const { kill, span, onCommit } = this.#context;
-      const witness = onCommit && { found: () => undefined, committed: onCommit };
-      const ids = await target.insert(request, { kill, span, witness }, this.#session);
-      return { inserted: [...ids.entries()] };
-    } catch (error) {
-      const isAlone = operations.length === 1 && onError === "undo";
-      if (isAlone || !isKvsError(error) || error.retryable || error.outcome !== "none") throw error;
-      if (error.code === "TXN_TOO_LARGE" && (this.#isPart || onError === "undo")) throw error;
-      return this.#runList();
-    }
-  }
-
+  /** Runs a list of operations in one transaction. */
   async #runList(): Promise<ModifyAnswer> {
-    const { collection, operations, onError } = this.#request;
-    const makes = operations.some(({ type, upsert }) => type === "insert" || upsert === true);
-    const space = await this.#documents.space(collection, makes);
+    const { request, context, documents } = this.#call;
+    const { collection, operations, onError } = request;
+    const creates = operations.some(({ type, upsert }) => type === "insert" || upsert === true);
+    const modifier = modifierOf(this.#call, await documents.resolver.resolve(collection, creates));
     let doneCount = 0;
-    const runAll = async (documents: DocumentRows): Promise<ModifyAnswer> => {
+    const runAll = async (within: DocumentRows): Promise<ModifyAnswer> => {
       const total = new Total();
       for (const [index, given] of operations.entries()) {
         doneCount = index;
-        await documents.rows.budget.wait();
-        throwIfCanceled(this.#context.kill);
+        await within.rows.budget.wait();
+        throwIfCanceled(context.kill);
         try {
-          total.add(await this.#runListed(documents, space, given), index);
+          total.add(await this.#runListed(within, modifier, given), index);
         } catch (error) {
           if (onError === "undo" || !concernsOnlyItsOperation(error)) throw error;
           total.fail(error, index);
@@ -345,430 +258,95 @@ export class ModifyDocuments {
       }
       return total.answer;
     };
-    if (space === undefined) return runAll(this.#documents);
-    const isPart = this.#isPart;
+    if (modifier === undefined) return runAll(documents);
+    const isPart = this.#isListPart;
     try {
-      return await this.#atomically({ space, isPart }, runAll);
+      return await modifier.atomically(isPart, runAll);
     } catch (error) {
       throw isPart ? partError(error, operations.length, doneCount) : error;
     }
   }
 
   async #runListed(
-    documents: DocumentRows,
-    space: number | undefined,
+    within: DocumentRows,
+    modifier: Modifier | undefined,
     given: Modification,
   ): Promise<ModifyAnswer> {
     if (given.type === "insert")
-      return { inserted: [[0, await this.#insert(documents, given.content!)]] };
-    const compiled = await WriteOperation.of(given, documents.rows);
-    const operation = compiled.under(documents.collationOf(space));
-    if (space === undefined) return nothingFound(operation);
-    if (given.isMany !== true) return this.#runWithin(documents, space, operation);
-    return documents.rows.atomically({ space }, {}, () =>
-      this.#runWithin(documents, space, operation),
-    );
+      return { inserted: [[0, await this.#insert(within, given.content!)]] };
+    const compiled = await WriteOperation.of(given, within.rows);
+    if (modifier === undefined) return compiled.nothingFound();
+    const { space, collation } = modifier.collection;
+    const operation = compiled.under(collation);
+    const run = (): Promise<ModifyAnswer> => this.#runWithin(within, modifier, operation);
+    // The list may go on after a write of many documents has failed half way, so that write gets a savepoint.
+    return given.isMany === true ? within.rows.atomically({ space }, {}, run) : run();
   }
 
-  /** Runs `body` in a transaction, or under a savepoint of the caller's, and stores its answer with its writes. */
-  async #atomically(
-    scope: WriteScope,
-    body: (documents: DocumentRows) => Promise<ModifyAnswer>,
-  ): Promise<ModifyAnswer> {
+  /** Whether the request is a list that its caller cuts if it is refused. */
+  get #isListPart(): boolean {
+    const { atomicity, operations } = this.#call.request;
+    return atomicity === "document" && operations.length > 1;
+  }
+
+  get #isInsertList(): boolean {
+    const { request, context } = this.#call;
+    return context.write === undefined && request.operations.every(({ type }) => type === "insert");
+  }
+
+  /**
+   * A list of inserts needs no transaction, unless one of them fails and the answer has to say which. This is no shortcut
+   * with a switch, because it is also what gives the inserts their place in the order of the calls.
+   */
+  async #runInserts(): Promise<ModifyAnswer> {
+    const { request, context, session, documents: all } = this.#call;
+    const { collection, operations, onError } = request;
+    const documents = operations.map(({ content }) => new Encoded(content!));
     try {
-      if (this.#documents.isSeries(scope.space)) await untilRoom(this.#documents, scope.space);
-      return await this.#documents.rows.atomically(scope, this.#context, async (rows) => {
-        // After a rename, a further try would keep other writers out of the wrong space.
-        this.#documents.target(this.#request.collection, scope.space).requireNamed!();
-        this.#giveHeld();
-        if (this.#session !== undefined) await this.#session.lock(rows);
-        const within = this.#documents.within(rows);
-        const answer = await body(scope.isPart === true ? within.asPart() : within);
-        const ofSession = hasModified(answer) ? this.#session?.mutations(answer) : undefined;
-        const stored = ofSession ?? this.#stored(answer);
-        if (stored.length > 0) await rows.write([], () => stored);
-        return answer;
-      });
+      const insert = { type: "insert", collection, documents } as const;
+      const target = this.#isListPart ? all.asPart() : all;
+      const { kill, span, onCommit } = context;
+      const witness = onCommit && { found: () => undefined, committed: onCommit };
+      const ids = await insertInto(target, insert, { kill, span, witness }, session);
+      return { inserted: [...ids.entries()] };
     } catch (error) {
-      const isOfCommit = isKvsError(error, "TXN_TOO_LARGE") && !("memoryBytes" in error.details);
-      throw isOfCommit && this.#documents.part === undefined && scope.isPart !== true
-        ? tooLarge(error)
-        : error;
+      const isAlone = operations.length === 1 && onError === "undo";
+      if (isAlone || !isKvsError(error) || error.retryable || error.outcome !== "none") throw error;
+      if (error.code === "TXN_TOO_LARGE" && (this.#isListPart || onError === "undo")) throw error;
+      return this.#runList();
     }
-  }
-
-  /** One operation, within a transaction. It finds all documents before it writes any, or it could meet one twice. */
-  async #runWithin(
-    documents: DocumentRows,
-    space: number,
-    operation: WriteOperation,
-  ): Promise<ModifyAnswer> {
-    const batch = { documents, space, operation, isWithin: true };
-    const key = this.#keyOf(space, operation);
-    if (key !== undefined) return this.#write({ ...batch, keys: [key], isLast: true });
-    const total = new Total();
-    const isSeries = documents.isSeries(space);
-    if (isSeries) await this.#points(documents, space, operation).writeAll(total);
-    for (let isSettled = isSeries; !isSettled;) {
-      isSettled = true;
-      for (const keys of await this.#find(documents, space, operation)) {
-        total.add(await this.#write({ ...batch, keys, isLast: false }), 0);
-        // At `read-committed`, another transaction may have changed the one document meanwhile.
-        isSettled = operation.given.isMany === true || total.matched > 0;
-      }
-    }
-    return total.matched > 0 ? total.answer : this.#upsert(batch);
-  }
-
-  /** Nothing has matched, within a transaction. */
-  async #upsert({
-    documents,
-    space,
-    operation,
-  }: Omit<Batch, "keys" | "isLast">): Promise<ModifyAnswer> {
-    const update = await operation.update();
-    const none = await nothingFound(operation);
-    if (operation.given.upsert !== true || update === undefined) return none;
-    const bytes = operation.withUpsertId(await update.upsert(this.#updateContext()));
-    const id = await this.#insert(documents, bytes);
-    if (this.#request.returns !== "after") return { upserted: [[0, id]], document: undefined };
-    const made = documents.isSeries(space)
-      ? { id: undefined, data: withId(id, splitChecked(bytes).rest) }
-      : await documents.source(this.#request.collection).byId(id);
-    return { upserted: [[0, id]], document: made && (await this.#returned(operation, made)) };
-  }
-
-  #points(documents: DocumentRows, space: number, operation: WriteOperation): ModifyPoints {
-    return new ModifyPoints({
-      target: documents.target(this.#request.collection, space),
-      source: this.#source(documents),
-      operation,
-      updateContext: this.#updateContext(),
-      returns: this.#request.returns,
-      project: (point) => this.#returned(operation, point),
-      hold: (bytes) => this.#hold(bytes, POINTS_BYTES_MAX),
-    });
-  }
-
-  async #insert(documents: DocumentRows, bytes: Uint8Array): Promise<DocumentValue> {
-    const { collection } = this.#request;
-    const [id] = await documents.insert(
-      { type: "insert", collection, documents: [new Encoded(bytes)] },
-      {},
-    );
-    return id!;
-  }
-
-  /** The row keys of the documents that match, in chunks. */
-  async #find(
-    documents: DocumentRows,
-    space: number,
-    operation: WriteOperation,
-  ): Promise<Iterable<Uint8Array[]>> {
-    const source = this.#source(documents);
-    const { chunkDocuments } = documents.rows.thresholds;
-    const found = new FoundKeys(operation.given.content?.length ?? 0, chunkDocuments);
-    for await (const some of new QueryExecution(operation.plan, source, false).found()) {
-      for (const document of some)
-        found.add(rowKeyOfId(space, idOf(document))!, document.data.length);
-      if (operation.given.isMany === true) this.#hold(some.length * KEY_BYTES);
-    }
-    return found.chunks();
-  }
-
-  #source(documents: DocumentRows): DocumentSource {
-    return documents.source(this.#request.collection, this.#context);
-  }
-
-  #giveHeld(): void {
-    this.#context.memoryQuota?.add(-this.#heldBytes);
-    this.#heldBytes = 0;
-  }
-
-  /**
-   * @throws {KvsError} `TXN_TOO_LARGE` beyond the memory of a query, which makes a write in parts halve its part;
-   *   `MEMORY_LIMIT` beyond the quota.
-   */
-  #hold(bytes: number, bytesMax = Infinity): void {
-    const memoryBytes = Math.min(this.#context.memoryBytes ?? Infinity, bytesMax);
-    this.#heldBytes += bytes;
-    this.#context.memoryQuota?.add(bytes);
-    if (this.#heldBytes <= memoryBytes) return this.#context.memoryQuota?.require(0);
-    const message =
-      `the changes take more than the ${memoryBytes} bytes of memory that a query may, and nothing was changed; ` +
-      "narrow the filter, or allow several commits with {atomic: false} outside a transaction";
-    throw new KvsError("TXN_TOO_LARGE", message, { outcome: "none", details: { memoryBytes } });
-  }
-
-  /** Locks documents, and writes those that match then. */
-  #write(batch: Batch): Promise<ModifyAnswer> {
-    const { documents, space, keys, isWithin = false, call } = batch;
-    const { rows } = documents;
-    const replaces = batch.operation.given.type === "replace";
-    const target = documents.target(this.#request.collection, space, replaces);
-    const isCounted = isWithin && batch.operation.given.isMany === true;
-    let answer: ModifyAnswer = {};
-    let changedBytes = 0;
-    const withAnswer = (evaluated: Evaluation): Evaluation => {
-      if (isCounted)
-        changedBytes = bytesOf("mutations" in evaluated ? evaluated.mutations : evaluated);
-      const stored = isWithin ? [] : this.#stored(answer);
-      if (stored.length === 0 || !("mutations" in evaluated)) return evaluated;
-      return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
-    };
-    const evaluate = (): Evaluation | Promise<Evaluation> => {
-      this.#giveGrown();
-      const changes: DocumentChange[] = [];
-      return andThen(finish(this.#evaluate(batch, changes)), (found) => {
-        answer = found;
-        return andThen(mutationsFor(target, changes), withAnswer);
-      });
-    };
-    const session = isWithin ? undefined : this.#session;
-    const locked = session === undefined ? keys : [...keys, session.key];
-    const withSession = session?.around(evaluate, () => answer) ?? evaluate;
-    const { write } = this.#context;
-    const isOneTry = write !== undefined && !isWithin && !batch.isLast;
-    const origin = isOneTry ? { ...this.#context, triesOtherKeys: true } : this.#context;
-    return rows.write(locked, withSession, write, call, origin).then(
-      (version = 0) => {
-        this.#giveGrown();
-        if (version > 0) this.#context.onCommit?.(version);
-        if (isCounted) this.#hold(changedBytes);
-        return answer;
-      },
-      (error: unknown) => {
-        this.#giveGrown();
-        throw error;
-      },
-    );
-  }
-
-  /** @throws {KvsError} `MEMORY_LIMIT`. */
-  #takeGrown({ given }: WriteOperation, beforeBytes: number, after: Uint8Array): void {
-    const bytes = after.length - beforeBytes - (given.content?.length ?? 0);
-    this.#grownBytes += this.#documents.rows.sortSpace.decoding?.takeForGrowth(bytes) ?? 0;
-  }
-
-  #giveGrown(): void {
-    if (this.#grownBytes > 0) this.#documents.rows.sortSpace.decoding!.give(this.#grownBytes);
-    this.#grownBytes = 0;
-  }
-
-  /**
-   * A write that waits for nothing here is proposed within its call, and needs no place in a queue.
-   *
-   * @param changes Takes what becomes of the documents.
-   */
-  *#evaluate(batch: Batch, changes: DocumentChange[]): Steps<ModifyAnswer> {
-    const { documents, operation, keys, isLast } = batch;
-    const matches = this.#matcher(batch);
-    let [matched, bytes] = [0, 0];
-    let returned: StoredDocument | undefined;
-    for (const key of keys) {
-      if (matched > 0) yield documents.rows.budget.wait();
-      throwIfCanceled(this.#context.kill);
-      const row = yield* awaited(documents.rows.readForWrite(key));
-      if (row === undefined || !(yield* awaited(matches(key, row.value)))) {
-        if (isLast)
-          return yield* awaited(this.#evaluateUnmatched(batch, row !== undefined, changes));
-        continue;
-      }
-      documents.part?.requireRoom(changes.length, bytes);
-      matched++;
-      const change = yield* awaited(this.#changeOf(operation, key, row));
-      returned = this.#toReturn(key, row.value, change);
-      if (change === undefined) continue;
-      changes.push(change);
-      if (change.type !== "put") continue;
-      if ((bytes += change.value.length) > BATCH_BYTES_MAX) throw tooLarge();
-      this.#takeGrown(operation, row.value.length, change.value);
-    }
-    const document = returned && (yield* awaited(this.#returned(operation, returned)));
-    // A computed name would cost each write a call of V8's runtime.
-    if (operation.counted === "deleted") return { matched, deleted: changes.length, document };
-    return { matched, modified: changes.length, document };
-  }
-
-  #matcher(batch: Batch): (key: Uint8Array, row: Uint8Array) => Soon<boolean> {
-    const { documents, space, operation, isLast } = batch;
-    if (operation.isById) return () => true; // the key has decided it
-    const execution = new QueryExecution(operation.plan, this.#source(documents), false);
-    const { rows, catalogs } = documents;
-    return (key, row) => {
-      // Only a write by `_id` has no query before it, which takes the rule.
-      const ruling = isLast
-        ? takeGeoRule(operation.plan, () => catalogForWrite({ rows, catalogs, space }))
-        : undefined;
-      return andThen(ruling, () => execution.matches(storedDocument(key, row)));
-    };
-  }
-
-  /** What becomes of a document that matches; `undefined`: it stays as it is. */
-  #changeOf(
-    operation: WriteOperation,
-    key: Uint8Array,
-    { value: before, version: commit }: VersionedValue,
-  ): Soon<DocumentChange | undefined> {
-    return andThen(operation.update(), (compiled): Soon<DocumentChange | undefined> => {
-      const update = compiled && this.#documents.traced(compiled);
-      const row = decodeDocumentRow(before);
-      const { witness } = this.#context;
-      const ifVersion = witness
-        ? witness.found(key, { version: row.version, commit })
-        : operation.given.ifVersion;
-      if (ifVersion !== undefined && ifVersion !== row.version)
-        throw versionMismatch(idOf(storedDocument(key, before)), ifVersion, row.version);
-      if (update === undefined) return { type: "delete", key, before };
-      const whole = (): Soon<Uint8Array | undefined> =>
-        this.#updatedWhole(update, storedDocument(key, before), row.version);
-      const shortcut = this.#documents.rows.shortcuts["update-in-place"];
-      const isInPlace =
-        shortcut.isOn && update.ignoresId && row.data.length <= SHORT_DOCUMENT_BYTES;
-      if (isInPlace) shortcut.noteTaken();
-      return andThen(
-        isInPlace ? this.#updatedInPlace(update, row, whole) : whole(),
-        (value) => value && { type: "put", key, value, before, note: update.note },
-      );
-    });
-  }
-
-  /** The next row of a document that is updated as it is stored: a text `_id` is not put in and taken out again. */
-  #updatedInPlace(
-    update: CompiledUpdate,
-    { version, data: old, hasId }: DocumentRow,
-    whole: () => Soon<Uint8Array | undefined>,
-  ): Soon<Uint8Array | undefined> {
-    return andThen(update.apply(old, this.#updateContext()), (data) => {
-      if (data === undefined) return undefined;
-      if (data.length > WITHOUT_ID_BYTES_MAX) return whole();
-      return encodeDocumentRow({ version: version + 1, data, hasId }, this.#documents.memory);
-    });
-  }
-
-  #updatedWhole(
-    update: CompiledUpdate,
-    document: StoredDocument,
-    version: number,
-  ): Soon<Uint8Array | undefined> {
-    return andThen(
-      update.apply(wholeBytes(document), this.#updateContext()),
-      (updated) => updated && this.#rowOf(version + 1, updated),
-    );
-  }
-
-  #toReturn(
-    key: Uint8Array,
-    before: Uint8Array,
-    change: DocumentChange | undefined,
-  ): StoredDocument | undefined {
-    const { returns } = this.#request;
-    return (
-      returns &&
-      storedDocument(key, returns === "after" && change?.type === "put" ? change.value : before)
-    );
-  }
-
-  /** The one document that can match does not, or is absent. */
-  async #evaluateUnmatched(
-    { operation, keys }: Batch,
-    isTaken: boolean,
-    changes: DocumentChange[],
-  ): Promise<ModifyAnswer> {
-    const none = await nothingFound(operation);
-    const update = await operation.update();
-    if (operation.given.upsert !== true || update === undefined) return none;
-    const value = await this.#rowOf(1, await update.upsert(this.#updateContext()));
-    this.#takeGrown(operation, 0, value);
-    const made = storedDocument(keys[0]!, value);
-    const id = idOf(made);
-    checkedIdKey(id);
-    if (isTaken) throw duplicateId(this.#request.collection, id);
-    changes.push({ type: "put", key: keys[0]!, value, before: undefined });
-    const document =
-      this.#request.returns === "after" ? await this.#returned(operation, made) : undefined;
-    return { upserted: [[0, id]], document };
-  }
-
-  /** @param bytes A document with its `_id`. */
-  #rowOf(version: number, bytes: Uint8Array): Soon<Uint8Array> {
-    const { rows, memory } = this.#documents;
-    return andThen(
-      bytes.length <= SHORT_DOCUMENT_BYTES ? splitChecked(bytes) : splitInTurns(bytes, rows.budget),
-      ({ id, rest }) => documentRow(version, id!, rest, memory),
-    );
-  }
-
-  async #returned(operation: WriteOperation, document: StoredDocument): Promise<Uint8Array> {
-    const { projecting } = operation;
-    if (projecting === undefined) return wholeBytes(document);
-    const { collection } = this.#request;
-    const matched = withMeta({ ...document }, operation.plan.indexSearch?.lastMeta);
-    const byId = async (): Promise<StoredDocument> => matched;
-    const source = { ...this.#source(this.#documents), byId, isSeries: () => false };
-    const query = { ...projecting, id: idOf(document) } as unknown as FindQuery; // a plan passes for its query
-    const found = await QUERIES.find({ type: "find", collection, query }, source, {});
-    try {
-      const {
-        items: [projected],
-      } = await found.next(1, Infinity);
-      return wholeBytes({ id: projected!.id, data: projected!.data });
-    } finally {
-      await found.close();
-    }
-  }
-
-  /** The rows that keep an answer for a repetition of the request: none if the request itself tells it. */
-  #stored(answer: ModifyAnswer): Mutation[] {
-    const { write, answerOwner } = this.#context;
-    const { operations } = this.#request;
-    if (write === undefined || !hasModified(answer)) return [];
-    const isUsual =
-      operations.length === 1 && answer.matched === 1 && answer.document === undefined;
-    return isUsual ? [] : this.#answers.mutations(write, encodeModifyAnswer(answer), answerOwner);
-  }
-
-  #updateContext(): UpdateContext {
-    const { rows } = this.#documents;
-    return {
-      nowMs: (this.#nowMs ??= rows.valueSource?.nextMs() ?? Math.floor(rows.nowMs())),
-      turns: rows.budget,
-      random: rows.random,
-      timeZones: rows.timeZones,
-      decoding: rows.sortSpace.decoding,
-    };
   }
 }
 
-/** Documents of one operation that are written together. */
-interface Batch {
-  readonly documents: DocumentRows;
-  readonly space: number;
-  readonly operation: WriteOperation;
-  readonly keys: readonly Uint8Array[];
-  /** Whether it is the one key that can match, so that an upsert follows if it does not. */
-  readonly isLast: boolean;
-  /** Whether it is a part of what `#atomically` runs. */
-  readonly isWithin?: boolean;
-  readonly call?: WriteCall | undefined;
+/** How one operation is executed. The header of this file describes the cases. */
+type Strategy =
+  | { readonly type: "transaction"; readonly modifier: Modifier }
+  | { readonly type: "by-key"; readonly modifier: ModifyRows; readonly key: Uint8Array }
+  | { readonly type: "any-match"; readonly modifier: ModifyRows }
+  | { readonly type: "in-parts"; readonly modifier: Modifier }
+  | { readonly type: "no-collection" };
+
+/** Chooses the strategy for the only operation of a request. It reads and changes nothing. */
+function strategyOf(
+  operation: WriteOperation,
+  modifier: Modifier | undefined,
+  { request, context, documents: { rows } }: ModifyCall,
+): Strategy {
+  if (modifier === undefined) return { type: "no-collection" };
+  // Only documents that have rows of their own can be locked one by one.
+  if (modifier instanceof ModifyRows) {
+    const key = modifier.keyOf(operation);
+    if (key !== undefined) return { type: "by-key", modifier, key };
+    if (operation.isOfAny && rows.shortcuts["write-any-match"].isOn)
+      return { type: "any-match", modifier };
+  }
+  const isNumbered = (context.write ?? context.retryable) !== undefined;
+  const mayBeCut = request.atomicity === "document" && !isNumbered && rows.type === "store";
+  if (operation.given.isMany === true && mayBeCut) return { type: "in-parts", modifier };
+  return { type: "transaction", modifier };
 }
 
-function bytesOf(mutations: readonly Mutation[]): number {
-  let bytes = 0;
-  for (const each of mutations)
-    bytes += each.key.length + (each.type === "put" ? each.value.length : 0);
-  return bytes;
-}
-
-/** A malformed update is an error whatever the collection holds. */
-async function nothingFound(operation: WriteOperation): Promise<ModifyAnswer> {
-  await operation.update();
-  const { ifVersion = 0 } = operation.given;
-  if (ifVersion !== 0) throw versionMismatch(operation.id, ifVersion, 0);
-  return { matched: 0 };
-}
-
-/** The answer of one operation that has written one document that was there. */
+/** The answer of one operation that has written one existing document. */
 function usualAnswer({ type }: Modification): ModifyAnswer {
   return type === "delete" ? { matched: 1, deleted: 1 } : { matched: 1, modified: 1 };
 }

@@ -7,11 +7,23 @@
  * 3. The write locks and reads those rows again. If the packer or another write has changed one, the transaction is in
  *    conflict. At `read-committed` it looks the points up again instead.
  */
-import { MemberWalk, compareBytes } from "@kvs/codec";
+import {
+  ByteWriter,
+  type DocumentValue,
+  MemberWalk,
+  compareBytes,
+  prependMember,
+} from "@kvs/codec";
 import { throwIfCanceled } from "@kvs/env";
-import type { ModifyAnswer, ModifyRequest } from "@kvs/protocol";
+import type { ModifyAnswer } from "@kvs/protocol";
 import { Bucket, encodeBucket } from "@kvs/series";
-import type { Entry, Evaluation, KeyInterval, Mutation } from "@kvs/txn";
+import {
+  BATCH_BYTES_MAX,
+  type Entry,
+  type Evaluation,
+  type KeyInterval,
+  type Mutation,
+} from "@kvs/txn";
 import { type ReadRows, nameOfKey, pendingRange } from "../indexes/packed/pending-rows.ts";
 import { PointPlacer, pointsOfBucket } from "../indexes/series/points.ts";
 import { seriesError } from "../indexes/series/series-options.ts";
@@ -31,23 +43,78 @@ import { planForSeries } from "../indexes/series/sorted-meta.ts";
 import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
 import type { UpdateContext } from "../language/update/compile-update.ts";
 import type { DocumentSource } from "../plans/collection-view.ts";
+import { splitChecked } from "../rows/document-input.ts";
 import { rowRange } from "../rows/rows.ts";
 import { LIST_BYTES, LIST_DOCUMENTS } from "../rows/write-parts.ts";
-import { AppendedRows, type SeriesRows, seriesCatalog } from "./append-points.ts";
-import type { Total } from "./modify-total.ts";
+import { AppendedRows, seriesCatalog, untilRoom } from "./append-points.ts";
+import type { StoredCollection } from "./collection-resolver.ts";
+import type { DocumentRows } from "./document-rows.ts";
+import type { Modifier, ModifyCall, TransactionBody } from "./modify-call.ts";
+import { Total } from "./modify-total.ts";
+import type { CollectionRows } from "./mutations-for.ts";
 import { QueryExecution } from "./query-execution.ts";
 import type { WriteOperation } from "./write-operation.ts";
 
-export interface ModifyPointsDependencies {
-  readonly target: SeriesRows;
-  readonly source: DocumentSource;
+/** A write holds each point twice, as it was found and in its batch. More than this cannot be committed. */
+const POINTS_BYTES_MAX: number = 2 * BATCH_BYTES_MAX;
+
+/** Points have no keys that could be locked, so each of their writes takes a transaction. */
+export class ModifyPoints implements Modifier {
+  readonly collection: StoredCollection;
+  readonly #call: ModifyCall;
+
+  constructor(call: ModifyCall, collection: StoredCollection) {
+    this.#call = call;
+    this.collection = collection;
+  }
+
+  async atomically(isPart: boolean, body: TransactionBody): Promise<ModifyAnswer> {
+    await untilRoom(this.#call.documents, this.collection.space);
+    return this.#call.atomically(this.collection, isPart, body);
+  }
+
+  writeMatches(within: DocumentRows, operation: WriteOperation): Promise<ModifyAnswer> {
+    return this.#writeOf(within, operation).writeAll();
+  }
+
+  locatorOf(document: StoredDocument): Uint8Array {
+    return copyOfPoint(document);
+  }
+
+  writePart(operation: WriteOperation, points: readonly Uint8Array[]): Promise<ModifyAnswer> {
+    return this.atomically(points.length > 1, (within) =>
+      this.#writeOf(within, operation).write(points),
+    );
+  }
+
+  async upserted(
+    _within: DocumentRows,
+    id: DocumentValue,
+    bytes: Uint8Array,
+  ): Promise<StoredDocument> {
+    const writer = new ByteWriter();
+    prependMember(writer, "_id", id, splitChecked(bytes).rest);
+    return { id: undefined, data: writer.view() };
+  }
+
+  #writeOf(within: DocumentRows, operation: WriteOperation): PointWrite {
+    const call = this.#call;
+    return new PointWrite({
+      call,
+      operation,
+      target: within.target(this.collection),
+      source: call.source(within),
+      updateContext: call.updateContext(),
+    });
+  }
+}
+
+interface PointWriteDependencies {
+  readonly call: ModifyCall;
   readonly operation: WriteOperation;
+  readonly target: CollectionRows;
+  readonly source: DocumentSource;
   readonly updateContext: UpdateContext;
-  readonly returns: ModifyRequest["returns"];
-  /** Gives a returned point its form. */
-  readonly project: (point: StoredDocument) => Promise<Uint8Array>;
-  /** Counts memory that is held until the commit. It throws if that is too much. */
-  readonly hold: (bytes: number) => void;
 }
 
 /**
@@ -55,20 +122,22 @@ export interface ModifyPointsDependencies {
  * a thousand buckets.
  */
 interface Holder extends Entry {
-  /** By their index in a bucket, or by the place of their record. */
+  /** The points that were found here, by their index in the bucket or by the offset of their record. */
   readonly found: Map<number, Point>;
 }
 
-export class ModifyPoints {
-  readonly #deps: ModifyPointsDependencies;
+/** One operation, in one try of its transaction. */
+class PointWrite {
+  readonly #deps: PointWriteDependencies;
 
-  constructor(deps: ModifyPointsDependencies) {
+  constructor(deps: PointWriteDependencies) {
     this.#deps = deps;
   }
 
-  /** Finds all points of the operation before it writes any, or it could meet one twice. */
-  async writeAll(total: Total): Promise<void> {
+  /** As `Modifier.writeMatches`. */
+  async writeAll(): Promise<ModifyAnswer> {
     const { operation } = this.#deps;
+    const total = new Total();
     for (let isSettled = false; !isSettled;) {
       isSettled = true;
       for (const chunk of await this.#find()) {
@@ -78,10 +147,11 @@ export class ModifyPoints {
         total.add(answer, 0);
       }
     }
+    return total.answer;
   }
 
   async #find(): Promise<Uint8Array[][]> {
-    const { operation, source, hold } = this.#deps;
+    const { call, operation, source } = this.#deps;
     if (operation.given.ifVersion !== undefined)
       throw seriesError("the points of a time series have no versions; leave ifVersion out", 72);
     const chunks: Uint8Array[][] = [];
@@ -90,7 +160,7 @@ export class ModifyPoints {
       for (const document of some) {
         const point = copyOfPoint(document);
         if (operation.given.isMany !== true) return [[point]];
-        hold(2 * point.length);
+        call.hold(2 * point.length, POINTS_BYTES_MAX);
         if (bytes >= LIST_BYTES || chunks.at(-1)!.length === LIST_DOCUMENTS) {
           chunks.push([]);
           bytes = 0;
@@ -126,16 +196,16 @@ export class ModifyPoints {
     }
   }
 
-  /** Rule 1. These reads are not validated: the query's and those of rule 3 are. */
+  /** Rule 1. The transaction need not validate these reads, because it validates those of the query and of rule 3. */
   async #lookUp(series: Series, points: readonly Point[]): Promise<Holder[]> {
-    const { target, source, operation, hold } = this.#deps;
+    const { call, target, source, operation } = this.#deps;
     const view = await target.rows.view();
     try {
       const { gte } = rowRange(series.space, undefined, undefined);
       const nothing = { range: { gte, lt: gte }, sizeBytes: 0, matches: () => false };
       const rows = view.readByPredicate?.(nothing) ?? view;
       const search = new PointSearch(rows, series, source, (row) => {
-        if (operation.given.isMany === true) hold(row.length);
+        if (operation.given.isMany === true) call.hold(row.length, POINTS_BYTES_MAX);
       });
       const missing = await search.find(points, (one, other) => compareBytes(one, other) === 0);
       if (missing.length === 0) return search.holders;
@@ -158,7 +228,8 @@ export class ModifyPoints {
     series: Series,
     holders: readonly Holder[],
   ): Promise<{ answer: ModifyAnswer; rewritten: Map<Holder, Mutation>; appended: Mutation[] }> {
-    const { target, operation, returns, project } = this.#deps;
+    const { call, target, operation } = this.#deps;
+    const { returns } = call.request;
     const [placer, appended] = [new PointPlacer(series), new AppendedRows(target)];
     const rewritten = new Map<Holder, Mutation>();
     let [matched, changed] = [0, 0];
@@ -175,12 +246,13 @@ export class ModifyPoints {
       if (taken.size > 0) rewritten.set(holder, without(series, holder, taken));
       await target.rows.budget.wait();
     }
-    const document = returns && returned && (await project({ id: undefined, data: returned }));
+    const document =
+      returns && returned && (await call.project(operation, { id: undefined, data: returned }));
     const answer = { matched, [operation.counted]: changed, document };
     return { answer, rewritten, appended: appended.end() };
   }
 
-  /** Appends what becomes of a point. @returns Its own bytes if it stays as it is; `undefined` if it is deleted. */
+  /** Appends what becomes of a point. @returns The new bytes, the same array if nothing changes, and `undefined` if it is deleted. */
   async #change(
     point: Point,
     placer: PointPlacer,
@@ -203,8 +275,8 @@ export class ModifyPoints {
   }
 }
 
-/** The bytes of a point that a query has found. A view would keep all of its bucket in memory. */
-export function copyOfPoint(document: StoredDocument): Uint8Array {
+/** Copies the bytes of a point that a query has found. A view would keep all of its bucket in memory. */
+function copyOfPoint(document: StoredDocument): Uint8Array {
   return Uint8Array.from(wholeBytes(document));
 }
 

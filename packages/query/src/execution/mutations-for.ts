@@ -1,4 +1,5 @@
 import { NEW_VALUES, SHORT_DOCUMENT_BYTES, usesNewTypes, usesNewTypesInTurns } from "@kvs/codec";
+import { assert } from "@kvs/env";
 import { type DependentWrite, type Evaluation, type Mutation } from "@kvs/txn";
 import { replacedMark } from "../rows/change-log-rows.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
@@ -8,7 +9,6 @@ import { REPLACEMENT_NOTE } from "../language/update/update-trace.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { decodeDocumentRow } from "../rows/rows.ts";
 import { type PartSize, type DocumentChange } from "../rows/write-parts.ts";
-import { asPoints } from "./append-points.ts";
 import { OrderedWrite } from "./ordered-writes.ts";
 
 /** A collection that is written. */
@@ -16,7 +16,7 @@ export interface CollectionRows {
   readonly space: number;
   readonly rows: RowAccess;
   readonly catalogs: Catalogs;
-  /** Throws if the space has lost the name by which the write found it. Absent for work on the space itself. */
+  /** Throws `COLLECTION_MOVED` if the name no longer stands for what the write has found. Absent for work that uses no name. */
   readonly requireNamed?: () => void;
   readonly bypassesValidation?: boolean;
   /** Whether the documents are known not to need `NEW_VALUES`. */
@@ -69,7 +69,7 @@ function withCatalog(
   const catalog = catalogForWrite(target);
   if (catalog instanceof Promise) return catalog.then(() => withCatalog(target, changes));
   target.requireNamed?.();
-  if (catalog.series !== undefined) return asPoints(target, catalog, changes);
+  assert(catalog.series === undefined, "a time series has no rows of documents");
   const derive = (): Evaluation | Promise<Evaluation> =>
     catalog.order === undefined
       ? withEntries(target, catalog, changes)

@@ -16,6 +16,7 @@ import {
   Encoded,
   type FindQuery,
   type Modification,
+  type ModifyAnswer,
   type ModifyRequest,
   QUERY_VALUES_MAX,
   decodeQuery,
@@ -34,6 +35,7 @@ import {
   compileUpdate,
 } from "../language/update/compile-update.ts";
 import { FlatUpdate } from "../language/update/flat-update.ts";
+import { versionMismatch } from "../rows/document-id.ts";
 import { splitReplacement, splitReplacementInTurns } from "../rows/document-input.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
@@ -164,6 +166,14 @@ export class WriteOperation {
     if (content === undefined) return undefined;
     this.#update ??= type === "replace" ? this.#replacement(content) : this.#operators(content);
     return this.#update;
+  }
+
+  /** The answer if no document matches. A malformed update is an error even then. @throws {KvsError} `VERSION_MISMATCH`; as `update`. */
+  async nothingFound(): Promise<ModifyAnswer> {
+    await this.update();
+    const { ifVersion = 0 } = this.given;
+    if (ifVersion !== 0) throw versionMismatch(this.id, ifVersion, 0);
+    return { matched: 0 };
   }
 
   /** @param made What an upsert inserts. Its `_id`, if it has one, is its first member. */

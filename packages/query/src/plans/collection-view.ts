@@ -1,5 +1,5 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
-import { type CancelSignal, type Clock, type Shortcuts, isKvsError } from "@kvs/env";
+import { type CancelSignal, type Clock, type Shortcuts } from "@kvs/env";
 import { type QueryObserver } from "@kvs/protocol";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
 import { type Catalog, type Catalogs, newCatalogsOf } from "../indexes/catalog.ts";
@@ -11,6 +11,9 @@ import { type RowView, type StoreAccess } from "../rows/row-access.ts";
 import { type SlowQueryTable } from "../rows/slow-query-table.ts";
 import { rowFilterOf } from "./row-filter.ts";
 import { rowRange, storedDocument } from "../rows/rows.ts";
+
+/** What a read by `_id` finds in a time series, whose points are not stored under their ids. A query then reads a view instead. */
+export const NO_ID_INDEX = "no-id-index";
 
 /** Where a query finds its documents. */
 export interface DocumentSource {
@@ -32,11 +35,11 @@ export interface DocumentSource {
   expressionScope(): ExpressionScope;
   /** The collection's own collation, which a query without one takes. */
   collation?(): object | undefined | Promise<object | undefined>;
-  /** Whether the collection is a time series. Its ids repeat, so `byId` refuses it. */
+  /** Whether the collection is a time series. */
   isSeries?(): boolean | Promise<boolean>;
   /** As `StoreAccess.untilCommit`. Absent within a transaction. */
   readonly untilCommit?: StoreAccess["untilCommit"] | undefined;
-  byId(id: DocumentValue): Promise<StoredDocument | undefined>;
+  byId(id: DocumentValue): Promise<StoredDocument | undefined | typeof NO_ID_INDEX>;
   /** The collection as it is now; `undefined` if nothing was ever written into it. */
   open(): Promise<CollectionView | undefined>;
 }
@@ -122,9 +125,4 @@ export class CollectionView {
   close(): void {
     this.rows.close();
   }
-}
-
-/** Whether `byId` has thrown this because the collection is a time series. Asking first would slow down every read by `_id`. */
-export async function isRefusalOfSeries(error: unknown, source: DocumentSource): Promise<boolean> {
-  return isKvsError(error, "BAD_OPTION") && (await source.isSeries?.()) === true;
 }

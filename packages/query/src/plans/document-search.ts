@@ -9,8 +9,8 @@ import {
 import {
   type CollectionView,
   type DocumentSource,
+  NO_ID_INDEX,
   catalogOfSource,
-  isRefusalOfSeries,
 } from "./collection-view.ts";
 import { type QueryPlan } from "./query-plan.ts";
 import type { Catalog } from "../indexes/catalog.ts";
@@ -21,13 +21,13 @@ import { matchesNothing, withoutConstants } from "./constant-conditions.ts";
 import { BY_ID, NO_COLLECTION, summaryOf } from "./describe-plan.ts";
 import { Constants, withComparisons } from "./expression-bounds.ts";
 import { conditionsOf } from "./field-bounds.ts";
+import { fixedPathOf } from "./fixed-path.ts";
 import { type Step, type Sink } from "./plan-reader.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import { Planner } from "./planner.ts";
 import { type QueryMeter } from "./query-meter.ts";
 import { shapeOf } from "./query-shape.ts";
 import { type Index } from "../indexes/index-kind.ts";
-import { SeriesPath } from "../indexes/series/series-path.ts";
 import { adviceAmong, wantedIndexes } from "./index-advice.ts";
 import { exampleOf } from "./query-example.ts";
 
@@ -54,7 +54,7 @@ const COMMENT_CHARACTERS_MAX = 200;
 
 /** The documents that may match one query, from the best plan. Call `open`, `choose`, `next` until the end, and `close`. */
 export class DocumentSearch implements ObservedQuery {
-  /** Whether they come in the order of the query. */
+  /** Whether the documents come in the order of the query. */
   isSorted = true;
   /** Set by `choose` if it is asked to explain. */
   explained: ExplainedPath | undefined;
@@ -63,14 +63,14 @@ export class DocumentSearch implements ObservedQuery {
   readonly #deps: DocumentSearchDependencies;
   #view: CollectionView | undefined;
   #path: AccessPath | undefined;
-  /** The indexes of the collection, once a plan is chosen. */
-  #indexes: readonly Index[] = [];
+  /** The indexes among which the plan was chosen. Absent until then, and for a collection with a fixed path. */
+  #indexes: readonly Index[] | undefined;
   #reader: DocumentReader | undefined;
   /** Of a query that names one `_id`, until it is given out. */
   #only: StoredDocument | undefined;
   #onlyBytes = 0;
-  /** Set if the query names one `_id` of a time series, which has no way to find it by that. */
-  #isSeries = false;
+  /** Whether the query names one `_id`, and reads only that document. `open` clears it if the collection cannot be read so. */
+  #isById: boolean;
   #steps = 0;
   /** The step that ended a run, until it is given out. */
   #held: Step | undefined;
@@ -79,6 +79,7 @@ export class DocumentSearch implements ObservedQuery {
     this.#query = query;
     this.#need = need;
     this.#deps = deps;
+    this.#isById = query.id !== undefined && query.hint === undefined;
   }
 
   /** As `PlanReader.counted`. */
@@ -102,8 +103,7 @@ export class DocumentSearch implements ObservedQuery {
 
   /** The paths at which an index has validated the shapes of all documents that it gives. */
   get validShapePaths(): string[] {
-    if (this.#path instanceof SeriesPath) return [];
-    return this.#indexes.flatMap(({ state, partial, shapePaths = [] }) =>
+    return (this.#indexes ?? []).flatMap(({ state, partial, shapePaths = [] }) =>
       state === "ready" && partial === undefined ? shapePaths : [],
     );
   }
@@ -114,27 +114,19 @@ export class DocumentSearch implements ObservedQuery {
 
   /** For an explained query, by what it has examined so far. */
   get advice(): IndexAdvice {
-    return adviceAmong(this.#wantedIndexes(), this.#indexes);
-  }
-
-  get #isById(): boolean {
-    return this.#query.id !== undefined && this.#query.hint === undefined && !this.#isSeries;
+    return adviceAmong(this.#wantedIndexes(), this.#indexes ?? []);
   }
 
   /** Takes the moment that the query sees. */
   async open(): Promise<void> {
     const { source, meter } = this.#deps;
-    if (!this.#isById) {
+    const only = this.#isById ? await source.byId(this.#query.id!) : NO_ID_INDEX;
+    if (only === NO_ID_INDEX) {
+      this.#isById = false;
       this.#view = await source.open();
       return;
     }
-    try {
-      this.#only = await source.byId(this.#query.id!);
-    } catch (error) {
-      this.#isSeries = await isRefusalOfSeries(error, source);
-      if (!this.#isSeries) throw error;
-      return this.open();
-    }
+    this.#only = only;
     this.#onlyBytes = this.#only?.data.length ?? 0;
     meter.documentsExamined += Number(this.#only !== undefined);
     // The sort finds what is wrong with the document, such as parallel arrays.
@@ -153,18 +145,19 @@ export class DocumentSearch implements ObservedQuery {
     const { indexSearch, hint } = this.#query;
     const seeing = view.catalog();
     const catalog = seeing instanceof Promise ? await seeing : seeing;
-    // An explanation counts the documents that do not match, too.
-    if (!explains && catalog.series === undefined) view = view.filteredBy(this.#query);
     const { source, meter, turns, sink } = this.#deps;
     const query = plannedQuery(this.#query, this.#need);
+    const fixed = fixedPathOf(catalog, this.#query, query, turns);
+    // An explanation counts the documents that do not match, too.
+    if (!explains && fixed === undefined) view = view.filteredBy(this.#query);
     let path: AccessPath;
-    if (catalog.series !== undefined) path = new SeriesPath(catalog, this.#query, query, turns);
+    if (fixed !== undefined) path = fixed;
     else if (indexSearch === undefined) {
       const planner = new Planner(view, query, turns);
       path = new PlannedPath(await planner.choose(hint, catalog), planner, hint !== undefined);
     } else path = await indexSearch.accessPath(view, query, turns, hint);
     this.#path = path;
-    this.#indexes = catalog.maintained;
+    if (fixed === undefined) this.#indexes = catalog.maintained;
     source.observer?.begin(this);
     this.isSorted = path.isSorted;
     if (!matchesNothing(query.filter))
@@ -233,8 +226,7 @@ export class DocumentSearch implements ObservedQuery {
   /** A hint or an operator such as `$text` leaves the planner no choice, so another index would not be used. */
   #wantedIndexes(): ReturnType<typeof wantedIndexes> {
     const { hint, indexSearch, skip } = this.#query;
-    if (this.#path === undefined || (hint ?? indexSearch) !== undefined) return [];
-    if (this.#path instanceof SeriesPath) return [];
+    if (this.#indexes === undefined || (hint ?? indexSearch) !== undefined) return [];
     const { meter } = this.#deps;
     // Rows that a count has taken from the pages were needed, although none is returned.
     const neededCount = Math.max(skip + meter.documentsReturned, this.counted);

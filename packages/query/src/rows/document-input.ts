@@ -6,7 +6,6 @@ import {
   type DocumentValue,
   MemberNames,
   MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   type Turns,
   checkDocument,
   checkDocumentInTurns,
@@ -34,6 +33,10 @@ import { encodeDocumentRow, writeDocumentHead } from "./rows.ts";
 
 /** What a row takes at most besides its document. */
 export const ROW_HEAD_BYTES = 16;
+/** A longer `_id` is not decoded, because it could take all memory. No key would hold it either. */
+const ID_BYTES_MAX: number = 32 << 10;
+/** A single row up to this length is copied out of the encoder. A longer one may take the encoder's buffer. */
+const COPIED_BYTES_MAX: number = 32 << 10;
 const ID = new MemberNames(new Set(["_id"]));
 
 /** An encoded document without its `_id`, and the exact `_id` that it had. */
@@ -127,8 +130,14 @@ export class Insertion {
     return this.#end(id);
   }
 
-  /** As `addEncoded`, of a long one. */
-  async addInTurns(bytes: Uint8Array, turns: Turns): Promise<void> {
+  /** As `addEncoded`, for a document of any length. Returns a promise only for a long one. */
+  addSoon(bytes: Uint8Array, turns: Turns): Promise<void> | undefined {
+    if (!isShortDocument(bytes.length, turns)) return this.#addInTurns(bytes, turns);
+    this.addEncoded(bytes);
+    return undefined;
+  }
+
+  async #addInTurns(bytes: Uint8Array, turns: Turns): Promise<void> {
     const { id, rest } = await splitInTurns(bytes, turns);
     if (id === undefined || isDocumentId(id)) {
       writeDocumentHead(this.#writer, 1);
@@ -143,7 +152,7 @@ export class Insertion {
   /** @param memory Where a single short row is to lie. */
   rows(memory: ByteSlabs): Uint8Array[] {
     const { buffer, position } = this.#writer;
-    if (this.#ends.length === 1 && position <= SHORT_DOCUMENT_BYTES)
+    if (this.#ends.length === 1 && position <= COPIED_BYTES_MAX)
       return [memory.copy(buffer, 0, position)];
     const bytes = this.#writer.take();
     return this.#ends.map((end, at) => bytes.subarray(this.#ends[at - 1] ?? 0, end));
@@ -175,7 +184,7 @@ export function splitChecked(bytes: Uint8Array): SplitDocument {
 }
 
 /** As `split`; long documents take several turns. */
-export async function splitInTurns(bytes: Uint8Array, turns: Turns): Promise<SplitDocument> {
+async function splitInTurns(bytes: Uint8Array, turns: Turns): Promise<SplitDocument> {
   await checkDocumentInTurns(bytes, turns);
   requireObject(bytes);
   const walk = new MemberWalk(bytes, ID);
@@ -188,16 +197,17 @@ export function splitCheckedSoon(bytes: Uint8Array, turns: Turns): Soon<SplitDoc
   return isShortDocument(bytes.length, turns) ? splitChecked(bytes) : splitInTurns(bytes, turns);
 }
 
-/** A longer one is not decoded: it could take all memory, and no key holds it. */
-function idAt(walk: MemberWalk): DocumentValue {
-  if (walk.to - walk.from <= SHORT_DOCUMENT_BYTES) return walk.exactValue();
+/** The exact `_id` that a walk has found. @throws {KvsError} `QUERY_BAD_ID`. */
+export function idAt(walk: MemberWalk): DocumentValue {
+  if (walk.to - walk.from <= ID_BYTES_MAX) return walk.exactValue();
   throw protocolError(
     "QUERY_BAD_ID",
     `an _id of ${walk.to - walk.from} bytes is too long; store it in a field`,
   );
 }
 
-function requireObject(bytes: Uint8Array): void {
+/** @throws {KvsError} `BAD_OPTION` unless the encoded value is an object. */
+export function requireObject(bytes: Uint8Array): void {
   if (isEncodedObject(bytes)) return;
   throw protocolError("BAD_OPTION", "a document is an object, with names and values");
 }

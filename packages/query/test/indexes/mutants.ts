@@ -112,7 +112,7 @@ export const mutants = [
   {
     id: "indexes.forget-answer",
     breaks: "a repeated write is told that it changed one document, whatever it did",
-    file: "packages/query/src/execution/modify-documents.ts",
+    file: "packages/query/src/execution/modify-call.ts",
     find: "return isUsual ? [] : this.#answers.mutations(write, encodeModifyAnswer(answer), answerOwner);",
     replace: "return [];",
     tests: {

@@ -9,9 +9,9 @@ import {
 } from "@kvs/codec";
 import { KvsError, ManyFields, type Shortcuts, type Soon, finish, isKvsError } from "@kvs/env";
 import { type MemoryLimits, type RequestContext, protocolError } from "@kvs/protocol";
-import { CollectionView, type DocumentSource } from "../../plans/collection-view.ts";
+import { CollectionView, type DocumentSource, NO_ID_INDEX } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
-import { type DocumentRows, notById } from "../document-rows.ts";
+import { type DocumentRows } from "../document-rows.ts";
 import { type RowView } from "../../rows/row-access.ts";
 import { QueryMeter } from "../../plans/query-meter.ts";
 import { queryError } from "../../language/query-error.ts";
@@ -166,8 +166,7 @@ export class PipelineRun extends ManyFields implements Turns {
         const view = this.#whileOpen(collection);
         const key = view && rowKeyOfId(view.space, id);
         const found = key && (await view?.documentAt(key));
-        if (found === undefined && (await isSeries())) throw notById(name);
-        return found;
+        return found === undefined && (await isSeries()) ? NO_ID_INDEX : found;
       },
     };
   }

@@ -269,7 +269,7 @@ function fusing(call: StageCall, inputs: readonly Input[], begin: () => Fusion):
       const output = new Output();
       for await (const stubs of best) {
         for (const stub of stubs) {
-          const document = { ...(await source.byId(idOf(stub)))! };
+          const document = { ...((await source.byId(idOf(stub))) as StoredDocument) };
           if (output.add(withMeta(document, metaOf(stub)))) yield output.take();
           await run.wait();
         }
@@ -494,7 +494,7 @@ function combining(call: StageCall, inputs: readonly Input[], given: DocumentVal
   const evaluate = own.compile(readExpression(given, at), "expression");
   const source = call.run.source(call.within.source!.collection);
   return async (values, id) => {
-    const document = (await source.byId(id))!;
+    const document = (await source.byId(id)) as StoredDocument;
     const variables = names.map((name, position) => [name, asDouble(values[position]!)] as const);
     call.enter(inner, variables);
     return own.read(document, (evaluation) => checkedScore(own, evaluate(evaluation)));

@@ -1,0 +1,134 @@
+/**
+ * Reads a collection by its name. A rename or a drop may come between the lookup of the name and the read. So a read counts
+ * only if the name has the same space afterwards, and is otherwise repeated in the new space.
+ */
+import { type DocumentValue } from "@kvs/codec";
+import {
+  type RequestContext,
+  type RowWitness,
+  type WitnessedRow,
+  checkCollectionName,
+} from "@kvs/protocol";
+import { type VersionedValue } from "@kvs/txn";
+import { newCatalogsOf } from "../indexes/catalog.ts";
+import { limitedSpace } from "../language/sort/external-sorter.ts";
+import { CollectionView, type DocumentSource, NO_ID_INDEX } from "../plans/collection-view.ts";
+import { idKeyOf } from "../rows/document-id.ts";
+import { decodeDocumentRow, rowKey } from "../rows/rows.ts";
+import type { CollectionResolver } from "./collection-resolver.ts";
+
+/** What a query takes from the context of its request. */
+export type SourceContext = Pick<
+  RequestContext,
+  "memoryBytes" | "memoryQuota" | "kill" | "queries" | "span"
+>;
+
+/** Where a query finds the documents of a collection. @throws {KvsError} `QUERY_BAD_NAME`. */
+export function sourceOf(
+  resolver: CollectionResolver,
+  collection: string,
+  context: SourceContext,
+): DocumentSource {
+  checkCollectionName(collection);
+  const { database, rows, spaces } = resolver;
+  const { kill, queries: observer, span } = context;
+  const { budget: turns, sortSpace, clock, slowQueries, shortcuts } = rows;
+  return {
+    database,
+    collection,
+    slowQueries,
+    shortcuts,
+    observer,
+    transactionId: slowQueries && rows.type === "transaction" ? rows.transactionId : undefined,
+    traceId: span?.traceId,
+    kill,
+    clock,
+    turns,
+    sortSpace: limitedSpace(sortSpace, context),
+    expressionScope: () => ({
+      nowMs: (rows.valueSource ?? rows).nowMs(),
+      random: rows.random,
+      timeZones: rows.timeZones,
+    }),
+    collation: () =>
+      newCatalogsOf(rows)?.collationOf(collection) ??
+      spaces.collationFor(rows, database, collection),
+    isSeries: () => spaces.isSeriesFor(rows, database, collection),
+    open: () => open(resolver, collection),
+    untilCommit: rows.type === "store" ? rows.untilCommit : undefined,
+    byId: async (id) => {
+      const idKey = idKeyOf(id);
+      const found = idKey && (await readById(resolver, collection, idKey));
+      return found === undefined || found === NO_ID_INDEX ? found : documentIn(found.value, id);
+    },
+  };
+}
+
+async function open(
+  resolver: CollectionResolver,
+  collection: string,
+): Promise<CollectionView | undefined> {
+  const { rows, spaces } = resolver;
+  const finding = resolver.space(collection);
+  let space = finding instanceof Promise ? await finding : finding;
+  while (space !== undefined) {
+    const viewing = rows.view();
+    const view = new CollectionView(
+      space,
+      viewing instanceof Promise ? await viewing : viewing,
+      spaces.catalogs,
+    );
+    try {
+      space = spaces.isNamed(space, collection) ? space : await resolver.space(collection);
+    } catch (error) {
+      view.close();
+      throw error;
+    }
+    if (space === view.space) return view;
+    view.close();
+  }
+  return undefined;
+}
+
+/** The row of the document with this key, or `NO_ID_INDEX` if the collection is a time series. */
+export async function readById(
+  resolver: CollectionResolver,
+  collection: string,
+  idKey: Uint8Array,
+  witness?: RowWitness,
+): Promise<VersionedValue | undefined | typeof NO_ID_INDEX> {
+  const { rows, spaces } = resolver;
+  let space = await resolver.space(collection);
+  while (space !== undefined) {
+    const reading = rows.read(rowKey(space, idKey));
+    const found = reading instanceof Promise ? await reading : reading;
+    const now = spaces.isNamed(space, collection) ? space : await resolver.space(collection);
+    // A time series has no row under the key of an `_id`, so only a miss needs to ask for the type.
+    if (found === undefined) {
+      // A read-only transaction has the names of its own moment, which the cache of names may lack.
+      const isSeries =
+        rows.type === "transaction" && rows.isReadOnly
+          ? await spaces.isSeriesFor(rows, resolver.database, collection)
+          : spaces.isSeries(now);
+      if (isSeries) return NO_ID_INDEX;
+    }
+    witness?.found(rowKey(space, idKey), witnessed(found));
+    if (now === space) return found;
+    space = now;
+  }
+  return undefined;
+}
+
+/** The document in a row that was found by this `_id`. */
+export function documentIn(
+  row: Uint8Array,
+  id: DocumentValue,
+): { readonly id: string | undefined; readonly data: Uint8Array } {
+  const { data, hasId } = decodeDocumentRow(row);
+  return { id: hasId ? undefined : (id as string), data };
+}
+
+/** The row of a document, as `RowWitness.found` takes it. */
+export function witnessed(row: VersionedValue | undefined): WitnessedRow | undefined {
+  return row && { version: decodeDocumentRow(row.value).version, commit: row.version };
+}

@@ -1,0 +1,339 @@
+import { type DocumentValue, isShortDocument } from "@kvs/codec";
+import { type Soon, type Steps, andThen, awaited, finish, throwIfCanceled } from "@kvs/env";
+import { type ModifyAnswer } from "@kvs/protocol";
+import {
+  BATCH_BYTES_MAX,
+  type Evaluation,
+  type Mutation,
+  type VersionedValue,
+  type WriteCall,
+} from "@kvs/txn";
+import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
+import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
+import { type CompiledUpdate } from "../language/update/compile-update.ts";
+import {
+  checkedIdKey,
+  duplicateId,
+  idOf,
+  rowKeyOfId,
+  versionMismatch,
+} from "../rows/document-id.ts";
+import { documentRow, splitCheckedSoon } from "../rows/document-input.ts";
+import {
+  type DocumentRow,
+  decodeDocumentRow,
+  encodeDocumentRow,
+  storedDocument,
+} from "../rows/rows.ts";
+import { type DocumentChange } from "../rows/write-parts.ts";
+import type { StoredCollection } from "./collection-resolver.ts";
+import type { DocumentRows } from "./document-rows.ts";
+import { FoundKeys, tooLarge } from "./found-keys.ts";
+import type { Modifier, ModifyCall, TransactionBody } from "./modify-call.ts";
+import { Total } from "./modify-total.ts";
+import { catalogForWrite, mutationsFor } from "./mutations-for.ts";
+import { QueryExecution } from "./query-execution.ts";
+import type { WriteOperation } from "./write-operation.ts";
+
+/** The limit of a document counts its `_id`. A result of this length fits with any `_id`, and is copied within a turn. */
+const WITHOUT_ID_BYTES_MAX: number = 1 << 20;
+/** About what a transaction holds for a key beside its bytes: its lock, and its entry among the writes. */
+const KEY_BYTES = 200;
+
+/** Documents of one operation that are written together. */
+interface Batch {
+  readonly documents: DocumentRows;
+  readonly operation: WriteOperation;
+  readonly keys: readonly Uint8Array[];
+  /** True if no other key can match, so that an upsert follows if this one does not. */
+  readonly isOnlyKey: boolean;
+  /** True within `atomically`, which stores the answer. Otherwise the batch stores it. */
+  readonly isWithin?: boolean;
+  /** The place that the write has taken already. */
+  readonly place?: WriteCall | undefined;
+}
+
+/**
+ * Updates and deletes in an ordinary collection, where each document has a row under its `_id`. A query finds the keys without
+ * locks. The write then locks them, reads their rows again, and changes the documents that still match.
+ */
+export class ModifyRows implements Modifier {
+  readonly collection: StoredCollection;
+  readonly #call: ModifyCall;
+  /** The memory that documents have gained by their updates. It is counted until their write has ended. */
+  #grownBytes = 0;
+
+  constructor(call: ModifyCall, collection: StoredCollection) {
+    this.#call = call;
+    this.collection = collection;
+  }
+
+  atomically(isPart: boolean, body: TransactionBody): Promise<ModifyAnswer> {
+    return this.#call.atomically(this.collection, isPart, body);
+  }
+
+  async writeMatches(documents: DocumentRows, operation: WriteOperation): Promise<ModifyAnswer> {
+    const batch = { documents, operation, isWithin: true };
+    const key = this.keyOf(operation);
+    if (key !== undefined) return this.#write({ ...batch, keys: [key], isOnlyKey: true });
+    const total = new Total();
+    for (let isSettled = false; !isSettled;) {
+      isSettled = true;
+      for (const keys of await this.findKeys(documents, operation)) {
+        total.add(await this.#write({ ...batch, keys, isOnlyKey: false }), 0);
+        // At `read-committed`, another transaction may have changed the one document meanwhile.
+        isSettled = operation.given.isMany === true || total.matched > 0;
+      }
+    }
+    return total.answer;
+  }
+
+  locatorOf(document: StoredDocument): Uint8Array {
+    return rowKeyOfId(this.collection.space, idOf(document))!;
+  }
+
+  writePart(operation: WriteOperation, keys: readonly Uint8Array[]): Promise<ModifyAnswer> {
+    const batch = { documents: this.#call.documents, operation, keys, isOnlyKey: false };
+    if (keys.length === 1) return this.#write(batch);
+    return this.atomically(true, (documents) =>
+      this.#write({ ...batch, documents, isWithin: true }),
+    );
+  }
+
+  async upserted(within: DocumentRows, id: DocumentValue): Promise<StoredDocument> {
+    const key = rowKeyOfId(this.collection.space, id)!;
+    return storedDocument(key, (await within.rows.read(key))!.value);
+  }
+
+  /** The row key of the only document that can match, if the filter names an `_id`. */
+  keyOf({ id }: WriteOperation): Uint8Array | undefined {
+    return id === undefined ? undefined : rowKeyOfId(this.collection.space, id);
+  }
+
+  /** Writes or upserts the document under the key that `keyOf` gave. It needs no transaction. */
+  writeByKey(operation: WriteOperation, key: Uint8Array, place?: WriteCall): Promise<ModifyAnswer> {
+    const { documents } = this.#call;
+    return this.#write({ documents, operation, keys: [key], isOnlyKey: true, place });
+  }
+
+  /** The row keys of the documents that match, in chunks. */
+  async findKeys(
+    documents: DocumentRows,
+    operation: WriteOperation,
+  ): Promise<Iterable<Uint8Array[]>> {
+    const source = this.#call.source(documents);
+    const { chunkDocuments } = documents.rows.thresholds;
+    const found = new FoundKeys(operation.given.content?.length ?? 0, chunkDocuments);
+    for await (const some of new QueryExecution(operation.plan, source, false).found()) {
+      for (const document of some) found.add(this.locatorOf(document), document.data.length);
+      if (operation.given.isMany === true) this.#call.hold(some.length * KEY_BYTES);
+    }
+    return found.chunks();
+  }
+
+  /** Locks documents, and writes those that match then. */
+  #write(batch: Batch): Promise<ModifyAnswer> {
+    const { documents, operation, keys, isWithin = false, place } = batch;
+    const call = this.#call;
+    const { context } = call;
+    const target = documents.target(this.collection, operation.given.type === "replace");
+    const isCounted = isWithin && operation.given.isMany === true;
+    let answer: ModifyAnswer = {};
+    let changedBytes = 0;
+    const withAnswer = (evaluated: Evaluation): Evaluation => {
+      if (isCounted)
+        changedBytes = bytesOf("mutations" in evaluated ? evaluated.mutations : evaluated);
+      const stored = isWithin ? [] : call.answerRows(answer);
+      if (stored.length === 0 || !("mutations" in evaluated)) return evaluated;
+      return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
+    };
+    const evaluate = (): Soon<Evaluation> => {
+      this.#giveGrown();
+      const changes: DocumentChange[] = [];
+      return andThen(finish(this.#evaluate(batch, changes)), (found) => {
+        answer = found;
+        return andThen(mutationsFor(target, changes), withAnswer);
+      });
+    };
+    const session = isWithin ? undefined : call.session;
+    const locked = session === undefined ? keys : [...keys, session.key];
+    const withSession = session?.around(evaluate, () => answer) ?? evaluate;
+    const isOneTry = context.write !== undefined && !isWithin && !batch.isOnlyKey;
+    const origin = isOneTry ? { ...context, triesOtherKeys: true } : context;
+    return documents.rows.write(locked, withSession, context.write, place, origin).then(
+      (version = 0) => {
+        this.#giveGrown();
+        if (version > 0) context.onCommit?.(version);
+        if (isCounted) call.hold(changedBytes);
+        return answer;
+      },
+      (error: unknown) => {
+        this.#giveGrown();
+        throw error;
+      },
+    );
+  }
+
+  /**
+   * Works out what becomes of the locked documents, and adds that to `changes`. If nothing here has to wait, the write is
+   * proposed within its call, and needs no place in a queue.
+   */
+  *#evaluate(batch: Batch, changes: DocumentChange[]): Steps<ModifyAnswer> {
+    const { documents, operation, keys, isOnlyKey } = batch;
+    const matches = this.#matcher(batch);
+    let [matched, bytes] = [0, 0];
+    let returned: StoredDocument | undefined;
+    for (const key of keys) {
+      if (matched > 0) yield documents.rows.budget.wait();
+      throwIfCanceled(this.#call.context.kill);
+      const row = yield* awaited(documents.rows.readForWrite(key));
+      if (row === undefined || !(yield* awaited(matches(key, row.value)))) {
+        if (isOnlyKey)
+          return yield* awaited(this.#evaluateUnmatched(batch, row !== undefined, changes));
+        continue;
+      }
+      documents.part?.requireRoom(changes.length, bytes);
+      matched++;
+      const change = yield* awaited(this.#changeOf(operation, key, row));
+      returned = this.#toReturn(key, row.value, change);
+      if (change === undefined) continue;
+      changes.push(change);
+      if (change.type !== "put") continue;
+      if ((bytes += change.value.length) > BATCH_BYTES_MAX) throw tooLarge();
+      this.#takeGrown(operation, row.value.length, change.value);
+    }
+    const document = returned && (yield* awaited(this.#call.project(operation, returned)));
+    // A computed name would cost each write a call of V8's runtime.
+    if (operation.counted === "deleted") return { matched, deleted: changes.length, document };
+    return { matched, modified: changes.length, document };
+  }
+
+  #matcher(batch: Batch): (key: Uint8Array, row: Uint8Array) => Soon<boolean> {
+    const { documents, operation, isOnlyKey } = batch;
+    if (operation.isById) return () => true; // the key has decided it
+    const execution = new QueryExecution(operation.plan, this.#call.source(documents), false);
+    const { rows, catalogs } = documents;
+    const { space } = this.collection;
+    return (key, row) => {
+      // A query gives the plan its collection's rule for coordinates. A write by `_id` has run no query, and does that here.
+      const ruling = isOnlyKey
+        ? takeGeoRule(operation.plan, () => catalogForWrite({ rows, catalogs, space }))
+        : undefined;
+      return andThen(ruling, () => execution.matches(storedDocument(key, row)));
+    };
+  }
+
+  /** What becomes of a document that matches; `undefined` if it stays as it is. */
+  #changeOf(
+    operation: WriteOperation,
+    key: Uint8Array,
+    { value: before, version: commit }: VersionedValue,
+  ): Soon<DocumentChange | undefined> {
+    return andThen(operation.update(), (compiled): Soon<DocumentChange | undefined> => {
+      const { documents, context } = this.#call;
+      const update = compiled && documents.traced(compiled);
+      const row = decodeDocumentRow(before);
+      const ifVersion = context.witness
+        ? context.witness.found(key, { version: row.version, commit })
+        : operation.given.ifVersion;
+      if (ifVersion !== undefined && ifVersion !== row.version)
+        throw versionMismatch(idOf(storedDocument(key, before)), ifVersion, row.version);
+      if (update === undefined) return { type: "delete", key, before };
+      const whole = (): Soon<Uint8Array | undefined> =>
+        this.#updatedWhole(update, storedDocument(key, before), row.version);
+      const { shortcuts, budget } = documents.rows;
+      const shortcut = shortcuts["update-in-place"];
+      const isInPlace =
+        shortcut.isOn && update.ignoresId && isShortDocument(row.data.length, budget);
+      if (isInPlace) shortcut.noteTaken();
+      return andThen(
+        isInPlace ? this.#updatedInPlace(update, row, whole) : whole(),
+        (value) => value && { type: "put", key, value, before, note: update.note },
+      );
+    });
+  }
+
+  #updatedWhole(
+    update: CompiledUpdate,
+    document: StoredDocument,
+    version: number,
+  ): Soon<Uint8Array | undefined> {
+    return andThen(
+      update.apply(wholeBytes(document), this.#call.updateContext()),
+      (updated) => updated && this.#rowOf(version + 1, updated),
+    );
+  }
+
+  /** The shortcut `update-in-place`. It updates the stored form of a document, so a text `_id` is not put in and taken out again. */
+  #updatedInPlace(
+    update: CompiledUpdate,
+    { version, data: old, hasId }: DocumentRow,
+    whole: () => Soon<Uint8Array | undefined>,
+  ): Soon<Uint8Array | undefined> {
+    return andThen(update.apply(old, this.#call.updateContext()), (data) => {
+      if (data === undefined) return undefined;
+      if (data.length > WITHOUT_ID_BYTES_MAX) return whole();
+      return encodeDocumentRow({ version: version + 1, data, hasId }, this.#call.documents.memory);
+    });
+  }
+
+  #toReturn(
+    key: Uint8Array,
+    before: Uint8Array,
+    change: DocumentChange | undefined,
+  ): StoredDocument | undefined {
+    const { returns } = this.#call.request;
+    return (
+      returns &&
+      storedDocument(key, returns === "after" && change?.type === "put" ? change.value : before)
+    );
+  }
+
+  /** The only document that could match is absent, or fails the filter. An upsert inserts it, unless its key is taken. */
+  async #evaluateUnmatched(
+    { operation, keys }: Batch,
+    isTaken: boolean,
+    changes: DocumentChange[],
+  ): Promise<ModifyAnswer> {
+    const call = this.#call;
+    const none = await operation.nothingFound();
+    const update = await operation.update();
+    if (operation.given.upsert !== true || update === undefined) return none;
+    const value = await this.#rowOf(1, await update.upsert(call.updateContext()));
+    this.#takeGrown(operation, 0, value);
+    const made = storedDocument(keys[0]!, value);
+    const id = idOf(made);
+    checkedIdKey(id);
+    if (isTaken) throw duplicateId(this.collection.name, id);
+    changes.push({ type: "put", key: keys[0]!, value, before: undefined });
+    const document =
+      call.request.returns === "after" ? await call.project(operation, made) : undefined;
+    return { upserted: [[0, id]], document };
+  }
+
+  /** @param bytes A document with its `_id`. */
+  #rowOf(version: number, bytes: Uint8Array): Soon<Uint8Array> {
+    const { rows, memory } = this.#call.documents;
+    return andThen(splitCheckedSoon(bytes, rows.budget), ({ id, rest }) =>
+      documentRow(version, id!, rest, memory),
+    );
+  }
+
+  /** @throws {KvsError} `MEMORY_LIMIT`. */
+  #takeGrown({ given }: WriteOperation, beforeBytes: number, after: Uint8Array): void {
+    const bytes = after.length - beforeBytes - (given.content?.length ?? 0);
+    this.#grownBytes += this.#call.documents.rows.sortSpace.decoding?.takeForGrowth(bytes) ?? 0;
+  }
+
+  #giveGrown(): void {
+    if (this.#grownBytes > 0) this.#call.documents.rows.sortSpace.decoding!.give(this.#grownBytes);
+    this.#grownBytes = 0;
+  }
+}
+
+function bytesOf(mutations: readonly Mutation[]): number {
+  let bytes = 0;
+  for (const each of mutations)
+    bytes += each.key.length + (each.type === "put" ? each.value.length : 0);
+  return bytes;
+}
