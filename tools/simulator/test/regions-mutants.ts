@@ -3,7 +3,7 @@ export const mutants = [
   {
     id: "server.replica-ignores-staleness",
     breaks: "a replica that is cut off answers bounded reads",
-    file: "packages/server/src/follow/follower-replica.ts",
+    file: "packages/server/src/follow/stream-reader-replica.ts",
     find: "this.#follower.stalenessMs <= maxStalenessMs",
     replace: "true",
     seeds: { regions: 5 },

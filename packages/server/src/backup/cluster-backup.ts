@@ -33,7 +33,7 @@ import {
 import { type DatabaseEngine, DeletionNames } from "@kvs/query/engine";
 import { type LogIndex, type Term } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
-import { historyIn } from "../follow/archive-source.ts";
+import { timelinesIn } from "../follow/archive-source.ts";
 import { RaftCommitStream, type StreamPosition } from "../follow/raft-commit-stream.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { readPosition, readWriters, updateWriters, writePosition } from "./backup-rows.ts";
@@ -285,7 +285,7 @@ class TermSource {
       after: (timestamp, bytes) => this.#stream.after(timestamp, bytes),
       release: (timestamp) => void this.#release(timestamp),
       history: () => Promise.resolve(timelines.history),
-      isSuccessorOf: (owner) => timelines.wasPromotedFrom(historyIn(owner)),
+      isSuccessorOf: (owner) => timelines.wasPromotedFrom(timelinesIn(owner)),
       describe: (batch) => names.describe(batch),
       skipToNewest: () => names.reload(),
       readState: () => this.#readState(),

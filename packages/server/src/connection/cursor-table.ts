@@ -6,7 +6,7 @@ import {
   type ItemWriter,
   protocolError,
 } from "@kvs/protocol";
-import { MESSAGE_BYTES, STEPS_AHEAD } from "../follow/feed-messages.ts";
+import { MESSAGE_BYTES, STEPS_AHEAD } from "../follow/stream-messages.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
 
 /**

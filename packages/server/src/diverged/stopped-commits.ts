@@ -26,9 +26,9 @@ import { DATA_GROUP, logKeys } from "../replication/data-log.ts";
 import { FENCE_KEY, fenceIn } from "../replication/fence.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { NodeFile } from "../replication/node-file.ts";
-import { historyOf } from "../replication/timelines.ts";
+import { timelinesOf } from "../replication/timelines.ts";
 import { type History, forkOf } from "../timelines/history.ts";
-import { readHistoryFile } from "../timelines/history-file.ts";
+import { readTimelinesFile } from "../timelines/timelines-file.ts";
 import { type PreparedStep, PreparedSteps } from "./prepared-steps.ts";
 
 const MEMORY_BYTES: number = 64 << 20;
@@ -121,8 +121,8 @@ export class StoppedCommits implements AsyncDisposable {
       if (file !== undefined) await stopped.#openLog(environment, file, options);
       stopped.#preparedTree = (await engineDependenciesOf(environment, store, path)).preparedTree!;
       await stopped.#readRows();
-      const historyNote = await readHistoryFile(environment, path);
-      stopped.history = historyOf({ historyNote }, stopped.#rows);
+      const timelinesNote = await readTimelinesFile(environment, path);
+      stopped.history = timelinesOf({ timelinesNote }, stopped.#rows);
     } catch (error) {
       await stopped.close().catch(() => undefined); // the first error is the one to report
       throw error;

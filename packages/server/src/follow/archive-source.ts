@@ -18,7 +18,7 @@ import {
   reachedIn,
   startsWith,
 } from "../timelines/history.ts";
-import { HISTORY } from "../timelines/history-schema.ts";
+import { TIMELINES } from "../timelines/timelines-schema.ts";
 import { type CommitSource, type SourceAnswer, type SourceHead } from "./commit-source.ts";
 
 /**
@@ -50,17 +50,17 @@ export function archiveSource(environment: Environment, options: TailOptions): C
 }
 
 /** Returns the timelines of the database that wrote a timeline record or a full backup of the target (rule 1). */
-export function historyIn(record: {
+export function timelinesIn(record: {
   readonly history?: unknown;
   readonly lineageId?: string | undefined;
 }): History {
   const { history, lineageId } = record;
-  const recorded = HISTORY.safeParse(history).data ?? [];
+  const recorded = TIMELINES.safeParse(history).data ?? [];
   return recorded.length > 0 || lineageId === undefined ? recorded : [{ id: lineageId, forkTs: 0 }];
 }
 
 function headOf(view: TailView): SourceHead {
-  return { history: historyIn(view), newestTs: view.newestTs };
+  return { history: timelinesIn(view), newestTs: view.newestTs };
 }
 
 async function commitsAfter(view: TailView, position: Position): Promise<SourceAnswer> {

@@ -44,7 +44,7 @@ export interface SourceHead {
   readonly history: History;
   /** The timestamp of the source's newest commit. */
   readonly newestTs: Timestamp;
-  /** Set only by a source that is itself a stream reader. See `HistoryNote.isAheadOfSource`. */
+  /** Set only by a source that is itself a stream reader. See `TimelinesNote.isAheadOfSource`. */
   readonly isAheadOfSource?: boolean | undefined;
 }
 
@@ -67,14 +67,14 @@ export interface CommitPage {
    */
   readonly afterTs: Timestamp;
   /** The receiver owns the bytes of the batches, and may keep them. */
-  readonly commits: readonly FedCommit[];
+  readonly commits: readonly StreamedCommit[];
   /** The data format that a store needs in order to apply these commits. */
   readonly format: number;
   /** The timestamp of the newest commit that the source knows of. */
   readonly newestTs: Timestamp;
 }
 
-export interface FedCommit extends StampedBatch {
+export interface StreamedCommit extends StampedBatch {
   /** Whether it is a long write of one client, which may be compressed on its way; see `isCompressibleCommand`. */
   readonly isCompressible?: boolean;
 }
@@ -84,7 +84,7 @@ export interface FedCommit extends StampedBatch {
  * dropped. `diverged` means that the log covers that time but has no commit with that timestamp.
  */
 export type CommitsAfter =
-  | { readonly type: "commits"; readonly commits: readonly FedCommit[] }
+  | { readonly type: "commits"; readonly commits: readonly StreamedCommit[] }
   | { readonly type: "gone" }
   | { readonly type: "diverged" };
 

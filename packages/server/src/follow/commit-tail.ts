@@ -1,6 +1,6 @@
 import { assert } from "@kvs/env";
 import { type Timestamp } from "@kvs/txn";
-import { type CommitsAfter, type FedCommit } from "./commit-source.ts";
+import { type CommitsAfter, type StreamedCommit } from "./commit-source.ts";
 
 /** The memory of a commit beside its batch: two objects and a slot. */
 const COMMIT_BYTES = 160;
@@ -13,7 +13,7 @@ const COMMIT_BYTES = 160;
 export class CommitTail {
   readonly #limitBytes: number;
   /** The slots before `#first` are empty, because their commits were dropped. */
-  #commits: (FedCommit | undefined)[] = [];
+  #commits: (StreamedCommit | undefined)[] = [];
   #first = 0;
   #bytes = 0;
   /** The timestamp of the commit that precedes the oldest one here. */
@@ -28,7 +28,7 @@ export class CommitTail {
     return this.#commits.at(-1)?.timestamp ?? this.#baseTs;
   }
 
-  add(commit: FedCommit): void {
+  add(commit: StreamedCommit): void {
     assert(commit.timestamp > this.lastTs, "a stream reader's timestamps only grow");
     this.#commits.push(commit);
     this.#bytes += sizeOf(commit);
@@ -56,10 +56,10 @@ export class CommitTail {
     if (beforeTs !== timestamp) return { type: "diverged" };
     for (let left = bytes; left > 0 && to < this.#commits.length; to++)
       left -= this.#commits[to]!.batch.length;
-    return { type: "commits", commits: this.#commits.slice(from, to) as FedCommit[] };
+    return { type: "commits", commits: this.#commits.slice(from, to) as StreamedCommit[] };
   }
 }
 
-function sizeOf({ batch }: FedCommit): number {
+function sizeOf({ batch }: StreamedCommit): number {
   return batch.length + COMMIT_BYTES;
 }

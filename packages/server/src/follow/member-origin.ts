@@ -13,9 +13,9 @@ import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { type Roster } from "../replication/roster.ts";
 import { type Timelines } from "../replication/timelines.ts";
 import { type History } from "../timelines/history.ts";
-import { type FedCommit } from "./commit-source.ts";
-import { type CommitReader, type FeedOrigin } from "./feed.ts";
-import { FeedHold, type FeedHoldDependencies } from "./feed-hold.ts";
+import { type StreamedCommit } from "./commit-source.ts";
+import { type CommitReader, type StreamOrigin } from "./commit-stream-server.ts";
+import { StreamHold, type StreamHoldDependencies } from "./stream-hold.ts";
 import { NodeSource } from "./node-source.ts";
 import { RaftCommitStream } from "./raft-commit-stream.ts";
 
@@ -28,7 +28,7 @@ const FOLLOWED_KEY = "followed";
 const MARK_PAUSE_MS = 30_000;
 
 /** Whether a node may follow. @param secret `undefined` if a certificate has proven the name. */
-export type FollowerCheck = (name: string, secret: string | undefined) => boolean;
+export type StreamReaderCheck = (name: string, secret: string | undefined) => boolean;
 
 export interface MemberOriginDependencies {
   /** The environment in which this node connects to other nodes. */
@@ -40,13 +40,13 @@ export interface MemberOriginDependencies {
   readonly replica: ReplicaAccess;
   readonly timelines: Timelines;
   readonly accounts: ReplicatedAccounts;
-  readonly hold: FeedHold;
-  readonly admitsFollower: FollowerCheck;
+  readonly hold: StreamHold;
+  readonly admitsFollower: StreamReaderCheck;
 }
 
 /** Makes the hold, which turns on as soon as the cluster is known to have stream readers. */
-export function openHold(deps: FeedHoldDependencies, rows: ClusterRows): FeedHold {
-  const hold = new FeedHold(deps);
+export function openHold(deps: StreamHoldDependencies, rows: ClusterRows): StreamHold {
+  const hold = new StreamHold(deps);
   const look = (): void => {
     if (rows.get(FOLLOWED_KEY) === true) hold.turnOn();
   };
@@ -60,7 +60,7 @@ export function openHold(deps: FeedHoldDependencies, rows: ClusterRows): FeedHol
  * steps need a write, such as beginning the first timeline or turning the change log on. A member that does not lead
  * asks the leader for those.
  */
-export class MemberOrigin implements FeedOrigin {
+export class MemberOrigin implements StreamOrigin {
   readonly #deps: MemberOriginDependencies;
   #leader: NodeSource | undefined;
   #markedMs = -Infinity;
@@ -92,7 +92,7 @@ export class MemberOrigin implements FeedOrigin {
       throw notLeader(roster.hint(node.leader));
     hold.turnOn();
     if (this.history.length === 0) {
-      await this.#beginHistory();
+      await this.#beginFirstTimeline();
       await replica.confirm();
     }
     const nowMs = environment.clock.monotonicMs();
@@ -156,8 +156,8 @@ export class MemberOrigin implements FeedOrigin {
    * Turns compression off for commits to the cluster's own database. It holds the secrets of accounts beside names that
    * users choose, and the compressed length could reveal a secret.
    */
-  #withPlainAccounts(commits: readonly FedCommit[]): readonly FedCommit[] {
-    const isSecret = ({ isCompressible, batch }: FedCommit): boolean =>
+  #withPlainAccounts(commits: readonly StreamedCommit[]): readonly StreamedCommit[] {
+    const isSecret = ({ isCompressible, batch }: StreamedCommit): boolean =>
       isCompressible === true && this.#deps.accounts.isOfCluster(batch);
     return commits.map((each) => (isSecret(each) ? { ...each, isCompressible: false } : each));
   }
@@ -177,7 +177,7 @@ export class MemberOrigin implements FeedOrigin {
     return this.#deps.replica.leadership.engine !== undefined;
   }
 
-  async #beginHistory(): Promise<void> {
+  async #beginFirstTimeline(): Promise<void> {
     const { engine } = this.#deps.replica.leadership;
     await (engine === undefined ? this.#askLeader().head() : this.#deps.timelines.begin(engine));
   }

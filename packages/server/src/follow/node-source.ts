@@ -34,14 +34,14 @@ import {
   unknownFormat,
 } from "./commit-source.ts";
 import {
-  type FeedHead,
+  type StreamHead,
   PageReader,
   STEPS_AHEAD,
   damaged,
   decodeChunk,
   decodeHead,
   encodePosition,
-} from "./feed-messages.ts";
+} from "./stream-messages.ts";
 import { NodeLink } from "./node-link.ts";
 
 /**
@@ -175,7 +175,7 @@ export class NodeSource implements CommitSource {
   async #follow(
     position: Uint8Array | undefined,
     signal: CancelSignal,
-  ): Promise<{ readonly head: FeedHead; readonly messages: AsyncIterable<Uint8Array> }> {
+  ): Promise<{ readonly head: StreamHead; readonly messages: AsyncIterable<Uint8Array> }> {
     const link = await this.#connect();
     throwIfCanceled(signal);
     // With this pause between pages, the source uses two thirds of the open steps during one round trip.

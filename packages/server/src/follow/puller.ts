@@ -51,7 +51,7 @@ import {
   type SourceCopy,
   type SourceHead,
 } from "./commit-source.ts";
-import { type FollowerStore } from "./follower-store.ts";
+import { type StreamReaderStore } from "./stream-reader-store.ts";
 
 /** The pause after a round without progress starts at `min`, and doubles up to `max`. */
 const PAUSE_MS = { min: 50, max: 2000 } as const;
@@ -69,7 +69,7 @@ const HEAD_MS = 1000;
  * - `diverged`: the data are not an ancestor of the source's data.
  * - `outdated`: the source's data have a format that this program does not know.
  */
-export type FollowerState =
+export type StreamReaderState =
   | "connecting"
   | "copying"
   | "following"
@@ -79,7 +79,7 @@ export type FollowerState =
 
 /** What the loop is doing. */
 export interface Progress {
-  readonly state: FollowerState;
+  readonly state: StreamReaderState;
   /** The source in use, or the one that `error` is from. */
   readonly source?: CommitSource | undefined;
   readonly error?: KvsError | undefined;
@@ -96,7 +96,7 @@ export interface CopyProgress {
 
 export interface PullerDependencies {
   readonly environment: Environment;
-  readonly data: FollowerStore;
+  readonly data: StreamReaderStore;
   /** Called after each page, copy and change of `progress`. */
   readonly changed: () => void;
 }
@@ -387,13 +387,13 @@ export class Puller {
   }
 }
 
-const EVENTS: Partial<Record<FollowerState, string>> = {
+const EVENTS: Partial<Record<StreamReaderState, string>> = {
   copying: "this node takes a copy of its source",
   following: "this node follows its source",
 };
 
 /** States that last until an administrator acts. */
-const NEEDS_HELP: ReadonlySet<FollowerState> = new Set(["diverged", "outdated"]);
+const NEEDS_HELP: ReadonlySet<StreamReaderState> = new Set(["diverged", "outdated"]);
 
 type Outcome = "gone" | "behind" | Progress;
 

@@ -12,7 +12,7 @@ import { type EntryBatch, type LogIndex, type RaftNode, countOf } from "@kvs/raf
 import { type WalGroupLog } from "@kvs/raft/wal";
 import { type Store, type Timestamp } from "@kvs/txn";
 import { decodeCommand } from "../replication/command.ts";
-import type { CommitsAfter, FedCommit } from "./commit-source.ts";
+import type { CommitsAfter, StreamedCommit } from "./commit-source.ts";
 
 /** This many entries are decoded in about a millisecond, whatever their length, because the batches are not copied. */
 const READ_ENTRIES = 2048;
@@ -120,7 +120,7 @@ export class RaftCommitStream {
 
 /** Goes through entries in their order, and collects the commits between two timestamps. */
 class Walk {
-  readonly commits: FedCommit[] = [];
+  readonly commits: StreamedCommit[] = [];
   /** `from` is the newest commit at or before `afterTs`, and `to` is the last commit that was collected. */
   from: StreamPosition | undefined;
   to: StreamPosition | undefined;

@@ -12,7 +12,7 @@ import { protocolError } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { PacedQuestions } from "../replication/paced-questions.ts";
 import { type CommitSource, type SourceHead } from "./commit-source.ts";
-import { type FollowerStore } from "./follower-store.ts";
+import { type StreamReaderStore } from "./stream-reader-store.ts";
 import { type Puller } from "./puller.ts";
 
 const CONTACT_MS = 1000;
@@ -32,7 +32,7 @@ const WATCH_NOTE_MS = 10_000;
 
 export interface SourceWatchDependencies {
   readonly environment: Environment;
-  readonly data: FollowerStore;
+  readonly data: StreamReaderStore;
   readonly puller: Puller;
   readonly sources: () => readonly CommitSource[];
   /** Waits until the store has this commit. Returns false after the timeout. */

@@ -16,9 +16,9 @@ import { NodeFile } from "../replication/node-file.ts";
 import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { type History, type Position } from "../timelines/history.ts";
 import { type CommitSource } from "./commit-source.ts";
-import { type FeedOrigin } from "./feed.ts";
-import { FollowerStore } from "./follower-store.ts";
-import { type CopyProgress, type FollowerState, Puller } from "./puller.ts";
+import { type StreamOrigin } from "./commit-stream-server.ts";
+import { StreamReaderStore } from "./stream-reader-store.ts";
+import { type CopyProgress, type StreamReaderState, Puller } from "./puller.ts";
 import { SourceWatch } from "./source-watch.ts";
 
 /**
@@ -42,7 +42,7 @@ export interface StreamFollowerOptions {
 }
 
 export interface FollowerStatus {
-  readonly state: FollowerState;
+  readonly state: StreamReaderState;
   /** The name of the source in use, or of the one that `error` is from. */
   readonly source: string | undefined;
   /** Of the newest commit here; 0 while there are no data. */
@@ -74,7 +74,7 @@ export class StreamFollower {
   readonly file: NodeFile;
   readonly watch: SourceWatch;
   readonly #environment: Environment;
-  readonly #data: FollowerStore;
+  readonly #data: StreamReaderStore;
   readonly #puller: Puller;
   readonly #onFailure: StreamFollowerOptions["onFailure"];
   readonly #listeners = new Set<() => void>();
@@ -86,7 +86,7 @@ export class StreamFollower {
 
   private constructor(
     environment: Environment,
-    data: FollowerStore,
+    data: StreamReaderStore,
     options: StreamFollowerOptions & { readonly file: NodeFile },
   ) {
     this.file = options.file;
@@ -114,7 +114,12 @@ export class StreamFollower {
     const { tailBytes, onFailure } = options;
     const file = options.file ?? (await NodeFile.open(environment, path));
     const ownOptions = { ...storeOptions, ...(onFailure && { onFailure }) };
-    const data = await FollowerStore.open({ environment, file, options: ownOptions, tailBytes });
+    const data = await StreamReaderStore.open({
+      environment,
+      file,
+      options: ownOptions,
+      tailBytes,
+    });
     try {
       await removeStandaloneNote(environment, path);
     } catch (error) {
@@ -159,7 +164,7 @@ export class StreamFollower {
     return this.#data.position;
   }
 
-  /** As `HistoryNote.isAheadOfSource`. */
+  /** As `TimelinesNote.isAheadOfSource`. */
   get isAheadOfSource(): boolean {
     return this.#data.isAheadOfSource;
   }
@@ -321,7 +326,7 @@ export class StreamFollower {
   }
 
   /** Returns this reader as the origin of a commit stream for other readers. */
-  origin(admits: FeedOrigin["admits"]): FeedOrigin {
+  origin(admits: StreamOrigin["admits"]): StreamOrigin {
     const [data, puller, watch] = [this.#data, this.#puller, this.watch];
     return {
       state: data.state,

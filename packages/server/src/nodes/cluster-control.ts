@@ -10,7 +10,7 @@ import {
 } from "@kvs/protocol";
 import { type StoreStats } from "@kvs/txn";
 import type { NodeBackupStatus } from "../backup/node-backup.ts";
-import type { Feed } from "../follow/feed.ts";
+import type { CommitStreamServer } from "../follow/commit-stream-server.ts";
 import type { FollowerStatus } from "../follow/stream-follower.ts";
 import { type AddNodeOptions } from "../replication/membership.ts";
 import { type SiteControl } from "../standby/site-control.ts";
@@ -49,7 +49,7 @@ export interface ClusterControl {
   /** Whether this node takes writes. Absent: whenever its role is `leader`. */
   readonly isLeading?: boolean;
   /** Serves followers. Absent: the node has none. */
-  readonly feed?: Pick<Feed, "head" | "follow">;
+  readonly feed?: Pick<CommitStreamServer, "head" | "follow">;
   /** Host and port of a read replica, which is not among the members. Absent on other nodes. */
   readonly replicaAddress?: string;
   /** Tells a read replica where one of its gateways listens, so that the other nodes can name it to drivers. */

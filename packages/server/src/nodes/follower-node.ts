@@ -11,9 +11,12 @@ import {
 } from "@kvs/protocol";
 import { type Store } from "@kvs/txn";
 import { type Accounts } from "../accounts/account-view.ts";
-import { Feed } from "../follow/feed.ts";
-import { FollowerReplica, type FollowerReplicaOptions } from "../follow/follower-replica.ts";
-import { type FollowerCheck } from "../follow/member-origin.ts";
+import { CommitStreamServer } from "../follow/commit-stream-server.ts";
+import {
+  StreamReaderReplica,
+  type StreamReaderReplicaOptions,
+} from "../follow/stream-reader-replica.ts";
+import { type StreamReaderCheck } from "../follow/member-origin.ts";
 import {
   type FollowerStatus,
   StreamFollower,
@@ -24,14 +27,14 @@ import { ReplicatedDatabase } from "../replication/replicated-database.ts";
 import { type SiteControl } from "../standby/site-control.ts";
 import { type ClusterControl, type StorageFigures } from "./cluster-control.ts";
 
-export interface FollowerNodeOptions extends StreamFollowerOptions, FollowerReplicaOptions {
+export interface FollowerNodeOptions extends StreamFollowerOptions, StreamReaderReplicaOptions {
   readonly name: string;
   /** What clients are told of the cluster. `own` has this node as a learner and the only member, and no leader. */
   readonly status?: ((own: ClusterStatus) => ClusterStatus) | undefined;
   /** As `ClusterControl.membersVersion`. */
   readonly membersVersion?: (() => number) | undefined;
   /** Which nodes may follow this one. It is asked before each page. Default: none; users and keys go by their rights. */
-  readonly admitsFollower?: FollowerCheck | undefined;
+  readonly admitsFollower?: StreamReaderCheck | undefined;
 }
 
 /**
@@ -45,13 +48,13 @@ export interface FollowerNodeOptions extends StreamFollowerOptions, FollowerRepl
  */
 export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisposable {
   readonly follower: StreamFollower;
-  readonly feed: Feed;
+  readonly feed: CommitStreamServer;
   readonly isLeading = false;
   /** Set by `SiteNode` on a node of a standby. */
   site: SiteControl | undefined;
   readonly #environment: Environment;
   readonly #options: FollowerNodeOptions;
-  readonly #replica: FollowerReplica;
+  readonly #replica: StreamReaderReplica;
   #address = "";
 
   private constructor(
@@ -62,10 +65,11 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
     this.follower = follower;
     this.#environment = environment;
     this.#options = options;
-    this.#replica = new FollowerReplica(follower, options);
+    this.#replica = new StreamReaderReplica(follower, options);
     follower.accounts.serveBy(this.#replica);
-    const admits: FollowerCheck = (name, secret) => options.admitsFollower?.(name, secret) === true;
-    this.feed = new Feed(environment, follower.origin(admits));
+    const admits: StreamReaderCheck = (name, secret) =>
+      options.admitsFollower?.(name, secret) === true;
+    this.feed = new CommitStreamServer(environment, follower.origin(admits));
   }
 
   /** @throws {KvsError} as `StreamFollower.open`. */

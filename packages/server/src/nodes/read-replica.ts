@@ -15,7 +15,7 @@ import {
 import { type Store, storePaths } from "@kvs/txn";
 import { type Accounts } from "../accounts/account-view.ts";
 import { serverError } from "../base/server-error.ts";
-import { type Feed } from "../follow/feed.ts";
+import { type CommitStreamServer } from "../follow/commit-stream-server.ts";
 import { NodeSource } from "../follow/node-source.ts";
 import { type FollowerStatus, type StreamFollowerOptions } from "../follow/stream-follower.ts";
 import { LeaderLink } from "../replicas/leader-link.ts";
@@ -158,7 +158,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     return this.#node.replica;
   }
 
-  get feed(): Feed {
+  get feed(): CommitStreamServer {
     return this.#node.feed;
   }
 

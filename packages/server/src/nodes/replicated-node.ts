@@ -49,9 +49,9 @@ import { type Accounts } from "../accounts/account-view.ts";
 import { readPosition } from "../backup/backup-rows.ts";
 import type { NodeBackup, NodeBackupStatus, StartBackup } from "../backup/node-backup.ts";
 import { type JoinGuard } from "../base/peer-listener.ts";
-import { Feed } from "../follow/feed.ts";
-import { type FeedHold } from "../follow/feed-hold.ts";
-import { type FollowerCheck, MemberOrigin, openHold } from "../follow/member-origin.ts";
+import { CommitStreamServer } from "../follow/commit-stream-server.ts";
+import { type StreamHold } from "../follow/stream-hold.ts";
+import { type StreamReaderCheck, MemberOrigin, openHold } from "../follow/member-origin.ts";
 import { listsReplica } from "../replicas/replica-list.ts";
 import { REPLICA_PATH } from "../replicas/replica-messages.ts";
 import { type ReplicaService, serveReplicas } from "../replicas/replica-service.ts";
@@ -170,7 +170,7 @@ interface NodeDependencies {
   readonly founding: Founding;
   readonly accounts: ReplicatedAccounts;
   readonly timelines: Timelines;
-  readonly hold: FeedHold;
+  readonly hold: StreamHold;
   readonly fence: Fence;
   readonly isWitness: boolean;
   readonly tls: NetworkTls | undefined;
@@ -187,7 +187,7 @@ interface NodeDependencies {
  * How it works: ARCHITECTURE.md; what it promises: docs/consistency.md.
  */
 export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDisposable {
-  readonly feed: Feed;
+  readonly feed: CommitStreamServer;
   readonly site: SiteControl | undefined;
   readonly #deps: NodeDependencies;
   readonly #origin: MemberOrigin;
@@ -197,9 +197,9 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   private constructor(deps: NodeDependencies, { site }: ReplicatedNodeOptions) {
     this.#deps = deps;
-    const admitsFollower: FollowerCheck = (name, secret) => this.admitsFollower(name, secret);
+    const admitsFollower: StreamReaderCheck = (name, secret) => this.admitsFollower(name, secret);
     this.#origin = new MemberOrigin({ ...deps, admitsFollower });
-    this.feed = new Feed(deps.environment, this.#origin);
+    this.feed = new CommitStreamServer(deps.environment, this.#origin);
     this.#replicas = serveReplicas(deps, () => ({
       ...deps.roster.status(deps.node),
       ...(deps.fence.isRaised && { isStandby: true }),
@@ -264,7 +264,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     return this.#deps.accounts.clusterRows;
   }
 
-  /** Which nodes may follow this one; see `FollowerCheck`. Users and keys go by their rights. */
+  /** Which nodes may follow this one; see `StreamReaderCheck`. Users and keys go by their rights. */
   admitsFollower(name: string, secret: string | undefined): boolean {
     return listsReplica(this.#replicas.list, name, secret);
   }
@@ -570,7 +570,7 @@ async function openParts(
   const raft = new MultiRaft(environment, { self, transport: gate, onRole, ...entries });
   opened.push(raft);
   let backup: NodeBackup | undefined;
-  let hold: FeedHold | undefined;
+  let hold: StreamHold | undefined;
   node = await raft.open({
     ...groupOptions(options, () => ({ backup, hold })),
     log: groupLog,
@@ -729,7 +729,7 @@ function entryLimits(
 /** What a node's options say about its group. */
 function groupOptions(
   { timing, location, raft, onFailure, store, backup: startBackup }: ReplicatedNodeOptions,
-  readers: () => { readonly backup: NodeBackup | undefined; readonly hold: FeedHold | undefined },
+  readers: () => { readonly backup: NodeBackup | undefined; readonly hold: StreamHold | undefined },
 ): Omit<GroupOptions, "log" | "machine" | "snapshots"> {
   return {
     group: DATA_GROUP,

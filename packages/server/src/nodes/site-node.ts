@@ -10,7 +10,7 @@ import { type OtherSite, OtherSiteClient, type OtherState } from "../standby/oth
 import { PrimarySite } from "../standby/primary-site.ts";
 import { type RoleDependencies, type SiteRole } from "../standby/site-role.ts";
 import { StandbySite, secretOf } from "../standby/standby-site.ts";
-import { writeHistoryFile } from "../timelines/history-file.ts";
+import { writeTimelinesFile } from "../timelines/timelines-file.ts";
 import { FIRST_EPOCH, asStandby } from "../timelines/site-record.ts";
 import { amongNodes } from "../tls/node-network.ts";
 import { FollowerNode } from "./follower-node.ts";
@@ -183,7 +183,7 @@ async function takeNextRole(environment: Environment, file: NodeFile, path: stri
   if (dropsStore === true) await removeTree(disk, file.pathOf(file.nextStateName()));
   else if (site.promotion !== undefined) {
     const { history } = site.promotion;
-    await writeHistoryFile(environment, file.statePath, { history, clusterId });
+    await writeTimelinesFile(environment, file.statePath, { history, clusterId });
   }
   await file.takeNextRole();
 }

@@ -15,13 +15,13 @@
 import { type NodeLocation } from "@kvs/protocol";
 
 /** A member that answers its leader and holds data. */
-export interface FeedingMember extends NodeLocation {
+export interface SourceMember extends NodeLocation {
   readonly name: string;
   readonly isLeader: boolean;
 }
 
 /** A replica that reports. */
-export interface FedReplica extends NodeLocation {
+export interface ReportingReplica extends NodeLocation {
   readonly name: string;
   /** Its source so far; "" if it has none. */
   readonly source: string;
@@ -33,8 +33,8 @@ export interface FedReplica extends NodeLocation {
 
 /** The source of each replica, by name. @param replicas In the order of their names. @param members At least one. */
 export function chooseSources(
-  replicas: readonly FedReplica[],
-  members: readonly FeedingMember[],
+  replicas: readonly ReportingReplica[],
+  members: readonly SourceMember[],
 ): Map<string, string> {
   const sources = new Map<string, string>();
   for (const region of new Set(replicas.map((each) => each.region))) {
@@ -53,15 +53,15 @@ export function chooseSources(
 
 /** Prefers the replica's zone, then a member that does not lead, then the member that serves the fewest replicas. */
 function nearSource(
-  replica: FedReplica,
-  near: readonly FeedingMember[],
+  replica: ReportingReplica,
+  near: readonly SourceMember[],
   chosen: ReadonlyMap<string, string>,
 ): string {
   const kept = keptOrNext(replica, near);
   if (kept !== undefined) return kept;
-  const loadOf = ({ name }: FeedingMember): number =>
+  const loadOf = ({ name }: SourceMember): number =>
     [...chosen.values()].filter((source) => source === name).length;
-  const isAway = ({ zone }: FeedingMember): number => Number(zone !== replica.zone);
+  const isAway = ({ zone }: SourceMember): number => Number(zone !== replica.zone);
   return near.toSorted(
     (a, b) =>
       isAway(a) - isAway(b) || Number(a.isLeader) - Number(b.isLeader) || loadOf(a) - loadOf(b),
@@ -69,15 +69,15 @@ function nearSource(
 }
 
 /** The leader has each commit first, and any other member may be a further trip away. */
-function remoteSource(relay: FedReplica, members: readonly FeedingMember[]): string {
+function remoteSource(relay: ReportingReplica, members: readonly SourceMember[]): string {
   const leader = members.find(({ isLeader }) => isLeader) ?? members[0]!;
   return keptOrNext(relay, members) ?? leader.name;
 }
 
 /** If the replica's source is one of these members: that one, or the next in turn if it does not work. */
 function keptOrNext(
-  { source, isStuck }: FedReplica,
-  members: readonly FeedingMember[],
+  { source, isStuck }: ReportingReplica,
+  members: readonly SourceMember[],
 ): string | undefined {
   const at = members.findIndex(({ name }) => name === source);
   return at === -1 ? undefined : members[(at + Number(isStuck)) % members.length]!.name;
@@ -88,18 +88,18 @@ function keptOrNext(
  * show which would do better. They take turns, beginning with the one after the relay.
  */
 function chooseRelay(
-  replicas: readonly FedReplica[],
-  members: readonly FeedingMember[],
-): FedReplica {
-  const isFedByReplica = ({ source }: FedReplica): boolean =>
+  replicas: readonly ReportingReplica[],
+  members: readonly SourceMember[],
+): ReportingReplica {
+  const readsFromReplica = ({ source }: ReportingReplica): boolean =>
     replicas.some(({ name }) => name === source);
-  const hasFollowers = ({ name }: FedReplica): boolean =>
+  const hasReaders = ({ name }: ReportingReplica): boolean =>
     replicas.some(({ source }) => source === name);
-  const isFedByMember = ({ source }: FedReplica): boolean =>
+  const readsFromMember = ({ source }: ReportingReplica): boolean =>
     members.some(({ name }) => name === source);
   const relay =
-    replicas.find((each) => hasFollowers(each) && !isFedByReplica(each)) ??
-    replicas.find(isFedByMember);
+    replicas.find((each) => hasReaders(each) && !readsFromReplica(each)) ??
+    replicas.find(readsFromMember);
   if (relay?.isStuck === false) return relay;
   const at = relay === undefined ? 0 : replicas.indexOf(relay) + 1;
   const inTurn = [...replicas.slice(at), ...replicas.slice(0, at)];

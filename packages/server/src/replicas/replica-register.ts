@@ -35,7 +35,7 @@ export interface ReplicaRegisterDependencies {
   readonly rows: ClusterRows;
   readonly history: () => History;
   /** Begins the cluster's first timeline, unless it has one. */
-  readonly beginHistory: () => Promise<void>;
+  readonly beginFirstTimeline: () => Promise<void>;
   /** The format of the cluster's data. */
   readonly format: () => number;
   /** The newest version of the data on this node. */
@@ -127,7 +127,7 @@ export class ReplicaRegister {
 
   /** @param token `undefined` for a replica that is listed. */
   async #admit(record: ReplicaRecord, token: string | undefined): Promise<void> {
-    const { environment, book, history, beginHistory } = this.#deps;
+    const { environment, book, history, beginFirstTimeline } = this.#deps;
     const { name, address, attempt } = record;
     const isShared = this.#deps.isSharedToken(token ?? "");
     if (history().length === 0) {
@@ -135,7 +135,7 @@ export class ReplicaRegister {
       // cluster begin a timeline.
       if (!token) throw tokenNeeded(name);
       if (!isShared) await book.change((change) => findToken(environment, change, token));
-      await beginHistory();
+      await beginFirstTimeline();
     }
     await book.change(async (change) => {
       const { members } = await change.members();

@@ -16,7 +16,7 @@ import { ReplicatedDatabase } from "../replication/replicated-database.ts";
 import { type Roster } from "../replication/roster.ts";
 import { type Timelines } from "../replication/timelines.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
-import { type FedReplica, type FeedingMember, chooseSources } from "./choose-sources.ts";
+import { type ReportingReplica, type SourceMember, chooseSources } from "./choose-sources.ts";
 import {
   type ReplicaEntry,
   type ReplicaList,
@@ -96,7 +96,7 @@ export function serveReplicas(parts: MemberParts, status: () => ClusterStatus): 
     isSharedToken: (token) => members.membership.isSharedToken(token),
     rows: accounts.clusterRows,
     history: () => timelines.history,
-    beginHistory: async () => {
+    beginFirstTimeline: async () => {
       replica.leadership.require();
       await timelines.begin(replica.engine);
     },
@@ -279,8 +279,8 @@ export class ReplicaService {
     const { replica, state, source, lagMs } = report;
     const atMs = this.#deps.environment.clock.monotonicMs();
     const before = this.#latest(replica);
-    const isFed = state === "following" || state === "draining";
-    const isWell = state === "copying" || (isFed && lagMs <= LAG_MS_MAX);
+    const isReading = state === "following" || state === "draining";
+    const isWell = state === "copying" || (isReading && lagMs <= LAG_MS_MAX);
     const isSameSource = source === assigned && source === before?.report.source;
     const wellMs = isSameSource && !isWell ? before.wellMs : atMs;
     this.#heard.set(keyOf(replica), { atMs, report, wellMs });
@@ -375,12 +375,12 @@ export class ReplicaService {
 
   /** The entries as they should be. An entry that stays as it is keeps its object. */
   #plan(entries: readonly ReplicaEntry[]): readonly ReplicaEntry[] {
-    const members = this.#feedingMembers();
+    const members = this.#sourceMembers();
     if (members.length === 0) return entries; // this node has stopped leading
     const kept = entries.filter((entry) => this.#isAlive(entry, EXPIRY_MS));
     const alive = kept.filter((entry) => this.#isAlive(entry));
     const sources = chooseSources(
-      alive.map((entry) => this.#asFed(entry)),
+      alive.map((entry) => this.#asReporting(entry)),
       members,
     );
     return kept.map((entry) => {
@@ -395,7 +395,7 @@ export class ReplicaService {
     });
   }
 
-  #feedingMembers(): FeedingMember[] {
+  #sourceMembers(): SourceMember[] {
     const { members, role } = this.#deps.status();
     if (role !== "leader") return [];
     const nowMs = this.#watch();
@@ -415,7 +415,7 @@ export class ReplicaService {
     return heard !== undefined && this.#watch() - heard.atMs < SILENT_MS ? heard : undefined;
   }
 
-  #asFed(entry: ReplicaEntry): FedReplica {
+  #asReporting(entry: ReplicaEntry): ReportingReplica {
     const heard = this.#latest(entry);
     if (heard === undefined) return { ...entry, isStuck: false, fitness: 0 };
     const { report, atMs, wellMs } = heard;

@@ -4,7 +4,7 @@ import { type FollowedKey } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
 import { type History, supersedes } from "../timelines/history.ts";
 import { type ClusterRows } from "./cluster-rows.ts";
-import { HISTORY_KEY } from "./timelines.ts";
+import { TIMELINES_KEY } from "./timelines.ts";
 
 /** The fence's row in the cluster's database. */
 export const FENCE_KEY = "fence";
@@ -92,7 +92,7 @@ export class Fence {
   /** Whether a batch may pass the raised fence: it writes the fence itself, or begins a timeline. */
   admits(batch: Uint8Array): boolean {
     const changes = this.#deps.keysIn(batch) ?? [];
-    return changes.some(([key]) => key === FENCE_KEY || key === HISTORY_KEY);
+    return changes.some(([key]) => key === FENCE_KEY || key === TIMELINES_KEY);
   }
 
   #update(): void {

@@ -2,11 +2,11 @@ import { type Environment, KvsError, assert, isKvsError, sleep } from "@kvs/env"
 import { Store, type StoreOptions, removeTree, restoreCopy, storePaths } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
 import {
-  HISTORY_FILE,
-  type HistoryNote,
-  readHistoryFile,
-  writeHistoryFile,
-} from "../timelines/history-file.ts";
+  TIMELINES_FILE,
+  type TimelinesNote,
+  readTimelinesFile,
+  writeTimelinesFile,
+} from "../timelines/timelines-file.ts";
 import { type NodeFile } from "./node-file.ts";
 import { SessionFile } from "./session-table.ts";
 
@@ -39,13 +39,13 @@ export interface StoreCopy {
 }
 
 interface ReplaceOptions {
-  readonly historyNote?: HistoryNote;
+  readonly timelinesNote?: TimelinesNote;
   readonly accepts?: (store: Store) => boolean;
 }
 
 interface OpenedStore {
   readonly store: Store;
-  readonly historyNote: HistoryNote | undefined;
+  readonly timelinesNote: TimelinesNote | undefined;
   readonly useCopy: (() => void) | undefined;
 }
 
@@ -56,13 +56,13 @@ interface OpenedStore {
 export class ReplicaState {
   readonly #deps: ReplicaStateDependencies;
   #store: Store;
-  #historyNote: HistoryNote | undefined;
+  #timelinesNote: TimelinesNote | undefined;
   #onReplaced: () => Promise<void> = () => Promise.resolve();
 
   private constructor(deps: ReplicaStateDependencies, opened: OpenedStore) {
     this.#deps = deps;
     this.#store = opened.store;
-    this.#historyNote = opened.historyNote;
+    this.#timelinesNote = opened.timelinesNote;
   }
 
   /** @throws {KvsError} `SERVER_LOST_DATA`; as `Store.open` and `NodeFile.otherStates`. */
@@ -99,14 +99,14 @@ export class ReplicaState {
   }
 
   /** The content of the store's file `history`, or `undefined` if there is no such file. */
-  get historyNote(): HistoryNote | undefined {
-    return this.#historyNote;
+  get timelinesNote(): TimelinesNote | undefined {
+    return this.#timelinesNote;
   }
 
   /** Durably replaces the store's file `history`. */
-  async noteHistory(note: HistoryNote): Promise<void> {
-    await writeHistoryFile(this.#deps.environment, this.path, note);
-    this.#historyNote = note;
+  async noteTimelines(note: TimelinesNote): Promise<void> {
+    await writeTimelinesFile(this.#deps.environment, this.path, note);
+    this.#timelinesNote = note;
   }
 
   /** @param tell Called when there is a new store, before anything is applied to it. */
@@ -128,7 +128,7 @@ export class ReplicaState {
    * one for index 110 that holds no more than that, installing it would take the store back. In both cases the store is
    * durable when this resolves.
    *
-   * @param options `historyNote` comes into effect together with the snapshot. `accepts` decides in place of the rule above.
+   * @param options `timelinesNote` comes into effect together with the snapshot. `accepts` decides in place of the rule above.
    * @throws {KvsError} `TXN_DAMAGED_COPY`, `KEY_UNAVAILABLE`; errors of the disk. The state is as it was.
    */
   async replace(snapshot: AsyncIterable<Uint8Array>, options: ReplaceOptions = {}): Promise<void> {
@@ -138,13 +138,13 @@ export class ReplicaState {
     // By default the new store keeps the old store's file `history`. A promoted cluster may have made the snapshot
     // before it committed the row with its new timeline. Without the file, this node could be the next leader, and
     // write on the old timeline.
-    const { historyNote = this.#historyNote } = options;
+    const { timelinesNote = this.#timelinesNote } = options;
     const name = file.nextStateName();
     await file.settle();
     // Remove what an earlier, failed attempt may have left.
     await removeStore(environment, file.pathOf(name));
     await restoreCopy(environment, snapshot, file.pathOf(name));
-    if (historyNote) await writeHistoryFile(environment, file.pathOf(name), historyNote);
+    if (timelinesNote) await writeTimelinesFile(environment, file.pathOf(name), timelinesNote);
     const { store, useCopy } = await openStore(this.#deps, file.pathOf(name)).catch(
       (error: unknown) => waitForKeys(environment, error),
     );
@@ -162,7 +162,7 @@ export class ReplicaState {
       await file.settle().catch(() => undefined);
       throw error;
     }
-    this.#historyNote = historyNote;
+    this.#timelinesNote = timelinesNote;
     useCopy?.();
     this.#store = store;
     await this.#onReplaced();
@@ -202,8 +202,8 @@ async function openStore(
   try {
     await file.raiseFormat(store.format);
     await store.raiseFormat(file.format);
-    const historyNote = await readHistoryFile(environment, path);
-    return { store, historyNote, useCopy: await copy?.load(store) };
+    const timelinesNote = await readTimelinesFile(environment, path);
+    return { store, timelinesNote, useCopy: await copy?.load(store) };
   } catch (error) {
     await store.close().catch(() => undefined); // the first error is the one to report
     throw error;
@@ -231,7 +231,7 @@ export async function removeStore({ disk }: Environment, path: string): Promise<
   if ((await disk.stat(path)) === undefined) return;
   const { lock, pages, log } = storePaths(path);
   await removeTree(disk, log);
-  const own = [HISTORY_FILE, ...[lock, pages].map((file) => file.slice(path.length + 1))];
+  const own = [TIMELINES_FILE, ...[lock, pages].map((file) => file.slice(path.length + 1))];
   for (const name of await disk.list(path)) {
     // Files that are only partly written have a suffix, such as a page file that was being restored.
     const isOwn = own.some((file) => name === file || name.startsWith(`${file}.`));

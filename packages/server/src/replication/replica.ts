@@ -7,7 +7,7 @@ import { type WriteAnswers } from "./repeat-write.ts";
 
 /**
  * What databases and accounts need from a node's copy of the data. `ReplicaAccess` implements it for a member of the
- * Raft group, and documents each method. `FollowerReplica` implements it for a stream reader, and refuses all writes.
+ * Raft group, and documents each method. `StreamReaderReplica` implements it for a stream reader, and refuses all writes.
  */
 export interface Replica {
   readonly engine: DatabaseEngine;

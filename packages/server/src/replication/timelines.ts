@@ -15,23 +15,23 @@ import { type NodeFile } from "./node-file.ts";
 import { type ReplicaState } from "./replica-state.ts";
 
 /** The key of the row in the cluster's database that lists the timelines. */
-export const HISTORY_KEY = "history";
+export const TIMELINES_KEY = "history";
 
 /**
  * Returns the timelines of a node's data. The row counts once it begins with all timelines of the file. Until then the
  * file counts.
  */
-export function historyOf(
-  { historyNote }: Pick<ReplicaState, "historyNote">,
+export function timelinesOf(
+  { timelinesNote }: Pick<ReplicaState, "timelinesNote">,
   rows: Pick<ClusterRows, "get">,
 ): History {
   const row = rowOf(rows);
-  const noted = historyNote?.history ?? [];
+  const noted = timelinesNote?.history ?? [];
   return startsWith(row, noted) ? row : noted;
 }
 
 function rowOf(rows: Pick<ClusterRows, "get">): History {
-  return (rows.get(HISTORY_KEY) as History | undefined) ?? [];
+  return (rows.get(TIMELINES_KEY) as History | undefined) ?? [];
 }
 
 export interface TimelinesDependencies {
@@ -58,7 +58,7 @@ export class Timelines {
   }
 
   get history(): History {
-    return historyOf(this.#deps.state, this.#deps.rows);
+    return timelinesOf(this.#deps.state, this.#deps.rows);
   }
 
   /**
@@ -82,16 +82,17 @@ export class Timelines {
     const { clusterId } = file.identity!;
     // A snapshot from before the first commit of a promoted cluster lacks its timeline.
     const promoted = file.site?.promotion?.history ?? [];
-    if (promoted.length > history.length) await state.noteHistory({ history: promoted, clusterId });
+    if (promoted.length > history.length)
+      await state.noteTimelines({ history: promoted, clusterId });
     if (!file.isSeceded || history.length === 0) return;
     const begin = (earlier: History, timestamp: Timestamp): History =>
       beginTimeline({ history: earlier, timestamp }, drawTimelineId(environment.random));
     await takeProgramFork(environment, state.path, async (programTs) => {
-      if (state.historyNote?.clusterId === clusterId) return;
+      if (state.timelinesNote?.clusterId === clusterId) return;
       // If a program has opened the data directly, its writes get a timeline of their own. They are not in the Raft
       // log, and a commit stream assumes that the log begins at the last fork.
       const earlier = programTs === undefined ? history : begin(history, programTs);
-      await state.noteHistory({ history: begin(earlier, state.store.publishedTs), clusterId });
+      await state.noteTimelines({ history: begin(earlier, state.store.publishedTs), clusterId });
     });
   }
 
@@ -100,7 +101,7 @@ export class Timelines {
     const { history } = this;
     if (startsWith(rowOf(this.#deps.rows), history)) return;
     try {
-      await engine.database(CLUSTER_DATABASE).kv.put(HISTORY_KEY, history);
+      await engine.database(CLUSTER_DATABASE).kv.put(TIMELINES_KEY, history);
     } catch (error) {
       throw isKvsError(error) && error.outcome === "unknown" ? notLeader(undefined) : error;
     }
@@ -132,7 +133,7 @@ export class Timelines {
       await engine.database(CLUSTER_DATABASE).transaction(
         async (tx) => {
           // An earlier attempt whose outcome was unknown may have written one.
-          if (!(await tx.getForUpdate(HISTORY_KEY))) await tx.put(HISTORY_KEY, [first]);
+          if (!(await tx.getForUpdate(TIMELINES_KEY))) await tx.put(TIMELINES_KEY, [first]);
         },
         { attempts: 1 },
       );

@@ -20,7 +20,7 @@ import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { type NodeFile } from "../replication/node-file.ts";
 import { type ReplicaAccess } from "../replication/replica-access.ts";
 import { type Roster } from "../replication/roster.ts";
-import { HISTORY_KEY, type Timelines } from "../replication/timelines.ts";
+import { TIMELINES_KEY, type Timelines } from "../replication/timelines.ts";
 import {
   type History,
   beginTimeline,
@@ -313,7 +313,7 @@ export class PrimarySite implements SiteRole {
     await engine.database(CLUSTER_DATABASE).transaction(
       async (tx) => {
         await tx.delete(FENCE_KEY);
-        await tx.put(HISTORY_KEY, history);
+        await tx.put(TIMELINES_KEY, history);
       },
       { attempts: 1 },
     );

@@ -283,7 +283,7 @@ function propose(
   return {
     clusterId: drawClusterId(environment),
     history: supersede(
-      { ...newest, history: longestHistory(newest, known) },
+      { ...newest, history: longestTimelines(newest, known) },
       drawTimelineId(environment.random),
       rivals.filter((id) => id !== undefined),
     ),
@@ -324,7 +324,7 @@ function givesWay({ position, role }: PeerState, other: PeerState): boolean {
  * Returns the longest known list of timelines that continues the fork. The primary may have begun timelines after the
  * fork, of which only some nodes have heard.
  */
-function longestHistory(fork: Position, known: readonly History[]): History {
+function longestTimelines(fork: Position, known: readonly History[]): History {
   const later = known.filter((each) => startsWith(each, fork.history) && isAncestor(fork, each));
   return [fork.history, ...later].toSorted((a, b) => b.length - a.length)[0]!;
 }

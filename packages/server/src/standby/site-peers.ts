@@ -13,7 +13,7 @@ import * as z from "zod/mini";
 import { originIn } from "../base/web-origins.ts";
 import { type CopyProgress } from "../follow/puller.ts";
 import { type Position } from "../timelines/history.ts";
-import { HISTORY } from "../timelines/history-schema.ts";
+import { TIMELINES } from "../timelines/timelines-schema.ts";
 import { type NextRole, type Promotion } from "../timelines/site-record.ts";
 import { COUNT, NEXT_ROLE, PROMOTION } from "../timelines/site-schemas.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
@@ -32,7 +32,7 @@ export interface PeerState {
   readonly isActive?: boolean | undefined;
   /** Of a standby. */
   readonly position?: Position | undefined;
-  /** Of a standby: as `HistoryNote.isAheadOfSource`. */
+  /** Of a standby: as `TimelinesNote.isAheadOfSource`. */
   readonly isAheadOfSource?: boolean | undefined;
   /** Of a standby: as `Puller.divergedTimeline`. */
   readonly divergedTimeline?: string | undefined;
@@ -72,7 +72,7 @@ const STATE = {
   diskId: z.optional(z.string()),
   role: NEXT_ROLE,
   isActive: z.optional(z.boolean()),
-  position: z.optional(z.object({ history: HISTORY, timestamp: COUNT })),
+  position: z.optional(z.object({ history: TIMELINES, timestamp: COUNT })),
   isAheadOfSource: z.optional(z.boolean()),
   divergedTimeline: z.optional(z.string()),
   feed: z.optional(z.enum(["ready", "soon", "none"])),

@@ -4,7 +4,7 @@
  */
 
 import * as z from "zod/mini";
-import { HISTORY } from "./history-schema.ts";
+import { TIMELINES } from "./timelines-schema.ts";
 import { type NextRole, type Promotion, type SiteRecord } from "./site-record.ts";
 
 export const COUNT: z.ZodMiniType<number> = z.int().check(z.nonnegative());
@@ -14,7 +14,7 @@ const DISKS = z.array(z.object({ id: COUNT, diskId: z.string() }));
 
 export const PROMOTION: z.ZodMiniType<Promotion> = z.object({
   clusterId: COUNT,
-  history: HISTORY,
+  history: TIMELINES,
   forkTs: COUNT,
   isPlanned: z.boolean(),
   isAheadOfSource: z.optional(z.boolean()),
@@ -31,7 +31,7 @@ export const SITE_RECORD: z.ZodMiniType<SiteRecord> = z.object({
       promised: COUNT,
       accepted: z.optional(z.object({ ballot: COUNT, promotion: PROMOTION })),
       canceledTs: COUNT,
-      primaryHistory: z.optional(HISTORY),
+      primaryHistory: z.optional(TIMELINES),
       ...DISCARD,
     }),
   ),

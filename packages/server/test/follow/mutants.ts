@@ -6,7 +6,7 @@ export const mutants = [
   {
     id: "server.follow-no-hold",
     breaks: "the log is truncated under a follower that has a short break",
-    file: `${FOLLOW}/feed-hold.ts`,
+    file: `${FOLLOW}/stream-hold.ts`,
     find: "return sorted.find((index) => this.#fits(index)) ?? Infinity;",
     replace: "return Infinity;",
     tests: { [PULLER]: "needs no copy after" },
@@ -14,7 +14,7 @@ export const mutants = [
   {
     id: "server.follow-unbounded-hold",
     breaks: "a slow follower fills its source's disk",
-    file: `${FOLLOW}/feed-hold.ts`,
+    file: `${FOLLOW}/stream-hold.ts`,
     find: "sorted.find((index) => this.#fits(index))",
     replace: "sorted[0]",
     tests: { [PULLER]: "keeps no more log than the limit" },
@@ -30,7 +30,7 @@ export const mutants = [
   {
     id: "server.follow-no-checksum",
     breaks: "a follower applies a damaged batch",
-    file: `${FOLLOW}/feed-messages.ts`,
+    file: `${FOLLOW}/stream-messages.ts`,
     find: 'throw damaged("a checksum is wrong");',
     replace: "void 0;",
     tests: { [PULLER]: "over a link that damages and loses frames" },
@@ -38,9 +38,12 @@ export const mutants = [
   {
     id: "server.follow-admitted-once",
     breaks: "a node that is no longer admitted keeps its stream",
-    file: `${FOLLOW}/feed.ts`,
+    file: `${FOLLOW}/commit-stream-server.ts`,
     find: "await messages.next();\n        this.#admit(request, principal);",
     replace: "await messages.next();",
-    tests: { "packages/server/test/follow/feed.test.ts": "for as long as the node is admitted" },
+    tests: {
+      "packages/server/test/follow/commit-stream-server.test.ts":
+        "for as long as the node is admitted",
+    },
   },
 ];

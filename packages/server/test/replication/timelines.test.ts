@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { HISTORY_KEY } from "../../src/replication/timelines.ts";
+import { TIMELINES_KEY } from "../../src/replication/timelines.ts";
 import { type History } from "../../src/timelines/history.ts";
-import { writeHistoryFile } from "../../src/timelines/history-file.ts";
+import { writeTimelinesFile } from "../../src/timelines/timelines-file.ts";
 import { type ClusterWorld, withNodes } from "./cluster-world.ts";
 
 const NOTED: History = [{ id: "a", forkTs: 0 }];
@@ -12,7 +12,7 @@ async function note(world: ClusterWorld, name: string): Promise<void> {
   world.crash(name);
   let isWritten = false;
   world.simulation.host(name).restart(async (environment) => {
-    await writeHistoryFile(environment, "data", { history: NOTED, clusterId });
+    await writeTimelinesFile(environment, "data", { history: NOTED, clusterId });
     isWritten = true;
   });
   await world.until(() => isWritten);
@@ -28,7 +28,7 @@ describe("the history of a cluster", () => {
 
       await note(world, "n1");
 
-      expect(world.node("n1").clusterRows.get(HISTORY_KEY)).toEqual(NOTED);
+      expect(world.node("n1").clusterRows.get(TIMELINES_KEY)).toEqual(NOTED);
     });
   });
 
@@ -51,7 +51,7 @@ describe("the history of a cluster", () => {
       await world.restart(other);
 
       expect(world.node(other).history).toEqual(NOTED);
-      expect(world.node(other).clusterRows.get(HISTORY_KEY)).toBeUndefined();
+      expect(world.node(other).clusterRows.get(TIMELINES_KEY)).toBeUndefined();
     });
   });
 
@@ -71,7 +71,7 @@ describe("the history of a cluster", () => {
 
       const history = [...NOTED, { id: expect.stringMatching(/^[0-9a-f]{32}$/), forkTs }];
       expect(world.node("n1").history).toEqual(history);
-      expect(world.node("n1").clusterRows.get(HISTORY_KEY)).toEqual(history);
+      expect(world.node("n1").clusterRows.get(TIMELINES_KEY)).toEqual(history);
     });
   });
 });

@@ -33,7 +33,7 @@ const RECORDS_MAX = 1_000_000;
 /** Enough marks for an hour. A reader that is further behind searches from the beginning of the log. */
 const MARKS_MAX = 3600;
 
-export interface FeedHoldDependencies {
+export interface StreamHoldDependencies {
   readonly environment: Environment;
   readonly node: RaftNode;
   readonly log: WalLogStore;
@@ -49,8 +49,8 @@ export interface Pin {
   untilMs: number;
 }
 
-export class FeedHold {
-  readonly #deps: FeedHoldDependencies;
+export class StreamHold {
+  readonly #deps: StreamHoldDependencies;
   /**
    * The positions of the log at earlier checks, one for each check that found new entries. A mark pins the log until
    * `KEPT_MS` after the next mark was made.
@@ -62,7 +62,7 @@ export class FeedHold {
   #state: "off" | "on" | "closed" = "off";
 
   /** The hold must be made before the node applies any entry. */
-  constructor(deps: FeedHoldDependencies) {
+  constructor(deps: StreamHoldDependencies) {
     this.#deps = deps;
     // The store has applied every entry that was truncated. So every later commit lies after the log's base, and this
     // pair is a valid position even if the log holds no commit.

@@ -11,11 +11,11 @@ import { replaceFile } from "@kvs/txn";
 import * as z from "zod/mini";
 import { serverError } from "../base/server-error.ts";
 import { type History } from "./history.ts";
-import { HISTORY } from "./history-schema.ts";
+import { TIMELINES } from "./timelines-schema.ts";
 
-export const HISTORY_FILE = "history";
+export const TIMELINES_FILE = "history";
 
-export interface HistoryNote {
+export interface TimelinesNote {
   readonly history: History;
   /**
    * The cluster that began the last timeline. With it, that cluster does not begin another after a restart. Stream
@@ -31,27 +31,27 @@ export interface HistoryNote {
 }
 
 const NOTE = z.object({
-  history: HISTORY,
+  history: TIMELINES,
   clusterId: z.optional(z.number()),
   isAheadOfSource: z.optional(z.boolean()),
 });
 
 /** Replaces the file in a store's directory. The file is durable when this resolves. */
-export function writeHistoryFile(
+export function writeTimelinesFile(
   environment: Environment,
   directory: string,
-  note: HistoryNote,
+  note: TimelinesNote,
 ): Promise<void> {
   const bytes = encodeUtf8(lineOf(JSON.stringify(note)));
-  return replaceFile(environment, directory, `${directory}/${HISTORY_FILE}`, bytes);
+  return replaceFile(environment, directory, `${directory}/${TIMELINES_FILE}`, bytes);
 }
 
 /** @throws {KvsError} `SERVER_DAMAGED_NODE`; errors of the disk. */
-export async function readHistoryFile(
+export async function readTimelinesFile(
   { disk }: Environment,
   directory: string,
-): Promise<HistoryNote | undefined> {
-  const path = `${directory}/${HISTORY_FILE}`;
+): Promise<TimelinesNote | undefined> {
+  const path = `${directory}/${TIMELINES_FILE}`;
   const stat = await disk.stat(path);
   if (stat === undefined) return undefined;
   // A process may have been killed between replacing the file and syncing the directory.

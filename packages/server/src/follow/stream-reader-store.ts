@@ -16,23 +16,23 @@ import { type NodeFile } from "../replication/node-file.ts";
 import { openReader } from "../replication/replica-access.ts";
 import { ReplicaState, removeStore } from "../replication/replica-state.ts";
 import { ReplicatedAccounts } from "../replication/replicated-accounts.ts";
-import { historyOf } from "../replication/timelines.ts";
+import { timelinesOf } from "../replication/timelines.ts";
 import { type History, type Position, continues } from "../timelines/history.ts";
-import { type HistoryNote } from "../timelines/history-file.ts";
+import { type TimelinesNote } from "../timelines/timelines-file.ts";
 import {
   type CommitPage,
-  type FedCommit,
+  type StreamedCommit,
   type SourceCopy,
   unknownFormat,
 } from "./commit-source.ts";
 import { CommitTail } from "./commit-tail.ts";
-import { damaged } from "./feed-messages.ts";
+import { damaged } from "./stream-messages.ts";
 
 /** How long a batch waits for a full disk, or for memory, before it is tried again. */
 const RETRY_MS = 100;
 const TAIL_BYTES_DEFAULT: number = 32 << 20;
 
-export interface FollowerStoreDependencies {
+export interface StreamReaderStoreDependencies {
   readonly environment: Environment;
   readonly file: NodeFile;
   readonly options: Omit<StoreOptions, "path" | "isReplicated">;
@@ -55,16 +55,16 @@ export interface ApplyOptions {
  * 2. The file `history` names a timeline before the store has any commit of that timeline.
  * 3. The accounts are never older than the data.
  */
-export class FollowerStore {
+export class StreamReaderStore {
   readonly state: ReplicaState;
   readonly accounts: ReplicatedAccounts;
   engine: DatabaseEngine;
   tail: CommitTail;
-  readonly #deps: FollowerStoreDependencies;
+  readonly #deps: StreamReaderStoreDependencies;
 
   private constructor(
-    deps: FollowerStoreDependencies,
-    { state, accounts, engine }: Pick<FollowerStore, "state" | "accounts" | "engine">,
+    deps: StreamReaderStoreDependencies,
+    { state, accounts, engine }: Pick<StreamReaderStore, "state" | "accounts" | "engine">,
   ) {
     this.#deps = deps;
     this.state = state;
@@ -83,13 +83,13 @@ export class FollowerStore {
   }
 
   /** @throws {KvsError} as `ReplicaState.open`. */
-  static async open(deps: FollowerStoreDependencies): Promise<FollowerStore> {
+  static async open(deps: StreamReaderStoreDependencies): Promise<StreamReaderStore> {
     const { environment } = deps;
     const holder = { nodeId: 0, isInvited: true, isWitness: false };
     const accounts = new ReplicatedAccounts(environment, holder);
     const state = await ReplicaState.open({ ...deps, copy: accounts });
     try {
-      return new FollowerStore(deps, {
+      return new StreamReaderStore(deps, {
         state,
         accounts,
         engine: await openReader({ environment, state }),
@@ -106,17 +106,17 @@ export class FollowerStore {
   }
 
   get position(): Position {
-    return { history: historyOf(this.state, this.accounts.clusterRows), timestamp: this.version };
+    return { history: timelinesOf(this.state, this.accounts.clusterRows), timestamp: this.version };
   }
 
-  /** As `HistoryNote.isAheadOfSource`. */
+  /** As `TimelinesNote.isAheadOfSource`. */
   get isAheadOfSource(): boolean {
-    return this.state.historyNote?.isAheadOfSource === true;
+    return this.state.timelinesNote?.isAheadOfSource === true;
   }
 
   async noteAheadOfSource(): Promise<void> {
     if (this.isAheadOfSource) return;
-    await this.state.noteHistory({ history: this.position.history, isAheadOfSource: true });
+    await this.state.noteTimelines({ history: this.position.history, isAheadOfSource: true });
   }
 
   /**
@@ -129,7 +129,7 @@ export class FollowerStore {
     assert(continues(this.position, history), "a store adopts only timelines that continue it");
     const isKnown = history.at(-1)?.id === this.position.history.at(-1)?.id;
     if (!isKnown || this.isAheadOfSource !== isAheadOfSource)
-      await this.state.noteHistory(noteOf({ history, isAheadOfSource }));
+      await this.state.noteTimelines(noteOf({ history, isAheadOfSource }));
   }
 
   /** @throws {KvsError} `CLUSTER_VERSION`, `PROTOCOL_MALFORMED`; as `ReplicatedWrites.apply`; the reason of the signal. */
@@ -167,7 +167,7 @@ export class FollowerStore {
     const before = this.state.store;
     try {
       await this.state.replace(copy.chunks, {
-        historyNote: noteOf(copy),
+        timelinesNote: noteOf(copy),
         accepts: (store) => accepts(store.publishedTs),
       });
     } catch (error) {
@@ -186,7 +186,7 @@ export class FollowerStore {
     await this.state.close();
   }
 
-  async #applyOne(commit: FedCommit, { signal, onWait }: ApplyOptions): Promise<void> {
+  async #applyOne(commit: StreamedCommit, { signal, onWait }: ApplyOptions): Promise<void> {
     this.accounts.follow(commit.batch);
     for (;;) {
       try {
@@ -207,12 +207,16 @@ export class FollowerStore {
   }
 }
 
-function noteOf({ history, isAheadOfSource }: HistoryNote): HistoryNote {
+function noteOf({ history, isAheadOfSource }: TimelinesNote): TimelinesNote {
   return isAheadOfSource === true ? { history, isAheadOfSource } : { history };
 }
 
 /** Checks that a page continues the store and is in order, and returns its commits up to `untilTs`. */
-function commitsOf(page: CommitPage, version: Timestamp, untilTs: Timestamp): readonly FedCommit[] {
+function commitsOf(
+  page: CommitPage,
+  version: Timestamp,
+  untilTs: Timestamp,
+): readonly StreamedCommit[] {
   if (page.afterTs !== version) throw damaged("a page does not continue the one before it");
   let lastTs = version;
   for (const { timestamp } of page.commits) {

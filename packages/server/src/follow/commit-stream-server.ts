@@ -38,13 +38,13 @@ import { type ReplicaState } from "../replication/replica-state.ts";
 import { type History, type Position, isAncestor } from "../timelines/history.ts";
 import { type CommitsAfter } from "./commit-source.ts";
 import {
-  type FeedHead,
+  type StreamHead,
   MESSAGE_BYTES,
   PageWriter,
   decodePosition,
   encodeChunk,
   encodeHead,
-} from "./feed-messages.ts";
+} from "./stream-messages.ts";
 
 /**
  * An idle stream sends an empty page at this interval. That checks the reader's rights again, and answers its steps
@@ -64,14 +64,14 @@ const PAUSE_MS_MAX = 100;
 const COPY_LOG_BYTES: number = 1 << 30;
 
 /** The node whose commits are streamed: a member of the Raft group, or a node that is itself a stream reader. */
-export interface FeedOrigin {
+export interface StreamOrigin {
   readonly state: Pick<ReplicaState, "store" | "path">;
   readonly history: History;
   /** The timestamp of the newest commit that `openReader` can deliver, or 0 while the node has no data. */
   readonly newestTs: Timestamp;
   /** True while the node is receiving commits. A reader that is ahead of the node may then wait for it. */
   readonly isAdvancing: boolean;
-  /** Set only on a stream reader. See `HistoryNote.isAheadOfSource`. */
+  /** Set only on a stream reader. See `TimelinesNote.isAheadOfSource`. */
   readonly isAheadOfSource?: boolean;
   /** Is called before each request. Afterwards the node has at least one timeline, unless it has no data. */
   prepare(): Promise<void>;
@@ -93,13 +93,13 @@ export type CommitReader = (
 
 type Messages = AsyncGenerator<FeedMessage, void, undefined>;
 
-export class Feed {
+export class CommitStreamServer {
   readonly #environment: Environment;
-  readonly #origin: FeedOrigin;
+  readonly #origin: StreamOrigin;
   readonly #streams = new Set<CancelSource>();
   #isClosed = false;
 
-  constructor(environment: Environment, origin: FeedOrigin) {
+  constructor(environment: Environment, origin: StreamOrigin) {
     this.#environment = environment;
     this.#origin = origin;
   }
@@ -155,7 +155,7 @@ export class Feed {
     throw protocolError("FORBIDDEN", message);
   }
 
-  #head(type: FeedHead["type"]): FeedHead {
+  #head(type: StreamHead["type"]): StreamHead {
     const { history, newestTs, state, isAheadOfSource } = this.#origin;
     const head = { type, history, newestTs, format: state.store.format };
     return isAheadOfSource === true ? { ...head, isAheadOfSource } : head;

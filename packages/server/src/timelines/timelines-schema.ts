@@ -2,7 +2,7 @@ import * as z from "zod/mini";
 import { type History } from "./history.ts";
 
 /** Checks a list of timelines. It has its own file so that the public type declarations do not depend on zod. */
-export const HISTORY: z.ZodMiniType<History> = z.array(
+export const TIMELINES: z.ZodMiniType<History> = z.array(
   z.object({
     id: z.string(),
     forkTs: z.int().check(z.nonnegative()),

@@ -20,7 +20,7 @@ import { toClientError } from "../replication/replication-error.ts";
 import { CATCH_UP_MS } from "./source-watch.ts";
 import { type StreamFollower } from "./stream-follower.ts";
 
-export interface FollowerReplicaOptions {
+export interface StreamReaderReplicaOptions {
   /**
    * The consistency of a read that names none. Default: `linearizable`.
    * - `linearizable`: the node asks the primary, through its sources, which commit it must have applied.
@@ -34,14 +34,14 @@ export interface FollowerReplicaOptions {
 const LOCAL: Freshness = { maxStalenessMs: Infinity, minVersion: 0 };
 
 /** Gives databases access to a stream reader's data. Writes and transactions get `NOT_LEADER`. */
-export class FollowerReplica implements Replica, LocalReplica {
+export class StreamReaderReplica implements Replica, LocalReplica {
   readonly isBehindAnswers = false;
   readonly leadership: Replica["leadership"];
   readonly #follower: StreamFollower;
   readonly #default: Freshness | undefined;
   readonly #leader: () => LeaderHint | undefined;
 
-  constructor(follower: StreamFollower, { defaultReads, leader }: FollowerReplicaOptions) {
+  constructor(follower: StreamFollower, { defaultReads, leader }: StreamReaderReplicaOptions) {
     this.#follower = follower;
     this.#default = defaultReads === "local" ? LOCAL : undefined;
     this.#leader = leader ?? (() => undefined);
@@ -153,7 +153,7 @@ export class FollowerReplica implements Replica, LocalReplica {
   executorOf(local: () => DatabaseExecutor, turns?: TurnBudget): DatabaseExecutor {
     const { watch } = this.#follower;
     const inner = new ReplicatedExecutor(this, local, turns);
-    const strictReplica = new FollowerReplica(this.#follower, { leader: this.#leader });
+    const strictReplica = new StreamReaderReplica(this.#follower, { leader: this.#leader });
     const strict = new ReplicatedExecutor(strictReplica, local, turns);
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       const { type } = request;

@@ -17,8 +17,8 @@ import { type FeedMessage, protocolError } from "@kvs/protocol";
 import { BATCH_BYTES_MAX, type StampedBatch, type Timestamp } from "@kvs/txn";
 import * as z from "zod/mini";
 import { type Position } from "../timelines/history.ts";
-import { HISTORY } from "../timelines/history-schema.ts";
-import { type CommitPage, type FedCommit, type SourceHead } from "./commit-source.ts";
+import { TIMELINES } from "../timelines/timelines-schema.ts";
+import { type CommitPage, type StreamedCommit, type SourceHead } from "./commit-source.ts";
 
 /**
  * A page or a chunk ends once it has this length. Together with `STEPS_AHEAD`, this bounds the bytes in flight to a
@@ -34,7 +34,7 @@ export const STEPS_AHEAD = 64;
 const KIND = { position: 1, head: 2, chunk: 3, page: 4 } as const;
 const CHECKSUM_BYTES = 4;
 
-export interface FeedHead extends SourceHead {
+export interface StreamHead extends SourceHead {
   /**
    * Pages follow after `commits`, and chunks after `copy`. Nothing follows a refusal, or the answer to a request for
    * the head.
@@ -47,10 +47,10 @@ export interface FeedHead extends SourceHead {
 }
 
 const count = z.int().check(z.nonnegative());
-const POSITION = z.object({ history: HISTORY, timestamp: count });
+const POSITION = z.object({ history: TIMELINES, timestamp: count });
 const HEAD = z.object({
   type: z.enum(["commits", "copy", "gone", "behind", "diverged", "head"]),
-  history: HISTORY,
+  history: TIMELINES,
   newestTs: count,
   format: count,
   totalBytes: z.optional(count),
@@ -66,11 +66,11 @@ export function decodePosition(message: Uint8Array): Position {
   return parse(POSITION, unseal(KIND.position, message));
 }
 
-export function encodeHead(head: FeedHead): Uint8Array {
+export function encodeHead(head: StreamHead): Uint8Array {
   return seal(KIND.head, encodeUtf8(JSON.stringify(head)));
 }
 
-export function decodeHead(message: Uint8Array): FeedHead {
+export function decodeHead(message: Uint8Array): StreamHead {
   return parse(HEAD, unseal(KIND.head, message));
 }
 
@@ -86,7 +86,7 @@ export function decodeChunk(message: Uint8Array): Uint8Array {
 export class PageWriter {
   /** The last commit that was written completely. */
   afterTs: Timestamp;
-  #commits: readonly FedCommit[] = [];
+  #commits: readonly StreamedCommit[] = [];
   #next = 0;
   /** How many bytes of the next commit's batch earlier pages have carried. */
   #offset = 0;
@@ -100,7 +100,7 @@ export class PageWriter {
   }
 
   /** Call it only while `isEmpty`. */
-  add(commits: readonly FedCommit[]): void {
+  add(commits: readonly StreamedCommit[]): void {
     assert(this.isEmpty, "a stream sends every commit before it takes more");
     this.#commits = commits;
     this.#next = 0;
@@ -141,7 +141,7 @@ export class PageReader {
     const [afterTs, offset] = [reader.varint(), reader.varint()];
     const [newestTs, format] = [reader.varint(), reader.varint()];
     if (offset !== (this.#long?.filledBytes ?? 0)) throw damaged("a part of a batch is missing");
-    const commits: FedCommit[] = [];
+    const commits: StreamedCommit[] = [];
     for (let timestamp = afterTs; reader.remaining > 0;) {
       timestamp += reader.varint();
       const flags = reader.varint();
