@@ -123,7 +123,17 @@ export {
   type Tracer,
   endWith,
 } from "./span.ts";
-export { DONE, type Soon, type Steps, andThen, awaited, finish } from "./steps.ts";
+export {
+  DONE,
+  type Sliced,
+  type Soon,
+  type Steps,
+  andThen,
+  atOnce,
+  awaited,
+  finish,
+  inTurns,
+} from "./steps.ts";
 export { type TestHooks, noTestHooks } from "./test-hooks.ts";
 export { type TimeZones } from "./time-zones.ts";
 export { TURN_BUDGET_MS, TurnBudget } from "./turn-budget.ts";

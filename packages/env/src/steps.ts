@@ -2,7 +2,9 @@
  * Long work has to pause so that other connections are served, and short work should not pay for a promise. Code that meets
  * both needs returns `Soon`. It continues after one such result with `andThen`. If it has loops or several results to wait
  * for, it is written as `Steps`, and `finish` runs that one body either at once or over several turns.
+ * A pure computation, which knows nothing of turns, is written as `Sliced`.
  */
+import { type Turns } from "./turns.ts";
 
 /** A value, or a promise of it if something had to be waited for. A function that returns it may throw as well as reject. */
 export type Soon<T> = T | Promise<T>;
@@ -41,4 +43,25 @@ async function finishInTurns<T>(steps: Steps<T>, first: Promise<unknown>): Promi
 /** `await` among steps. A rejection ends all of them, and runs none of their `catch` or `finally` blocks. */
 export function* awaited<T>(value: Soon<T>): Steps<T> {
   return value instanceof Promise ? ((yield value) as T) : value;
+}
+
+/** A computation that yields between slices of about a millisecond. Its caller decides whether to pause there. */
+export type Sliced<T> = Generator<undefined, T, undefined>;
+
+/** Does sliced work without a pause. */
+export function atOnce<T>(work: Sliced<T>): T {
+  for (;;) {
+    const step = work.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+/** Does sliced work over as many turns as it takes. It returns no promise if the work ends in this turn. */
+export function inTurns<T>(work: Sliced<T>, turns: Turns): Soon<T> {
+  for (;;) {
+    const step = work.next();
+    if (step.done === true) return step.value;
+    const waiting = turns.wait();
+    if (waiting !== undefined) return waiting.then(() => inTurns(work, turns));
+  }
 }

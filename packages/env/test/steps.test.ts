@@ -1,5 +1,14 @@
 import { expect, test } from "vitest";
-import { type Soon, type Steps, andThen, awaited, finish } from "../src/steps.ts";
+import {
+  type Sliced,
+  type Soon,
+  type Steps,
+  andThen,
+  atOnce,
+  awaited,
+  finish,
+  inTurns,
+} from "../src/steps.ts";
 
 function* sum(values: readonly Soon<number>[]): Steps<number> {
   let total = 0;
@@ -25,4 +34,20 @@ test("a rejection ends the steps", async () => {
 test("andThen makes a promise only of a promise", async () => {
   expect(andThen(1, String)).toBe("1");
   await expect(andThen(Promise.resolve(1), String)).resolves.toBe("1");
+});
+
+function* threeSlices(): Sliced<string> {
+  yield;
+  yield;
+  return "done";
+}
+
+test("sliced work gives a promise only if the turn is spent, and asks between any two slices", async () => {
+  let pauses = 0;
+  const spent = { wait: async () => void pauses++ };
+
+  expect(atOnce(threeSlices())).toBe("done");
+  expect(inTurns(threeSlices(), { wait: () => undefined })).toBe("done");
+  await expect(inTurns(threeSlices(), spent)).resolves.toBe("done");
+  expect(pauses).toBe(2);
 });

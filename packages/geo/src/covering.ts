@@ -5,11 +5,12 @@
  *
  * A cell is judged by the circle around it. That takes one distance, and errs only toward keeping a cell.
  */
+import { type Sliced, atOnce } from "@kvs/env";
 import { type Grid, LEAF_LEVEL, cellAt, cellOfPoint, vectorOnFace } from "./cells.ts";
 import { TOUCH } from "./edge.ts";
 import { type FlatRegion, type Region, type SphereRegion, isOnSphere } from "./region.ts";
 import { type Figure, type Shape, flatDistance } from "./shape.ts";
-import { Steps, type Work, atOnce } from "./steps.ts";
+import { WorkLimit } from "./work-limit.ts";
 import {
   type Position,
   RADIANS_PER_DEGREE,
@@ -35,14 +36,14 @@ export function coverShape(shape: Shape): number[] {
 }
 
 /** As `coverShape`, with pauses. */
-export function* coverShapeInSlices(shape: Shape): Work<number[]> {
+export function* coverShapeInSlices(shape: Shape): Sliced<number[]> {
   if (shape.type === "point") return coverShape(shape);
-  const steps = new Steps();
-  const covering = coverSphere(judgeFigure(shape, steps), STORED_CELLS_MAX);
+  const workLimit = new WorkLimit();
+  const covering = coverSphere(judgeFigure(shape, workLimit), STORED_CELLS_MAX);
   for (;;) {
     const step = covering.next();
     if (step.done === true) return step.value;
-    if (steps.isPauseDue()) yield;
+    if (workLimit.isPauseDue()) yield;
   }
 }
 
@@ -87,7 +88,7 @@ function* cover(
   judge: CellJudge,
   levelMax: number,
   cellsMax: number,
-): Work<number[]> {
+): Sliced<number[]> {
   const queue: Square[] = [];
   const offer = (face: number, i: number, j: number, level: number): undefined => {
     const share = judge(face, i, j, level);
@@ -114,7 +115,7 @@ function* cover(
 /** No point of a cell is further from its center than this angle times 2^-level. S2's longest diagonal is 2.44 times that. */
 export const CELL_RADIUS_MAX = 1.25;
 
-function coverSphere(judge: SphereJudge, cellsMax: number): Work<number[]> {
+function coverSphere(judge: SphereJudge, cellsMax: number): Sliced<number[]> {
   const judgeSquare: CellJudge = (face, i, j, level) => {
     const width = 1 / (1 << level);
     const center = vectorOnFace(face, (i + 0.5) * width, (j + 0.5) * width);
@@ -123,7 +124,7 @@ function coverSphere(judge: SphereJudge, cellsMax: number): Work<number[]> {
   return cover(6, judgeSquare, LEAF_LEVEL, cellsMax);
 }
 
-function coverGrid({ min, max, bits }: Grid, judge: FlatJudge, cellsMax: number): Work<number[]> {
+function coverGrid({ min, max, bits }: Grid, judge: FlatJudge, cellsMax: number): Sliced<number[]> {
   // Rounding may put a point into the cell next to its own.
   const margin = 8 * Number.EPSILON * Math.max(Math.abs(min), Math.abs(max));
   const judgeSquare: CellJudge = (_face, i, j, level) => {
@@ -134,14 +135,14 @@ function coverGrid({ min, max, bits }: Grid, judge: FlatJudge, cellsMax: number)
 }
 
 function judgeRegion(region: SphereRegion): SphereJudge {
-  if (region.type === "geometry") return judgeFigure(region.figure, new Steps());
+  if (region.type === "geometry") return judgeFigure(region.figure, new WorkLimit());
   return (center, chord) => shareOfDisc(chordBetween(region.center, center), chord, region.chord);
 }
 
-function judgeFigure(figure: Figure, steps: Steps): SphereJudge {
+function judgeFigure(figure: Figure, workLimit: WorkLimit): SphereJudge {
   return (center, chord) => {
-    if (figure.hasEdgeWithin(center, chord, steps)) return "some";
-    return figure.covers(center, steps) ? "all" : "none";
+    if (figure.hasEdgeWithin(center, chord, workLimit)) return "some";
+    return figure.covers(center, workLimit) ? "all" : "none";
   };
 }
 

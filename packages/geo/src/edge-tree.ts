@@ -1,7 +1,8 @@
+import { type Sliced } from "@kvs/env";
 import { cellOfVector } from "./cells.ts";
 import { type EdgeList, type Path, roomFor } from "./edge-list.ts";
 import { type Edge, TOUCH, chordToEdge } from "./edge.ts";
-import { SLICE_EDGES, type Steps, type Work } from "./steps.ts";
+import { SLICE_EDGES, type WorkLimit } from "./work-limit.ts";
 import { type Vector, chordBetween } from "./vector.ts";
 
 /**
@@ -45,7 +46,7 @@ export class EdgeTree {
   }
 
   /** @param paths At least one, and all of the same list. */
-  static *of(paths: readonly Path[]): Work<EdgeTree> {
+  static *of(paths: readonly Path[]): Sliced<EdgeTree> {
     const first = paths[0]!;
     const order = paths.length === 1 ? undefined : yield* inOrderOfCells(paths);
     const count = order?.length ?? first.to - first.from;
@@ -55,37 +56,37 @@ export class EdgeTree {
   }
 
   /** Whether `isFound` holds for an edge. It is asked only of those that may touch this one. */
-  someNear(edge: Edge, isFound: (edge: Edge) => boolean, steps: Steps): boolean {
+  someNear(edge: Edge, isFound: (edge: Edge) => boolean, workLimit: WorkLimit): boolean {
     const nodes = this.#nodes;
     empty(nodes, AROUND);
     widen(nodes, AROUND, edge.a, edge.b);
     return this.#some(
       (node) => overlap(nodes, node, AROUND) && meetsPlane(nodes, node, edge.normal),
       isFound,
-      steps,
+      workLimit,
     );
   }
 
   /** Visits some edges, among which are all that pass through the plane with this normal. */
-  visitAlong(normal: Vector, visit: (edge: Edge) => void, steps: Steps): void {
+  visitAlong(normal: Vector, visit: (edge: Edge) => void, workLimit: WorkLimit): void {
     const look = (edge: Edge): boolean => {
       visit(edge);
       return false;
     };
-    this.#some((node) => meetsPlane(this.#nodes, node, normal), look, steps);
+    this.#some((node) => meetsPlane(this.#nodes, node, normal), look, workLimit);
   }
 
   /** Whether an edge comes within this chord of the point. */
-  reaches(point: Vector, chord: number, steps: Steps): boolean {
+  reaches(point: Vector, chord: number, workLimit: WorkLimit): boolean {
     return this.#some(
       (node) => distanceToBox(point, this.#nodes, node) <= chord,
       (edge) => chordToEdge(point, edge) <= chord,
-      steps,
+      workLimit,
     );
   }
 
   /** Stretches of a polygon's rings, among which are all edges that come within this chord of the point. */
-  pathsWithin(point: Vector, chord: number, steps: Steps): Path[] {
+  pathsWithin(point: Vector, chord: number, workLimit: WorkLimit): Path[] {
     const paths: { edges: EdgeList; from: number; to: number }[] = [];
     let lastRing = -1;
     const collect = ({ ring }: Edge, number: number): boolean => {
@@ -95,7 +96,7 @@ export class EdgeTree {
       lastRing = ring;
       return false;
     };
-    this.#some((node) => distanceToBox(point, this.#nodes, node) <= chord, collect, steps);
+    this.#some((node) => distanceToBox(point, this.#nodes, node) <= chord, collect, workLimit);
     return paths;
   }
 
@@ -121,11 +122,14 @@ export class EdgeTree {
   }
 
   /** Whether `isFound` holds for two of the edges. It is asked once of each pair that may touch. */
-  *somePair(isFound: (first: Edge, second: Edge) => boolean, steps: Steps): Work<boolean> {
+  *somePair(
+    isFound: (first: Edge, second: Edge) => boolean,
+    workLimit: WorkLimit,
+  ): Sliced<boolean> {
     // Pairs of nodes, of which the last is looked at first.
     const open = [this.#root, this.#root];
     while (open.length > 0) {
-      if (this.#searchPairs(open, isFound, steps)) return true;
+      if (this.#searchPairs(open, isFound, workLimit)) return true;
       if (open.length > 0) yield;
     }
     return false;
@@ -135,20 +139,20 @@ export class EdgeTree {
   #searchPairs(
     open: number[],
     isFound: (first: Edge, second: Edge) => boolean,
-    steps: Steps,
+    workLimit: WorkLimit,
   ): boolean {
     const nodes = this.#nodes;
-    while (open.length > 0 && !steps.isPauseDue()) {
+    while (open.length > 0 && !workLimit.isPauseDue()) {
       const second = open.pop()!;
       const first = open.pop()!;
-      steps.take(1);
+      workLimit.take(1);
       if (!overlap(nodes, first, second)) continue;
       const left = nodes[first + LEFT]! | 0;
       const right = nodes[first + RIGHT]! | 0;
       if (left !== NO_NODE && first === second) open.push(left, right, right, right, left, left);
       else if (left !== NO_NODE) open.push(second, right, second, left);
       else if (nodes[second + LEFT] !== NO_NODE) open.push(second, first);
-      else if (this.#searchLeaves(first, second, isFound, steps)) return true;
+      else if (this.#searchLeaves(first, second, isFound, workLimit)) return true;
     }
     return false;
   }
@@ -157,13 +161,13 @@ export class EdgeTree {
     first: number,
     second: number,
     isFound: (first: Edge, second: Edge) => boolean,
-    steps: Steps,
+    workLimit: WorkLimit,
   ): boolean {
     const edges = this.#edgesOfLeaf(first);
     const others = first === second ? edges : this.#edgesOfLeaf(second);
     for (let at = 0; at < edges.length; at++) {
       const from = first === second ? at + 1 : 0;
-      steps.take(others.length - from);
+      workLimit.take(others.length - from);
       for (let other = from; other < others.length; other++)
         if (isFound(edges[at]!, others[other]!)) return true;
     }
@@ -181,17 +185,17 @@ export class EdgeTree {
   #some(
     mayHold: (node: number) => boolean,
     isFound: (edge: Edge, number: number) => boolean,
-    steps: Steps,
+    workLimit: WorkLimit,
   ): boolean {
     const nodes = this.#nodes;
     const search = (node: number): boolean => {
-      steps.take(1);
+      workLimit.take(1);
       if (!mayHold(node)) return false;
       const left = nodes[node + LEFT]! | 0;
       if (left !== NO_NODE) return search(left) || search(nodes[node + RIGHT]! | 0);
       const from = nodes[node + FROM]! | 0;
       const to = nodes[node + TO]! | 0;
-      steps.take(to - from);
+      workLimit.take(to - from);
       for (let at = from; at < to; at++) {
         const number = this.#numberAt(at);
         if (isFound(this.#edges.at(number), number)) return true;
@@ -205,7 +209,7 @@ export class EdgeTree {
     return this.#order === undefined ? this.#first + (place | 0) : this.#order[place | 0]!;
   }
 
-  *#buildInSlices(from: number, to: number): Work<number> {
+  *#buildInSlices(from: number, to: number): Sliced<number> {
     if (to - from <= SLICE_EDGES) return this.#build(from, to);
     const left = yield* this.#buildInSlices(from, (from + to) >>> 1);
     yield;
@@ -253,7 +257,7 @@ function leavesOf(edges: number): number {
 }
 
 /** The numbers of the edges of these paths, with the paths in the order of their first cells. */
-function* inOrderOfCells(paths: readonly Path[]): Work<number[]> {
+function* inOrderOfCells(paths: readonly Path[]): Sliced<number[]> {
   const cells: number[] = [];
   for (const { edges, from } of paths)
     if (cells.push(cellOfVector(edges.startOf(from))) % SLICE_EDGES === 0) yield;

@@ -1,3 +1,4 @@
+export { type Sliced as Work, atOnce } from "@kvs/env";
 export {
   type CellRange,
   type Grid,
@@ -28,5 +29,5 @@ export {
   relatesInSlices,
 } from "./region.ts";
 export { type Figure, type Point, type Shape, anglesFrom, flatDistance } from "./shape.ts";
-export { type GeoErrorCode, Steps, type Work, atOnce } from "./steps.ts";
 export { EARTH_RADIUS_METERS, type Position, isOnEarth } from "./vector.ts";
+export { type GeoErrorCode, WorkLimit, WorkLimit as Steps } from "./work-limit.ts";

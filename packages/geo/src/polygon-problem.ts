@@ -1,7 +1,8 @@
+import { type Sliced } from "@kvs/env";
 import { type Path } from "./edge-list.ts";
 import { type Edge, TOUCH, chordToEdge, crossClearly, isSameEdge, middleOf } from "./edge.ts";
 import { type Polygon } from "./polygon.ts";
-import { type Steps, type Work } from "./steps.ts";
+import { type WorkLimit } from "./work-limit.ts";
 import { isSame } from "./vector.ts";
 
 /**
@@ -19,8 +20,8 @@ import { isSame } from "./vector.ts";
 export function* polygonProblem(
   polygon: Polygon,
   show: (edge: Edge) => string,
-  steps: Steps,
-): Work<string | undefined> {
+  workLimit: WorkLimit,
+): Sliced<string | undefined> {
   const touchingHoles = new Set<number>();
   const problemOf = (first: Edge, second: Edge): string | undefined => {
     if (crossClearly(first, second))
@@ -42,10 +43,10 @@ export function* polygonProblem(
   yield* polygon.prepare();
   yield* polygon.tree.somePair(
     (first, second) => (problem = problemOf(first, second)) !== undefined,
-    steps,
+    workLimit,
   );
   for (const hole of polygon.rings.slice(1))
-    problem ??= yield* holeProblem(polygon, hole, show, steps);
+    problem ??= yield* holeProblem(polygon, hole, show, workLimit);
   return problem;
 }
 
@@ -54,16 +55,16 @@ function* holeProblem(
   polygon: Polygon,
   { edges, from, to }: Path,
   show: (edge: Edge) => string,
-  steps: Steps,
-): Work<string | undefined> {
+  workLimit: WorkLimit,
+): Sliced<string | undefined> {
   for (let at = from; at < to; at++) {
-    if (steps.isPauseDue()) yield;
+    if (workLimit.isPauseDue()) yield;
     const edge = edges.at(at);
     const point = middleOf(edge.a, edge.b);
     const touches = (other: Edge): boolean =>
       other.ring !== edge.ring && chordToEdge(point, other) <= TOUCH;
-    if (polygon.tree.someNear(edge, touches, steps)) continue;
-    const around = polygon.ringsAround(point, steps);
+    if (polygon.tree.someNear(edge, touches, workLimit)) continue;
+    const around = polygon.ringsAround(point, workLimit);
     around.delete(edge.ring);
     if (!around.has(0))
       return `the loop with ${show(edge)} is not within the first loop; further loops must be holes, and a MultiPolygon takes several areas`;

@@ -1,7 +1,8 @@
+import { type Sliced, atOnce } from "@kvs/env";
 import { type Path } from "./edge-list.ts";
 import { EdgeTree } from "./edge-tree.ts";
 import { type Edge, TOUCH, contacts, isSameEdge, middleOf, passage } from "./edge.ts";
-import { SLICE_EDGES, type Steps, type Work, atOnce } from "./steps.ts";
+import { SLICE_EDGES, type WorkLimit } from "./work-limit.ts";
 import { type Vector, add, chordBetween, cross, dot, isSame, normalize, scale } from "./vector.ts";
 
 /** Where a point lies. Where a path runs is a sum of these bits. */
@@ -50,13 +51,13 @@ export class Polygon {
   }
 
   /** Computes with pauses what the first question would otherwise compute at once. */
-  *prepare(): Work<void> {
+  *prepare(): Sliced<void> {
     this.#tree ??= yield* EdgeTree.of(this.rings);
     this.#aroundReference ??= yield* ringsAroundReference(this);
   }
 
   /** False if the first ring only runs along a line and back, so that it has no side of its own. */
-  *hasArea(): Work<boolean> {
+  *hasArea(): Sliced<boolean> {
     const ring = this.rings[0]!;
     return !isNoArea(yield* areaOf(ring), ring);
   }
@@ -67,19 +68,19 @@ export class Polygon {
   }
 
   /** `INSIDE`, `OUTSIDE` or `BORDER`. */
-  locate(point: Vector, steps: Steps): number {
-    steps.take(1);
+  locate(point: Vector, workLimit: WorkLimit): number {
+    workLimit.take(1);
     if (!this.mayReach(point, 0)) return OUTSIDE;
-    if (this.tree.reaches(point, TOUCH, steps)) return BORDER;
+    if (this.tree.reaches(point, TOUCH, workLimit)) return BORDER;
     let count = this.#ringsAroundReference().length;
-    this.#crossings(point, () => count++, steps);
+    this.#crossings(point, () => count++, workLimit);
     return count % 2 === 1 ? INSIDE : OUTSIDE;
   }
 
   /** The numbers of the rings that enclose a point. A ring on which the point lies may be among them or not. */
-  ringsAround(point: Vector, steps: Steps): Set<number> {
+  ringsAround(point: Vector, workLimit: WorkLimit): Set<number> {
     const rings = new Set(this.#ringsAroundReference());
-    this.#crossings(point, ({ ring }) => rings.delete(ring) || rings.add(ring), steps);
+    this.#crossings(point, ({ ring }) => rings.delete(ring) || rings.add(ring), workLimit);
     return rings;
   }
 
@@ -87,18 +88,18 @@ export class Polygon {
    * Where the paths run, as a sum of bits. A line has `BORDER` only if it runs along the border, not if it meets it at a
    * point. The search ends once it has found one of the bits in `enough`.
    */
-  *trace(paths: readonly Path[], enough: number, steps: Steps): Work<number> {
+  *trace(paths: readonly Path[], enough: number, workLimit: WorkLimit): Sliced<number> {
     let found = 0;
     for (const { edges, from, to } of paths) {
       let isKnown = false;
       for (let at = from; at < to; at++) {
-        if (steps.isPauseDue()) yield;
+        if (workLimit.isPauseDue()) yield;
         const edge = edges.at(at);
-        const cuts = isSame(edge.a, edge.b) ? [] : this.#cutsOf(edge, steps);
+        const cuts = isSame(edge.a, edge.b) ? [] : this.#cutsOf(edge, workLimit);
         // A path that meets no border stays on its side, so one point tells for all such edges in a row.
         if (cuts === "shared") found |= BORDER;
-        else if (cuts.length > 0) found |= yield* this.#tracePieces(edge, cuts, enough, steps);
-        else if (!isKnown) found |= this.locate(edge.a, steps);
+        else if (cuts.length > 0) found |= yield* this.#tracePieces(edge, cuts, enough, workLimit);
+        else if (!isKnown) found |= this.locate(edge.a, workLimit);
         isKnown = cuts !== "shared" && cuts.length === 0;
         if ((found & enough) !== 0) return found;
       }
@@ -107,60 +108,61 @@ export class Polygon {
   }
 
   /** Whether no part of the other polygon is outside. They may share borders. */
-  *contains(other: Polygon, steps: Steps): Work<boolean> {
-    steps.take(1);
+  *contains(other: Polygon, workLimit: WorkLimit): Sliced<boolean> {
+    workLimit.take(1);
     if (!this.mayReach(other.#center, other.#reach)) return false;
-    const found = yield* this.trace(other.rings, OUTSIDE, steps);
-    if ((found & OUTSIDE) !== 0 || (yield* other.#isEnteredBy(this, steps))) return false;
+    const found = yield* this.trace(other.rings, OUTSIDE, workLimit);
+    if ((found & OUTSIDE) !== 0 || (yield* other.#isEnteredBy(this, workLimit))) return false;
     // A polygon that has its whole border on ours is either this one or one of its holes.
-    return (found & INSIDE) !== 0 || (yield* this.#holdsInteriorOf(other, steps));
+    return (found & INSIDE) !== 0 || (yield* this.#holdsInteriorOf(other, workLimit));
   }
 
   /** Whether the two share some area. As in MongoDB, neighbors that share only a border do not. */
-  *overlaps(other: Polygon, steps: Steps): Work<boolean> {
-    steps.take(1);
+  *overlaps(other: Polygon, workLimit: WorkLimit): Sliced<boolean> {
+    workLimit.take(1);
     if (!this.mayReach(other.#center, other.#reach)) return false;
     return (
-      (yield* this.#isEnteredBy(other, steps)) ||
-      (yield* other.#isEnteredBy(this, steps)) ||
-      (yield* this.#holdsInteriorOf(other, steps))
+      (yield* this.#isEnteredBy(other, workLimit)) ||
+      (yield* other.#isEnteredBy(this, workLimit)) ||
+      (yield* this.#holdsInteriorOf(other, workLimit))
     );
   }
 
   /** Whether the other's border runs through our interior. Only edges within our reach are looked at. */
-  *#isEnteredBy(other: Polygon, steps: Steps): Work<boolean> {
+  *#isEnteredBy(other: Polygon, workLimit: WorkLimit): Sliced<boolean> {
     const paths =
       other.#reach <= this.#reach
         ? other.rings
-        : other.tree.pathsWithin(this.#center, this.#reach, steps);
-    return ((yield* this.trace(paths, INSIDE, steps)) & INSIDE) !== 0;
+        : other.tree.pathsWithin(this.#center, this.#reach, workLimit);
+    return ((yield* this.trace(paths, INSIDE, workLimit)) & INSIDE) !== 0;
   }
 
   /** Asks about one point that lies just inside the other polygon. */
-  *#holdsInteriorOf(other: Polygon, steps: Steps): Work<boolean> {
+  *#holdsInteriorOf(other: Polygon, workLimit: WorkLimit): Sliced<boolean> {
     const { edges, from, to } = other.rings[0]!;
     for (let at = from; at < to; at++) {
-      if (steps.isPauseDue()) yield;
+      if (workLimit.isPauseDue()) yield;
       const { a, b, normal } = edges.at(at);
       for (const side of [3 * TOUCH, -3 * TOUCH]) {
         const point = normalize(add(middleOf(a, b), normal, side));
-        if (other.locate(point, steps) === INSIDE) return this.locate(point, steps) === INSIDE;
+        if (other.locate(point, workLimit) === INSIDE)
+          return this.locate(point, workLimit) === INSIDE;
       }
     }
     // The other polygon has no area, so its border stands for it.
-    return this.locate(edges.startOf(from), steps) !== OUTSIDE;
+    return this.locate(edges.startOf(from), workLimit) !== OUTSIDE;
   }
 
   /** Where the edge meets the border. Neighbors have many edges in common, which need no further look. */
-  #cutsOf(edge: Edge, steps: Steps): Vector[] | "shared" {
+  #cutsOf(edge: Edge, workLimit: WorkLimit): Vector[] | "shared" {
     const cuts: Vector[] = [];
     const collect = (other: Edge): boolean => {
       if (isSameEdge(edge, other)) return true;
-      steps.take(CONTACT_STEPS);
+      workLimit.take(CONTACT_STEPS);
       cuts.push(...contacts(edge, other));
       return false;
     };
-    return this.tree.someNear(edge, collect, steps) ? "shared" : cuts;
+    return this.tree.someNear(edge, collect, workLimit) ? "shared" : cuts;
   }
 
   /** Between two cuts an edge stays on one side, so the middle of each piece tells. */
@@ -168,14 +170,14 @@ export class Polygon {
     { a, b }: Edge,
     cuts: readonly Vector[],
     enough: number,
-    steps: Steps,
-  ): Work<number> {
+    workLimit: WorkLimit,
+  ): Sliced<number> {
     const ends = cuts.toSorted((first, second) => chordBetween(a, first) - chordBetween(a, second));
     let found = 0;
     let start = a;
     for (const end of [...ends, b]) {
-      if (steps.isPauseDue()) yield;
-      if (chordBetween(start, end) > TOUCH) found |= this.locate(middleOf(start, end), steps);
+      if (workLimit.isPauseDue()) yield;
+      if (chordBetween(start, end) > TOUCH) found |= this.locate(middleOf(start, end), workLimit);
       if ((found & enough) !== 0) break;
       start = end;
     }
@@ -183,7 +185,7 @@ export class Polygon {
   }
 
   /** Visits the edges that the way from the reference to the point crosses. */
-  #crossings(point: Vector, visit: (edge: Edge) => unknown, steps: Steps): void {
+  #crossings(point: Vector, visit: (edge: Edge) => unknown, workLimit: WorkLimit): void {
     const normal = cross(REFERENCE, point);
     const afterStart = cross(normal, REFERENCE);
     const beforeEnd = cross(point, normal);
@@ -191,7 +193,7 @@ export class Polygon {
       const at = passage(edge, normal);
       if (at !== undefined && dot(at, afterStart) > 0 && dot(at, beforeEnd) > 0) visit(edge);
     };
-    this.tree.visitAlong(normal, look, steps);
+    this.tree.visitAlong(normal, look, workLimit);
   }
 
   #ringsAroundReference(): readonly number[] {
@@ -203,7 +205,7 @@ export class Polygon {
 const HEMISPHERE_TOLERANCE = 1e-9;
 
 /** The numbers of the rings that enclose the reference. A big ring without an area encloses the whole sphere. */
-function* ringsAroundReference({ rings, isBig }: Polygon): Work<number[]> {
+function* ringsAroundReference({ rings, isBig }: Polygon): Sliced<number[]> {
   const around = [];
   for (const [number, ring] of rings.entries()) {
     if (number % SLICE_EDGES === SLICE_EDGES - 1) yield;
@@ -220,7 +222,7 @@ function* ringsAroundReference({ rings, isBig }: Polygon): Work<number[]> {
  * The triangles from the reference's antipode to the edges of a ring add up to the area of the side without the reference.
  * The sum is positive if that is the left side.
  */
-function* areaOf({ edges, from, to }: Path): Work<number> {
+function* areaOf({ edges, from, to }: Path): Sliced<number> {
   let area = 0;
   for (let at = from; at < to; at += SLICE_EDGES) {
     if (at > from) yield;

@@ -14,12 +14,13 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec";
+import { type Sliced, atOnce } from "@kvs/env";
 import { EdgeList, type Path } from "./edge-list.ts";
 import { type Edge } from "./edge.ts";
 import { Polygon } from "./polygon.ts";
 import { polygonProblem } from "./polygon-problem.ts";
 import { Figure, type Point, type Shape } from "./shape.ts";
-import { SLICE_EDGES, Steps, type Work, atOnce, tooComplex } from "./steps.ts";
+import { SLICE_EDGES, WorkLimit, tooComplex } from "./work-limit.ts";
 import { type Position, type Vector, isOnEarth, isSame, scale, vectorOf } from "./vector.ts";
 
 type Value = DocumentValue | undefined;
@@ -31,13 +32,14 @@ export const POSITIONS_MAX = 250_000;
  * Reads what a document holds: GeoJSON, or else an array or object that begins with two numbers.
  *
  * @param isTrusted Leaves out the costly checks of how rings lie, for a value that passed them before.
- * @param steps Bounds the validation of several shapes together.
+ * @param workLimit Bounds the validation of several shapes together.
  * @returns The shape, or why the value is none.
  * @throws {KvsError} `GEO_TOO_COMPLEX`.
  */
-export function readShape(value: Value, isTrusted = false, steps?: Steps): Shape | string {
+export function readShape(value: Value, isTrusted = false, workLimit?: WorkLimit): Shape | string {
   return (
-    readIfNoFigure(value) ?? atOnce(new FigureReader(isTrusted, steps).read(value as AnyDocument))
+    readIfNoFigure(value) ??
+    atOnce(new FigureReader(isTrusted, workLimit).read(value as AnyDocument))
   );
 }
 
@@ -45,17 +47,17 @@ export function readShape(value: Value, isTrusted = false, steps?: Steps): Shape
 export function readShapeInSlices(
   value: Value,
   isTrusted = false,
-  steps?: Steps,
-): Work<Shape | string> {
-  return readPrepared(value, () => new FigureReader(isTrusted, steps));
+  workLimit?: WorkLimit,
+): Sliced<Shape | string> {
+  return readPrepared(value, () => new FigureReader(isTrusted, workLimit));
 }
 
 /** As `readShapeInSlices`, for the geometry of a query. It also refuses rings that have lost the area that their author meant. */
-export function readQueryShape(value: Value, steps?: Steps): Work<Shape | string> {
-  return readPrepared(value, () => new FigureReader(false, steps, true));
+export function readQueryShape(value: Value, workLimit?: WorkLimit): Sliced<Shape | string> {
+  return readPrepared(value, () => new FigureReader(false, workLimit, true));
 }
 
-function* readPrepared(value: Value, newReader: () => FigureReader): Work<Shape | string> {
+function* readPrepared(value: Value, newReader: () => FigureReader): Sliced<Shape | string> {
   const simple = readIfNoFigure(value);
   if (simple !== undefined) return simple;
   const reader = newReader();
@@ -176,22 +178,22 @@ class FigureReader {
   readonly #paths: Path[] = [];
   readonly #polygons: Polygon[] = [];
   /** Absent if polygons are not validated. */
-  readonly #steps: Steps | undefined;
+  readonly #workLimit: WorkLimit | undefined;
   readonly #isOfQuery: boolean;
   #positions = 0;
   /** A pause follows when so many positions are read. */
   #pauseAt = SLICE_EDGES;
 
-  constructor(isTrusted: boolean, steps: Steps | undefined, isOfQuery = false) {
+  constructor(isTrusted: boolean, workLimit: WorkLimit | undefined, isOfQuery = false) {
     this.#isOfQuery = isOfQuery;
-    this.#steps = isTrusted ? undefined : (steps ?? new Steps());
+    this.#workLimit = isTrusted ? undefined : (workLimit ?? new WorkLimit());
   }
 
   get isLarge(): boolean {
     return this.#positions > SLICE_EDGES;
   }
 
-  *read(geometry: AnyDocument): Work<Figure | string> {
+  *read(geometry: AnyDocument): Sliced<Figure | string> {
     const problem =
       memberOf(geometry, "type") === "GeometryCollection"
         ? yield* this.#each(memberOf(geometry, "geometries"), "geometries", (part, at) =>
@@ -201,7 +203,7 @@ class FigureReader {
     return problem ?? new Figure(this.#paths, this.#polygons);
   }
 
-  *#member(part: Value, at: string): Work<Problem> {
+  *#member(part: Value, at: string): Sliced<Problem> {
     if (!isDocument(part)) return `${at} must be an object`;
     const isNested = memberOf(part, "type") === "GeometryCollection";
     const problem = isNested
@@ -210,7 +212,7 @@ class FigureReader {
     return problem === undefined ? undefined : `in ${at}, ${problem}`;
   }
 
-  *#simple(geometry: AnyDocument, isAlone: boolean): Work<Problem> {
+  *#simple(geometry: AnyDocument, isAlone: boolean): Sliced<Problem> {
     const type = memberOf(geometry, "type");
     if (typeof type !== "string" || !SIMPLE_TYPES.includes(type)) {
       const given = typeof type === "string" ? ` ${JSON.stringify(type.slice(0, 40))}` : "";
@@ -219,13 +221,14 @@ class FigureReader {
     const isBig = readCrs(geometry, isAlone && type === "Polygon");
     if (typeof isBig === "string") return isBig;
     const coordinates = memberOf(geometry, "coordinates");
-    const readPart = (part: Value, at: string): Work<Problem> => this.#part(type, part, at, isBig);
+    const readPart = (part: Value, at: string): Sliced<Problem> =>
+      this.#part(type, part, at, isBig);
     return yield* type.startsWith("Multi")
       ? this.#each(coordinates, "coordinates", readPart)
       : readPart(coordinates, "coordinates");
   }
 
-  *#part(type: string, part: Value, at: string, isBig: boolean): Work<Problem> {
+  *#part(type: string, part: Value, at: string, isBig: boolean): Sliced<Problem> {
     if (type.endsWith("Polygon")) return yield* this.#polygon(part, at, isBig);
     if (type.endsWith("LineString")) return yield* this.#line(part, at);
     const point = this.#position(type === "Point" ? membersOf(part) : part);
@@ -234,7 +237,7 @@ class FigureReader {
     return undefined;
   }
 
-  *#line(coordinates: Value, at: string): Work<Problem> {
+  *#line(coordinates: Value, at: string): Sliced<Problem> {
     const path = yield* this.#path(coordinates, at, 0);
     if (typeof path === "string") return path;
     if (path.from === path.to) return `the line at ${at} must have at least 2 different vertices`;
@@ -242,7 +245,7 @@ class FigureReader {
     return undefined;
   }
 
-  *#polygon(coordinates: Value, at: string, isBig: boolean): Work<Problem> {
+  *#polygon(coordinates: Value, at: string, isBig: boolean): Sliced<Problem> {
     const rings: Path[] = [];
     const problem = yield* this.#each(coordinates, at, (given, place) =>
       this.#ring(given, place, rings),
@@ -252,16 +255,16 @@ class FigureReader {
       return "a polygon with strict winding order can have only one loop";
     const polygon = new Polygon(rings, isBig);
     this.#polygons.push(polygon);
-    if (this.#steps === undefined) return undefined;
+    if (this.#workLimit === undefined) return undefined;
     const lost = this.#isOfQuery ? yield* lostArea(polygon, coordinates, at) : undefined;
     if (lost !== undefined) return lost;
     const show = ({ ring, index }: Edge): string =>
       `${showVertex(membersOf(coordinates)![ring], index)} (${at}[${ring}][${index}])`;
-    return yield* polygonProblem(polygon, show, this.#steps);
+    return yield* polygonProblem(polygon, show, this.#workLimit);
   }
 
   /** Adds a ring to `rings`. */
-  *#ring(coordinates: Value, at: string, rings: Path[]): Work<Problem> {
+  *#ring(coordinates: Value, at: string, rings: Path[]): Sliced<Problem> {
     const ring = yield* this.#path(coordinates, at, rings.length);
     if (typeof ring === "string") return ring;
     const { edges, from, to } = ring;
@@ -272,7 +275,7 @@ class FigureReader {
     return undefined;
   }
 
-  *#path(coordinates: Value, at: string, ring: number): Work<Path | string> {
+  *#path(coordinates: Value, at: string, ring: number): Sliced<Path | string> {
     if (!Array.isArray(coordinates)) return `${at} must be an array of positions`;
     const from = this.#edges.count;
     this.#edges.expect(Math.min(coordinates.length, POSITIONS_MAX));
@@ -307,8 +310,8 @@ class FigureReader {
   *#each(
     list: Value,
     at: string,
-    read: (element: DocumentValue, at: string) => Work<Problem>,
-  ): Work<Problem> {
+    read: (element: DocumentValue, at: string) => Sliced<Problem>,
+  ): Sliced<Problem> {
     if (!Array.isArray(list) || list.length === 0)
       return `${at} must be an array of at least 1 element`;
     for (let index = 0; index < list.length; index++) {
@@ -343,7 +346,7 @@ const MAP_LATITUDE = 85;
  * up and down a line, and the query would find nothing. With strict winding, rounding would decide between nothing and all.
  * Only the box of a whole world map with strict winding has one meaning, which is the whole sphere, as in MongoDB.
  */
-function* lostArea(polygon: Polygon, coordinates: Value, at: string): Work<Problem> {
+function* lostArea(polygon: Polygon, coordinates: Value, at: string): Sliced<Problem> {
   const positions = membersOf(membersOf(coordinates)![0])!;
   const reaches = (axis: number, end: number): boolean =>
     [-1, 1].every((sign) =>

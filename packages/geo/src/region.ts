@@ -1,5 +1,5 @@
 import { type DocumentValue, entriesIn, isDocument } from "@kvs/codec";
-import { unreachable } from "@kvs/env";
+import { type Sliced, atOnce, unreachable } from "@kvs/env";
 import { TOUCH } from "./edge.ts";
 import { FlatPolygon } from "./flat-polygon.ts";
 import {
@@ -12,7 +12,7 @@ import {
   readQueryShape,
 } from "./read-shape.ts";
 import { type Figure, type Shape, figureOf, flatDistance } from "./shape.ts";
-import { Steps, type Work, atOnce } from "./steps.ts";
+import { WorkLimit } from "./work-limit.ts";
 import {
   type Position,
   type Vector,
@@ -51,31 +51,31 @@ export function isOnSphere(region: Region): region is SphereRegion {
 /**
  * Reads the operand of `$geoWithin` or `$geoIntersects`, such as `{$box: [[0, 0], [1, 1]]}`.
  *
- * @param steps Bounds the validation of several regions together.
+ * @param workLimit Bounds the validation of several regions together.
  * @returns The region, or what is wrong with the operand.
  * @throws {KvsError} `GEO_TOO_COMPLEX`.
  */
 export function readRegion(
   relation: Relation,
   operand: DocumentValue,
-  steps?: Steps,
+  workLimit?: WorkLimit,
 ): Region | string {
-  return atOnce(readRegionInSlices(relation, operand, steps));
+  return atOnce(readRegionInSlices(relation, operand, workLimit));
 }
 
 /** As `readRegion`, with pauses. */
 export function* readRegionInSlices(
   relation: Relation,
   operand: DocumentValue,
-  steps?: Steps,
-): Work<Region | string> {
+  workLimit?: WorkLimit,
+): Sliced<Region | string> {
   // Old applications still send this option, which MongoDB ignores.
   const [first, second] = entriesIn(operand).filter(([name]) => name !== "$uniqueDocs");
   if (first === undefined || second !== undefined)
     return `the operand must be an object with exactly one of ${SPECIFIERS}`;
   const [name, value] = first;
   const region =
-    (name === "$geometry" ? yield* readGeometry(value, steps) : READERS.get(name)?.(value)) ??
+    (name === "$geometry" ? yield* readGeometry(value, workLimit) : READERS.get(name)?.(value)) ??
     `unknown geo specifier ${JSON.stringify(name.slice(0, 40))}; known are ${SPECIFIERS}`;
   if (typeof region === "string") return region;
   if (relation === "intersects")
@@ -93,28 +93,34 @@ export function* readRegionInSlices(
 export function relates(shape: Shape, relation: Relation, region: Region): boolean {
   if (!isOnSphere(region)) return shape.type === "point" && holdsFlat(region, shape);
   if (shape.type === "point" ? !isOnEarth(shape) : shape.isBig) return false;
-  const steps = new Steps();
+  const workLimit = new WorkLimit();
   if (region.type === "cap") {
     if (shape.type === "point")
       return chordBetween(region.center, vectorOf(shape)) <= region.chord + TOUCH;
     // The furthest point from the center is the nearest one to its antipode.
-    const furthest = Math.PI - angleOfChord(shape.chordTo(scale(region.center, -1), steps));
+    const furthest = Math.PI - angleOfChord(shape.chordTo(scale(region.center, -1), workLimit));
     return furthest <= region.radians + TOUCH;
   }
   const { figure } = region;
   if (shape.type === "figure")
-    return relation === "within" ? figure.contains(shape, steps) : figure.intersects(shape, steps);
+    return relation === "within"
+      ? figure.contains(shape, workLimit)
+      : figure.intersects(shape, workLimit);
   const point = vectorOf(shape);
-  return relation === "within" ? figure.covers(point, steps) : figure.touches(point, steps);
+  return relation === "within" ? figure.covers(point, workLimit) : figure.touches(point, workLimit);
 }
 
 /** As `relates`, with pauses while two figures are compared. */
-export function* relatesInSlices(shape: Shape, relation: Relation, region: Region): Work<boolean> {
+export function* relatesInSlices(
+  shape: Shape,
+  relation: Relation,
+  region: Region,
+): Sliced<boolean> {
   if (shape.type === "point" || shape.isBig || region.type !== "geometry")
     return relates(shape, relation, region);
   return yield* relation === "within"
-    ? region.figure.containsInSlices(shape, new Steps())
-    : region.figure.intersectsInSlices(shape, new Steps());
+    ? region.figure.containsInSlices(shape, new WorkLimit())
+    : region.figure.intersectsInSlices(shape, new WorkLimit());
 }
 
 function holdsFlat(region: FlatRegion, point: Position): boolean {
@@ -141,9 +147,9 @@ const READERS = new Map<string, (value: DocumentValue) => Region | string>([
 
 const SPECIFIERS = ["$geometry", ...READERS.keys()].join(", ");
 
-function* readGeometry(value: DocumentValue, steps?: Steps): Work<Region | string> {
+function* readGeometry(value: DocumentValue, workLimit?: WorkLimit): Sliced<Region | string> {
   const isGeoJson = isDocument(value) && !isPair(value);
-  const shape = isGeoJson ? yield* readQueryShape(value, steps) : readPair(value);
+  const shape = isGeoJson ? yield* readQueryShape(value, workLimit) : readPair(value);
   if (typeof shape === "string") return shape;
   if (shape.type === "point" && !isOnEarth(shape)) return offEarth(shape);
   return { type: "geometry", figure: figureOf(shape) };

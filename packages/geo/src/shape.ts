@@ -1,8 +1,9 @@
+import { type Sliced, atOnce } from "@kvs/env";
 import { EdgeList, type Path } from "./edge-list.ts";
 import { EdgeTree } from "./edge-tree.ts";
 import { TOUCH, contacts } from "./edge.ts";
 import { BORDER, INSIDE, OUTSIDE, type Polygon } from "./polygon.ts";
-import { SLICE_EDGES, Steps, type Work, atOnce } from "./steps.ts";
+import { SLICE_EDGES, WorkLimit } from "./work-limit.ts";
 import {
   type Position,
   type Vector,
@@ -40,7 +41,7 @@ export class Figure {
   }
 
   /** Computes with pauses what questions would otherwise compute at once, when they first need it. */
-  *prepare(): Work<void> {
+  *prepare(): Sliced<void> {
     if (this.paths.length > 0) this.#tree ??= yield* EdgeTree.of(this.paths);
     let edges = 0;
     for (const polygon of this.polygons) {
@@ -53,77 +54,86 @@ export class Figure {
   }
 
   /** Whether a polygon holds the point, inside or on its border. */
-  covers(point: Vector, steps: Steps): boolean {
-    for (const polygon of this.polygons) if (polygon.locate(point, steps) !== OUTSIDE) return true;
+  covers(point: Vector, workLimit: WorkLimit): boolean {
+    for (const polygon of this.polygons)
+      if (polygon.locate(point, workLimit) !== OUTSIDE) return true;
     return false;
   }
 
   /** Whether a point, a line or a border comes within this chord of the point. */
-  hasEdgeWithin(point: Vector, chord: number, steps: Steps): boolean {
-    steps.take(this.polygons.length);
+  hasEdgeWithin(point: Vector, chord: number, workLimit: WorkLimit): boolean {
+    workLimit.take(this.polygons.length);
     for (const polygon of this.polygons)
-      if (polygon.mayReach(point, chord) && polygon.tree.reaches(point, chord, steps)) return true;
-    return this.#pathTree()?.reaches(point, chord, steps) === true;
+      if (polygon.mayReach(point, chord) && polygon.tree.reaches(point, chord, workLimit))
+        return true;
+    return this.#pathTree()?.reaches(point, chord, workLimit) === true;
   }
 
   /** The chord to its nearest point. It is 0 inside a polygon. */
-  chordTo(point: Vector, steps: Steps): number {
-    if (this.covers(point, steps)) return 0;
+  chordTo(point: Vector, workLimit: WorkLimit): number {
+    if (this.covers(point, workLimit)) return 0;
     let least = this.#pathTree()?.chordTo(point) ?? Infinity;
     for (const polygon of this.polygons)
       if (polygon.mayReach(point, least)) least = Math.min(least, polygon.tree.chordTo(point));
     return least;
   }
 
-  touches(point: Vector, steps: Steps): boolean {
-    return this.covers(point, steps) || this.#pathTree()?.reaches(point, TOUCH, steps) === true;
+  touches(point: Vector, workLimit: WorkLimit): boolean {
+    return (
+      this.covers(point, workLimit) || this.#pathTree()?.reaches(point, TOUCH, workLimit) === true
+    );
   }
 
   /** Whether each part of the other lies within one of the polygons. As in MongoDB, a part cannot span two. */
-  contains(other: Figure, steps: Steps): boolean {
-    return atOnce(this.containsInSlices(other, steps));
+  contains(other: Figure, workLimit: WorkLimit): boolean {
+    return atOnce(this.containsInSlices(other, workLimit));
   }
 
-  intersects(other: Figure, steps: Steps): boolean {
-    return atOnce(this.intersectsInSlices(other, steps));
+  intersects(other: Figure, workLimit: WorkLimit): boolean {
+    return atOnce(this.intersectsInSlices(other, workLimit));
   }
 
-  *containsInSlices(other: Figure, steps: Steps): Work<boolean> {
+  *containsInSlices(other: Figure, workLimit: WorkLimit): Sliced<boolean> {
     for (const path of other.paths)
-      if (!(yield* this.#somePolygon((polygon) => holds(polygon, path, steps), steps)))
+      if (!(yield* this.#somePolygon((polygon) => holds(polygon, path, workLimit), workLimit)))
         return false;
     for (const part of other.polygons)
-      if (!(yield* this.#somePolygon((polygon) => polygon.contains(part, steps), steps)))
+      if (!(yield* this.#somePolygon((polygon) => polygon.contains(part, workLimit), workLimit)))
         return false;
     return true;
   }
 
-  *intersectsInSlices(other: Figure, steps: Steps): Work<boolean> {
-    if (yield* this.#meetsPaths(other.paths, steps)) return true;
+  *intersectsInSlices(other: Figure, workLimit: WorkLimit): Sliced<boolean> {
+    if (yield* this.#meetsPaths(other.paths, workLimit)) return true;
     for (const part of other.polygons) {
-      if (yield* meets(part, this.paths, steps)) return true;
-      if (yield* this.#somePolygon((polygon) => polygon.overlaps(part, steps), steps)) return true;
+      if (yield* meets(part, this.paths, workLimit)) return true;
+      if (yield* this.#somePolygon((polygon) => polygon.overlaps(part, workLimit), workLimit))
+        return true;
     }
     return false;
   }
 
-  *#meetsPaths(paths: readonly Path[], steps: Steps): Work<boolean> {
-    if (yield* this.#somePolygon((polygon) => meets(polygon, paths, steps), steps)) return true;
+  *#meetsPaths(paths: readonly Path[], workLimit: WorkLimit): Sliced<boolean> {
+    if (yield* this.#somePolygon((polygon) => meets(polygon, paths, workLimit), workLimit))
+      return true;
     const tree = this.#pathTree();
     if (tree === undefined) return false;
     for (const { edges, from, to } of paths) {
       for (let at = from; at < to; at++) {
-        if (steps.isPauseDue()) yield;
+        if (workLimit.isPauseDue()) yield;
         const edge = edges.at(at);
-        if (tree.someNear(edge, (own) => contacts(edge, own).length > 0, steps)) return true;
+        if (tree.someNear(edge, (own) => contacts(edge, own).length > 0, workLimit)) return true;
       }
     }
     return false;
   }
 
-  *#somePolygon(isFound: (polygon: Polygon) => Work<boolean>, steps: Steps): Work<boolean> {
+  *#somePolygon(
+    isFound: (polygon: Polygon) => Sliced<boolean>,
+    workLimit: WorkLimit,
+  ): Sliced<boolean> {
     for (const polygon of this.polygons) {
-      if (steps.isPauseDue()) yield;
+      if (workLimit.isPauseDue()) yield;
       if (yield* isFound(polygon)) return true;
     }
     return false;
@@ -134,12 +144,12 @@ export class Figure {
   }
 }
 
-function* holds(polygon: Polygon, path: Path, steps: Steps): Work<boolean> {
-  return ((yield* polygon.trace([path], OUTSIDE, steps)) & OUTSIDE) === 0;
+function* holds(polygon: Polygon, path: Path, workLimit: WorkLimit): Sliced<boolean> {
+  return ((yield* polygon.trace([path], OUTSIDE, workLimit)) & OUTSIDE) === 0;
 }
 
-function* meets(polygon: Polygon, paths: readonly Path[], steps: Steps): Work<boolean> {
-  return ((yield* polygon.trace(paths, INSIDE | BORDER, steps)) & (INSIDE | BORDER)) !== 0;
+function* meets(polygon: Polygon, paths: readonly Path[], workLimit: WorkLimit): Sliced<boolean> {
+  return ((yield* polygon.trace(paths, INSIDE | BORDER, workLimit)) & (INSIDE | BORDER)) !== 0;
 }
 
 /** @param shape A point must be on the Earth. */
@@ -156,7 +166,7 @@ export function figureOf(shape: Shape): Figure {
 export function anglesFrom(center: Position): (shape: Shape) => number | undefined {
   const from = vectorOf(center);
   return (shape) => {
-    if (shape.type === "figure") return angleOfChord(shape.chordTo(from, new Steps()));
+    if (shape.type === "figure") return angleOfChord(shape.chordTo(from, new WorkLimit()));
     return isOnEarth(shape) ? angleBetween(from, vectorOf(shape)) : undefined;
   };
 }

@@ -8,6 +8,7 @@ test("the package exports these names", () => {
       "NearCells",
       "POSITIONS_MAX",
       "Steps",
+      "WorkLimit",
       "ancestorsOf",
       "anglesFrom",
       "atOnce",

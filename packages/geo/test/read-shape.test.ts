@@ -1,6 +1,13 @@
 import { type DocumentValue, Double } from "@kvs/codec";
 import { expect, test } from "vitest";
-import { POSITIONS_MAX, Steps, readPoint, readRegion, readShape, relates } from "../src/index.ts";
+import {
+  POSITIONS_MAX,
+  WorkLimit,
+  readPoint,
+  readRegion,
+  readShape,
+  relates,
+} from "../src/index.ts";
 import {
   STRICT,
   line,
@@ -79,7 +86,7 @@ test("a border of 100,000 vertices is validated in ten steps for each", () => {
   const angles = Array.from({ length: 100_000 }, (_, at) => 0.1 + Math.sin(at / 50) / 2000);
   const $geometry = polygon(star({ x: 179, y: 60 }, angles));
 
-  const region = valid(readRegion("within", { $geometry }, new Steps(1_000_000)));
+  const region = valid(readRegion("within", { $geometry }, new WorkLimit(1_000_000)));
 
   expect(relates(shapeOf(point(-179, 60)), "within", region)).toBe(true);
   expect(relates(shapeOf(line(179, 60, 179, 70)), "within", region)).toBe(false);
@@ -90,7 +97,9 @@ test("a shape with too many positions, or with too many edges close together, is
   const spiky = polygon(star({ x: 0, y: 0 }, spikes));
   const coordinates = Array.from({ length: POSITIONS_MAX + 1 }, () => [1, 2]);
 
-  expect(() => readShape(spiky, false, new Steps(20_000))).toThrow(/GEO_TOO_COMPLEX.* 20000 steps/);
+  expect(() => readShape(spiky, false, new WorkLimit(20_000))).toThrow(
+    /GEO_TOO_COMPLEX.* 20000 steps/,
+  );
   expect(() => readShape({ type: "LineString", coordinates })).toThrow(
     /GEO_TOO_COMPLEX.* positions/,
   );

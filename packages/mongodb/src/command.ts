@@ -4,7 +4,7 @@
  *   stream ─▶ message ─▶ connection (hello, login) ─▶ sessions (transactions, repeated writes) ─▶ handler ─▶ executor
  */
 import type { DocumentValue } from "@kvs/codec";
-import type { CancelSignal } from "@kvs/env";
+import { type CancelSignal, type Soon } from "@kvs/env";
 import type { DatabaseExecutor, Executor, GatewayClient, RequestContext } from "@kvs/protocol";
 
 export interface Command {
@@ -35,7 +35,7 @@ export interface Command {
   /** As `RequestContext.kill`. Absent for a command that reaches no data. */
   readonly kill?: CancelSignal | undefined;
   /** The database behind all guards of the server. @throws {KvsError} if the caller may not use it. */
-  open(database: string): DatabaseUse | Promise<DatabaseUse>;
+  open(database: string): Soon<DatabaseUse>;
 }
 
 /** The members of a command. Each is converted from BSON when it is asked for. */
@@ -83,4 +83,4 @@ export interface Scope {
 export type Reply = Readonly<Record<string, unknown>>;
 
 /** @throws {KvsError} which the connection turns into MongoDB's form of an error. */
-export type Handler = (command: Command, scope: Scope) => Reply | Promise<Reply>;
+export type Handler = (command: Command, scope: Scope) => Soon<Reply>;

@@ -12,6 +12,7 @@ import {
   AssertionFailure,
   CancelSource,
   type Environment,
+  type Soon,
   TurnBudget,
   eitherSignal,
   isKvsError,
@@ -190,7 +191,7 @@ export class Connection {
       operation = this.#track(request, name, isOwn);
       const command = this.#commandOf(request, name, operation);
       if (!isOwn || (this.#hasSpoken && HELLOS.has(name))) this.#settle();
-      const run = (): Reply | Promise<Reply> =>
+      const run = (): Soon<Reply> =>
         isOwn ? this.#answer(request, name) : this.#run(request, command);
       return await (failPoints?.run(command, this.#sender(command), async () => run()) ?? run());
     } catch (error) {
@@ -274,7 +275,7 @@ export class Connection {
   }
 
   #send(request: Request, reply: Reply, moreToCome = false): Promise<void> | undefined {
-    let bytes: Uint8Array | Promise<Uint8Array>;
+    let bytes: Soon<Uint8Array>;
     try {
       bytes = writeReply(request, reply, { moreToCome });
     } catch (error) {
@@ -291,7 +292,7 @@ export class Connection {
     return this.#client.send(bytes);
   }
 
-  #answer(request: Request, name: string): Reply | Promise<Reply> {
+  #answer(request: Request, name: string): Soon<Reply> {
     const login = this.#login;
     const members = request.body.value.bind(request.body);
     if (HELLOS.has(name)) return this.#hello(request, name);

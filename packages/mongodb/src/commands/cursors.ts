@@ -11,7 +11,14 @@
  *    A single batch cannot end early, and is refused: batches that hold memory while they wait for more would block each other.
  */
 import { DOCUMENT_MAX_BYTES, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
-import { type CancelSignal, type Environment, FreshMap, type KvsError, TurnBudget } from "@kvs/env";
+import {
+  type CancelSignal,
+  type Environment,
+  FreshMap,
+  type KvsError,
+  type Soon,
+  TurnBudget,
+} from "@kvs/env";
 import {
   type Batch,
   type Batches,
@@ -94,7 +101,7 @@ export class Cursors {
     command: Command,
     scope: Scope,
     options: CursorOptions,
-    begin: (context: RequestContext) => Batches<FoundDocument> | Promise<Batches<FoundDocument>>,
+    begin: (context: RequestContext) => Soon<Batches<FoundDocument>>,
   ): Promise<Reply> {
     const id = this.#newId();
     const context: GatewayCursorContext = {

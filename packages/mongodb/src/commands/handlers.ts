@@ -1,4 +1,4 @@
-import { type Environment, TurnBudget } from "@kvs/env";
+import { type Environment, type Soon, TurnBudget } from "@kvs/env";
 import type { GatewayConnections, GatewayPort } from "@kvs/protocol";
 import type { Command, Handler, Reply, Scope } from "../command.ts";
 import { Topology } from "../hello.ts";
@@ -265,7 +265,7 @@ export class Handlers {
       const spellings = ALSO_LOWER.has(name) ? [name, name.toLowerCase()] : [name];
       const own = MEMBERS[name];
       const known = new Set([...spellings, ...`${GENERAL} ${own}`.trim().split(" ")]);
-      const checked = (command: Command, scope: Scope): Reply | Promise<Reply> => {
+      const checked = (command: Command, scope: Scope): Soon<Reply> => {
         membersOf(command).only(known);
         const reporting =
           this.#onDifference && reportDifferences(command, scope, this.#onDifference);

@@ -7,7 +7,7 @@ import {
   isEncodedObject,
   prependMember,
 } from "@kvs/codec";
-import { type Environment, TurnBudget } from "@kvs/env";
+import { type Environment, type Soon, TurnBudget } from "@kvs/env";
 import { type Modification, type ModifyAnswer, type ModifyRequest } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
 import { foundInTurns } from "../wire/bson.ts";
@@ -121,7 +121,7 @@ export class Writes {
     command: Command,
     name: string,
     read: (entry: Uint8Array, at: number) => T,
-  ): T[] | Promise<T[]> {
+  ): Soon<T[]> {
     const members = membersOf(command);
     const entries = command.body.list(name) ?? members.array(name) ?? members.missing(name);
     if (entries.length === 0)

@@ -5,7 +5,7 @@
  * (see `RequestContext.retryable`). Only transactions, snapshots and cursors take memory here.
  */
 import { type Timestamp, UUID } from "@kvs/codec";
-import { CancelSource, type Environment, TurnBudget, isKvsError } from "@kvs/env";
+import { CancelSource, type Environment, type Soon, TurnBudget, isKvsError } from "@kvs/env";
 import {
   type DataRequest,
   type Executor,
@@ -101,7 +101,7 @@ export class Sessions {
     await Promise.all([this.#transactions.abortAll(), this.#snapshots.close()]);
   }
 
-  #dispatch(command: Command): TimedReply | Promise<TimedReply> {
+  #dispatch(command: Command): Soon<TimedReply> {
     const { name } = command;
     if (OF_SESSIONS.has(name)) return this.#aboutSessions(command);
     const numbering = numberingOf(command);

@@ -1,5 +1,6 @@
 /** Whole documents, from BSON to the stored encoding and back. */
 import { ByteSlabs, SHORT_DOCUMENT_BYTES, SHORT_LIVED_SLAB_BYTES, type Turns } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import { type FoundDocument } from "@kvs/protocol";
 import { BsonConverter } from "./bson-converter.ts";
 import { Bson, conversionError, valueEnd } from "./bson-element.ts";
@@ -20,10 +21,7 @@ export class Found extends BsonDocument {
 }
 
 /** As `Found`. A long document takes several turns, and gives a promise. */
-export function foundInTurns(
-  document: FoundDocument,
-  turns: Turns,
-): BsonDocument | Promise<BsonDocument> {
+export function foundInTurns(document: FoundDocument, turns: Turns): Soon<BsonDocument> {
   if (document.data.length <= SHORT_DOCUMENT_BYTES) return new Found(document);
   const writer = new BsonWriter(document.data.length + 4096);
   return writer.foundInTurns(document, turns).then(() => new BsonDocument(writer.output.view()));

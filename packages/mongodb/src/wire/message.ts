@@ -18,6 +18,7 @@ import { ByteSlabs, concatBytes } from "@kvs/codec";
 import {
   type Environment,
   type KvsError,
+  type Soon,
   type StandardCompressor,
   TurnBudget,
   isKvsError,
@@ -153,7 +154,7 @@ export function readRequest(
   environment: WireEnvironment,
   bytes: Uint8Array,
   maxBytes: number = MESSAGE_MAX_BYTES,
-): Request | Promise<Request> {
+): Soon<Request> {
   if (bytes.length > SLICE_BYTES || readInt32(bytes, 12) === Operation.COMPRESSED) {
     return readInTurns(environment, bytes, maxBytes);
   }
@@ -320,7 +321,7 @@ export function writeReply(
   request: Request,
   reply: Reply,
   options: { readonly moreToCome?: boolean } = {},
-): Uint8Array | Promise<Uint8Array> {
+): Soon<Uint8Array> {
   const { output } = replyWriter;
   output.reset();
   const answered = request.id + request.replyCount;

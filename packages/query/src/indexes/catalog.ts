@@ -5,7 +5,7 @@ import {
   encodeDocument,
   toPlain,
 } from "@kvs/codec";
-import { type ErrorDetails, KvsError, ManyFields, type Trace, sleep } from "@kvs/env";
+import { type ErrorDetails, KvsError, ManyFields, type Soon, type Trace, sleep } from "@kvs/env";
 import {
   type CreateCollectionOptions,
   type GatewayCollectionOptions,
@@ -222,12 +222,12 @@ export class Catalogs {
   }
 
   /** The catalog for a write that is evaluated now. It may be out of date again when a promise of it resolves. */
-  current(space: number): Catalog | Promise<Catalog> {
+  current(space: number): Soon<Catalog> {
     return this.#current.get(space) ?? this.#load(space);
   }
 
   /** The catalog as of the moment of these rows. */
-  seenBy(rows: Pick<RowView, "read" | "timestamp">, space: number): Catalog | Promise<Catalog> {
+  seenBy(rows: Pick<RowView, "read" | "timestamp">, space: number): Soon<Catalog> {
     const seen = this.#seen.get(space);
     if (rows.timestamp !== undefined && seen?.seenAt === rows.timestamp) return seen;
     const found = rows.read(seen?.key ?? catalogKey(space));
@@ -395,7 +395,7 @@ export class Catalogs {
     this.#changeCount++;
   }
 
-  #load(space: number): Catalog | Promise<Catalog> {
+  #load(space: number): Soon<Catalog> {
     const changing = this.#changing.get(space);
     if (changing !== undefined) return changing.then(() => this.current(space));
     const held = this.#held.get(space);

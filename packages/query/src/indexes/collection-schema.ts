@@ -6,7 +6,7 @@ import {
   decodeExactListedInTurns,
   decodedSizeInTurns,
 } from "@kvs/codec";
-import { KvsError, type Trace, isKvsError } from "@kvs/env";
+import { KvsError, type Soon, type Trace, isKvsError } from "@kvs/env";
 import {
   type CreateCollectionOptions,
   type ValidatorOptions,
@@ -40,11 +40,7 @@ export type CheckDependencies = Pick<RowAccess, "sortSpace"> & ValidatorDependen
 type Found = SchemaViolation | undefined;
 
 /** Looks at an exact document of so many bytes. */
-type Test<T = Found> = (
-  document: DocumentValue,
-  bytes: number,
-  deps: CheckDependencies,
-) => T | Promise<T>;
+type Test<T = Found> = (document: DocumentValue, bytes: number, deps: CheckDependencies) => Soon<T>;
 
 /** The compiled schema or validator of a collection, with its level and action. */
 export class CollectionSchema {
@@ -112,7 +108,7 @@ export class CollectionSchema {
   }
 
   /** The first rule that a document breaks. One that cannot be checked within the bounds breaks the rule `limit`. */
-  check(document: StoredDocument, deps: CheckDependencies): Found | Promise<Found> {
+  check(document: StoredDocument, deps: CheckDependencies): Soon<Found> {
     return testStored(document, deps, this.#test);
   }
 
@@ -136,11 +132,7 @@ export class CollectionSchema {
   }
 }
 
-function testStored<T>(
-  document: StoredDocument,
-  deps: CheckDependencies,
-  test: Test<T>,
-): T | Promise<T> {
+function testStored<T>(document: StoredDocument, deps: CheckDependencies, test: Test<T>): Soon<T> {
   const { id, data } = document;
   if (data.length > SHORT_DOCUMENT_BYTES) return testLong(document, deps, test);
   return test(

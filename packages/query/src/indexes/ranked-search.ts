@@ -14,7 +14,7 @@
  * 3. It can go on past `wanted`, because a later `$match` may drop documents.
  */
 import type { AnyDocument, DocumentValue, Turns } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { type Soon, quote } from "@kvs/env";
 import { vectorPartNames } from "@kvs/protocol";
 import type { RowFilter } from "@kvs/txn";
 import type { DocumentMeta } from "../language/document-meta.ts";
@@ -124,7 +124,7 @@ export interface RankedCursor {
   /** How the search has run, for `explain`: `{method: "exact"}`. It holds no values of the query. */
   explain(): Readonly<Record<string, string | number | boolean>>;
 
-  close?(): void | Promise<void>;
+  close?(): Soon<void>;
 }
 
 /** The name that a stage takes if it names no index and the collection has several. */

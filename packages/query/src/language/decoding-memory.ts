@@ -1,4 +1,4 @@
-import { KvsError, MemoryBudget, type TurnBudget } from "@kvs/env";
+import { KvsError, MemoryBudget, type Soon, type TurnBudget } from "@kvs/env";
 import { type MemoryQuota } from "@kvs/protocol";
 import { CountedMemory, type QueryMemory } from "./query-memory.ts";
 
@@ -72,13 +72,13 @@ export class DecodingMemory {
   }
 
   /** Runs `body`, which may hold values of unknown size while it waits for turns. Only one at a time may wait so. */
-  alone<T>(body: () => T | Promise<T>): T | Promise<T> {
+  alone<T>(body: () => Soon<T>): Soon<T> {
     if (!this.#place.fits(1)) return this.#inTurn(body);
     const result = body();
     return result instanceof Promise ? this.#inTurn(() => result) : result;
   }
 
-  async #inTurn<T>(body: () => T | Promise<T>): Promise<T> {
+  async #inTurn<T>(body: () => Soon<T>): Promise<T> {
     const turns = this.#turns;
     const owner = turns?.owner;
     await this.#place.takeInTurn(1, this.#quota?.shareOwner ?? owner);

@@ -1,3 +1,4 @@
+import { type Sliced } from "@kvs/env";
 /** Turns a text into the terms that an index stores and that a query looks up. It keeps no state between texts. */
 export interface Analyzer {
   /**
@@ -8,11 +9,7 @@ export interface Analyzer {
    */
   analyze(text: string, sink: TokenSink, stopSink?: TokenSink): number;
   /** Does the same as `analyze`, but yields after every few thousand characters, where the caller may pause. */
-  analyzeInSlices(
-    text: string,
-    sink: TokenSink,
-    stopSink?: TokenSink,
-  ): Generator<undefined, number, undefined>;
+  analyzeInSlices(text: string, sink: TokenSink, stopSink?: TokenSink): Sliced<number>;
   /** Folds case and characters as in a term, but neither splits nor stems: for prefixes, wildcards, fuzzy terms and ranges. */
   normalize(text: string): string;
   /** Whether a normalized text may still become a stop word, while a user types it. Default: false. */

@@ -1,4 +1,5 @@
 /** Filters that rewrite a text before it is split. Offsets of tokens still point into the original. */
+import { type Sliced } from "@kvs/env";
 import { clusterEnd } from "./characters.ts";
 import { composed, lowerCase, normalized } from "./folding.ts";
 import { type CharacterFilter, type Rewritten, SLICE_CHARACTERS } from "./pipeline.ts";
@@ -117,7 +118,7 @@ export const TEXT_GROWTH_MAX = 4;
 function* rewrite(
   text: string,
   replacementAt: (at: number) => Replacement | undefined,
-): Generator<undefined, Rewritten, undefined> {
+): Sliced<Rewritten> {
   const offsets = new OffsetMap();
   const slices: string[] = [];
   const parts: string[] = [];

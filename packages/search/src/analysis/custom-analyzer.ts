@@ -1,5 +1,5 @@
 /** Compiles a custom analyzer in the form of Atlas Search: `{name, charFilters, tokenizer, tokenFilters}`. */
-import { isKvsError, withoutCode } from "@kvs/env";
+import { atOnce, isKvsError, withoutCode } from "@kvs/env";
 import { type Analyzer, TERM_CHARACTERS_MAX, WORD_CHARACTERS } from "./analyzer.ts";
 import {
   TEXT_GROWTH_MAX,
@@ -22,7 +22,6 @@ import {
   type TokenFilter,
   type Tokenizer,
   analyzerFrom,
-  finished,
 } from "./pipeline.ts";
 import { standardTokenizer } from "./standard-tokenizer.ts";
 import { LANGUAGES, stemOf } from "./stemmers.ts";
@@ -208,7 +207,7 @@ function normalizing(map: (term: string) => string, build: Build): TokenFilter {
 }
 
 function normalizingText(filter: CharacterFilter, build: Build): CharacterFilter {
-  build.normalizers.push((text) => composed(finished(filter(text)).text));
+  build.normalizers.push((text) => composed(atOnce(filter(text)).text));
   return filter;
 }
 

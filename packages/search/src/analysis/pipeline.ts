@@ -7,6 +7,7 @@
  * Tokens are pushed through it as the arguments of calls, so none is an object. The built-in analyzers do all their work in the
  * step from word to term, which a `WordCache` saves for all but the rare words.
  */
+import { type Sliced, atOnce } from "@kvs/env";
 import { type Analyzer, TERM_CHARACTERS_MAX, type TokenSink } from "./analyzer.ts";
 import { boundaryAt } from "./characters.ts";
 import { composed } from "./folding.ts";
@@ -35,7 +36,7 @@ export type Tokenizer = (
 /** Starts on a text. A filter that holds tokens back adds a function to `ends`, which is called after the last token. */
 export type TokenFilter = (next: TokenSink, ends: (() => void)[]) => TokenSink;
 
-export type CharacterFilter = (text: string) => Generator<undefined, Rewritten, undefined>;
+export type CharacterFilter = (text: string) => Sliced<Rewritten>;
 
 /** The result of a character filter, with the way back to the offsets in the text that it was given. */
 export interface Rewritten {
@@ -51,11 +52,7 @@ export function analyzerFrom(pipeline: Pipeline): Analyzer {
   const { characterFilters = [], growth = 1 } = pipeline;
   const sliceCharacters = Math.ceil(SLICE_CHARACTERS / growth);
 
-  function* analyzeInSlices(
-    given: string,
-    last: TokenSink,
-    stopSink?: TokenSink,
-  ): Generator<undefined, number, undefined> {
+  function* analyzeInSlices(given: string, last: TokenSink, stopSink?: TokenSink): Sliced<number> {
     let text = given;
     let sink = last;
     for (const filter of characterFilters) {
@@ -69,21 +66,13 @@ export function analyzerFrom(pipeline: Pipeline): Analyzer {
   }
 
   function analyze(text: string, sink: TokenSink, stopSink?: TokenSink): number {
-    if (characterFilters.length > 0) return finished(analyzeInSlices(text, sink));
+    if (characterFilters.length > 0) return atOnce(analyzeInSlices(text, sink));
     const run = new Run(pipeline, text, sink, stopSink);
     while (!run.advance(text.length));
     return run.positions;
   }
 
   return { analyze, analyzeInSlices, normalize: (text) => pipeline.normalize(composed(text)) };
-}
-
-/** Does sliced work without pausing. */
-export function finished<T>(work: Generator<undefined, T, undefined>): T {
-  for (;;) {
-    const step = work.next();
-    if (step.done === true) return step.value;
-  }
 }
 
 /** Puts filters before a sink. What comes out of them is cut to the length of a term, and dropped if it is empty. */

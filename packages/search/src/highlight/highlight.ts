@@ -2,9 +2,9 @@
  * Chooses the sentences of a field that show best why it matched, as Lucene's UnifiedHighlighter does. It scores a sentence by
  * BM25, as if the field were a collection of sentences, with a bonus for an early one.
  */
+import { type Sliced, atOnce } from "@kvs/env";
 import type { Analyzer } from "../analysis/analyzer.ts";
 import { boundaryAt } from "../analysis/characters.ts";
-import { finished } from "../analysis/pipeline.ts";
 import { Sentences } from "./sentences.ts";
 
 export interface HighlightRequest {
@@ -31,13 +31,11 @@ export interface Highlight {
 
 /** The best passages that have a hit, in the order of the text. */
 export function highlight(request: HighlightRequest): Highlight[] {
-  return finished(highlightInSlices(request));
+  return atOnce(highlightInSlices(request));
 }
 
 /** Does the same as `highlight`, but yields where the caller may pause. */
-export function* highlightInSlices(
-  request: HighlightRequest,
-): Generator<undefined, Highlight[], undefined> {
+export function* highlightInSlices(request: HighlightRequest): Sliced<Highlight[]> {
   const { path, maxCharsToExamine = 500_000, maxNumPassages = 5 } = request;
   const passages: Passage[] = [];
   let length = 0;
@@ -76,7 +74,7 @@ function* addPassages(
   text: string,
   offset: number,
   request: HighlightRequest,
-): Generator<undefined, void, undefined> {
+): Sliced<void> {
   const sentences = new Sentences(text);
   let passage: Passage | undefined;
   yield* request.analyzer.analyzeInSlices(text, (term, _position, start, end) => {

@@ -13,15 +13,8 @@
  * Format: docs/formats/geo-index.md.
  */
 import { type AnyDocument, type DocumentValue } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
-import {
-  type Grid,
-  type Point,
-  type Work,
-  cellInGrid,
-  cellOfPoint,
-  coverShapeInSlices,
-} from "@kvs/geo";
+import { type Sliced, isKvsError } from "@kvs/env";
+import { type Grid, type Point, cellInGrid, cellOfPoint, coverShapeInSlices } from "@kvs/geo";
 import type { IndexDefinition } from "@kvs/protocol";
 import { parsePath } from "../../language/document-path.ts";
 import { showValue } from "../../language/show-value.ts";
@@ -86,7 +79,7 @@ export function compileGeoIndex(base: IndexBase & Pick<StoredIndex, "readsGeoJso
 }
 
 function* afterPauses(
-  work: Work<FieldValues>,
+  work: Sliced<FieldValues>,
   entriesOf: (lists: FieldValues) => Iterable<KeyedEntry>,
 ): Iterable<KeyedEntry> {
   for (;;) {
@@ -108,7 +101,7 @@ function* valuesOfFields(
   index: GeoLayout,
   members: AnyDocument,
   flags: FoundFlags,
-): Work<FieldValues> {
+): Sliced<FieldValues> {
   const cells: DocumentValue[][] = [];
   for (const field of index.geoFields)
     cells.push(yield* cellsOfField(index, field, members, flags));
@@ -125,7 +118,7 @@ function* cellsOfField(
   field: number,
   members: AnyDocument,
   flags: FoundFlags,
-): Work<DocumentValue[]> {
+): Sliced<DocumentValue[]> {
   const { grid, readsPairsFirst } = index;
   const { path } = index.fields[field]!;
   const values = valuesOfPath(members, path);

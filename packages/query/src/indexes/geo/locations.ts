@@ -3,15 +3,8 @@
  * pairs-first.ts explains the parameter `readsPairsFirst`.
  */
 import { type AnyDocument, type DocumentValue, entriesOf, isDocument } from "@kvs/codec";
-import {
-  type Grid,
-  type Shape,
-  type Work,
-  atOnce,
-  isOnEarth,
-  readLeadingPair,
-  readPair,
-} from "@kvs/geo";
+import { type Sliced, atOnce } from "@kvs/env";
+import { type Grid, type Shape, isOnEarth, readLeadingPair, readPair } from "@kvs/geo";
 import { type DocumentPath, valuesAt } from "../../language/document-path.ts";
 import { isNumber } from "../../language/expression/arithmetic.ts";
 import { readStoredShape } from "../../language/filter/geo-test.ts";
@@ -37,7 +30,7 @@ export function valuesOfPath(members: AnyDocument, path: DocumentPath): readonly
 export function* locationsIn(
   values: readonly DocumentValue[],
   readsPairsFirst: boolean,
-): Work<Location[]> {
+): Sliced<Location[]> {
   const locations: Location[] = [];
   for (const value of values) {
     const shape = yield* readStoredShape(value, true, readsPairsFirst);
@@ -57,7 +50,7 @@ export function* locationsIn(
 export function* problemOnSphere(
   values: readonly DocumentValue[],
   readsPairsFirst: boolean,
-): Work<Problem | undefined> {
+): Sliced<Problem | undefined> {
   if (values.length === 1 && isEmpty(values[0]!)) return undefined;
   for (const value of values) {
     for (const each of [value, ...shapesBehindPair(value, readsPairsFirst)]) {

@@ -1,8 +1,8 @@
 import { type AnyDocument, MemberNames, type Turns } from "@kvs/codec";
+import { inTurns } from "@kvs/env";
 import type { PlanDescription } from "@kvs/protocol";
 import { type DocumentMeta, metaNamesIn, withMeta } from "../../language/document-meta.ts";
 import { type DocumentPath, parsePath } from "../../language/document-path.ts";
-import { inTurns } from "../../language/filter/geo-test.ts";
 import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";
 import type { SortSpace } from "../../language/sort/external-sorter.ts";

@@ -1,12 +1,6 @@
 import { type AnyDocument, type DocumentValue } from "@kvs/codec";
-import {
-  EARTH_RADIUS_METERS,
-  type Position,
-  type Shape,
-  type Work,
-  anglesFrom,
-  flatDistance,
-} from "@kvs/geo";
+import { type Sliced } from "@kvs/env";
+import { EARTH_RADIUS_METERS, type Position, type Shape, anglesFrom, flatDistance } from "@kvs/geo";
 import type { DocumentPath } from "../../language/document-path.ts";
 import { locationsIn, valuesOfPath } from "./locations.ts";
 
@@ -58,7 +52,7 @@ export class Distances {
   }
 
   /** @returns `undefined` if the document does not match. As in MongoDB, only its nearest location counts. */
-  *nearestIn(members: AnyDocument): Work<NearestLocation | undefined> {
+  *nearestIn(members: AnyDocument): Sliced<NearestLocation | undefined> {
     let nearest: NearestLocation | undefined;
     const values = valuesOfPath(members, this.#path);
     for (const { shape, value } of yield* locationsIn(values, this.#readsPairsFirst)) {

@@ -16,6 +16,7 @@
  * The catalog stores the index under the name `_id_`, which no user sees or drops. Format: docs/formats/insertion-order.md.
  */
 import { ByteWriter } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import type { Entry } from "@kvs/txn";
 import { parsePath } from "../../language/document-path.ts";
 import type { RowView } from "../../rows/row-access.ts";
@@ -100,7 +101,7 @@ export class Sequences {
     this.#rows = rows;
   }
 
-  counterOf(space: number, order: OrderIndex): Counter | Promise<Counter> {
+  counterOf(space: number, order: OrderIndex): Soon<Counter> {
     return this.#counters.get(space) ?? this.#load(space, order);
   }
 

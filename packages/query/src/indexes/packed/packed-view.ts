@@ -1,6 +1,6 @@
 /** How a query reads a packed index. packing.ts has the idea. */
 import { type AnyDocument, SHORT_DOCUMENT_BYTES, type Turns } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
+import { andThen, isKvsError } from "@kvs/env";
 import type { RowFilter, Timestamp } from "@kvs/txn";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
 import type { CollectionView } from "../../plans/collection-view.ts";
@@ -77,9 +77,7 @@ export async function openPacked<Derived>(
     asStep: (work) => view.catalogs.pending.asStep(pending, space, work),
     documentOf: (idKey) => {
       const key = rowKey(space, idKey);
-      const found = rows.read(key);
-      if (!(found instanceof Promise)) return found && storedDocument(key, found.value);
-      return found.then((row) => row && storedDocument(key, row.value));
+      return andThen(rows.read(key), (row) => row && storedDocument(key, row.value));
     },
   };
 }

@@ -3,8 +3,8 @@
  * searches for the text with its last word as a prefix, and takes the words from the documents that it finds.
  */
 import type { DocumentValue, Turns } from "@kvs/codec";
+import { type Sliced, inTurns } from "@kvs/env";
 import { type Analyzer, type TokenSink, lastWordOf } from "@kvs/search";
-import { inTurns } from "../../language/filter/lookaround.ts";
 import type { Options } from "./options.ts";
 import type { DocumentValues } from "./search-document.ts";
 import type { PathField } from "./search-paths.ts";
@@ -114,11 +114,7 @@ export class Completions {
     return { completions: completions.map(([text, count]) => ({ text, count })) };
   }
 
-  #addText(
-    found: Set<string>,
-    field: Sought,
-    text: string,
-  ): Generator<undefined, number, undefined> {
+  #addText(found: Set<string>, field: Sought, text: string): Sliced<number> {
     const { analyzer, head, joined, prefix } = field;
     const { isWhole } = this.#completion;
     const add: TokenSink = (_term, _position, start, end) => {

@@ -10,6 +10,7 @@ import {
   toHex,
   typeKeyRange,
 } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";
 import { TopK } from "../../language/sort/top-k.ts";
@@ -89,7 +90,7 @@ export function requireValues(
 export interface FacetCounter {
   /** @param values The different values of one match. */
   add(values: readonly Uint8Array[]): void;
-  buckets(turns: Turns): DocumentValue[] | Promise<DocumentValue[]>;
+  buckets(turns: Turns): Soon<DocumentValue[]>;
 }
 
 export function counterOf(facet: Facet): FacetCounter {

@@ -1,8 +1,8 @@
 /** The passages of a found document in which the words of the query stand. They come from the document, not from the index. */
 import type { DocumentValue, Turns } from "@kvs/codec";
+import { inTurns } from "@kvs/env";
 import { type Analyzer, type Highlight, type TokenSink, highlightInSlices } from "@kvs/search";
 import { asDouble } from "../../language/document-meta.ts";
-import { inTurns } from "../../language/filter/lookaround.ts";
 import type { Translation } from "./operators.ts";
 import type { Options } from "./options.ts";
 import type { DocumentValues } from "./search-document.ts";

@@ -6,7 +6,7 @@
  * 3. Only the documents that are returned are read, and those that a `filter` must test.
  */
 import { type AnyDocument, type DocumentValue, Long, documentOf, toHex } from "@kvs/codec";
-import { type Soon } from "@kvs/env";
+import { type Soon, atOnce } from "@kvs/env";
 import {
   type AnalyzedDocument,
   type FixedStatistics,
@@ -16,7 +16,6 @@ import {
   matches,
 } from "@kvs/search";
 import { type DocumentMeta, asDouble, withMeta } from "../../language/document-meta.ts";
-import { toEnd } from "../../language/filter/lookaround.ts";
 import { projectStored } from "../../language/projection/project-in-turns.ts";
 import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";
@@ -104,7 +103,7 @@ function wouldMatch(stage: SearchStage, translation: Translation, members: AnyDo
   if (widerFacetsOf(stage, translation).length > 0) return true;
   const values = new DocumentValues(index.mappings.root, members);
   if (values.characters > PREDICATE_CHARACTERS_MAX) return true;
-  const document = toEnd(analyze(values));
+  const document = atOnce(analyze(values));
   if (matches(widened(query), document)) return true;
   if (!paths.dependsOnDocuments) return false;
   const own = [...values.paths.keys()];

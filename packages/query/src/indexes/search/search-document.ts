@@ -9,6 +9,7 @@ import {
   memberOf,
   toHex,
 } from "@kvs/codec";
+import { type Sliced } from "@kvs/env";
 import type { AnalyzedDocument, AnalyzedField, TokenSink } from "@kvs/search";
 import { membersOf } from "../index-keys.ts";
 import {
@@ -111,9 +112,7 @@ export class DocumentValues {
 }
 
 /** Yields where the caller may pause. */
-export function* analyze({
-  paths,
-}: DocumentValues): Generator<undefined, AnalyzedDocument, undefined> {
+export function* analyze({ paths }: DocumentValues): Sliced<AnalyzedDocument> {
   const fields: AnalyzedField[] = [];
   for (const { path, mapping, texts, values } of paths.values()) {
     for (const textMapping of texts.length > 0 ? mapping.texts : []) {
@@ -175,10 +174,7 @@ class FieldBuilder {
   }
 }
 
-function* valuesField(
-  path: string,
-  all: readonly DocumentValue[],
-): Generator<undefined, AnalyzedField, undefined> {
+function* valuesField(path: string, all: readonly DocumentValue[]): Sliced<AnalyzedField> {
   const byTerm = new Map<string, Uint8Array>();
   for (const [at, value] of all.entries()) {
     const key = encodeValueKey(value);

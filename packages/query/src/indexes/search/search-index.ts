@@ -1,6 +1,6 @@
 /** Joins the mappings of a search index, the inverted index of `@kvs/search`, and the packer. */
 import { type DocumentValue, type Turns, compareBytes, decodeValueKey } from "@kvs/codec";
-import { FairCache } from "@kvs/env";
+import { FairCache, inTurns } from "@kvs/env";
 import {
   type AnalyzedDocument,
   type DocumentChange,
@@ -11,7 +11,6 @@ import {
   PendingDocuments,
   type Searcher,
 } from "@kvs/search";
-import { inTurns } from "../../language/filter/lookaround.ts";
 import { queryError } from "../../language/query-error.ts";
 import { showValue } from "../../language/show-value.ts";
 import { refused } from "../index-keys.ts";

@@ -1,4 +1,5 @@
 import { type AnyDocument } from "@kvs/codec";
+import { type Sliced } from "@kvs/env";
 import type { Language } from "./languages.ts";
 import { type TextCondition } from "./parse-text.ts";
 import { type TextFields, type WeightedText } from "./text-fields.ts";
@@ -11,9 +12,6 @@ import {
   termOf,
   wordsOf,
 } from "./words.ts";
-
-/** Work that yields where it may pause. */
-type Sliced<T> = Generator<undefined, T, undefined>;
 
 /** A phrase of the search, folded as texts are. Turkish has its own lower case. */
 interface Phrase {

@@ -4,6 +4,7 @@
  *
  * Source: Jégou, Douze and Schmid, "Product quantization for nearest neighbor search" (2011), section IV, the inverted file.
  */
+import { type Soon } from "@kvs/env";
 import { type VectorMemory, VectorSpace } from "@kvs/vector";
 import type { PackedRows, Shared } from "../packed/packing.ts";
 import { Block, joinBlocks } from "./vector-block.ts";
@@ -66,7 +67,7 @@ export class InvertedLists {
     return this.#memory.cache.limitBytes;
   }
 
-  layoutAt(rows: PackedRows): Layout | Promise<Layout> {
+  layoutAt(rows: PackedRows): Soon<Layout> {
     return this.#latest?.generation === rows.generation ? this.#latest : this.#readLayout(rows);
   }
 

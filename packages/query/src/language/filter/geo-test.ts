@@ -1,11 +1,10 @@
 import { type DocumentValue, type Turns } from "@kvs/codec";
+import { type Sliced, atOnce, inTurns } from "@kvs/env";
 import {
   type Region,
   type Relation,
   type Shape,
-  type Steps,
-  type Work,
-  atOnce,
+  type WorkLimit,
   readLeadingPair,
   readRegionInSlices,
   readShape,
@@ -48,7 +47,7 @@ export function* readStoredShape(
   value: DocumentValue | undefined,
   isTrusted: boolean,
   readsPairsFirst: boolean,
-): Work<Shape | string> {
+): Sliced<Shape | string> {
   const pair = readsPairsFirst ? readLeadingPair(value) : undefined;
   return pair ?? (yield* readShapeInSlices(value, isTrusted));
 }
@@ -69,7 +68,7 @@ export function parseGeo(
   at: string,
 ): GeoTest {
   const test: GeoTest = { type: "geo", relation, operand: reader.shape(operand, at) };
-  const region = new PreparedRegion(test, at, reader.shapeSteps);
+  const region = new PreparedRegion(test, at, reader.shapeWorkLimit);
   if (!reader.defersShapes) region.index();
   // Validating a large polygon twice would be costly. The region is not enumerable, so the test stays plain data.
   return Object.defineProperty(test, "region", { value: region });
@@ -98,21 +97,11 @@ export function* geoHolds(
   test: GeoTest,
   value: DocumentValue | undefined,
   isValid: boolean,
-): Work<boolean> {
+): Sliced<boolean> {
   const shape = yield* readStoredShape(value, true, preparedRegionOf(test).readsPairsFirst);
   if (typeof shape === "string") return false;
   if (!(yield* relatesInSlices(shape, test.relation, regionOf(test)))) return false;
   return isValid || !hasPolygon(shape) || typeof (yield* readShapeInSlices(value)) !== "string";
-}
-
-/** Does the work over as many turns as it takes. It returns no promise if the work never pauses. */
-export function inTurns<T>(work: Work<T>, turns: Turns): T | Promise<T> {
-  for (;;) {
-    const step = work.next();
-    if (step.done === true) return step.value;
-    const waiting = turns.wait();
-    if (waiting !== undefined) return waiting.then(() => inTurns(work, turns));
-  }
 }
 
 export function isRegion(preparation: Preparation): boolean {
@@ -134,13 +123,13 @@ class PreparedRegion implements Preparation {
   readsPairsFirst = false;
   readonly #test: GeoTest;
   readonly #at: string;
-  readonly #steps: Steps | undefined;
+  readonly #workLimit: WorkLimit | undefined;
   #region: Region | undefined;
 
-  constructor(test: GeoTest, at: string, steps: Steps | undefined) {
+  constructor(test: GeoTest, at: string, workLimit: WorkLimit | undefined) {
     this.#test = test;
     this.#at = at;
-    this.#steps = steps;
+    this.#workLimit = workLimit;
   }
 
   get isRead(): boolean {
@@ -159,9 +148,9 @@ class PreparedRegion implements Preparation {
     this.#region ??= await inTurns(this.#read(), turns);
   }
 
-  *#read(): Work<Region> {
+  *#read(): Sliced<Region> {
     const { relation, operand } = this.#test;
-    const region = yield* readRegionInSlices(relation, operand, this.#steps);
+    const region = yield* readRegionInSlices(relation, operand, this.#workLimit);
     if (typeof region === "string") throw badOperand(this.#at, region, "correct the shape");
     return region;
   }

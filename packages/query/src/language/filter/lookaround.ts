@@ -7,8 +7,7 @@
  *
  * re2js parses and compiles the pattern, with a group in the place of each lookaround. Only running it is done here.
  */
-import { type Turns } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { type Sliced, assert } from "@kvs/env";
 import { classEnd } from "./regex-extended.ts";
 
 /** Each has one bit for every position of the text. */
@@ -83,9 +82,6 @@ interface Thread {
   readonly places: Places | undefined;
 }
 
-/** Work that yields where it may pause. */
-export type Search<T> = Generator<undefined, T, undefined>;
-
 export class LookaroundRegex {
   /** The numbers that the pattern's own groups have in the program. */
   readonly groups: readonly number[];
@@ -132,7 +128,7 @@ export class LookaroundRegex {
   }
 
   /** Whether the text holds a match. */
-  *test(text: string): Search<boolean> {
+  *test(text: string): Sliced<boolean> {
     const subject = { text, holding: yield* this.holdingIn(text) };
     let isFound = false;
     yield* this.#run(this.#main, subject, { from: 0, reached: () => ((isFound = true), "stop") });
@@ -140,7 +136,7 @@ export class LookaroundRegex {
   }
 
   /** For each position, the bits of the lookarounds that are satisfied there. */
-  *holdingIn(text: string): Search<Int32Array> {
+  *holdingIn(text: string): Sliced<Int32Array> {
     const holding = new Int32Array(text.length + 1);
     for (const pass of this.#passes) {
       const { bit, isWanted, isForward } = pass;
@@ -152,7 +148,7 @@ export class LookaroundRegex {
   }
 
   /** The match that a backtracking search from this position would find. */
-  *find(text: string, holding: Int32Array, from: number): Search<Places | undefined> {
+  *find(text: string, holding: Int32Array, from: number): Sliced<Places | undefined> {
     let found: Places | undefined;
     const reached = (at: number, places: Places | undefined): "prefer" => {
       found = places!.with(1, at);
@@ -162,7 +158,7 @@ export class LookaroundRegex {
     return found;
   }
 
-  #run(pass: Pass, subject: Subject, options: RunOptions): Search<void> {
+  #run(pass: Pass, subject: Subject, options: RunOptions): Sliced<void> {
     return new Run(pass.isForward ? this.#forward : this.#backward, pass, subject, options).all();
   }
 
@@ -237,7 +233,7 @@ class Run {
     this.#at = options.from;
   }
 
-  *all(): Search<void> {
+  *all(): Sliced<void> {
     const { start, isForward } = this.#pass;
     const end = isForward ? this.#subject.text.length : 0;
     for (let begins = true; ; this.#step()) {
@@ -279,22 +275,6 @@ class Run {
       this.#visit(edge.to, places && Object.assign([...places], { [arg]: at }));
     else if (op < Op.FIRST_RUNE) this.#visit(edge.to, places);
     else this.#waiting.push({ edge, places });
-  }
-}
-
-/** Runs a search with its pauses. */
-export async function inTurns<T>(search: Search<T>, turns: Turns): Promise<T> {
-  for (let step = search.next(); ; step = search.next()) {
-    if (step.done === true) return step.value;
-    await turns.wait();
-  }
-}
-
-/** Runs a search without pauses. */
-export function toEnd<T>(search: Search<T>): T {
-  for (;;) {
-    const step = search.next();
-    if (step.done === true) return step.value;
   }
 }
 

@@ -5,7 +5,7 @@ import {
   RegularExpression,
   documentOf,
 } from "@kvs/codec";
-import { Steps } from "@kvs/geo";
+import { WorkLimit } from "@kvs/geo";
 import {
   type GivenMember,
   QUERY_BYTES_MAX,
@@ -52,7 +52,7 @@ export class QueryReader {
   #values = 0;
   #shapeValues = 0;
   #isInShape = false;
-  #shapeSteps: Steps | undefined;
+  #shapeWorkLimit: WorkLimit | undefined;
   #bytes = 0;
   #expressions = 0;
   readonly #expressionsAtOnce: number;
@@ -130,8 +130,8 @@ export class QueryReader {
   }
 
   /** Bounds the validation of all shapes in the filter together. */
-  get shapeSteps(): Steps {
-    return (this.#shapeSteps ??= new Steps());
+  get shapeWorkLimit(): WorkLimit {
+    return (this.#shapeWorkLimit ??= new WorkLimit());
   }
 
   /** A value of a list; its place is put together only if something is wrong with it. */

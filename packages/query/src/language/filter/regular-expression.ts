@@ -1,5 +1,5 @@
 import { RegularExpression, type Turns } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { assert, atOnce, inTurns } from "@kvs/env";
 import { givenScalar } from "@kvs/protocol";
 import { RE2JS } from "re2js";
 import { queryError } from "../query-error.ts";
@@ -9,8 +9,6 @@ import {
   LookaroundRegex,
   type Places,
   type Program,
-  inTurns,
-  toEnd,
   withGroups,
 } from "./lookaround.ts";
 import { badOperand } from "./query-reader.ts";
@@ -175,7 +173,7 @@ export class CompiledRegex {
 
   test(text: string): boolean {
     this.#checkLength(text);
-    if (this.#around !== undefined) return toEnd(this.#around.test(text));
+    if (this.#around !== undefined) return atOnce(this.#around.test(text));
     return (
       this.#expression.test(text) ||
       (this.#hasLastLineFeed(text) && this.#expression.test(text.slice(0, -1)))
@@ -265,10 +263,10 @@ export interface Matcher {
 function matcherAround(regex: LookaroundRegex, text: string): Matcher {
   if (regex.hasHiddenGroup)
     throw badRegex("regex", "a group within a lookaround captures nothing here", "write (?:…)");
-  const holding = toEnd(regex.holdingIn(text));
+  const holding = atOnce(regex.holdingIn(text));
   let found: Places | undefined;
   return {
-    find: (from) => (found = toEnd(regex.find(text, holding, from))) !== undefined,
+    find: (from) => (found = atOnce(regex.find(text, holding, from))) !== undefined,
     start: () => found![0]!,
     end: () => found![1]!,
     groupCount: () => regex.groups.length,

@@ -6,6 +6,7 @@ import {
   chunksOf,
   entriesOf,
 } from "@kvs/codec";
+import { inTurns } from "@kvs/env";
 import { COLLATION_COST, type Collation } from "../collation/collation.ts";
 import { type ValueQuestion, parsePath, reachedLists } from "../document-path.ts";
 import { PAUSE_WORK, workOf } from "../element-stack.ts";
@@ -19,7 +20,7 @@ import {
   leafArraysOf,
 } from "./compile-filter.ts";
 import { type FilterNode, type GeoTest, type ValueTest } from "./filter-node.ts";
-import { geoHolds, inTurns } from "./geo-test.ts";
+import { geoHolds } from "./geo-test.ts";
 import { type Preparation } from "./membership.ts";
 import { type CompiledRegex } from "./regular-expression.ts";
 import { isArray, isObject } from "./value-kind.ts";

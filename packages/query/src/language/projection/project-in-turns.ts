@@ -14,6 +14,7 @@ import {
   isEncodedArray,
   isEncodedObject,
 } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.ts";
 import { applyProjection, isKept, projectValue } from "./apply-projection.ts";
 import { type ComputedFields } from "./computed-fields.ts";
@@ -25,7 +26,7 @@ export function projectStored(
   projection: Projection,
   document: StoredDocument,
   turns: Turns,
-): Uint8Array | Promise<Uint8Array> {
+): Soon<Uint8Array> {
   if (document.data.length > SHORT_DOCUMENT_BYTES)
     return projectInTurns(projection, document, turns);
   const whole = withMeta(decodeExactInto(document.data, headOf(document)), metaOf(document));
@@ -146,7 +147,7 @@ class Projector {
   }
 
   /** As `#shortValue`, without decoding it. */
-  #longValue(bytes: Uint8Array, tree: ProjectionTree): boolean | Promise<boolean> {
+  #longValue(bytes: Uint8Array, tree: ProjectionTree): Soon<boolean> {
     if (isEncodedObject(bytes) || isEncodedArray(bytes)) {
       return this.#counted(bytes, () => this.members(bytes, tree));
     }

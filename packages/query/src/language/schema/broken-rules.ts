@@ -12,14 +12,9 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec";
+import { type Steps } from "@kvs/env";
 import { type Compilation } from "./schema-reader.ts";
-import {
-  type Failure,
-  type Pausing,
-  type SchemaNode,
-  type Validation,
-  membersOf,
-} from "./validation.ts";
+import { type Failure, type SchemaNode, type Validation, membersOf } from "./validation.ts";
 
 /** More broken subschemas, and more names in one rule, than an `errInfo` has room for. It also bounds the depth of the walk. */
 const FINDINGS_MAX = 256;
@@ -60,7 +55,7 @@ interface Use<Value = DocumentValue> {
 }
 
 /** What MongoDB says of a keyword beside its name; `undefined` if it holds. */
-type Finding = Pausing<DocumentObject | undefined>;
+type Finding = Steps<DocumentObject | undefined>;
 
 /** Describes one document. Its methods throw {KvsError} as `Validation.apply`. */
 export class BrokenRules {
@@ -81,7 +76,7 @@ export class BrokenRules {
   }
 
   /** Empty if the value fits the subschema, or there are findings enough. */
-  *#rulesOf(node: SchemaNode, value: DocumentValue): Pausing<DocumentObject[]> {
+  *#rulesOf(node: SchemaNode, value: DocumentValue): Steps<DocumentObject[]> {
     if (this.#findingCount >= FINDINGS_MAX || (yield* this.#fits(node, value))) return [];
     this.#findingCount++;
     const { schema } = node;
@@ -102,7 +97,7 @@ export class BrokenRules {
     return rules;
   }
 
-  *#fits(node: SchemaNode, value: DocumentValue): Pausing<boolean> {
+  *#fits(node: SchemaNode, value: DocumentValue): Steps<boolean> {
     return (yield* this.#validation.apply(node, value)) === undefined;
   }
 
@@ -110,7 +105,7 @@ export class BrokenRules {
   *#ownFailures(
     node: SchemaNode,
     value: DocumentValue,
-  ): Pausing<Map<string, Pick<Failure, "value">>> {
+  ): Steps<Map<string, Pick<Failure, "value">>> {
     const failures = new Map<string, Pick<Failure, "value">>();
     for (const rule of node.quick) if (!rule.holds(value)) failures.set(rule.name, { value });
     for (const rule of node.deep) {
@@ -274,14 +269,14 @@ export class BrokenRules {
   }
 
   /** The entry for one of a list of subschemas; none if the value fits it. */
-  *#listed(use: Use<unknown>, index: number, value: DocumentValue): Pausing<DocumentObject[]> {
+  *#listed(use: Use<unknown>, index: number, value: DocumentValue): Steps<DocumentObject[]> {
     const part = this.#part(use, String(index));
     const place = use.keyword.endsWith("Of") ? "index" : "itemIndex";
     const details = yield* this.#rulesOf(part, value);
     return details.length === 0 ? [] : [{ [place]: index, ...annotationsOf(part), details }];
   }
 
-  *#missing(names: DocumentValue, document: AnyDocument): Pausing<string[]> {
+  *#missing(names: DocumentValue, document: AnyDocument): Steps<string[]> {
     const missing: string[] = [];
     for (const name of names as readonly string[]) {
       if (this.#validation.member(document, name) === undefined) missing.push(name);
@@ -291,7 +286,7 @@ export class BrokenRules {
     return missing.toSorted();
   }
 
-  *#matches(source: string, name: string): Pausing<boolean> {
+  *#matches(source: string, name: string): Steps<boolean> {
     const pause = this.#validation.spend(1);
     if (pause !== undefined) yield pause;
     return yield* this.#compilation.pattern(source, "").matches(name, this.#validation);

@@ -7,7 +7,7 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec";
-import { KvsError } from "@kvs/env";
+import { KvsError, andThen, finish } from "@kvs/env";
 import { queryError } from "../query-error.ts";
 import { showValue } from "../show-value.ts";
 import { BrokenRules } from "./broken-rules.ts";
@@ -27,7 +27,7 @@ import {
   TYPE_MISMATCH,
   badSchema,
 } from "./schema-reader.ts";
-import { type Failure, type SchemaNode, Validation, atOnce, withPauses } from "./validation.ts";
+import { type Failure, type SchemaNode, Validation, withoutTurns } from "./validation.ts";
 import { readChoices, readNumberLimits, readTextLimits, readType } from "./value-keywords.ts";
 
 /** The first rule that a document breaks. */
@@ -83,13 +83,12 @@ export function compileSchema(
   refuseCycles([...compilation.nodes.values()], at);
   const check = (document: DocumentValue, turns?: Turns) =>
     new Validation(turns, options?.allowsId === true ? document : undefined).apply(root, document);
-  return Object.assign((document: DocumentValue) => violationOf(atOnce(check(document))), {
+  return Object.assign((document: DocumentValue) => violationOf(withoutTurns(check(document))), {
     inTurns(document: DocumentValue, turns: Turns) {
-      const found = withPauses(check(document, turns));
-      return found instanceof Promise ? found.then(violationOf) : violationOf(found);
+      return andThen(finish(check(document, turns)), violationOf);
     },
     describe: async (document: DocumentValue, turns: Turns) =>
-      withPauses(new BrokenRules(compilation, new Validation(turns)).ofRoot(root, document)),
+      finish(new BrokenRules(compilation, new Validation(turns)).ofRoot(root, document)),
   });
 }
 

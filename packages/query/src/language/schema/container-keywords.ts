@@ -1,10 +1,10 @@
 /** The keywords about the members of objects and the elements of arrays. */
 import { type AnyDocument, type DocumentValue, chunksOf, isDocument, memberOf } from "@kvs/codec";
+import { type Steps } from "@kvs/env";
 import { showValue } from "../show-value.ts";
 import { type SchemaReader } from "./schema-reader.ts";
 import {
   type Failure,
-  type Pausing,
   type SchemaNode,
   type Validation,
   failure,
@@ -13,7 +13,7 @@ import {
 } from "./validation.ts";
 import { ValueSet } from "./value-set.ts";
 
-type Rule<T> = (value: T, validation: Validation) => Pausing<Failure | undefined>;
+type Rule<T> = (value: T, validation: Validation) => Steps<Failure | undefined>;
 
 function forObjects(schema: SchemaReader, rule: Rule<AnyDocument>): void {
   schema.node.deep.push(function* (value, validation) {
@@ -86,7 +86,7 @@ function readOtherProperties(schema: SchemaReader, named: ReadonlySet<string>): 
     name: string,
     value: DocumentValue,
     validation: Validation,
-  ): Pausing<Failure | undefined> {
+  ): Steps<Failure | undefined> {
     if (ofNames !== undefined && (yield* validation.apply(ofNames, name)) !== undefined)
       return failure(badName, value);
     let isKnown = named.has(name);

@@ -1,7 +1,8 @@
+import { type Steps } from "@kvs/env";
 import { classEnd } from "../filter/regex-extended.ts";
 import { CompiledRegex, fromPattern, fromRegExp } from "../filter/regular-expression.ts";
 import { queryError } from "../query-error.ts";
-import { type Pausing, type Validation } from "./validation.ts";
+import { type Validation } from "./validation.ts";
 
 /** Whose regular expressions a schema has: a schema with `$schema` follows the standard, which names JavaScript's. */
 export type PatternSyntax = "javascript" | "mongodb";
@@ -45,7 +46,7 @@ export class SchemaPattern {
   }
 
   /** @throws {KvsError} `QUERY_TEXT_TOO_LONG`. */
-  *matches(text: string, validation: Validation): Pausing<boolean> {
+  *matches(text: string, validation: Validation): Steps<boolean> {
     const { turns } = validation;
     for (const { regex, isWanted } of this.#parts) {
       const steps = 1 + Math.floor((text.length * regex.instructions) / 16);

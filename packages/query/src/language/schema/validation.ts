@@ -6,11 +6,8 @@ import {
   isDocument,
   memberOf,
 } from "@kvs/codec";
-import { assert } from "@kvs/env";
+import { type Steps, assert } from "@kvs/env";
 import { queryError } from "../query-error.ts";
-
-/** Work that may pause: it yields what it waits for, and gets the result. Without turns it never yields. */
-export type Pausing<T> = Generator<Promise<unknown>, T, unknown>;
 
 /** The first rule that a value breaks. */
 export interface Failure {
@@ -35,10 +32,7 @@ export interface QuickRule extends Keyword {
 }
 
 /** A rule that looks into members, elements or long texts. */
-export type DeepRule = (
-  value: DocumentValue,
-  validation: Validation,
-) => Pausing<Failure | undefined>;
+export type DeepRule = (value: DocumentValue, validation: Validation) => Steps<Failure | undefined>;
 
 /** A compiled schema or subschema. */
 export class SchemaNode {
@@ -84,7 +78,7 @@ export class Validation {
   }
 
   /** @throws {KvsError} `QUERY_SCHEMA_LIMIT`, `QUERY_TEXT_TOO_LONG`. */
-  *apply(node: SchemaNode, value: DocumentValue): Pausing<Failure | undefined> {
+  *apply(node: SchemaNode, value: DocumentValue): Steps<Failure | undefined> {
     const pause = this.spend(1);
     if (pause !== undefined) yield pause;
     for (const rule of node.quick) if (!rule.holds(value)) return failure(rule, value);
@@ -143,22 +137,11 @@ export function membersOf(document: AnyDocument): {
   );
 }
 
-/** Runs work that has no turns. */
-export function atOnce<T>(work: Pausing<T>): T {
+/** Runs the steps of a validation that has no turns, and so nothing to wait for. */
+export function withoutTurns<T>(work: Steps<T>): T {
   const step = work.next();
   assert(step.done === true, "work without turns never pauses");
   return step.value;
-}
-
-/** Runs work to its end; without a promise, unless it pauses. */
-export function withPauses<T>(work: Pausing<T>): T | Promise<T> {
-  const first = work.next();
-  if (first.done === true) return first.value;
-  return (async () => {
-    let step: IteratorResult<Promise<unknown>, T> = first;
-    while (step.done !== true) step = work.next(await step.value);
-    return step.value;
-  })();
 }
 
 function limit(problem: string): Error {

@@ -1,5 +1,5 @@
 import { type DocumentObject, type DocumentValue, type Turns } from "@kvs/codec";
-import { type Random, type TimeZones, type ValueSource, isKvsError } from "@kvs/env";
+import { type Random, type Soon, type TimeZones, type ValueSource, isKvsError } from "@kvs/env";
 import { type Collation } from "../collation/collation.ts";
 import { type FilterNode, fieldsOf } from "../filter/filter-node.ts";
 import { parseFilter } from "../filter/parse-filter.ts";
@@ -83,7 +83,7 @@ export class Validator {
 }
 
 /** Why a condition refuses a document; `undefined` if it does not. */
-async function problemOf(matches: () => boolean | Promise<boolean>): Promise<string | undefined> {
+async function problemOf(matches: () => Soon<boolean>): Promise<string | undefined> {
   try {
     return (await matches()) ? undefined : "is not met";
   } catch (error) {

@@ -1,5 +1,6 @@
 /** The keywords about a value itself. As in the standard, one for numbers or texts holds for all other values. */
 import { type DocumentValue, bsonTypeOf, compareValues, isDate } from "@kvs/codec";
+import { type Steps } from "@kvs/env";
 import {
   type NumberValue,
   isInt,
@@ -11,7 +12,7 @@ import { decimalRemainder, isZero } from "../expression/decimal.ts";
 import { showValue } from "../show-value.ts";
 import { FORMATS, type SchemaPattern } from "./schema-pattern.ts";
 import { type SchemaReader, badSchema } from "./schema-reader.ts";
-import { type Keyword, type Pausing, Validation, atOnce, failure } from "./validation.ts";
+import { type Keyword, Validation, withoutTurns, failure } from "./validation.ts";
 import { ValueSet } from "./value-set.ts";
 
 const NUMBERS = ["int", "long", "double", "decimal"];
@@ -80,7 +81,7 @@ function demandOneOf(
     return;
   }
   const [set, building] = [new ValueSet(choices.length), new Validation()];
-  if (!choices.every((choice) => atOnce(set.add(choice, building))))
+  if (!choices.every((choice) => withoutTurns(set.add(choice, building))))
     throw schema.wrong(name, "different values");
   const keyword = schema.keyword(name, demand);
   schema.node.deep.push(function* (value, validation) {
@@ -179,7 +180,7 @@ function readLength(schema: SchemaReader, name: string, side: 1 | -1): void {
 
 const SLICE_UNITS = 65_536;
 
-function* countCodePoints(text: string, validation: Validation): Pausing<number> {
+function* countCodePoints(text: string, validation: Validation): Steps<number> {
   let count = text.length;
   for (let from = 0; from < text.length; from += SLICE_UNITS) {
     const to = Math.min(text.length, from + SLICE_UNITS);

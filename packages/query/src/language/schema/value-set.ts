@@ -6,7 +6,8 @@ import {
   encodeValueKey,
   isDocument,
 } from "@kvs/codec";
-import { type Pausing, type Validation, membersOf } from "./validation.ts";
+import { type Steps } from "@kvs/env";
+import { type Validation, membersOf } from "./validation.ts";
 
 /** A `Map` grows by copying itself, 100 ms for a million entries. So many values share one. */
 const VALUES_PER_MAP = 16_384;
@@ -23,13 +24,13 @@ export class ValueSet {
     this.#maps = Array.from({ length }, () => new Map());
   }
 
-  *has(value: DocumentValue, validation: Validation): Pausing<boolean> {
+  *has(value: DocumentValue, validation: Validation): Steps<boolean> {
     const hash = yield* hashOf(value, validation);
     return yield* isAmong(value, this.#mapOf(hash).get(hash) ?? [], validation);
   }
 
   /** @returns Whether the value is new. */
-  *add(value: DocumentValue, validation: Validation): Pausing<boolean> {
+  *add(value: DocumentValue, validation: Validation): Steps<boolean> {
     const hash = yield* hashOf(value, validation);
     const others = this.#mapOf(hash).get(hash);
     if (others === undefined) this.#mapOf(hash).set(hash, [value]);
@@ -47,12 +48,12 @@ function* isAmong(
   value: DocumentValue,
   others: readonly DocumentValue[],
   validation: Validation,
-): Pausing<boolean> {
+): Steps<boolean> {
   for (const other of others) if (yield* areEqual(value, other, validation)) return true;
   return false;
 }
 
-function* hashOf(value: DocumentValue, validation: Validation): Pausing<number> {
+function* hashOf(value: DocumentValue, validation: Validation): Steps<number> {
   const pause = validation.spend(stepsFor(value));
   if (pause !== undefined) yield pause;
   let hash = 0;
@@ -91,7 +92,7 @@ function* areEqual(
   left: DocumentValue,
   right: DocumentValue,
   validation: Validation,
-): Pausing<boolean> {
+): Steps<boolean> {
   const pause = validation.spend(stepsFor(left));
   if (pause !== undefined) yield pause;
   if (isDocument(left) && isDocument(right))
@@ -109,7 +110,7 @@ function* haveEqualMembers(
   left: AnyDocument,
   right: AnyDocument,
   validation: Validation,
-): Pausing<boolean> {
+): Steps<boolean> {
   const [ours, theirs] = [membersOf(left), membersOf(right)];
   if (ours.names.length !== theirs.names.length) return false;
   for (const [at, name] of ours.names.entries()) {

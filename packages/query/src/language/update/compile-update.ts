@@ -1,4 +1,4 @@
-import { type Steps, finish } from "@kvs/env";
+import { type Soon, type Steps, finish } from "@kvs/env";
 import { givenMembers } from "@kvs/protocol";
 import { withId } from "./document-id.ts";
 import { Effort, type UpdateContext } from "./effort.ts";
@@ -35,7 +35,7 @@ export interface CompiledUpdate {
    * The encoded document that an upsert inserts: the equalities of the filter, updated. It has `_id` first if they give
    * one, else none. Whether that value may be an id is for the caller to check.
    */
-  upsert(context: UpdateContext): Uint8Array | Promise<Uint8Array>;
+  upsert(context: UpdateContext): Soon<Uint8Array>;
 }
 
 /**
@@ -74,7 +74,7 @@ export function compileUpdate(update: unknown, options: UpdateOptions): Compiled
 /** Operators hold at most some tens of megabytes decoded of a document of this length. */
 const DECODES_LITTLE_BYTES: number = 256 << 10;
 
-function alone<T>({ decoding }: UpdateContext, body: () => T | Promise<T>): T | Promise<T> {
+function alone<T>({ decoding }: UpdateContext, body: () => Soon<T>): Soon<T> {
   return decoding === undefined ? body() : decoding.alone(body);
 }
 

@@ -10,7 +10,7 @@
  *    changed counts as a whole; if several have changed, the array does.
  * 4. The members of an object come in four groups, each sorted by name: removed, changed, new, and changed inside.
  */
-import { type CompiledUpdate } from "./compile-update.ts";
+import type { CompiledUpdate } from "./compile-update.ts";
 import { type Place } from "./operation.ts";
 import { compareNames } from "./update-tree.ts";
 

@@ -1,6 +1,6 @@
 import { type DocumentValue } from "@kvs/codec";
 import { TurnBudget } from "@kvs/env";
-import { Steps } from "@kvs/geo";
+import { WorkLimit } from "@kvs/geo";
 import { afterEach, expect, test, vi } from "vitest";
 import { newStorage } from "../../fixture.ts";
 import { withThings } from "../fixture.ts";
@@ -25,8 +25,8 @@ function border(radius = 1, isValid = true): DocumentValue {
 async function stepsOf(call: () => Promise<unknown>): Promise<{ all: number; longest: number }> {
   const steps = { all: 0, longest: 0 };
   let unpaused = 0;
-  const { take } = Steps.prototype; // oxlint-disable-line typescript/unbound-method -- it is called with its object
-  vi.spyOn(Steps.prototype, "take").mockImplementation(function (this: Steps, count) {
+  const { take } = WorkLimit.prototype; // oxlint-disable-line typescript/unbound-method -- it is called with its object
+  vi.spyOn(WorkLimit.prototype, "take").mockImplementation(function (this: WorkLimit, count) {
     take.call(this, count);
     steps.all += count;
     steps.longest = Math.max(steps.longest, (unpaused += count));

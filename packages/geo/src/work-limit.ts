@@ -18,19 +18,8 @@ const SLICE_STEPS = 8192;
 /** As many edges are read, or put into a tree, between two pauses. */
 export const SLICE_EDGES = 2048;
 
-/** A computation that yields about once a millisecond, so that its caller can let others have their turn. */
-export type Work<T> = Generator<undefined, T, undefined>;
-
-/** Does the work without a pause. */
-export function atOnce<T>(work: Work<T>): T {
-  for (;;) {
-    const step = work.next();
-    if (step.done === true) return step.value;
-  }
-}
-
-/** Counts the work of one operation, which for contrived shapes grows with the square of their edges. */
-export class Steps {
+/** Counts the steps of one operation, and ends it at a limit: for contrived shapes they grow with the square of the edges. */
+export class WorkLimit {
   readonly #max: number;
   #taken = 0;
   #pausedAt = 0;
