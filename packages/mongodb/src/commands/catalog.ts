@@ -2,7 +2,6 @@
 import {
   type DocumentObject,
   type DocumentValue,
-  SHORT_DOCUMENT_BYTES,
   compareValues,
   decodeExact,
   encodeDocument,
@@ -23,7 +22,7 @@ import { cappedChanges, cappedOptions } from "./capped.ts";
 import { type Cursors, batchesOf } from "./cursors.ts";
 import { mongoError, unsupported } from "./errors.ts";
 import { clusteredNameOf, indexesOf, namedIndex } from "./indexes.ts";
-import { Members, collectionOf, membersOf, batchSizeOf } from "./members.ts";
+import { Members, batchSizeOf, collectionOf, glanceAt, membersOf } from "./members.ts";
 import { matching } from "./query.ts";
 import { estimateSize } from "./statistics.ts";
 import { createSeriesIndex, seriesChanges, seriesOptions } from "./time-series.ts";
@@ -322,7 +321,6 @@ async function filtered(
 
 /** The text that a filter compares one member with, if it does nothing else. */
 function soleText(filter: Uint8Array | undefined, name: string): string | undefined {
-  if (filter === undefined || filter.length > SHORT_DOCUMENT_BYTES) return undefined;
-  const [[only, value] = [], ...more] = entriesOf(decodeExact(filter) as DocumentObject);
+  const [[only, value] = [], ...more] = entriesIn(glanceAt(filter));
   return only === name && more.length === 0 && typeof value === "string" ? value : undefined;
 }

@@ -10,14 +10,17 @@
  * 4. A batch counts as its owner's request memory while it grows. Once that is short, it ends at the size of KVS's own batches.
  *    A single batch cannot end early, and is refused: batches that hold memory while they wait for more would block each other.
  */
-import { DOCUMENT_MAX_BYTES, SHORT_DOCUMENT_BYTES } from "@kvs/codec";
+import { DOCUMENT_MAX_BYTES, isShortDocument } from "@kvs/codec";
 import {
   type CancelSignal,
+  EngineTurns,
   type Environment,
   FreshMap,
   type KvsError,
   type Soon,
   TurnBudget,
+  type Turns,
+  shortcutsOf,
 } from "@kvs/env";
 import {
   type Batch,
@@ -33,7 +36,7 @@ import {
 import type { Command, Reply, Scope } from "../command.ts";
 import { ServerParameters } from "../parameters.ts";
 import { type BsonDocument, SLICE_BYTES } from "../wire/bson-writer.ts";
-import { Found, foundInTurns } from "../wire/bson.ts";
+import { Found, foundSoon } from "../wire/bson.ts";
 import { CursorLifetimes } from "./cursor-lifetimes.ts";
 import { type BoundedCursor, CursorLimits } from "./cursor-limits.ts";
 import { mongoError } from "./errors.ts";
@@ -71,11 +74,14 @@ export class Cursors {
   readonly lifetimes: CursorLifetimes;
   readonly #limits: CursorLimits;
   readonly #environment: Environment;
+  readonly #turns: Turns;
   readonly #open = new FreshMap<bigint, Cursor>();
   #isClosed = false;
 
   constructor(environment: Environment, parameters: ServerParameters = new ServerParameters()) {
     this.#environment = environment;
+    const shortDocument = shortcutsOf(environment)["short-document"];
+    this.#turns = new EngineTurns(TurnBudget.of(environment.clock), shortDocument);
     this.lifetimes = new CursorLifetimes(
       environment.clock,
       () => parameters.values.cursorTimeoutMillis,
@@ -127,6 +133,7 @@ export class Cursors {
       database: command.database,
       transactionEnd: scope.transactionEnd,
       limits: this.#limits,
+      turns: this.#turns,
       onEnd: () => {
         this.#open.delete(id);
         this.lifetimes.remove(cursor);
@@ -173,7 +180,7 @@ export class Cursors {
       await (closing ?? batches.close());
     }
     if (signal.aborted) throw killed();
-    if (found !== undefined && found.data.length > SHORT_DOCUMENT_BYTES)
+    if (found !== undefined && !isShortDocument(found.data.length, this.#turns))
       return this.start(command, scope, options, () => batchesOf([found]));
     const firstBatch = found === undefined ? [] : [new Found(found)];
     return { cursor: { firstBatch, id: 0n, ns: options.namespace } };
@@ -292,6 +299,7 @@ interface CursorFacts extends CursorOptions {
   readonly database: string;
   readonly transactionEnd: CancelSignal | undefined;
   readonly limits: CursorLimits;
+  readonly turns: Turns;
   readonly onEnd: () => void;
 }
 
@@ -412,7 +420,7 @@ class Cursor implements BoundedCursor {
 
   /** Reads one document ahead, so that the last batch says that it is the last. */
   async #fill(count: number): Promise<BsonDocument[]> {
-    const turns = TurnBudget.of(this.#environment.clock);
+    const { turns } = this.facts;
     const batch: BsonDocument[] = [];
     for (let pauseAt = SLICE_BYTES; !this.isEnded;) {
       const document = this.#step.items[this.#used];
@@ -421,7 +429,7 @@ class Cursor implements BoundedCursor {
         continue;
       }
       if (batch.length === count || this.#mustEndBatch()) return batch;
-      const converting = foundInTurns(document, turns);
+      const converting = foundSoon(document, turns);
       const found = converting instanceof Promise ? await converting : converting;
       const bytes = found.bson.length + ELEMENT_BYTES;
       if (this.#batchBytes + bytes > DOCUMENT_MAX_BYTES && batch.length > 0) return batch;
@@ -438,12 +446,12 @@ class Cursor implements BoundedCursor {
 
   /** Nothing is read ahead or left over: the resume token would be past it. */
   async #takeStep(count: number): Promise<BsonDocument[]> {
-    const turns = TurnBudget.of(this.#environment.clock);
+    const { turns } = this.facts;
     const batch: BsonDocument[] = [];
     this.#step = await this.#batches.next(count, CURSOR_BATCH_BYTES);
     this.#used = this.#step.items.length;
     for (const event of this.#step.items) {
-      batch.push(await foundInTurns(event, turns));
+      batch.push(await foundSoon(event, turns));
       await turns.wait();
     }
     if (this.isEnded) throw killed();
@@ -463,7 +471,7 @@ class Cursor implements BoundedCursor {
     // Only the last document of a step can be long. Its conversion takes many turns, and as much memory again.
     const lastBytes = this.#step.items.at(-1)?.data.length ?? 0;
     this.#chargeStep(lastBytes >= CURSOR_BATCH_BYTES ? 2 * lastBytes : 0);
-    if (!this.#step.isEnd) await TurnBudget.of(this.#environment.clock).wait();
+    if (!this.#step.isEnd) await this.facts.turns.wait();
     return true;
   }
 

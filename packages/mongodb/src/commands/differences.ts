@@ -2,18 +2,11 @@
  * Notices commands that KVS accepts and MongoDB refuses. Tests of such a command pass on KVS, and the application then fails
  * on MongoDB. Released programs may rely on them, so they are reported and not refused.
  */
-import {
-  type DocumentValue,
-  SHORT_DOCUMENT_BYTES,
-  decodeExactAt,
-  entriesIn,
-  entriesOf,
-  bsonTypeOf,
-} from "@kvs/codec";
+import { type DocumentValue, entriesIn, entriesOf, bsonTypeOf } from "@kvs/codec";
 import { isKvsError, quote } from "@kvs/env";
 import type { Command, Scope } from "../command.ts";
 import { memberOf } from "../hello.ts";
-import { Members, collectionOf, firstStage, membersOf } from "./members.ts";
+import { Members, collectionOf, firstStage, glanceAt, membersOf } from "./members.ts";
 
 /** The members of `find` for which MongoDB takes no null. For the others null means the default. */
 const OF_FIND = ["filter", "sort", "projection", "hint", "collation", "singleBatch"];
@@ -89,16 +82,10 @@ async function unboundTextPrefixOf(command: Command, scope: Scope): Promise<stri
 
 function filterOf(command: Command): DocumentValue | undefined {
   const { name } = command;
-  if (name === "aggregate") return memberOf(decodeIfShort(firstStage(command, "$match")), "$match");
-  if (name === "find") return decodeIfShort(membersOf(command).document("filter"));
+  if (name === "aggregate") return memberOf(glanceAt(firstStage(command, "$match")), "$match");
+  if (name === "find") return glanceAt(membersOf(command).document("filter"));
   const hasQuery = name === "count" || name === "distinct" || name === "findAndModify";
-  return hasQuery ? decodeIfShort(membersOf(command).document("query")) : undefined;
-}
-
-/** A long filter is passed over: decoding it would hold up other commands. */
-function decodeIfShort(bytes: Uint8Array | undefined): DocumentValue | undefined {
-  const isShort = bytes !== undefined && bytes.length <= SHORT_DOCUMENT_BYTES;
-  return isShort ? decodeExactAt(bytes, 0) : undefined;
+  return hasQuery ? glanceAt(membersOf(command).document("query")) : undefined;
 }
 
 /** The conditions that every match meets: those of the filter, and of its `$and`s. */

@@ -222,6 +222,15 @@ export function documentFrom(
   return writer.view(start);
 }
 
+/** Decoding a longer filter in one piece would hold up other commands. */
+const GLANCE_BYTES_MAX: number = 32 << 10;
+
+/** Decodes a filter for a look that the command can do without. Returns `undefined` if the filter is absent or long. */
+export function glanceAt(filter: Uint8Array | undefined): DocumentValue | undefined {
+  if (filter === undefined || filter.length > GLANCE_BYTES_MAX) return undefined;
+  return decodeExactAt(filter, 0);
+}
+
 /** The first name of an encoded document. */
 export function firstName(document: Uint8Array): string | undefined {
   const walk = new MemberWalk(document);

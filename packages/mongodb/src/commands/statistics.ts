@@ -11,7 +11,7 @@ import {
   type RequestOf,
 } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
-import { foundInTurns } from "../wire/bson.ts";
+import { foundSoon } from "../wire/bson.ts";
 import { mongoError } from "./errors.ts";
 import { latencyStats } from "./latencies.ts";
 import { Members, collectionOf, membersOf } from "./members.ts";
@@ -236,7 +236,7 @@ async function averageBsonBytes(
     let [count, bytes, isAll] = [0, 0, false];
     while (!isAll && count < SAMPLE_DOCUMENTS && bytes < SAMPLE_BYTES) {
       const { items, isEnd } = await batches.next(SAMPLE_DOCUMENTS - count, CURSOR_BATCH_BYTES);
-      for (const document of items) bytes += (await foundInTurns(document, turns)).bson.length;
+      for (const document of items) bytes += (await foundSoon(document, turns)).bson.length;
       [count, isAll] = [count + items.length, isEnd];
       await turns.wait();
     }

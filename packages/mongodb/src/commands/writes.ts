@@ -10,7 +10,7 @@ import {
 import { type Environment, type Soon, TurnBudget } from "@kvs/env";
 import { type Modification, type ModifyAnswer, type ModifyRequest } from "@kvs/protocol";
 import type { Command, Reply, Scope } from "../command.ts";
-import { foundInTurns } from "../wire/bson.ts";
+import { foundSoon } from "../wire/bson.ts";
 import { commit } from "./commit.ts";
 import { errorMembers, inNamespace, mongoError } from "./errors.ts";
 import { Members, collectionOf, documentFrom, firstName, membersOf } from "./members.ts";
@@ -90,7 +90,7 @@ export class Writes {
       const returns = isNew === true ? "after" : "before";
       const answer = await scope.executor.execute({ ...request, returns }, scope.context);
       const { document: data } = answer;
-      const value = data === undefined ? null : await foundInTurns({ data }, this.#turns);
+      const value = data === undefined ? null : await foundSoon({ data }, this.#turns);
       return { lastErrorObject: lastErrorOf(answer, isRemove), value };
     } catch (error) {
       throw inNamespace(error, `${command.database}.${request.collection}`);

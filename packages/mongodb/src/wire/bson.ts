@@ -1,5 +1,5 @@
 /** Whole documents, from BSON to the stored encoding and back. */
-import { ByteSlabs, SHORT_DOCUMENT_BYTES, SHORT_LIVED_SLAB_BYTES, type Turns } from "@kvs/codec";
+import { ByteSlabs, SHORT_LIVED_SLAB_BYTES, type Turns, isShortDocument } from "@kvs/codec";
 import { type Soon } from "@kvs/env";
 import { type FoundDocument } from "@kvs/protocol";
 import { BsonConverter } from "./bson-converter.ts";
@@ -21,8 +21,8 @@ export class Found extends BsonDocument {
 }
 
 /** As `Found`. A long document takes several turns, and gives a promise. */
-export function foundInTurns(document: FoundDocument, turns: Turns): Soon<BsonDocument> {
-  if (document.data.length <= SHORT_DOCUMENT_BYTES) return new Found(document);
+export function foundSoon(document: FoundDocument, turns: Turns): Soon<BsonDocument> {
+  if (isShortDocument(document.data.length, turns)) return new Found(document);
   const writer = new BsonWriter(document.data.length + 4096);
   return writer.foundInTurns(document, turns).then(() => new BsonDocument(writer.output.view()));
 }

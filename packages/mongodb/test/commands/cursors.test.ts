@@ -1,5 +1,5 @@
 import { type DocumentValue, encodeDocument } from "@kvs/codec";
-import { CancelSource, type Environment, MemoryBudget, createRandom } from "@kvs/env";
+import { CancelSource, type Environment, MemoryBudget, createRandom, noTestHooks } from "@kvs/env";
 import type { Batches, CursorCharge, FoundDocument } from "@kvs/protocol";
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
@@ -32,7 +32,7 @@ class Fixture {
         return { cancel: () => this.timers.delete(action) };
       },
     };
-    const environment = { memory: this.memory, random: createRandom(1), clock };
+    const environment = { memory: this.memory, random: createRandom(1), clock, hooks: noTestHooks };
     this.cursors = new Cursors(environment as unknown as Environment);
   }
 

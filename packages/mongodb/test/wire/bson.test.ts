@@ -8,7 +8,7 @@ import {
 import { isKvsError } from "@kvs/env";
 import * as bson from "bson";
 import { expect, test } from "vitest";
-import { Found, foundInTurns, storedFromBson } from "../../src/wire/bson.ts";
+import { Found, foundSoon, storedFromBson } from "../../src/wire/bson.ts";
 import { bsonOf, flipped, generatedDocuments, hexOf, patched } from "./generated.ts";
 
 const storedOf = (value: unknown): Uint8Array => encodeDocument(value as DocumentValue);
@@ -39,7 +39,7 @@ test("a long document gives the same bytes over several turns", async () => {
   const document = { id: "a", data: storedOf({ all: [...generatedDocuments(2, 50)], ...long }) };
   let waitCount = 0;
 
-  const found = await foundInTurns(document, { wait: () => void waitCount++ });
+  const found = await foundSoon(document, { wait: () => void waitCount++ });
 
   expect(hexOf(found.bson)).toBe(hexOf(new Found(document).bson));
   expect(waitCount).toBeGreaterThan(10);

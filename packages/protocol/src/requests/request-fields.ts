@@ -24,6 +24,7 @@ export function writeQuery(frame: FrameWriter, { collection, query }: QueryField
   else frame.document(queryDocument(query), QUERY_LIMITS);
 }
 
+/** A frame is read without a pause, so a long query stays encoded, and the engine decodes it over several turns. */
 export function readQuery(reader: FrameReader): QueryFields {
   const collection = reader.text();
   const bytes = reader.bytes();
@@ -67,10 +68,13 @@ export function writeId(frame: FrameWriter, id: DocumentValue): void {
   else frame.document(id);
 }
 
-/** The exact value. No `_id` that can be stored takes more than a few kilobytes. */
+/** No `_id` that can be stored takes more than a few kilobytes, so a much longer one is refused before it is decoded. */
+const ENCODED_ID_BYTES_MAX: number = 32 << 10;
+
+/** The exact value of an `_id`. */
 export function readId(reader: FrameReader): DocumentValue {
   return reader.isBytes
-    ? decodeExact(reader.bytes(), { maxBytes: SHORT_DOCUMENT_BYTES })
+    ? decodeExact(reader.bytes(), { maxBytes: ENCODED_ID_BYTES_MAX })
     : reader.text();
 }
 

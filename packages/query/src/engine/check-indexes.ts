@@ -1,10 +1,5 @@
-import {
-  SHORT_DOCUMENT_BYTES,
-  checkDocument,
-  checkDocumentInTurns,
-  compareBytes,
-} from "@kvs/codec";
-import { type CancelSignal, isKvsError, throwIfCanceled } from "@kvs/env";
+import { checkDocumentSoon, compareBytes } from "@kvs/codec";
+import { type CancelSignal, type Shortcut, isKvsError, throwIfCanceled } from "@kvs/env";
 import { type Answers, protocolError } from "@kvs/protocol";
 import { type Entry, type Store } from "@kvs/txn";
 import { type DocumentSource } from "../plans/collection-view.ts";
@@ -78,6 +73,7 @@ export async function validateCollection(
   };
   try {
     const { rows, space } = view;
+    const checked = { rows, pause, shortDocument: source.turns.shortDocument };
     const { series } = await view.catalog();
     if (series !== undefined) {
       const { pointCount, damagedRowCount } = await checkSeries(rows, series, { wait: pause });
@@ -91,7 +87,7 @@ export async function validateCollection(
     }
     const indexes: Answers["validate"]["indexes"][number][] = [];
     for (const index of damagedCount > 0 ? [] : (await view.catalog()).ready)
-      indexes.push({ name: index.name, ...(await checkIndex({ rows, pause }, space, index)) });
+      indexes.push({ name: index.name, ...(await checkIndex(checked, space, index)) });
     const order = damagedCount > 0 ? undefined : (await view.catalog()).order;
     const problem = order && (await checkOrder(rows, space, order, { wait: pause }));
     if (problem !== undefined)
@@ -105,8 +101,7 @@ export async function validateCollection(
 async function isDamaged({ key, value }: Entry, { turns }: DocumentSource): Promise<boolean> {
   try {
     const { data } = storedDocument(key, value);
-    if (data.length <= SHORT_DOCUMENT_BYTES) checkDocument(data);
-    else await checkDocumentInTurns(data, turns);
+    await checkDocumentSoon(data, turns);
     return false;
   } catch (error) {
     if (!isKvsError(error)) throw error;
@@ -118,6 +113,7 @@ async function isDamaged({ key, value }: Entry, { turns }: DocumentSource): Prom
 interface CheckedRows {
   readonly rows: Pick<RowView, "read" | "scan" | "readFirst">;
   readonly pause: () => Promise<void> | undefined;
+  readonly shortDocument?: Shortcut | undefined;
 }
 
 async function checkIndex(
@@ -126,7 +122,7 @@ async function checkIndex(
   index: Index,
 ): Promise<{ readonly entryCount: number; readonly problem: string | undefined }> {
   if (index.packed !== undefined) {
-    const turns = { wait: checked.pause };
+    const turns = { wait: checked.pause, shortDocument: checked.shortDocument };
     return new PackedSnapshot(checked.rows, space, index as PackedIndex, turns).check();
   }
   let entryCount = 0;

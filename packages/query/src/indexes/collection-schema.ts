@@ -1,10 +1,10 @@
 import {
   type DocumentValue,
-  SHORT_DOCUMENT_BYTES,
   decodeExactAt,
   decodeExactInto,
   decodeExactListedInTurns,
   decodedSizeInTurns,
+  isShortDocument,
 } from "@kvs/codec";
 import { KvsError, type Soon, type Trace, isKvsError } from "@kvs/env";
 import {
@@ -134,7 +134,7 @@ export class CollectionSchema {
 
 function testStored<T>(document: StoredDocument, deps: CheckDependencies, test: Test<T>): Soon<T> {
   const { id, data } = document;
-  if (data.length > SHORT_DOCUMENT_BYTES) return testLong(document, deps, test);
+  if (!isShortDocument(data.length, deps.budget)) return testLong(document, deps, test);
   return test(
     id === undefined ? decodeExactAt(data, 0) : decodeExactInto(data, { _id: id }),
     data.length + (id?.length ?? 0),

@@ -1,15 +1,13 @@
-import {
-  ListedObject,
-  SHORT_DOCUMENT_BYTES,
-  decodeExactInto,
-  decodeExactMembers,
-  entriesOf,
-} from "@kvs/codec";
+import { ListedObject, decodeExactInto, decodeExactMembers, entriesOf } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { type RowFilter } from "@kvs/txn";
 import { type DocumentQuestion } from "../language/document-path.ts";
 import { compileUnindexed } from "../language/filter/compile-filter.ts";
-import { AT_ONCE_WORK_MAX, costOf } from "../language/filter/sliced-filter.ts";
+import {
+  AT_ONCE_WORK_MAX,
+  CONFLICT_TEST_BYTES_MAX,
+  costOf,
+} from "../language/filter/sliced-filter.ts";
 import { headOf } from "../language/sort/sorted-runs.ts";
 import { type QueryPlan } from "./query-plan.ts";
 import { rowRange, storedDocument } from "../rows/rows.ts";
@@ -43,7 +41,8 @@ export function rowFilterOf(plan: QueryPlan, space: number): RowFilter | undefin
     matches: (key, row) => {
       try {
         const { matches, cost } = (compiled ??= compile());
-        if (row.length > SHORT_DOCUMENT_BYTES || row.length * cost > AT_ONCE_WORK_MAX) return true;
+        if (row.length > CONFLICT_TEST_BYTES_MAX || row.length * cost > AT_ONCE_WORK_MAX)
+          return true;
         const document = storedDocument(key, row);
         return matches(
           decoding === "whole"

@@ -15,20 +15,17 @@ import {
   Long,
   MemberNames,
   ObjectId,
-  SHORT_DOCUMENT_BYTES,
   Timestamp,
   UUID,
-  decodeExactMembers,
-  decodeExactMembersInTurns,
   prependMember,
 } from "@kvs/codec";
-import { type KvsError, isKvsError } from "@kvs/env";
+import { type KvsError, andThen, isKvsError } from "@kvs/env";
 import { type LiveDocument } from "@kvs/protocol";
 import { QueryExecution } from "../../execution/query-execution.ts";
 import { isDate } from "../../language/filter/value-kind.ts";
 import { projectStored } from "../../language/projection/project-in-turns.ts";
-import { type SortKey, sortKeyInTurns, sortKeyOf } from "../../language/sort/sort-key.ts";
-import { type StoredDocument, headOf } from "../../language/sort/sorted-runs.ts";
+import { type SortKey, sortKeyOf, sortKeySoon } from "../../language/sort/sort-key.ts";
+import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type ByteTest, NO, byteTestFor } from "../../plans/byte-filter.ts";
 import { type DocumentSource } from "../../plans/collection-view.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";
@@ -39,6 +36,7 @@ import {
   hasArrayInTies,
   orderOf,
 } from "./result-order.ts";
+import { type Decoding, withMembers } from "../../language/stored-members.ts";
 
 /** A query with a limit holds as many documents again, but no more than these. */
 const SPARE_MAX = 256;
@@ -72,6 +70,7 @@ export interface HeldKeys {
 export class LiveResult {
   readonly plan: QueryPlan;
   readonly #execution: QueryExecution;
+  readonly #decoding: Decoding;
   readonly #byteTest: ByteTest | undefined;
   readonly #keys: HeldKeys;
   readonly #bytesMax: number;
@@ -102,6 +101,7 @@ export class LiveResult {
   ) {
     this.plan = { ...run.plan, skip, limit, maxTimeMS: 0 };
     this.#execution = new QueryExecution(this.plan, deps.source, false);
+    this.#decoding = { turns: this.#execution, decoding: deps.source.sortSpace.decoding };
     this.#byteTest = byteTestFor(this.plan, deps.source.shortcuts);
     this.#keys = deps.keys;
     this.#capacity = LiveResult.capacityOf(this.plan, deps.spareMin);
@@ -230,21 +230,13 @@ export class LiveResult {
   async #placeOf(document: RowDocument, order: ResultOrder): Promise<Place | undefined> {
     const { key, stored } = document;
     const sequence = order.isByInsertion ? document.sequence : 0;
-    const execution = this.#execution;
-    const { data } = stored;
     if (this.#names.count === 0) return { sortKey: NO_KEY, tieKey: NO_KEY, sequence, key };
-    const isShort = data.length <= SHORT_DOCUMENT_BYTES;
-    const members = isShort
-      ? decodeExactMembers(data, this.#names, headOf(stored))
-      : await execution.withDecoded([data], () =>
-          decodeExactMembersInTurns(data, this.#names, execution, headOf(stored)),
-        );
-    if (hasArrayInTies(members, order)) return undefined;
-    const sortKey = isShort
-      ? sortKeyOf(members, order.sort)
-      : await sortKeyInTurns(members, order.sort, execution);
-    const tieKey = order.ties.length === 0 ? NO_KEY : sortKeyOf(members, order.ties);
-    return { sortKey, tieKey, sequence, key };
+    return withMembers(stored, this.#names, this.#decoding, (members) => {
+      if (hasArrayInTies(members, order)) return undefined;
+      const tieKey = order.ties.length === 0 ? NO_KEY : sortKeyOf(members, order.ties);
+      const sorting = sortKeySoon(members, order.sort, this.#execution);
+      return andThen(sorting, (sortKey) => ({ sortKey, tieKey, sequence, key }));
+    });
   }
 
   async #heldOf({ stored }: RowDocument, place: Place): Promise<HeldDocument> {

@@ -9,19 +9,23 @@ import {
   type DocumentValue,
   MemberNames,
   MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   type Turns,
   bsonTypeOf,
-  decodeExactMembers,
   encodeValueKey,
 } from "@kvs/codec";
-import { FreshMap } from "@kvs/env";
+import { FreshMap, type Steps, finish } from "@kvs/env";
 import { elementsAt } from "../../execution/queries.ts";
 import { indexOfName, parsePath } from "../../language/document-path.ts";
 import { type FilterNode } from "../../language/filter/filter-node.ts";
 import { type StoredDocument, headOf } from "../../language/sort/sorted-runs.ts";
 import { conditionsOf } from "../../plans/field-bounds.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";
+
+/** A longer member is not decoded, which would need a share of memory. All queries on its path count as affected instead. */
+const MEMBER_BYTES_MAX: number = 32 << 10;
+/** The search for a member looks at the clock after so many values, and at its end if it has passed so many bytes. */
+const SLICE_VALUES = 1024;
+const SLICE_BYTES: number = 32 << 10;
 
 /** A longer `$in` is tested for each document. */
 const VALUES_MAX = 1024;
@@ -97,7 +101,7 @@ export class QueryDispatch<Q> {
    * Calls `found` for each query that the document may affect, perhaps more than once.
    *
    * @param document `undefined` if it is deleted.
-   * @returns A promise only for a long document.
+   * @returns A promise only if a large document has outlasted the turn.
    */
   find(
     key: string,
@@ -108,24 +112,23 @@ export class QueryDispatch<Q> {
     this.#holders.get(key)?.forEach(found);
     if (document === undefined) return undefined;
     if (this.#others.size > 0) this.#others.forEach(found);
-    if (document.data.length > SHORT_DOCUMENT_BYTES) return this.#findLong(document, turns, found);
-    for (const path of this.#paths.values())
-      findAt(path, decodeExactMembers(document.data, path.members, headOf(document)), found);
-    return undefined;
+    return this.#paths.size === 0 ? undefined : finish(this.#findByValues(document, turns, found));
   }
 
-  async #findLong(
+  *#findByValues(
     document: StoredDocument,
     turns: Turns,
     found: (query: Q) => void,
-  ): Promise<void> {
+  ): Steps<undefined> {
     for (const path of this.#paths.values()) {
       const walk = new MemberWalk(document.data, path.members);
-      if (!(await walk.findInTurns(turns))) findAt(path, headOf(document), found);
-      else if (walk.to - walk.from <= SHORT_DOCUMENT_BYTES)
+      let step: ReturnType<MemberWalk["find"]>;
+      while ((step = walk.find(SLICE_VALUES)) === "more") yield turns.wait();
+      if (step === "end") findAt(path, headOf(document), found);
+      else if (walk.to - walk.from <= MEMBER_BYTES_MAX)
         findAt(path, { [walk.name()]: walk.exactValue() }, found);
       else for (const queries of path.byValue.values()) queries.forEach(found);
-      await turns.wait();
+      if (walk.to > SLICE_BYTES) yield turns.wait();
     }
   }
 

@@ -1,5 +1,5 @@
 /** How a query reads a packed index. packing.ts has the idea. */
-import { type AnyDocument, SHORT_DOCUMENT_BYTES, type Turns } from "@kvs/codec";
+import { type AnyDocument, type Turns } from "@kvs/codec";
 import { andThen, isKvsError } from "@kvs/env";
 import type { RowFilter, Timestamp } from "@kvs/txn";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
@@ -10,6 +10,7 @@ import { indexedMembers } from "../indexed-members.ts";
 import type { PackedRows, Packing, Shared } from "./packing.ts";
 import type { PendingDocuments } from "./pending-documents.ts";
 import { decodedNames, packedRows } from "./pending-rows.ts";
+import { CONFLICT_TEST_BYTES_MAX } from "../../language/filter/sliced-filter.ts";
 
 /** An index whose kind derives this from a document. */
 export type PackedIndex<Derived = unknown> = Index & { readonly packed: Packing<Derived> };
@@ -90,7 +91,7 @@ function predicateOf(space: number, index: Index, query: PackedQuery): RowFilter
     range: rowRange(space, undefined, undefined),
     sizeBytes: sizeBytes + (filter?.sizeBytes ?? 0),
     matches: (key, row) => {
-      if (row.length > SHORT_DOCUMENT_BYTES) return true;
+      if (row.length > CONFLICT_TEST_BYTES_MAX) return true;
       if (filter?.matches(key, row) === false) return false;
       try {
         const stored = storedDocument(key, row);

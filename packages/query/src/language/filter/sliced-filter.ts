@@ -27,6 +27,12 @@ import { isArray, isObject } from "./value-kind.ts";
 
 /** The most work for one call of a compiled filter, in bytes times `costOf` it: 6 ms on numbers, 20 ms for the worst expression. */
 export const AT_ONCE_WORK_MAX: number = 1 << 20;
+
+/**
+ * The longest row that a serializable transaction tests against the filters of its reads. Such a test can neither pause nor
+ * wait for memory to decode in, so a longer row counts as matching, which at worst costs a needless conflict.
+ */
+export const CONFLICT_TEST_BYTES_MAX: number = 32 << 10;
 /** So many conditions of an `$elemMatch` are tried on an element at once: a promise for each takes four times as long. */
 const ELEMENT_COST_MAX = 8;
 /** Values within such an element. */

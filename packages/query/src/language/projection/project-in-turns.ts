@@ -3,16 +3,16 @@ import {
   ByteWriter,
   MemberNames,
   MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   type Turns,
   appendMembers,
   decodeExactInto,
   decodeExactMembersInTurns,
-  entriesOf,
   encodeDocument,
   encodeDocumentInto,
+  entriesOf,
   isEncodedArray,
   isEncodedObject,
+  isShortDocument,
 } from "@kvs/codec";
 import { type Soon } from "@kvs/env";
 import { type StoredDocument, exactInTurns, headOf } from "../sort/sorted-runs.ts";
@@ -27,7 +27,7 @@ export function projectStored(
   document: StoredDocument,
   turns: Turns,
 ): Soon<Uint8Array> {
-  if (document.data.length > SHORT_DOCUMENT_BYTES)
+  if (!isShortDocument(document.data.length, turns))
     return projectInTurns(projection, document, turns);
   const whole = withMeta(decodeExactInto(document.data, headOf(document)), metaOf(document));
   return encodeDocument(applyProjection(projection, whole));
@@ -93,6 +93,9 @@ async function computeInTurns(
 
 /** The bytes that a member or element counts as, beside its own. */
 const MEMBER_BYTES = 64;
+/** So many bytes are projected, or so many values passed over, between two looks at the clock. */
+const SLICE_BYTES: number = 32 << 10;
+const SLICE_VALUES: number = 32 << 10;
 
 class Projector {
   readonly #writer: ByteWriter;
@@ -113,16 +116,15 @@ class Projector {
     const hasNames = isEncodedObject(bytes);
     let count = 0;
     for (let left = walk.count; left > 0; left--) {
-      while (walk.find(SHORT_DOCUMENT_BYTES) === "more") await this.#turns.wait();
+      while (walk.find(SLICE_VALUES) === "more") await this.#turns.wait();
       if (this.#isDue(walk)) await this.#turns.wait();
       const branch = hasNames ? tree.get(walk.name()) : tree;
       const before = writer.position;
       if (branch !== undefined && branch !== "all") {
         if (hasNames) writer.bytes(bytes.subarray(walk.memberFrom, walk.from));
-        const remains =
-          walk.to - walk.from <= SHORT_DOCUMENT_BYTES
-            ? this.#shortValue(walk, branch)
-            : await this.#longValue(bytes.subarray(walk.from, walk.to), branch);
+        const remains = isShortDocument(walk.to - walk.from, this.#turns)
+          ? this.#shortValue(walk, branch)
+          : await this.#longValue(bytes.subarray(walk.from, walk.to), branch);
         if (!remains) writer.truncate(before);
       } else if (isKept(walk.name(), branch, this.#isInclusion, includesId)) {
         writer.bytes(bytes.subarray(walk.memberFrom, walk.to));
@@ -134,7 +136,7 @@ class Projector {
 
   #isDue({ memberFrom, to }: MemberWalk): boolean {
     this.#unpausedBytes += MEMBER_BYTES + to - memberFrom;
-    if (this.#unpausedBytes < SHORT_DOCUMENT_BYTES) return false;
+    if (this.#unpausedBytes < SLICE_BYTES) return false;
     this.#unpausedBytes = 0;
     return true;
   }

@@ -6,6 +6,7 @@ import {
   MinKey,
   type Turns,
 } from "@kvs/codec";
+import { type Soon } from "@kvs/env";
 import { type Collation, collate } from "../collation/collation.ts";
 import { indexOfName, readMember } from "../document-path.ts";
 import { ElementStack, PAUSE_WORK } from "../element-stack.ts";
@@ -33,12 +34,22 @@ export type SortKey = readonly (DocumentValue | undefined)[];
  * @throws {KvsError} `QUERY_SORT_PARALLEL_ARRAYS` if two fields meet different arrays.
  */
 export function sortKeyOf(document: AnyDocument, sort: SortSpec): SortKey {
+  return keyWithoutArrays(document, sort) ?? leastKey(document, sort);
+}
+
+/** As `sortKeyOf`, for a document of any length. Only a field that meets an array may take long, and gives a promise. */
+export function sortKeySoon(document: AnyDocument, sort: SortSpec, turns: Turns): Soon<SortKey> {
+  return keyWithoutArrays(document, sort) ?? sortKeyInTurns(document, sort, turns);
+}
+
+/** `undefined` if the path of a field meets an array. */
+function keyWithoutArrays(document: AnyDocument, sort: SortSpec): SortKey | undefined {
   const key: (DocumentValue | undefined)[] = [];
   for (const { path, collation } of sort) {
     let value: DocumentValue | undefined = document;
     for (const name of path.names) {
       value = isObject(value) ? readMember(value, name) : undefined;
-      if (isArray(value)) return leastKey(document, sort);
+      if (isArray(value)) return undefined;
     }
     key.push(collate(value ?? null, collation));
   }

@@ -3,11 +3,9 @@ import {
   ByteWriter,
   type DocumentObject,
   type DocumentValue,
-  SHORT_DOCUMENT_BYTES,
   type Turns,
-  decodeExact,
   decodeExactInTurns,
-  decodeExactListedInTurns,
+  decodeExactListedSoon,
   decodeUtf8,
   encodeDocument,
   entriesOf,
@@ -204,10 +202,9 @@ export class RunReader implements EntrySource {
     this.#idBytes = view.getUint32(12, true);
     this.#dataBytes = view.getUint32(16, true);
     const encoded = await this.#read(keyBytes);
-    const lists =
-      keyBytes <= SHORT_DOCUMENT_BYTES
-        ? decodeExact(encoded, KEY_LIMITS)
-        : await decodeExactListedInTurns(encoded, this.#turns);
+    // The file checks its blocks, so these are the bytes that `encodeKey` made.
+    const decoding = decodeExactListedSoon(encoded, this.#turns);
+    const lists = decoding instanceof Promise ? await decoding : decoding;
     const last = (lists as DocumentValue[]).at(-1);
     this.#meta = isDocument(last) ? Object.fromEntries(entriesOf(last)) : undefined;
     const key = (lists as DocumentValue[][])

@@ -5,7 +5,6 @@
 import {
   type DocumentValue,
   MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   compareValues,
   encodeDocument,
   isDocument,
@@ -270,6 +269,9 @@ function* keyed(rewrite: Rewrite, array: Uint8Array, keyOf: Order["keyOf"]): Ste
   return elements;
 }
 
+/** The most bytes of elements that are sorted without a pause: comparing two elements may read all of both. */
+const RUN_BYTES: number = 32 << 10;
+
 /** A stable sort. It sets the rank of each element to its old position. */
 function* sort(
   rewrite: Rewrite,
@@ -284,9 +286,8 @@ function* sort(
   }
   const byKey = (left: Keyed, right: Keyed): number =>
     compare(left.key, right.key) || left.rank - right.rank;
-  if (elements.length <= RUN_ITEMS && bytes <= SHORT_DOCUMENT_BYTES)
-    return elements.toSorted(byKey);
-  const runItems = Math.ceil(Math.min(RUN_ITEMS, (SHORT_DOCUMENT_BYTES * elements.length) / bytes));
+  if (elements.length <= RUN_ITEMS && bytes <= RUN_BYTES) return elements.toSorted(byKey);
+  const runItems = Math.ceil(Math.min(RUN_ITEMS, (RUN_BYTES * elements.length) / bytes));
   return yield* awaited(sortInTurns(elements, byKey, rewrite.context.turns, runItems));
 }
 

@@ -1,11 +1,11 @@
 import {
   type DocumentValue,
   type MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   type Turns,
   decodeExactAt,
   decodeExactInTurns,
   decodedSizeInTurns,
+  isShortDocument,
 } from "@kvs/codec";
 import { type Random, type Steps, awaited } from "@kvs/env";
 import { COLLATION_COST } from "../collation/collation.ts";
@@ -29,6 +29,8 @@ export interface UpdateContext extends ExpressionScope {
 const UPDATE_WORK_MAX: number = 2 ** 32;
 /** The heap that decoded values of one document may take: a byte of a document can decode to over a hundred. */
 const UPDATE_DECODED_BYTES_MAX: number = 256 << 20;
+/** Values of so few encoded bytes take a few megabytes at most when decoded, so their memory is not counted. */
+const UNCOUNTED_BYTES_MAX: number = 32 << 10;
 /** What a visit to one member or element counts as, besides its bytes. */
 export const STEP_WORK = 64;
 
@@ -98,7 +100,7 @@ export class Effort {
   *decode(bytes: Uint8Array, from = 0, to: number = bytes.length): Steps<DocumentValue> {
     if (this.isDue(STEP_WORK + 4 * (this.isCollated ? COLLATION_COST : 1) * (to - from)))
       yield this.pause();
-    if (to - from <= SHORT_DOCUMENT_BYTES) return decodeExactAt(bytes, from);
+    if (isShortDocument(to - from, this.context.turns)) return decodeExactAt(bytes, from);
     const value = bytes.subarray(from, to);
     yield* this.checkDecodedSize([value]);
     const limits = { valuesMax: value.length };
@@ -117,7 +119,7 @@ export class Effort {
 
   /** @throws {KvsError} `UPDATE_TOO_LARGE` if these values, decoded together, would take too much memory. */
   *checkDecodedSize(values: readonly Uint8Array[]): Steps {
-    if (values.reduce((sum, { length }) => sum + length, 0) <= SHORT_DOCUMENT_BYTES) return;
+    if (values.reduce((sum, { length }) => sum + length, 0) <= UNCOUNTED_BYTES_MAX) return;
     let size = 0;
     for (const value of values) {
       if (this.isDue(STEP_WORK + value.length)) yield this.pause();

@@ -2,7 +2,6 @@ import {
   DOCUMENT_DEPTH_MAX,
   DOCUMENT_MAX_BYTES,
   type DocumentValue,
-  SHORT_DOCUMENT_BYTES,
   decodeExactAt,
   encodeDocument,
   isEncodedArray,
@@ -46,11 +45,14 @@ export function pathOf({ parent, name }: Place): string {
   return parent === undefined ? String(name) : `${pathOf(parent)}.${name}`;
 }
 
+/** A longer value is not decoded only to name its type in a message. */
+const DESCRIBED_BYTES_MAX: number = 32 << 10;
+
 /** The type of an encoded value, as messages name it. */
 export function describeEncoded(value: Uint8Array): string {
   if (isEncodedObject(value)) return "an object";
   if (isEncodedArray(value)) return "an array";
-  return value.length > SHORT_DOCUMENT_BYTES
+  return value.length > DESCRIBED_BYTES_MAX
     ? "a long text or binary data"
     : describeType(decodeExactAt(value, 0));
 }

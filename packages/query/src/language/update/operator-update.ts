@@ -1,10 +1,4 @@
-import {
-  MemberWalk,
-  documentOf,
-  checkDocumentInTurns,
-  SHORT_DOCUMENT_BYTES,
-  checkDocument,
-} from "@kvs/codec";
+import { MemberWalk, checkDocumentSoon, documentOf } from "@kvs/codec";
 import { type Steps, awaited, closestName, isKvsError, quote } from "@kvs/env";
 import { type GivenMember, givenMembers } from "@kvs/protocol";
 import { type Collation } from "../collation/collation.ts";
@@ -313,8 +307,7 @@ function refuseElement({ source }: Rename, place: Place): void {
 /** Operands are checked when they are encoded. A renamed value comes from the document. */
 function* checkDepth(document: Uint8Array, { turns }: UpdateContext): Steps {
   try {
-    if (document.length <= SHORT_DOCUMENT_BYTES) checkDocument(document);
-    else yield checkDocumentInTurns(document, turns).catch(refuseRename);
+    yield checkDocumentSoon(document, turns)?.catch(refuseRename);
   } catch (error) {
     refuseRename(error);
   }

@@ -3,11 +3,11 @@ import {
   DOCUMENT_DEPTH_MAX,
   type DocumentValue,
   MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   documentOf,
   encodeDocument,
   entriesOf,
   isDocument,
+  isShortDocument,
 } from "@kvs/codec";
 import { type Steps, isKvsError } from "@kvs/env";
 import { givenMembers } from "@kvs/protocol";
@@ -73,6 +73,7 @@ export class PipelineUpdate {
       if (position > 0) yield rewrite.pause();
       value = stage(value, context);
     }
+    const isShort = isShortDocument(document.length, context.turns);
     let count = 0;
     rewrite.write(EMPTY_OBJECT);
     for (const [name, member] of entriesOf(value as AnyDocument)) {
@@ -82,8 +83,7 @@ export class PipelineUpdate {
         yield* rewrite.copy(document, run.from, run.to);
       } else {
         yield* rewrite.encode(name);
-        if (document.length > SHORT_DOCUMENT_BYTES) yield* writeInTurns(rewrite, member, 1);
-        else yield* rewrite.copy(encodeAt(member, 1));
+        yield* isShort ? rewrite.copy(encodeAt(member, 1)) : writeInTurns(rewrite, member, 1);
       }
     }
     rewrite.recount(0, count);

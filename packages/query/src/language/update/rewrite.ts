@@ -3,7 +3,6 @@ import {
   ByteWriter,
   DOCUMENT_MAX_BYTES,
   type DocumentValue,
-  SHORT_DOCUMENT_BYTES,
   encodeDocumentInto,
   rewriteCount,
 } from "@kvs/codec";
@@ -23,6 +22,8 @@ const LOOP_BYTES_MAX = 64;
  * update. A rewrite owns the writer until it ends; one that fails or is still under way leaves the next to make its own.
  */
 let spareWriter: ByteWriter | undefined;
+/** A longer document gets a writer of its own, so that its result need not be copied out of the spare one. */
+const SPARE_SOURCE_BYTES_MAX: number = 32 << 10;
 const results = new ByteSlabs();
 
 /** One new document in the making: its bytes so far, and the work that it has taken. */
@@ -36,15 +37,15 @@ export class Rewrite extends Effort {
   /** The values that `$rename` moves, by their old paths. */
   moved: ReadonlyMap<string, Uint8Array> | undefined;
   readonly #writer: ByteWriter;
-  readonly #isShort: boolean;
+  readonly #usesSpare: boolean;
   readonly #maxBytes: number;
 
   /** @param sourceBytes Of the old document, which may exceed the limit by its generated `_id`. */
   constructor(context: UpdateContext, sourceBytes: number) {
     super(context);
     this.#maxBytes = Math.max(DOCUMENT_MAX_BYTES, sourceBytes);
-    this.#isShort = sourceBytes <= SHORT_DOCUMENT_BYTES;
-    if (this.#isShort) {
+    this.#usesSpare = sourceBytes <= SPARE_SOURCE_BYTES_MAX;
+    if (this.#usesSpare) {
       this.#writer = spareWriter ?? new ByteWriter();
       spareWriter = undefined;
     } else {
@@ -70,7 +71,7 @@ export class Rewrite extends Effort {
   /** Ends the rewrite, and returns the new document. */
   take(): Uint8Array {
     const writer = this.#writer;
-    if (!this.#isShort || writer.position > SLICE_BYTES) return writer.view();
+    if (!this.#usesSpare || writer.position > SLICE_BYTES) return writer.view();
     const bytes = results.copy(writer.buffer, 0, writer.position);
     this.discard();
     return bytes;
@@ -78,7 +79,7 @@ export class Rewrite extends Effort {
 
   /** Ends the rewrite without a result. */
   discard(): undefined {
-    if (!this.#isShort) return;
+    if (!this.#usesSpare) return;
     this.#writer.reset();
     spareWriter = this.#writer;
   }
