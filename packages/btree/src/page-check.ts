@@ -1,3 +1,4 @@
+import { compareBytes } from "@kvs/codec";
 import { NO_PAGE, PAGE_BYTES, PAGE_INTERIOR, PAGE_LEAF, type PageView, pageType } from "@kvs/pager";
 import { readOverflow } from "./overflow-value.ts";
 import {
@@ -156,12 +157,7 @@ export interface Position {
 
 /** The order of rows: by key, shorter first, then the newer version first. */
 export function comparePositions(a: Position, b: Position): number {
-  const common = Math.min(a.key.length, b.key.length);
-  for (let at = 0; at < common; at++) {
-    const order = a.key[at]! - b.key[at]!;
-    if (order !== 0) return order;
-  }
-  return a.key.length - b.key.length || b.version - a.version;
+  return compareBytes(a.key, b.key) || b.version - a.version;
 }
 
 function valueFaults(page: PageView): string[] {

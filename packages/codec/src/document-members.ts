@@ -425,9 +425,14 @@ export function appendMembers(
   return writer.view();
 }
 
-/** An encoded object of values that are encoded already. Those that are `undefined` are left out. */
+/**
+ * An encoded object of values that are encoded already. Those that are `undefined` are left out.
+ *
+ * @param storage Gives the writer that the object is appended to. Default: the object gets memory of its own.
+ */
 export function joinMembers(
   members: readonly (readonly [name: string, value?: Uint8Array | undefined])[],
+  storage?: { withRoom(bytes: number): ByteWriter },
 ): Uint8Array {
   let [count, bytes] = [0, HEADER_BYTES_MAX];
   for (const [name, value] of members) {
@@ -435,14 +440,15 @@ export function joinMembers(
     count++;
     bytes += HEADER_BYTES_MAX + 3 * name.length + value.length;
   }
-  const writer = new ByteWriter({ initialBytes: bytes });
+  const writer = storage?.withRoom(bytes) ?? new ByteWriter({ initialBytes: bytes });
+  const start = writer.position;
   writeObjectHeader(writer, count);
   for (const [name, value] of members) {
     if (value === undefined) continue;
     if (!tryWriteShortAscii(writer, name)) writer.bytes(encodeDocument(name));
     writer.bytes(value);
   }
-  return writer.view();
+  return writer.view(start);
 }
 
 function membersOf(object: Uint8Array): Uint8Array {

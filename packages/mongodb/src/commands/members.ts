@@ -3,15 +3,15 @@ import {
   type DocumentValue,
   Double,
   MemberWalk,
-  Token,
   bsonTypeOf,
   decodeExactAt,
   encodeDocument,
   isEncodedArray,
   isEncodedObject,
+  joinMembers,
   readLength,
 } from "@kvs/codec";
-import { type KvsError, assert, quote } from "@kvs/env";
+import { type KvsError, quote } from "@kvs/env";
 import type { Command, CommandBody } from "../command.ts";
 import { sharedWriter } from "../wire/shared-writer.ts";
 import { mongoError, unsupported } from "./errors.ts";
@@ -196,30 +196,11 @@ export function numberIn(value: DocumentValue): number | undefined {
   return value instanceof Decimal128 ? Number(value.toString()) : undefined;
 }
 
-/** An encoded document of up to 15 members that are encoded already, with short names in ASCII. Those that are `undefined` are left out. */
+/** An encoded document of members that are encoded already. Those that are `undefined` are left out. */
 export function documentFrom(
   members: Readonly<Record<string, Uint8Array | undefined>>,
 ): Uint8Array {
-  let count = 0;
-  let bytes = 1;
-  for (const name in members) {
-    const value = members[name];
-    if (value === undefined) continue;
-    count++;
-    bytes += 1 + name.length + value.length;
-  }
-  assert(count < 16, "the count of members fits the first byte");
-  const writer = sharedWriter.withRoom(bytes);
-  const start = writer.position;
-  writer.u8(Token.MAP | count);
-  for (const name in members) {
-    const value = members[name];
-    if (value === undefined) continue;
-    writer.u8(Token.STRING | name.length);
-    assert(writer.string(name) === name.length && name.length < 32, "a name is short ASCII");
-    writer.bytes(value);
-  }
-  return writer.view(start);
+  return joinMembers(Object.entries(members), sharedWriter);
 }
 
 /** Decoding a longer filter in one piece would hold up other commands. */

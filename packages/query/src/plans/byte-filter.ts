@@ -5,6 +5,7 @@ import {
   encodeDocument,
   encodeUtf8,
   encodedValueEnd,
+  hasBytesAt,
   isDate,
 } from "@kvs/codec";
 import { type Shortcuts } from "@kvs/env";
@@ -241,6 +242,7 @@ export function textStart(bytes: Uint8Array, at: number): number {
   return token >= 0xd9 && token <= 0xdb ? at + 1 + (1 << (token - 0xd9)) : -1;
 }
 
+/** As `compareBytes` of the range [from, to) and `other`. A view of the range would cost an object for each scanned document. */
 function compareAt(bytes: Uint8Array, from: number, to: number, other: Uint8Array): number {
   const common = Math.min(to - from, other.length);
   for (let at = 0; at < common; at++) {
@@ -270,8 +272,8 @@ function beginsWith(prefix: Uint8Array): ByteTest {
   return (bytes, at) => {
     const start = textStart(bytes, at);
     if (start < 0) return MAYBE;
-    const end = Math.min(start + prefix.length, valueEnd(bytes, at));
-    return compareAt(bytes, start, end, prefix) === 0 ? MAYBE : NO;
+    const hasRoom = start + prefix.length <= valueEnd(bytes, at);
+    return hasRoom && hasBytesAt(bytes, start, prefix) ? MAYBE : NO;
   };
 }
 

@@ -8,12 +8,13 @@ import {
   SHAPE_OF,
   Shape,
   Token,
+  WIDTH_OF,
   decodeExactAt,
   encodeUtf8,
   encodedValueEnd,
+  hasBytesAt,
   readLength,
   tokenEnd,
-  WIDTH_OF,
 } from "@kvs/codec";
 import { isNumber, toDouble } from "../../language/expression/arithmetic.ts";
 import { VECTOR_SUBTYPE, VectorType } from "../../language/expression/vectors.ts";
@@ -158,10 +159,8 @@ export function memberAt(bytes: Uint8Array, from: number, name: Uint8Array): num
   let at = tokenEnd(bytes, from);
   for (let left = readLength(bytes, from); left > 0; left--) {
     const valueAt = tokenEnd(bytes, at);
-    let same = readLength(bytes, at) === name.length ? 0 : -1;
-    while (same >= 0 && same < name.length && bytes[valueAt - name.length + same] === name[same])
-      same++;
-    if (same === name.length) return valueAt;
+    if (readLength(bytes, at) === name.length && hasBytesAt(bytes, valueAt - name.length, name))
+      return valueAt;
     at = encodedValueEnd(bytes, valueAt);
   }
   return -1;

@@ -9,6 +9,7 @@ import {
   MemberWalk,
   checkDocument,
   encodeDocument,
+  hasBytesAt,
   isEncodedArray,
   isEncodedObject,
 } from "@kvs/codec";
@@ -51,8 +52,7 @@ export class FlatUpdate implements CompiledUpdate {
    * @throws {KvsError} `CODEC_…`.
    */
   static of(content: Uint8Array, compile: () => CompiledUpdate): FlatUpdate | undefined {
-    if (content.length > BYTES_MAX) return undefined;
-    for (let at = 0; at < HEAD.length; at++) if (content[at] !== HEAD[at]) return undefined;
+    if (content.length > BYTES_MAX || !hasBytesAt(content, 0, HEAD)) return undefined;
     checkDocument(content, CHANGE_LIMITS);
     const assignments = assignmentsOf(content);
     return assignments && new FlatUpdate(assignments, compile);
