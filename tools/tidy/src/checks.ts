@@ -1,3 +1,4 @@
+import { checkCircles } from "./check-circles.ts";
 import { checkDocuments } from "./check-documents.ts";
 import { checkExamples } from "./check-examples.ts";
 import { checkFaults } from "./check-faults.ts";
@@ -30,6 +31,7 @@ export interface NamedCheck {
 /** Our own checks, in the order they run. */
 export const CHECKS: readonly NamedCheck[] = [
   { name: "layers", check: ({ tree }) => checkLayers(tree) },
+  { name: "circles", check: ({ tree }) => checkCircles(tree) },
   { name: "fence", check: ({ tree, root, stop }) => checkFence(tree, root, stop) },
   { name: "manifests", check: ({ tree }) => checkManifests(tree) },
   { name: "examples", check: ({ tree }) => checkExamples(tree) },

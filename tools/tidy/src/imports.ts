@@ -3,6 +3,8 @@ export interface Import {
   readonly specifier: string;
   /** 1-based line of the specifier. */
   readonly line: number;
+  /** Whether the statement is `import type` or `export type`, which load nothing. */
+  readonly isTypeOnly: boolean;
 }
 
 /**
@@ -11,6 +13,7 @@ export interface Import {
  */
 const STATEMENT = /^[ \t]*(?:import|export)\b(?:[^"'`;()=]*?\bfrom\s*|\s*)["']([^"'\n]+)["']/gm;
 const CALL = /\b(?:import|require)\(\s*["']([^"'\n]+)["']/g;
+const TYPE_ONLY = /^\s*(?:import|export) type (?!from\b)/;
 
 /**
  * Finds every module a TypeScript file names. Reads text, not syntax: comments are left out, and a
@@ -25,7 +28,11 @@ export function findImports(text: string): Import[] {
       // Source text inside a template, put together at run time.
       if (specifier.includes("${")) continue;
       const position = match.index + match[0].lastIndexOf(specifier);
-      imports.push({ specifier, line: lineAt(code, position) });
+      imports.push({
+        specifier,
+        line: lineAt(code, position),
+        isTypeOnly: TYPE_ONLY.test(match[0]),
+      });
     }
   }
   return imports.toSorted((a, b) => a.line - b.line);
