@@ -14,7 +14,10 @@ export async function bundleWeb() {
     input: join(import.meta.dirname, "src", "web.ts"),
     platform: "browser",
     // Pages have no `Buffer`. Where a library mentions it, some bundlers of applications would add a polyfill.
-    transform: { target: "es2024", define: { ...bundleOptions.transform.define, Buffer: "undefined" } },
+    transform: {
+      target: "es2024",
+      define: { ...bundleOptions.transform.define, Buffer: "undefined" },
+    },
     // This is msgpackr's own build for pages whose Content Security Policy forbids compiling code.
     resolve: { alias: { "msgpackr/pack": "msgpackr/index-no-eval" } },
     plugins: [{ name: "workspace", resolveId: (specifier) => sources.get(specifier) }],
