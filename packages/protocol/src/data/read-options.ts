@@ -27,7 +27,7 @@ export const READ_OPTION_NAMES: OptionNames<ReadOptions> = {
   maxStalenessMs: true,
 };
 
-export const READ_OPTIONS: KnownOptions<ReadOptions> = new KnownOptions(
+const READ_OPTIONS: KnownOptions<ReadOptions> = new KnownOptions(
   "a read",
   READ_OPTION_NAMES,
   (name) =>
