@@ -3,14 +3,10 @@ import { encodeUtf8 } from "@kvs/codec";
 import { type Environment, hashesOf } from "@kvs/env";
 import { scramVerifier } from "@kvs/protocol";
 import { expect, test } from "vitest";
+import { REPLICA_PATH } from "../src/calls/node-calls.ts";
 import { NodeSource } from "../src/follow/node-source.ts";
 import { type ReplicatedNode } from "../src/nodes/replicated-node.ts";
-import {
-  REPLICA_PATH,
-  type ReplicaReport,
-  encodeMessage,
-  readAnswer,
-} from "../src/replicas/replica-messages.ts";
+import { type ReplicaReport, encodeMessage, readAnswer } from "../src/replicas/replica-messages.ts";
 import { type ClusterWorld, withNodes } from "./replication/cluster-world.ts";
 import { withSites } from "./standby/sites-world.ts";
 

@@ -2,26 +2,21 @@ import { type DocumentValue, decodeUtf8 } from "@kvs/codec";
 import { type Environment, isKvsError } from "@kvs/env";
 import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
 import { type NodeId } from "@kvs/raft";
-import { nodeNameOf } from "../tls/node-identity.ts";
-
-/** A healthy node answers well within this time. */
-const TIMEOUT_MS = 1000;
-/** Enough for the status of the largest cluster. */
-const BODY_MAX_BYTES: number = 256 << 10;
+import { NODE_CALLS } from "./node-calls.ts";
+import { isAnswerOf, send } from "./send.ts";
 
 /** What the node at an address knows of its cluster; `undefined` if none answers there, or one with another's certificate. */
 export async function askNode(
-  { network }: Environment,
+  environment: Environment,
   address: string,
   query = "",
 ): Promise<ClusterStatus | undefined> {
   try {
-    const options = { timeoutMs: TIMEOUT_MS, maxBodyBytes: BODY_MAX_BYTES };
-    const url = `http://${address}/cluster${query && `?${query}`}`;
-    const { status, body, identity } = await network.request(url, options);
+    const response = await send(environment, NODE_CALLS.status, address, { message: query });
+    const { status, body } = response;
     if (status !== 200 || body === undefined) return undefined;
     const answer = parseClusterStatus(JSON.parse(decodeUtf8(body)) as DocumentValue);
-    return identity === undefined || nodeNameOf(identity) === answer.nodeName ? answer : undefined;
+    return isAnswerOf(answer.nodeName, response) ? answer : undefined;
   } catch (error) {
     if (isKvsError(error) || error instanceof SyntaxError) return undefined;
     throw error;

@@ -29,25 +29,23 @@ import {
 } from "@kvs/env";
 import {
   type AggregateIntoRequest,
-  type ClusterStatus,
   Encoded,
   type Principal,
   type RequestContext,
   checkDatabaseName,
   protocolError,
 } from "@kvs/protocol";
-import * as z from "zod/mini";
 import { plainAddress } from "../base/networks.ts";
+import { admit } from "../calls/admit.ts";
+import { type SentOrder, type WriteQuestion } from "../calls/call-messages.ts";
+import { NODE_CALLS, WRITE_SILENT_MS } from "../calls/node-calls.ts";
+import { send } from "../calls/send.ts";
 import { type Origin } from "../login/login-log.ts";
 import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 
-export const FORWARD_PATH = "/cluster/write";
-
 /** How long the leader holds one question. */
 const HOLD_MS = 1000;
-/** After this long without a question or an answer, the other node counts as gone. */
-const SILENT_MS = 20_000;
 /** Each holds its pipeline, outside the memory of requests. */
 const WRITES_MAX = 64;
 
@@ -61,26 +59,6 @@ interface Order {
   /** As in `RequestContext`. A leader of an earlier release ignores it. */
   readonly insertionOrder?: boolean | undefined;
 }
-
-const QUESTION = z.object({
-  id: z.string().check(z.maxLength(64)),
-  isKilled: z.optional(z.boolean()),
-  order: z.optional(
-    z.object({
-      principal: z.looseObject({ type: z.string(), name: z.string(), address: z.string() }),
-      client: z.string(),
-      database: z.string(),
-      collection: z.string(),
-      into: z.string(),
-      reads: z.array(z.string()),
-      bypassValidation: z.boolean(),
-      insertionOrder: z.optional(z.boolean()),
-      pipeline: z.instanceof(Uint8Array),
-    }),
-  ),
-});
-
-type SentOrder = NonNullable<z.infer<typeof QUESTION>["order"]>;
 
 type Result =
   // The version is that of its last commit. A leader of an earlier release gives none.
@@ -136,15 +114,12 @@ function readResult(answer: HttpResponse, onCommit: RequestContext["onCommit"]):
 async function ask(
   host: GatewayDependencies,
   address: string,
-  question: object,
+  message: WriteQuestion,
 ): Promise<HttpResponse> {
-  const options = {
-    method: "POST",
-    body: encodeDocument(question as DocumentValue),
-    timeoutMs: SILENT_MS,
-  };
+  // A message that cannot be encoded was not sent, so that error must not say that the outcome is unknown.
+  const answer = send(host.amongNodes, NODE_CALLS.forwardedWrite, address, { message });
   try {
-    return await host.amongNodes.network.request(`http://${address}${FORWARD_PATH}`, options);
+    return await answer;
   } catch (error) {
     throw isKvsError(error) ? lostTrack(error) : error;
   }
@@ -179,19 +154,21 @@ export class ForwardedWrites {
     this.#host = host;
   }
 
-  async answer({ body, identity, remote }: HttpRequest): Promise<HttpResponse> {
+  async answer(request: HttpRequest): Promise<HttpResponse> {
+    const { identity, remote } = request;
     const address = plainAddress(remote.host);
     const details = { operation: "write" };
     const origin: Origin = { connection: 0, address, identity, action: "http", details };
     try {
-      const { logins } = this.#host;
+      const { logins, cluster } = this.#host;
       const sender = await logins.withoutCredentials(origin);
-      if (!this.#mayForward(sender)) {
-        logins.log.accepted(origin, sender, "FORBIDDEN");
-        return { status: 403 };
+      const receiver = { proof: "data-node-if-login-needed", cluster, sender } as const;
+      const admitted = admit(NODE_CALLS.forwardedWrite, request, receiver);
+      if (admitted.type === "refused") {
+        if (admitted.status === 403) logins.log.accepted(origin, sender, "FORBIDDEN");
+        return { status: admitted.status };
       }
-      const { id, order, isKilled } = QUESTION.safeParse(decodeDocument(body)).data ?? {};
-      if (id === undefined) return { status: 400 };
+      const { id, order, isKilled } = admitted.message;
       if (order !== undefined && !this.#running.has(id)) {
         if (this.#running.size >= WRITES_MAX || this.#host.isClosing()) return { status: 503 };
         if (sender.type === "node") logins.log.accepted(origin, sender);
@@ -210,19 +187,13 @@ export class ForwardedWrites {
     for (const id of this.#running.keys()) this.#forget(id);
   }
 
-  /** Rule 1. A node that was removed keeps its certificate until somebody revokes it. */
-  #mayForward({ type, name }: Principal): boolean {
-    if (type !== "node") return type === "anonymous";
-    return nodesWithData(this.#host.cluster.status()).some((node) => node.name === name);
-  }
-
   async #hold(id: string, isKilled: boolean | undefined): Promise<HttpResponse> {
     const write = this.#running.get(id);
     if (write === undefined) return { status: 410 };
     if (isKilled === true) write.kill.cancel(killed());
     const { clock } = this.#host.environment;
     write.silence?.cancel();
-    write.silence = clock.schedule(SILENT_MS, () => this.#forget(id));
+    write.silence = clock.schedule(WRITE_SILENT_MS, () => this.#forget(id));
     const held = Promise.withResolvers<undefined>();
     const timer = clock.schedule(HOLD_MS, () => held.resolve(undefined));
     const result = await Promise.race([write.result, held.promise]);
@@ -268,20 +239,12 @@ export class ForwardedWrites {
   }
 }
 
-/** The nodes whose word counts when they name a caller. */
-export function nodesWithData({
-  members,
-  replicas = [],
-}: ClusterStatus): readonly { readonly name: string; readonly address: string }[] {
-  return [...members.filter(({ role }) => role !== "witness"), ...replicas];
-}
-
 /** Rule 1. */
 function orderOf(order: SentOrder, sender: Principal): Order {
   const { principal, client, database, insertionOrder, ...sent } = order;
   const pipeline = new Encoded(sent.pipeline);
   return {
-    principal: sender.type === "node" ? (principal as unknown as Principal) : sender,
+    principal: sender.type === "node" ? principal : sender,
     client,
     database,
     insertionOrder,

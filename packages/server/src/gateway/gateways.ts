@@ -5,8 +5,10 @@ import {
   type GatewayPort,
   type GatewayPortOptions,
 } from "@kvs/protocol";
+import { isCall } from "../calls/admit.ts";
+import { NODE_CALLS } from "../calls/node-calls.ts";
 import { shuttingDown } from "../connection/exchange.ts";
-import { FORWARD_PATH, ForwardedWrites } from "./forwarded-writes.ts";
+import { ForwardedWrites } from "./forwarded-writes.ts";
 import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { ASK_BACK } from "./gateway-finder.ts";
 import { GatewayMetrics } from "./gateway-metrics.ts";
@@ -27,7 +29,7 @@ export class Gateways implements GatewayHost {
 
   /** Answers what the gateway of another node asks; `undefined` for any other request. */
   answerNode(request: HttpRequest): Promise<HttpResponse> | undefined {
-    const isForwarded = request.path === FORWARD_PATH && request.method === "POST";
+    const isForwarded = isCall(NODE_CALLS.forwardedWrite, request);
     return isForwarded ? this.#forwarded.answer(request) : undefined;
   }
 

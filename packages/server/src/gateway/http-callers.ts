@@ -14,10 +14,10 @@ import {
 } from "@kvs/protocol";
 import { loggedOut } from "../access/refusals.ts";
 import { plainAddress } from "../base/networks.ts";
+import { nodesWithData } from "../calls/admit.ts";
 import { type Throttle } from "../limits/throttle.ts";
 import { basicOf, principalOfHeader } from "../login/http-login.ts";
 import { type Origin } from "../login/login-log.ts";
-import { nodesWithData } from "./forwarded-writes.ts";
 import { type GatewayDependencies } from "./gateway-dependencies.ts";
 import { GatewayLogin } from "./gateway-login.ts";
 import { type GatewayMetrics } from "./gateway-metrics.ts";
@@ -51,7 +51,7 @@ export class HttpCallers {
     // A witness has no accounts and no data. Asking costs time, and a node that has callers is none.
     if (this.#callers.size === 0 && logins.isWitness) throw logins.redirect();
     const principal =
-      forwardedPrincipal(this.#host, request) ??
+      forwardedPrincipal(this.#host.cluster, request) ??
       (await principalOfHeader(logins, origin, headers.get("authorization")));
     const shown = identity ?? request.proxy?.identity;
     const key = keyOf(principal, shown?.fingerprint);

@@ -8,47 +8,32 @@
  *    arrived encrypted are never sent on. With the credentials goes the caller's address, in `X-Forwarded-For`.
  * 3. A request is forwarded once, and only to an address in the lists of members and read replicas.
  */
-import { decodeBase64, decodeDocument, encodeBase64, encodeDocument } from "@kvs/codec";
-import {
-  HTTP_BODY_MAX_BYTES,
-  type HttpRequest,
-  type HttpResponse,
-  type Span,
-  isKvsError,
-} from "@kvs/env";
+import { type HttpRequest, type HttpResponse, type Span, isKvsError } from "@kvs/env";
 import { type Principal, protocolError } from "@kvs/protocol";
+import { type KnownCluster, admit, nodesWithData } from "../calls/admit.ts";
+import { FORWARDED_HEADER, NODE_CALLS } from "../calls/node-calls.ts";
+import { send } from "../calls/send.ts";
 import { FORWARDED_FOR } from "../limits/trusted-proxies.ts";
-import { nodeNameOf } from "../tls/node-identity.ts";
-import { nodesWithData } from "./forwarded-writes.ts";
 import { type GatewayDependencies } from "./gateway-dependencies.ts";
 
-const FORWARDED = "kvs-forwarded";
 const REQUEST_HEADERS = ["if-match", "if-none-match", "idempotency-key", "traceparent"];
 /** Of the connection between the nodes, and not of the answer. */
 const HOP_HEADERS = ["connection", "keep-alive", "transfer-encoding", "content-length", "date"];
-/** More than the member's deadline, and less than the time after which the network hangs up on the caller. */
-const TIMEOUT_HANDSHAKES = 2.8;
-/** The largest document, as JSON. */
-const ANSWER_BYTES_MAX: number = 4 * HTTP_BODY_MAX_BYTES;
 /** These errors come before a connection stands. */
 const NOT_SENT = ["NET_REFUSED", "NET_TLS"];
 
 export function isForwarded({ headers }: HttpRequest): boolean {
-  return headers.has(FORWARDED);
+  return headers.has(FORWARDED_HEADER);
 }
 
 /** The principal for which a member asks; `undefined` if the request does not come from a member that has proven it. */
 export function forwardedPrincipal(
-  { cluster }: GatewayDependencies,
-  { headers, identity }: HttpRequest,
+  cluster: KnownCluster,
+  request: HttpRequest,
 ): Principal | undefined {
-  const header = headers.get(FORWARDED);
-  const sender = header === undefined ? undefined : nodeNameOf(identity);
-  if (sender === undefined) return undefined;
-  // A node that was removed keeps its certificate until somebody revokes it.
-  if (!nodesWithData(cluster.status()).some(({ name }) => name === sender)) return undefined;
-  const bytes = decodeBase64(header!);
-  return bytes && (decodeDocument(bytes) as unknown as Principal);
+  if (!isForwarded(request)) return undefined;
+  const admitted = admit(NODE_CALLS.forwardedRequest, request, { proof: "data-node", cluster });
+  return admitted.type === "admitted" ? admitted.message : undefined;
 }
 
 interface Forwarding {
@@ -69,11 +54,14 @@ export async function forwardRequest(
   const { method, path, query, body } = request;
   const headers = headersFor(request, principal);
   if (span !== undefined) headers.set("traceparent", span.traceparent);
-  const timeoutMs = Math.ceil(TIMEOUT_HANDSHAKES * limits.handshakeTimeoutMs);
-  const options = { method, headers, body, timeoutMs, maxBodyBytes: ANSWER_BYTES_MAX };
+  const { handshakeTimeoutMs } = limits;
+  const relayed = { method, target: escaped(path, query), headers, body, handshakeTimeoutMs };
   let answer: HttpResponse;
   try {
-    answer = await amongNodes.network.request(`http://${address}${escaped(path, query)}`, options);
+    answer = await send(amongNodes, NODE_CALLS.forwardedRequest, address, {
+      message: { ...principal },
+      relayed,
+    });
   } catch (error) {
     if (!isKvsError(error)) throw error;
     if (error.outcome === "none" || NOT_SENT.includes(error.code)) return undefined;
@@ -88,7 +76,7 @@ function headersFor(
   { headers: given, isEncrypted }: HttpRequest,
   principal: Principal,
 ): Map<string, string> {
-  const headers = new Map([[FORWARDED, encodeBase64(encodeDocument({ ...principal }))]]);
+  const headers = new Map<string, string>();
   for (const name of isEncrypted ? REQUEST_HEADERS : [...REQUEST_HEADERS, "authorization"]) {
     const value = given.get(name);
     if (value !== undefined) headers.set(name, value);

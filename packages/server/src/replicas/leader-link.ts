@@ -8,10 +8,10 @@ import {
   withoutCode,
 } from "@kvs/env";
 import { type ClusterStatus, parseClusterStatus, protocolError } from "@kvs/protocol";
+import { REPLICA_PATH } from "../calls/node-calls.ts";
 import {
   type AssignedSource,
   type LeaderAnswer,
-  REPLICA_PATH,
   REPORT_MS,
   type ReplicaReport,
   encodeMessage,

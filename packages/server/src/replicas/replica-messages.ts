@@ -13,8 +13,6 @@ import { isKvsError } from "@kvs/env";
 import * as z from "zod/mini";
 import { type ReplicaRecord } from "./replica-list.ts";
 
-/** The path of these connections, beside those of clients and members. */
-export const REPLICA_PATH = "/replica";
 /** The pause between an answer and the next report. */
 export const REPORT_MS = 1000;
 

@@ -1,4 +1,5 @@
 import { type Environment, assert, within } from "@kvs/env";
+import { type PeerRequest } from "../calls/site-messages.ts";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { type NodeFile } from "../replication/node-file.ts";
@@ -6,7 +7,6 @@ import { type Position, leadsTo } from "../timelines/history.ts";
 import { type StandbyRecord } from "../timelines/site-record.ts";
 import { CatchUp } from "./catch-up.ts";
 import { canReach, forkIn, isAt } from "./promotion.ts";
-import { type PeerRequest } from "./site-peers.ts";
 
 /**
  * How long a vote waits for this node to reach the fork. After that the vote is declined, but the catch-up goes on for

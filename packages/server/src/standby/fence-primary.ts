@@ -8,12 +8,12 @@ import {
   sleep,
 } from "@kvs/env";
 import { type Timestamp, timestampToMs } from "@kvs/txn";
+import { type PeerState } from "../calls/site-messages.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
 import { FENCE_KEY, fenceIn } from "../replication/fence.ts";
 import { type Position } from "../timelines/history.ts";
 import { type OtherSiteClient, type OtherState, causeOf } from "./other-site.ts";
 import { isAt, refused, unfinished } from "./promotion.ts";
-import { type PeerState } from "./site-peers.ts";
 
 /** A standby that needs longer to catch up would keep the primary fenced for too long. */
 const CATCH_UP_MS = 10_000;

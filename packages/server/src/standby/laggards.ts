@@ -1,8 +1,8 @@
 import { type Clock } from "@kvs/env";
 import { type Timestamp } from "@kvs/txn";
+import { type PeerState } from "../calls/site-messages.ts";
 import { describeCopy } from "./catch-up.ts";
 import { isMajority } from "./promotion.ts";
-import { type PeerState } from "./site-peers.ts";
 
 /**
  * A node that stops answering still counts as catching up for this long, because its copy may be saturating its link.

@@ -15,6 +15,7 @@ import { type DatabaseEngine } from "@kvs/query/engine";
 import { type RaftNode } from "@kvs/raft";
 import { type Timestamp } from "@kvs/txn";
 import { type NodeBackup } from "../backup/node-backup.ts";
+import { type PeerAnswer, type PeerState } from "../calls/site-messages.ts";
 import { FENCE_KEY, type Fence, type FenceRow } from "../replication/fence.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { type NodeFile } from "../replication/node-file.ts";
@@ -32,7 +33,7 @@ import {
 import { type Departure, type NextRole, asStandby } from "../timelines/site-record.ts";
 import { OtherSiteClient, type OtherState, causeOf } from "./other-site.ts";
 import { refused } from "./promotion.ts";
-import { type PeerAnswer, type PeerState, SitePeers } from "./site-peers.ts";
+import { SitePeers } from "./site-peers.ts";
 import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-role.ts";
 
 /**

@@ -49,6 +49,7 @@ import { type Environment, type KvsError } from "@kvs/env";
 import { type Founder, type PromotionResult } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
+import { type PeerAnswer, type PeerRequest, type PeerState } from "../calls/site-messages.ts";
 import { drawClusterId } from "../replication/identify.ts";
 import {
   type History,
@@ -63,7 +64,6 @@ import {
   supersedes,
 } from "../timelines/history.ts";
 import { type Promotion, type StandbyRecord } from "../timelines/site-record.ts";
-import { type PeerAnswer, type PeerRequest, type PeerState } from "./site-peers.ts";
 
 /** What a ballot is to decide, unless an earlier ballot may have decided a promotion. */
 export type Intent =

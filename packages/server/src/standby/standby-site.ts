@@ -14,6 +14,7 @@ import {
 } from "@kvs/env";
 import { type NodeRecord, type PromotionResult, type StandbyStatus } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
+import { type PeerAnswer, type PeerRequest, type PeerState } from "../calls/site-messages.ts";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { NodeSource } from "../follow/node-source.ts";
 import { type StreamFollower } from "../follow/stream-follower.ts";
@@ -45,7 +46,7 @@ import {
   runBallot,
   unfinished,
 } from "./promotion.ts";
-import { type PeerAnswer, type PeerRequest, type PeerState, SitePeers } from "./site-peers.ts";
+import { SitePeers } from "./site-peers.ts";
 import { Repeating, type RoleDependencies, type SiteRole, roleIn } from "./site-role.ts";
 
 const LOOK_MS = 500;

@@ -1,12 +1,7 @@
 import { type TransactionExecutor } from "@kvs/protocol";
-import { type Counts, type TenantRecord } from "../accounts/tenant-rows.ts";
+import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { type Caller } from "../base/guard.ts";
-
-/** The counts of one tenant in a report. The id keeps them from a later tenant of the same name. */
-export interface TenantCounts extends Counts {
-  readonly name: string;
-  readonly id: string;
-}
+import { type TenantCounts } from "../calls/call-messages.ts";
 
 /** What one tenant has used of this node since its last report, and what it has under way. */
 export class Meter {

@@ -35,6 +35,8 @@ import { type Accounts } from "../accounts/account-view.ts";
 import { type TenantRecord, byteHoursAt, stateOf, tenantKey } from "../accounts/tenant-rows.ts";
 import { type Caller } from "../base/guard.ts";
 import { type Service } from "../base/service.ts";
+import { isCall } from "../calls/admit.ts";
+import { NODE_CALLS } from "../calls/node-calls.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import {
   type FoundDatabase,
@@ -48,7 +50,7 @@ import { StorageSurvey } from "./storage-survey.ts";
 import { TenantGuard } from "./tenant-guard.ts";
 import { evaluateMove, progressOf } from "./tenant-moves.ts";
 import { TurnSharing } from "./turn-sharing.ts";
-import { USAGE_PATH, UsageReports, type UsageReportsDependencies } from "./usage-reports.ts";
+import { UsageReports, type UsageReportsDependencies } from "./usage-reports.ts";
 
 /** Tenants in one step of a list. */
 const STEP_MAX = 256;
@@ -117,8 +119,7 @@ export class TenantService implements Service {
 
   /** Answers the report of another node; `undefined` for any other request. */
   answerNode(request: HttpRequest): Promise<HttpResponse> | undefined {
-    const isReport = request.path === USAGE_PATH && request.method === "POST";
-    return isReport ? this.#reports.answer(request) : undefined;
+    return isCall(NODE_CALLS.usage, request) ? this.#reports.answer(request) : undefined;
   }
 
   /** Called a few times a second. */

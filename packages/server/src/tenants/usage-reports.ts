@@ -9,36 +9,24 @@
  * 3. A report is signed with the key of the login tokens, which only nodes with the cluster's data have. Certificates would
  *    not do, since a cluster may run without TLS.
  */
-import { type DocumentValue, decodeDocument, encodeDocument, encodeUtf8, toHex } from "@kvs/codec";
-import {
-  type Environment,
-  type HttpRequest,
-  type HttpResponse,
-  hashesOf,
-  isKvsError,
-  sleep,
-} from "@kvs/env";
+import { toHex } from "@kvs/codec";
+import { type Environment, type HttpRequest, type HttpResponse, isKvsError, sleep } from "@kvs/env";
 import { type BatchOperation } from "@kvs/protocol";
 import { type Accounts } from "../accounts/account-view.ts";
-import { type ReportMark, tenantKey } from "../accounts/tenant-rows.ts";
+import { tenantKey } from "../accounts/tenant-rows.ts";
+import { admit } from "../calls/admit.ts";
+import { type UsageReport } from "../calls/call-messages.ts";
+import { NODE_CALLS } from "../calls/node-calls.ts";
+import { send } from "../calls/send.ts";
 import { type NodeRole } from "../nodes/node-role.ts";
-import { type Meters, type TenantCounts } from "./meters.ts";
-
-export const USAGE_PATH = "/cluster/usage";
+import { type Meters } from "./meters.ts";
 
 const REPORT_MS = 5000;
-const TIMEOUT_MS = 3000;
 /** How long a closing server tries to deliver its last counts, and its pause between two tries. */
 const LAST_REPORT_MS = 2000;
 const RETRY_MS = 50;
 /** Their commit takes the leader some milliseconds. */
 const REPORT_TENANTS_MAX = 500;
-const SIGNATURE_BYTES = 32;
-
-interface Report extends ReportMark {
-  readonly node: string;
-  readonly tenants: readonly TenantCounts[];
-}
 
 export interface UsageReportsDependencies {
   readonly environment: Environment;
@@ -54,7 +42,7 @@ export class UsageReports {
   #process: string | undefined;
   #sequence = 0;
   /** Rule 1. */
-  #unacknowledged: Report | undefined;
+  #unacknowledged: UsageReport | undefined;
   /** The last call of `flush`. Each waits for the one before it. */
   #flushing: Promise<void> = Promise.resolve();
   #dueMs = 0;
@@ -95,18 +83,12 @@ export class UsageReports {
   }
 
   /** Answers the report of another node. */
-  async answer({ body }: HttpRequest): Promise<HttpResponse> {
-    const [signature, encoded] = [
-      body.subarray(0, SIGNATURE_BYTES),
-      body.subarray(SIGNATURE_BYTES),
-    ];
+  async answer(request: HttpRequest): Promise<HttpResponse> {
     const { environment, accounts } = this.#deps;
-    const isSigned =
-      accounts.tokenKey !== undefined &&
-      encoded.length > 0 &&
-      hashesOf(environment).areEqual(signature, this.#sign(encoded));
-    if (!isSigned) return { status: 403 };
-    return { status: (await this.#add(decodeDocument(encoded) as unknown as Report)) ? 204 : 503 };
+    const receiver = { proof: "signature", environment, key: accounts.tokenKey } as const;
+    const admitted = admit(NODE_CALLS.usage, request, receiver);
+    if (admitted.type === "refused") return { status: admitted.status };
+    return { status: (await this.#add(admitted.message)) ? 204 : 503 };
   }
 
   async #flush(): Promise<void> {
@@ -119,7 +101,7 @@ export class UsageReports {
     }
   }
 
-  #nextReport(): Report | undefined {
+  #nextReport(): UsageReport | undefined {
     const { environment, meters, cluster } = this.#deps;
     const tenants = meters.takeCounts(REPORT_TENANTS_MAX);
     if (tenants.length === 0) return undefined;
@@ -129,7 +111,7 @@ export class UsageReports {
   }
 
   /** @returns Whether a leader has acknowledged it. */
-  async #deliver(report: Report): Promise<boolean> {
+  async #deliver(report: UsageReport): Promise<boolean> {
     const { accounts, cluster } = this.#deps;
     if (accounts.isLeading) return this.#add(report);
     const { members } = cluster.status();
@@ -143,15 +125,11 @@ export class UsageReports {
     );
   }
 
-  async #send(report: Report, address: string): Promise<boolean> {
-    const encoded = encodeDocument(report as unknown as DocumentValue);
-    const body = new Uint8Array(SIGNATURE_BYTES + encoded.length);
-    body.set(this.#sign(encoded));
-    body.set(encoded, SIGNATURE_BYTES);
+  async #send(report: UsageReport, address: string): Promise<boolean> {
+    const { amongNodes, accounts } = this.#deps;
+    const outgoing = { message: report, key: accounts.tokenKey };
     try {
-      const options = { method: "POST", body, timeoutMs: TIMEOUT_MS };
-      const url = `http://${address}${USAGE_PATH}`;
-      return (await this.#deps.amongNodes.network.request(url, options)).status === 204;
+      return (await send(amongNodes, NODE_CALLS.usage, address, outgoing)).status === 204;
     } catch (error) {
       if (isKvsError(error)) return false;
       throw error;
@@ -159,7 +137,7 @@ export class UsageReports {
   }
 
   /** @returns Whether the report is committed, now or before. */
-  async #add(report: Report): Promise<boolean> {
+  async #add(report: UsageReport): Promise<boolean> {
     const { accounts } = this.#deps;
     try {
       await accounts.commit(() => evaluateReport(accounts, report));
@@ -169,16 +147,11 @@ export class UsageReports {
       throw error;
     }
   }
-
-  #sign(encoded: Uint8Array): Uint8Array {
-    const { environment, accounts } = this.#deps;
-    return hashesOf(environment).hmacSha256(accounts.tokenKey!, encodeUtf8("usage "), encoded);
-  }
 }
 
 function evaluateReport(
   { tenants, usage }: Accounts,
-  { node, process, sequence, tenants: counted }: Report,
+  { node, process, sequence, tenants: counted }: UsageReport,
 ): BatchOperation[] {
   const last = usage.reports.get(node);
   if (last?.process === process && last.sequence >= sequence) return [];

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
+import { REPLICA_PATH } from "../../src/calls/node-calls.ts";
 import {
   type LeaderAnswer,
-  REPLICA_PATH,
   encodeMessage,
   readAnswer,
 } from "../../src/replicas/replica-messages.ts";

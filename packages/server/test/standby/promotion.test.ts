@@ -1,6 +1,7 @@
 import { type Environment, createRandom, isKvsError } from "@kvs/env";
 import { everyChoiceAsync } from "@kvs/sim";
 import { expect, test } from "vitest";
+import { type PeerAnswer, type PeerRequest } from "../../src/calls/site-messages.ts";
 import { Acceptor, type AcceptorDependencies } from "../../src/standby/acceptor.ts";
 import {
   type BallotResult,
@@ -8,7 +9,6 @@ import {
   decidedAmong,
   runBallot,
 } from "../../src/standby/promotion.ts";
-import { type PeerAnswer, type PeerRequest } from "../../src/standby/site-peers.ts";
 import {
   FIRST_EPOCH,
   type Promotion,
