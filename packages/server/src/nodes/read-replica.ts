@@ -1,5 +1,5 @@
 import { newestFormat } from "@kvs/codec";
-import { type Environment, type KvsError, sleep } from "@kvs/env";
+import { type Environment, type KvsError, assert, sleep } from "@kvs/env";
 import {
   type ClusterStatus,
   type DatabaseProvider,
@@ -266,6 +266,8 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
   }
 
   async #start(file: NodeFile): Promise<void> {
+    // A follower may replace the whole store by a copy from its source.
+    assert(file.isReadReplica, "a read replica follows only into a directory that it has claimed");
     const { name, store, tailBytes, onFailure, seeds } = this.#options;
     this.#node = await FollowerNode.open(this.#environment, {
       name,

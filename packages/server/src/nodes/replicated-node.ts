@@ -4,6 +4,7 @@ import {
   type Connection,
   type Environment,
   type MemoryBudget,
+  assert,
   isKvsError,
 } from "@kvs/env";
 import {
@@ -553,6 +554,7 @@ async function openParts(
   opened.push(state);
   await removeStandaloneNote(environment, path);
   if (file.identity === undefined) await found(file, { identity, known, state, options });
+  assert(file.identity !== undefined, "a node claims its directory before it opens the log");
   const log = await openLogStore(environment, file, options.store);
   opened.push(log);
   const machine = await StoreMachine.open(environment, state, new SessionFile(environment, path));

@@ -1,4 +1,4 @@
-import { type Environment, isKvsError, within } from "@kvs/env";
+import { type Environment, assert, isKvsError, within } from "@kvs/env";
 import { type ClusterStatus, type NodeRecord } from "@kvs/protocol";
 import { removeStandaloneNote } from "@kvs/query/engine";
 import { makeDirectory, removeTree, storePaths } from "@kvs/txn";
@@ -85,12 +85,14 @@ export class SiteNode implements AsyncDisposable {
   }
 
   async #openRole(isFirst: boolean): Promise<void> {
+    assert(this.#open === undefined, "a directory is open in one role at a time");
     const environment = this.#environment;
     const { node: options, standbyOf: otherSite, serve } = this.#options;
     const { tls } = options;
     const reopen = (): void => this.#reopen();
     const deps = { environment: amongNodes(environment, tls), tls, otherSite, reopen };
     const file = await prepareDirectory(environment, this.#options);
+    assert(file?.nextRole === undefined, "a node takes its saved role before it opens");
     let role: OpenRole;
     if (file?.site?.standby !== undefined)
       role = await openStandby(environment, options, deps, file);
@@ -175,7 +177,8 @@ async function prepareDirectory(
 /** Every step can be repeated, and the last one ends the change. */
 async function takeNextRole(environment: Environment, file: NodeFile, path: string): Promise<void> {
   const { disk } = environment;
-  const { clusterId, site, dropsStore } = file.nextRole!;
+  assert(file.nextRole !== undefined, "the Raft log is removed only for a role that is saved");
+  const { clusterId, site, dropsStore } = file.nextRole;
   await removeStandaloneNote(environment, path);
   for (const each of [file.logPath, file.snapshotPath]) await removeTree(disk, each);
   await new SessionFile(environment, path).remove();

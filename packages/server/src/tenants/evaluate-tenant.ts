@@ -1,5 +1,5 @@
 import { encodeBase64, toHex } from "@kvs/codec";
-import { type Environment, type KvsError, hashesOf, quote } from "@kvs/env";
+import { type Environment, type KvsError, assert, hashesOf, quote } from "@kvs/env";
 import {
   type BatchOperation,
   type TenantChange,
@@ -98,6 +98,11 @@ export function evaluateUpdate(
   const stated =
     change.state === undefined ? before : withState(before, change.state, change.movedTo);
   const after: TenantRecord = { ...stated, quotas: withQuotas(before.quotas, change.quotas) };
+  assert(
+    !isHandedOver(before) ||
+      (after.state === before.state && after.move?.phase === before.move?.phase),
+    "only a move or a restore gives a tenant back that it has taken",
+  );
   const textOf = ({ state, movedTo, move, quotas }: TenantRecord): string =>
     JSON.stringify([state, movedTo, move?.phase, move?.state, withQuotas(quotas, {})]);
   const operations: BatchOperation[] = [];
@@ -121,6 +126,11 @@ function withState(
   const after = { ...kept, state, ...(movedTo !== undefined && { movedTo }) };
   if (move === undefined || move.phase === "paused") return after;
   return { ...after, move: move.phase === "restoring" ? { ...move, state: "suspended" } : move };
+}
+
+/** Whether a move or a restore has the tenant, so that this cluster has a part of its data or an old copy of them. */
+function isHandedOver(tenant: TenantRecord): boolean {
+  return isBeingFilled(tenant) || tenant.move?.phase === "left";
 }
 
 /** Only its move or restore lets such a tenant write, or it would see a part of its data, or two clusters would take its writes. */

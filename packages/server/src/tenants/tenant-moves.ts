@@ -23,7 +23,7 @@
  * `endRestore` gives it its state back. Rule 2 holds for it too, and nobody can resume a tenant that has a part of its data.
  */
 import { type DocumentValue, decodeDocument, encodeDocument } from "@kvs/codec";
-import { type Environment, type KvsError, quote } from "@kvs/env";
+import { type Environment, type KvsError, assert, quote } from "@kvs/env";
 import {
   type BatchOperation,
   type Grant,
@@ -85,6 +85,12 @@ export function evaluateMove(
   if (action === "beginRestore") return beginRestore(environment, rows, step, found);
   if (action === "endRestore") return endRestore(tenant, step);
   const after = action === "begin" ? begin(tenant, found) : afterStep(tenant, step);
+  assert(after.id === tenant.id, "a step of a move keeps the tenant's id");
+  // Rule 1. The new cluster may be taking writes, so only an administrator's `takeBack` may let this one take them too.
+  assert(
+    tenant.move?.phase !== "left" || action === "takeBack" || after === tenant,
+    "a tenant that has left stays as it is",
+  );
   return after === tenant ? [] : [putTenant(after)];
 }
 

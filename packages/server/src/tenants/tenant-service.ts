@@ -14,7 +14,14 @@
  * This file answers the requests about tenants. A connection of an account that is not bound passes nothing else of this.
  */
 import { TENANTS } from "@kvs/codec";
-import { type Environment, type HttpRequest, type HttpResponse, TurnBudget, quote } from "@kvs/env";
+import {
+  type Environment,
+  type HttpRequest,
+  type HttpResponse,
+  TurnBudget,
+  assert,
+  quote,
+} from "@kvs/env";
 import {
   type Batches,
   type DataRequest,
@@ -246,7 +253,8 @@ export class TenantService implements Service {
   }
 
   /** The second step of a drop: the data go, and then the record. */
-  #remove({ name, id }: TenantRecord): Promise<void> {
+  #remove({ name, id, state }: TenantRecord): Promise<void> {
+    assert(state === "dropping", "only the data of a tenant that is being dropped are removed");
     const accounts = this.#accounts;
     const remove = async (): Promise<void> => {
       await accounts.leaderEngine().database(name).dropDatabase();

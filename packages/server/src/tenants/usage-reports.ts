@@ -10,7 +10,14 @@
  *    not do, since a cluster may run without TLS.
  */
 import { toHex } from "@kvs/codec";
-import { type Environment, type HttpRequest, type HttpResponse, isKvsError, sleep } from "@kvs/env";
+import {
+  type Environment,
+  type HttpRequest,
+  type HttpResponse,
+  assert,
+  isKvsError,
+  sleep,
+} from "@kvs/env";
 import { type BatchOperation } from "@kvs/protocol";
 import { type Accounts } from "../accounts/account-view.ts";
 import { tenantKey } from "../accounts/tenant-rows.ts";
@@ -97,11 +104,14 @@ export class UsageReports {
     for (let left = 1 + Math.ceil(meters.size / REPORT_TENANTS_MAX); left > 0; left--) {
       const report = (this.#unacknowledged ??= this.#nextReport());
       if (report === undefined || !(await this.#deliver(report))) return;
+      assert(this.#unacknowledged === report, "one report is under way at a time");
       this.#unacknowledged = undefined;
     }
   }
 
   #nextReport(): UsageReport | undefined {
+    // The leader ignores a number below the last one that it has added, so a report must not overtake another.
+    assert(this.#unacknowledged === undefined, "a report is made after the last was acknowledged");
     const { environment, meters, cluster } = this.#deps;
     const tenants = meters.takeCounts(REPORT_TENANTS_MAX);
     if (tenants.length === 0) return undefined;
