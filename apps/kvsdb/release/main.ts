@@ -31,7 +31,7 @@ import { findScopeProblem, moveToScope } from "./own-scope.ts";
 import { tryVersions } from "./try-versions.ts";
 
 /** Libraries whose types those of ours name. */
-const TYPED_LIBRARIES = ["@types", "abstract-level"];
+const TYPED_LIBRARIES = ["@types", "abstract-level", "jose"];
 /** These can be packed as the layers are, but a release has them only inside `kvsdb`. */
 const UNRELEASED_APPS = ["apps/kvsctl", "apps/server"];
 
@@ -58,6 +58,10 @@ if (scope !== undefined) {
 rmSync(into, { recursive: true, force: true });
 mkdirSync(unpacked, { recursive: true });
 process.env["TURBO_TELEMETRY_DISABLED"] = "1";
+// The compiler leaves the output of a source that was moved or deleted, and that output would be packed.
+for (const layer of readdirSync(join(root, "packages"))) {
+  rmSync(join(root, "packages", layer, "dist"), { recursive: true, force: true });
+}
 run("turbo", "run", "build", "--output-logs=errors-only");
 run("pnpm", "--silent", "--filter", "./packages/*", "-r", "pack", "--pack-destination", into);
 if (scope === undefined) packBundles();
