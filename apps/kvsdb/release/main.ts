@@ -13,6 +13,7 @@
  */
 import { spawnSync } from "node:child_process";
 import {
+  globSync,
   mkdirSync,
   readFileSync,
   readdirSync,
@@ -115,6 +116,7 @@ function unpack(packed: string, name: string): { folder: string; file: string } 
   if (name.startsWith("@")) {
     if (scope !== undefined) moveToScope(join(unpacked, "package"), scope);
     trimManifest(join(unpacked, "package"));
+    referToDisposables(join(unpacked, "package"));
     rmSync(join(into, packed));
     run("tar", "-czf", join(into, file), "-C", unpacked, "package");
   }
@@ -136,6 +138,15 @@ function trimManifest(folder: string): void {
   );
   const text = JSON.stringify({ ...packed, dependencies: Object.fromEntries(kept) }, undefined, 2);
   writeFileSync(join(folder, "package.json"), `${text}\n`);
+}
+
+/** A program for ES2022 does not know `AsyncDisposable`, so each declaration that needs it asks the compiler for it. */
+function referToDisposables(folder: string): void {
+  for (const name of globSync("dist/**/*.d.ts", { cwd: folder })) {
+    const text = readFileSync(join(folder, name), "utf8");
+    if (!/Disposable\b|Symbol\.(?:asyncD|d)ispose/.test(text)) continue;
+    writeFileSync(join(folder, name), `/// <reference lib="esnext.disposable" />\n${text}`);
+  }
 }
 
 interface Manifest {
