@@ -1,6 +1,5 @@
 import {
   type DocumentObject,
-  SHORT_DOCUMENT_BYTES,
   compareValues,
   decodeExact,
   entriesOf,
@@ -352,6 +351,9 @@ export class IndexService {
 /** The definition that a request means, and the one that it may get instead: `IndexKind.otherForm`. */
 type Forms = readonly [wanted: NamedDefinition, other?: NamedDefinition];
 
+/** The definition of an index is decoded within one turn. */
+const DEFINITION_BYTES_MAX: number = 32 << 10;
+
 /**
  * Checks a request for an index.
  *
@@ -366,7 +368,7 @@ export function askedIndex(
     definition: { bytes },
   } = request;
   checkCollectionName(collection);
-  const given = decodeExact(bytes, { maxBytes: SHORT_DOCUMENT_BYTES });
+  const given = decodeExact(bytes, { maxBytes: DEFINITION_BYTES_MAX });
   if (!isEncodedObject(bytes))
     throw protocolError("PROTOCOL_BAD_REQUEST", "an index is not an object");
   const asked = checkDefinition(given as DocumentObject);

@@ -1,8 +1,7 @@
 import {
   type DocumentValue,
-  SHORT_DOCUMENT_BYTES,
   checkDocument,
-  checkDocumentInTurns,
+  checkDocumentSoon,
   decodeKey,
   encodeDocument,
 } from "@kvs/codec";
@@ -37,7 +36,7 @@ import { ModifyDocuments } from "../execution/modify-documents.ts";
 import { QUERIES } from "../execution/queries.ts";
 import { type KeyRows } from "../execution/key-rows.ts";
 import { RawWalk } from "../execution/raw-walk.ts";
-import { KEYS_AT_ONCE_MAX, type RowAccess } from "../rows/row-access.ts";
+import { type RowAccess } from "../rows/row-access.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 
@@ -113,7 +112,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return this.keys.get(keyBytes(key));
   }
 
-  /** What is long is checked over several turns, unless the caller cannot hold what it asks for next: then order counts. */
+  /** A long value is checked over several turns if the caller's later requests can be held back. Otherwise they could overtake it. */
   put(request: PutRequest, context: RequestContext): number | Promise<number> {
     const { value, ifVersion, ttlMs } = request;
     const { write, principal, span, witness } = context;
@@ -123,16 +122,13 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
       return this.keys.put(keyBytes(request.key), encoded, options);
     }
     const key = keyBytes(request.key);
-    if (value.bytes.length > SHORT_DOCUMENT_BYTES && context.hold !== undefined) {
-      const put = async (): Promise<number> => this.keys.put(key, value.bytes, options);
-      return this.#whenChecked(
-        context,
-        checkDocumentInTurns(value.bytes, this.#deps.rows.budget),
-        put,
-      );
-    }
-    checkDocument(value.bytes); // what is to be stored must be a document
-    return this.keys.put(key, value.bytes, options);
+    // What is to be stored must be a document.
+    if (context.hold === undefined) checkDocument(value.bytes);
+    const checking = context.hold && checkDocumentSoon(value.bytes, this.#deps.rows.budget);
+    if (checking === undefined) return this.keys.put(key, value.bytes, options);
+    return this.#whenChecked(context, checking, async () =>
+      this.keys.put(key, value.bytes, options),
+    );
   }
 
   delete(
@@ -150,13 +146,10 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
         context,
       );
     }
-    const encoded: RawOperation[] = [];
-    const checked = this.#checkInTurns(operations, encoded);
-    if (operations.length > KEYS_AT_ONCE_MAX) {
-      const release = context.hold();
-      return checked.then(() => this.keys.batchInTurns(encoded, context, release)).finally(release);
-    }
-    return this.#whenChecked(context, checked, () => this.keys.batch(encoded, context));
+    const release = context.hold();
+    return this.#encodeInTurns(operations)
+      .then((encoded) => this.keys.batch(encoded, context, release))
+      .finally(release);
   }
 
   scan({ range }: RequestOf<"scan">): Answers["scan"] {
@@ -186,13 +179,13 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return this.#documents.remove(request, context);
   }
 
-  /** A database has its own. */
+  /** A transaction refuses this request. `LocalExecutor` overrides the method for a database. */
   async drop(_request: RequestOf<"drop">, _context: RequestContext): Promise<boolean> {
     const message = "a collection is not dropped within a transaction; drop it outside";
     throw protocolError("BAD_OPTION", message);
   }
 
-  /** A database has its own. */
+  /** A transaction refuses this request. `LocalExecutor` overrides the method for a database. */
   async watch(_request: WatchRequest, _context: RequestContext): Promise<Answers["watch"]> {
     throw protocolError(
       "BAD_OPTION",
@@ -200,7 +193,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     );
   }
 
-  /** A database has its own. */
+  /** A transaction refuses this request. `LocalExecutor` overrides the method for a database. */
   async live(_request: RequestOf<"live">, _context: RequestContext): Promise<Answers["live"]> {
     throw protocolError(
       "BAD_OPTION",
@@ -241,7 +234,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return new PipelineResults(this.#documents, context, (run) => searchResults(request, run));
   }
 
-  /** A database has its own. */
+  /** A transaction refuses this request. `LocalExecutor` overrides the method for a database. */
   async aggregateInto(
     _request: RequestOf<"aggregateInto">,
     _context: RequestContext,
@@ -262,26 +255,25 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     return checkSchema(this.#documents.source(request.collection), request);
   }
 
-  async #checkInTurns(
-    operations: readonly BatchOperation[],
-    checked: RawOperation[],
-  ): Promise<void> {
+  async #encodeInTurns(operations: readonly BatchOperation[]): Promise<RawOperation[]> {
     const { budget } = this.#deps.rows;
+    const encoded: RawOperation[] = [];
     let bytes = 0;
     for (const operation of operations) {
-      if (checked.length % SLICE_OPERATIONS === 0 || bytes > SLICE_BYTES) {
+      if (encoded.length % SLICE_OPERATIONS === 0 || bytes > SLICE_BYTES) {
         bytes = 0;
         await budget.wait();
       }
-      const length = encodedLength(operation);
-      bytes += length;
-      const isLong = length > SHORT_DOCUMENT_BYTES;
-      if (isLong) await checkDocumentInTurns((operation as LongPut).value.bytes, budget);
-      checked.push(encodeOperation(operation, isLong));
+      encoded.push(encodeOperation(operation, true));
+      const value = encodedValueOf(operation);
+      bytes += value?.length ?? 0;
+      const checking = value && checkDocumentSoon(value, budget);
+      if (checking !== undefined) await checking;
     }
+    return encoded;
   }
 
-  /** Writes once what takes several turns to check is checked. Nothing of the same caller overtakes it. */
+  /** Writes once a long value is checked, and holds the caller's later requests back until then. */
   async #whenChecked(
     { hold }: RequestContext,
     checked: Promise<void>,
@@ -305,24 +297,27 @@ const CHECKED_AT_ONCE_MAX = 1024;
 const SLICE_OPERATIONS = 64;
 const SLICE_BYTES: number = 256 << 10;
 
-/** Whether an encoded batch takes more than a turn. The caller of another one has encoded none of it, and waits. */
+/** Whether an encoded batch takes more than a turn. A batch of objects is always read at once, because its caller may change it. */
 function isLongBatch(operations: readonly BatchOperation[]): boolean {
   if (!(operations[0]?.key instanceof Encoded)) return false;
   if (operations.length > CHECKED_AT_ONCE_MAX) return true;
-  return operations.reduce((bytes, each) => bytes + encodedLength(each), 0) > SLICE_BYTES;
+  return (
+    operations.reduce((bytes, each) => bytes + (encodedValueOf(each)?.length ?? 0), 0) > SLICE_BYTES
+  );
 }
 
-interface LongPut {
-  readonly value: Encoded;
+/** The value of a put that has come encoded, and thus has to be checked. */
+function encodedValueOf(operation: BatchOperation): Uint8Array | undefined {
+  return operation.type === "put" && operation.value instanceof Encoded
+    ? operation.value.bytes
+    : undefined;
 }
 
-function encodedLength(operation: BatchOperation): number {
-  if (operation.type === "delete" || !(operation.value instanceof Encoded)) return 0;
-  return operation.value.bytes.length;
-}
-
-/** @throws {KvsError} `CODEC_…` unless what is to be stored is a key and a document. */
-function encodeOperation(operation: BatchOperation, isChecked = false): RawOperation {
+/**
+ * @param isCheckedLater Whether the caller checks an encoded value itself.
+ * @throws {KvsError} `CODEC_…` unless what is to be stored is a key and a document.
+ */
+function encodeOperation(operation: BatchOperation, isCheckedLater = false): RawOperation {
   const key = keyBytes(operation.key);
   if (operation.type === "delete") return { type: "delete", key };
   const { value, ttlMs } = operation;
@@ -330,7 +325,7 @@ function encodeOperation(operation: BatchOperation, isChecked = false): RawOpera
     return { type: "put", key, value: encodeDocument(value as DocumentValue), ttlMs };
   }
   if (operation.key instanceof Encoded) decodeKey(key);
-  if (!isChecked) checkDocument(value.bytes);
+  if (!isCheckedLater) checkDocument(value.bytes);
   return { type: "put", key, value: value.bytes, ttlMs };
 }
 

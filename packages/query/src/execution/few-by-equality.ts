@@ -46,9 +46,9 @@ export class FewByEquality implements Batches<FoundDocument>, ObservedQuery {
   #general: Batches<FoundDocument> | undefined;
   #hasBegun = false;
   #isClosed = false;
-  /** Whether a step is under way. It closes the view itself, since its reads need that. */
+  /** Whether a step is under way. `close` then leaves the view open for the reads of that step, which closes it at its end. */
   #isStepping = false;
-  /** Both are set while it reads by itself. */
+  /** The view and the plan are set while the query reads the index itself, rather than through the general way. */
   #view: CollectionView | undefined;
   #plan: IndexPlan | undefined;
   #entries: readonly Entry[] = [];
@@ -149,7 +149,7 @@ export class FewByEquality implements Batches<FoundDocument>, ObservedQuery {
     return true;
   }
 
-  /** A second call does nothing. */
+  /** Closes the view, and reports the query if it has read the index itself. A second call does nothing. */
   #end(): void {
     const view = this.#view;
     this.#view = undefined;

@@ -2,10 +2,10 @@ import { ByteReader, ByteWriter } from "@kvs/codec";
 import { KvsError } from "@kvs/env";
 import { BATCH_BYTES_MAX } from "@kvs/txn";
 
-/** Of the documents that are evaluated together, with those of the update. */
+/** A chunk ends at so many bytes of documents. The length of the update is added for each, because a document may grow by it. */
 const CHUNK_BYTES: number = 1 << 20;
 
-/** The row keys that a write has found, one behind the other: a million objects would take ten times their memory. */
+/** The row keys that a write has found, packed into one buffer. A million separate arrays would take ten times the memory. */
 export class FoundKeys {
   readonly #writer = new ByteWriter({ initialBytes: 128 });
   readonly #updateBytes: number;

@@ -3,8 +3,9 @@ import {
   NEW_VALUES,
   SHORT_LIVED_SLAB_BYTES,
   usesNewTypes,
-  usesNewTypesInTurns,
+  usesNewTypesSoon,
 } from "@kvs/codec";
+import { type Soon, type Steps, finish } from "@kvs/env";
 import {
   type RawCondition,
   type RawEntry,
@@ -27,11 +28,9 @@ import { type SpaceList } from "../indexes/space-list.ts";
 import { type TransactionRows } from "../rows/transaction-rows.ts";
 
 const NOTHING = new Uint8Array(0);
-/** A put of a longer value takes the ordinary path: its time goes to its bytes. */
+/** A put of a longer value takes the ordinary path. Most of its time goes to its bytes, so a blind write would save little. */
 const BLIND_BYTES_MAX: number = 2 << 10;
-/** The values of a longer batch are copied over several turns, */
-const SHORT_BYTES: number = 1 << 20;
-/** with a look at the clock after so many bytes. */
+/** A batch looks at the clock after it has copied so many bytes. */
 const SLICE_BYTES: number = 256 << 10;
 
 /**
@@ -43,11 +42,11 @@ export class KeyRows {
   readonly #rows: RowAccess;
   readonly #spaces: SpaceList;
   readonly #expiry: Expiry;
-  /** Of rows until they are part of a batch. */
+  /** The memory for new rows, which is needed only until they are copied into a batch. */
   readonly #memory: ByteSlabs;
-  /** Its number stays what it is. */
+  /** The database's space, once it is known. Its number never changes. */
   #space: number | undefined;
-  /** The row key of a get that has ended, for the next of its length: a new one takes 7 % of a get on a server. */
+  /** The row key of a finished get, which the next get of that length reuses. Allocating a key takes 7 % of a get on a server. */
   #spareRow: Uint8Array | undefined;
 
   // oxlint-disable-next-line eslint/max-params -- made in two places
@@ -98,7 +97,7 @@ export class KeyRows {
     return reading.then((entry) => this.visible(entry));
   }
 
-  /** As `get`, of a transaction that locks the key. */
+  /** As `get`, but the transaction also locks the key. */
   async getForUpdate(key: Uint8Array, rows: TransactionRows): Promise<RawEntry | undefined> {
     return this.visible(await rows.readForUpdate(rowKey(await this.#ensureSpace(), key)));
   }
@@ -114,7 +113,7 @@ export class KeyRows {
     return this.#putBlind(row, value, options) ?? this.#put(row, value, options);
   }
 
-  /** The fast path, for a put of a client that needs nothing but its own bytes. `undefined` if that way is closed now. */
+  /** The shortcut `blind-put`, for a client's put that has to read nothing. Returns `undefined` if the put must take the ordinary path. */
   #putBlind(
     row: Uint8Array,
     value: Uint8Array,
@@ -150,44 +149,40 @@ export class KeyRows {
     });
   }
 
-  batch(operations: readonly RawOperation[], origin: WriteOrigin = {}): Promise<number> {
-    if (operations.length === 0) return Promise.resolve(this.#rows.publishedTs);
-    const space = this.#ensureSpace();
-    if (typeof space === "number")
-      return this.#batch(rowKeys(space, operations), operations, origin);
-    return this.#whenFound(space, (found, call) =>
-      this.#batch(rowKeys(found!, operations), operations, origin, call),
-    );
-  }
-
   /**
-   * As `batch`, for very many keys.
+   * Writes all operations or none.
    *
-   * @param onAsked Called when it has asked for its locks. Until then a later write may overtake it.
+   * @param onAsked Called when the batch has asked for its locks. Until then a later write may overtake it. Only a caller who
+   *   passes this lets a batch of very many keys pause before that.
    */
-  batchInTurns(
+  batch(
     operations: readonly RawOperation[],
-    origin: WriteOrigin,
-    onAsked: () => void,
+    origin: WriteOrigin = {},
+    onAsked?: () => void,
   ): Promise<number> {
-    return this.#whenFound(Promise.resolve(this.#ensureSpace()), async (space, call) => {
+    const rows = this.#rows;
+    if (operations.length === 0) return Promise.resolve(rows.publishedTs);
+    const space = this.#ensureSpace();
+    const mayPause = onAsked !== undefined && operations.length > KEYS_AT_ONCE_MAX;
+    if (typeof space === "number" && !mayPause) {
+      const keys = operations.map(({ key }) => rowKey(space, key));
+      return this.#batch(keys, operations, origin, { onAsked });
+    }
+    return this.#whenFound(space, async (found, call) => {
       const keys: Uint8Array[] = [];
       for (const { key } of operations) {
-        if (keys.length % KEYS_AT_ONCE_MAX === 0) await this.#rows.budget.wait();
-        keys.push(rowKey(space!, key));
+        if (mayPause && keys.length % KEYS_AT_ONCE_MAX === 0) await rows.budget.wait();
+        keys.push(rowKey(found!, key));
       }
-      const rows = this.#rows;
-      const named = rows.type === "store" ? await rows.withLockKeys(call, keys) : call;
-      const written = this.#batch(keys, operations, origin, named);
-      onAsked();
-      return written;
+      const named = mayPause && rows.type === "store" ? await rows.withLockKeys(call, keys) : call;
+      return this.#batch(keys, operations, origin, { call: named, onAsked });
     });
   }
 
   /**
    * What a reader sees of a row: nothing, if it has expired.
    *
-   * @param readMs As of when. Default: as all reads that come this way.
+   * @param readMs The time at which expiry is judged. Default: `RowAccess.readMs`.
    */
   visible(found: VersionedValue | undefined, readMs?: number): RawEntry | undefined {
     if (found === undefined) return undefined;
@@ -207,9 +202,9 @@ export class KeyRows {
     return this.visible(await this.#rows.read(rowKey(space, key)));
   }
 
-  /** Writes once the space is found, or made: in the place of its call. */
+  /** Writes once the space is found or made, and keeps the place of the write in the order of writes meanwhile. */
   async #whenFound<T>(
-    looking: Promise<number | undefined> | undefined,
+    looking: Soon<number | undefined>,
     write: (space: number | undefined, call: WriteCall) => Promise<T>,
   ): Promise<T> {
     const call = this.#rows.begin();
@@ -234,7 +229,7 @@ export class KeyRows {
       ifVersion === undefined
         ? this.#evaluatePut(row, value, ttlMs)
         : this.#evaluateIf(row, options, () => this.#evaluatePut(row, value, ttlMs));
-    const written = this.#rows.write([row], evaluate, number, call, options) as Promise<number>; // of one mutation at least
+    const written = this.#rows.write([row], evaluate, number, call, options) as Promise<number>; // it has a mutation, and thus a version
     if (ttlMs === undefined) return written;
     return written.then((version) => {
       this.#expiry.noteTtl(ttlMs);
@@ -251,38 +246,15 @@ export class KeyRows {
     return this.#rows.write([row], evaluate, number, call, condition).then(isSomething);
   }
 
-  // oxlint-disable-next-line eslint/max-params -- the last one is rare
   #batch(
     keys: readonly Uint8Array[],
     operations: readonly RawOperation[],
     origin: WriteOrigin,
-    call?: WriteCall,
+    { call, onAsked }: { readonly call?: WriteCall; readonly onAsked: (() => void) | undefined },
   ): Promise<number> {
-    const mutationsOf = (operation: RawOperation, at: number): readonly Mutation[] =>
-      operation.type === "delete"
-        ? [{ type: "delete", key: keys[at]! }]
-        : this.#putMutations(keys[at]!, operation.value, operation.ttlMs);
-    const evaluateInTurns = async (): Promise<Mutation[]> => {
-      const mutations: Mutation[] = [];
-      let bytes = 0;
-      for (const [at, operation] of operations.entries()) {
-        bytes += operation.key.length + valueOf(operation).length;
-        if (bytes > SLICE_BYTES || (at + 1) % KEYS_AT_ONCE_MAX === 0) {
-          bytes = 0;
-          await this.#rows.budget.wait();
-        }
-        const enabling = this.#enableFor(valueOf(operation));
-        if (enabling !== undefined) await enabling;
-        mutations.push(...mutationsOf(operation, at));
-      }
-      return mutations;
-    };
-    const isShort =
-      keys.length <= KEYS_AT_ONCE_MAX &&
-      operations.reduce((sum, each) => sum + valueOf(each).length, 0) <= SHORT_BYTES;
-    const isReady = isShort && (this.#rows.isEnabled(NEW_VALUES) || !operations.some(hasNewTypes));
-    const evaluate = isReady ? () => operations.flatMap(mutationsOf) : evaluateInTurns;
-    const written = this.#rows.write(keys, evaluate, origin.write, call, origin) as Promise<number>; // of one mutation at least
+    const evaluate = (): Soon<Mutation[]> => finish(this.#evaluateBatch(keys, operations));
+    const written = this.#rows.write(keys, evaluate, origin.write, call, origin) as Promise<number>; // it has a mutation, and thus a version
+    onAsked?.();
     if (!operations.some(isExpiring)) return written;
     return written.then((version) => {
       for (const operation of operations) {
@@ -290,6 +262,30 @@ export class KeyRows {
       }
       return version;
     });
+  }
+
+  *#evaluateBatch(
+    keys: readonly Uint8Array[],
+    operations: readonly RawOperation[],
+  ): Steps<Mutation[]> {
+    const mutations: Mutation[] = [];
+    let bytes = 0;
+    for (let at = 0; at < operations.length; at++) {
+      const operation = operations[at]!;
+      bytes += operation.key.length + valueOf(operation).length;
+      if (bytes > SLICE_BYTES || (at + 1) % KEYS_AT_ONCE_MAX === 0) {
+        bytes = 0;
+        yield this.#rows.budget.wait();
+      }
+      if (operation.type === "delete") {
+        mutations.push({ type: "delete", key: keys[at]! });
+        continue;
+      }
+      const enabling = this.#enableFor(operation.value);
+      if (enabling !== undefined) yield enabling;
+      mutations.push(...this.#putMutations(keys[at]!, operation.value, operation.ttlMs));
+    }
+    return mutations;
   }
 
   #ensureSpace(): number | Promise<number> {
@@ -334,8 +330,9 @@ export class KeyRows {
   #enableFor(value: Uint8Array): Promise<void> | undefined {
     const rows = this.#rows;
     if (rows.isEnabled(NEW_VALUES)) return undefined;
-    if (value.length > SHORT_BYTES) return enableInTurns(rows, value);
-    return usesNewTypes(value) ? rows.enable(NEW_VALUES) : undefined;
+    const isNeeded = usesNewTypesSoon(value, rows.budget);
+    if (isNeeded instanceof Promise) return enableIf(isNeeded, rows);
+    return isNeeded ? rows.enable(NEW_VALUES) : undefined;
   }
 
   #putMutations(row: Uint8Array, value: Uint8Array, ttlMs: number | undefined): Mutation[] {
@@ -350,8 +347,8 @@ export class KeyRows {
   }
 }
 
-async function enableInTurns(rows: RowAccess, value: Uint8Array): Promise<void> {
-  if (await usesNewTypesInTurns(value, rows.budget)) await rows.enable(NEW_VALUES);
+async function enableIf(isNeeded: Promise<boolean>, rows: RowAccess): Promise<void> {
+  if (await isNeeded) await rows.enable(NEW_VALUES);
 }
 
 function isSomething(version: number | undefined): boolean {
@@ -362,10 +359,6 @@ function valueOf(operation: RawOperation): Uint8Array {
   return operation.type === "put" ? operation.value : NOTHING;
 }
 
-function hasNewTypes(operation: RawOperation): boolean {
-  return usesNewTypes(valueOf(operation));
-}
-
 function isExpiring(operation: RawOperation): boolean {
   return operation.type === "put" && operation.ttlMs !== undefined;
 }
@@ -373,8 +366,4 @@ function isExpiring(operation: RawOperation): boolean {
 function mismatch(expected: number, found: number): Error {
   const message = `the key has version ${found}, not ${expected}; read it again, and decide`;
   return protocolError("VERSION_MISMATCH", message, { details: { expected, found } });
-}
-
-function rowKeys(space: number, operations: readonly RawOperation[]): Uint8Array[] {
-  return operations.map(({ key }) => rowKey(space, key));
 }

@@ -1,7 +1,7 @@
 import type { KvsError } from "@kvs/env";
 import type { ModifyAnswer, OperationError, PlacedId } from "@kvs/protocol";
 
-/** Errors of a list that keep their messages: 100,000 of these would not fit an answer. */
+/** Only the first errors of a list keep their messages and details, because 100,000 of them would not fit into an answer. */
 const MESSAGES_MAX = 1000;
 
 /** Sums the answers of operations. */
@@ -24,9 +24,11 @@ export class Total {
   }
 
   fail({ code, message, details }: KvsError, index: number): void {
-    const isTold = this.#errors.length < MESSAGES_MAX;
+    const keepsMessage = this.#errors.length < MESSAGES_MAX;
     this.#errors.push(
-      isTold ? { index, code, message, details } : { index, code, message: code, details: {} },
+      keepsMessage
+        ? { index, code, message, details }
+        : { index, code, message: code, details: {} },
     );
   }
 

@@ -1,4 +1,4 @@
-import { NEW_VALUES, SHORT_DOCUMENT_BYTES, usesNewTypes, usesNewTypesInTurns } from "@kvs/codec";
+import { NEW_VALUES, usesNewTypesSoon } from "@kvs/codec";
 import { assert } from "@kvs/env";
 import { type DependentWrite, type Evaluation, type Mutation } from "@kvs/txn";
 import { replacedMark } from "../rows/change-log-rows.ts";
@@ -21,7 +21,7 @@ export interface CollectionRows {
   readonly bypassesValidation?: boolean;
   /** Whether the documents are known not to need `NEW_VALUES`. */
   readonly hasOnlyOldTypes?: boolean;
-  /** Whether the change log is to tell the new documents as replacements. */
+  /** Whether the change log is to report these changes as replacements rather than as updates. */
   readonly marksReplaced?: boolean;
   /** As `InsertRequest.sequences`, if the changes are those of an insert. */
   readonly sequences?: readonly number[] | undefined;
@@ -29,15 +29,16 @@ export interface CollectionRows {
   readonly part?: PartSize | undefined;
 }
 
-/** More documents are looked through over several turns. */
+/** A write of more documents looks at the clock while it searches them for new types, once for each slice. */
 const AT_ONCE_MAX = 1024;
+const SLICE_DOCUMENTS = 64;
 
 /**
  * All rows that change with some documents: what `evaluate` of `RowAccess.write` returns. Every write of a document ends
  * here, so indexes cannot disagree with the documents, and no write escapes the schema.
  *
- * @param changes Of documents whose keys the write has locked.
- * @returns No promise where the collection has no index or schema, and nothing has to be turned on.
+ * @param changes The write must hold the locks of their keys.
+ * @returns The mutations at once if the collection has no index or schema, and no feature has to be turned on.
  * @throws {KvsError} `CLUSTER_VERSION`, `SCHEMA_VIOLATION`, `COLLECTION_MOVED`; as `IndexChanges` and `PendingWrites`.
  */
 export function mutationsFor(
@@ -165,31 +166,33 @@ function marked(target: CollectionRows, changes: readonly DocumentChange[]): rea
   return [...noted, ...replaced.map(({ key }) => replacedMark(key))];
 }
 
-/** Turns `NEW_VALUES` on if a document needs it. */
+/** Turns `NEW_VALUES` on if one of the documents from this position on needs it. Returns a promise only if it has to wait. */
 function enableValues(
   rows: RowAccess,
   changes: readonly DocumentChange[],
+  from = 0,
 ): Promise<void> | undefined {
   if (rows.isEnabled(NEW_VALUES)) return undefined;
-  if (changes.length > AT_ONCE_MAX) return enableInTurns(rows, changes);
-  for (const change of changes) {
+  for (let at = from; at < changes.length; at++) {
+    const change = changes[at]!;
     if (change.type !== "put") continue;
-    if (change.value.length > SHORT_DOCUMENT_BYTES) return enableInTurns(rows, changes);
     const { hasId, data } = decodeDocumentRow(change.value);
-    if (hasId || usesNewTypes(data)) return rows.enable(NEW_VALUES);
+    const isNeeded = hasId || usesNewTypesSoon(data, rows.budget);
+    if (isNeeded === true) return rows.enable(NEW_VALUES);
+    if (isNeeded !== false) return enableAfter(isNeeded, rows, changes, at + 1);
+    const isDue = changes.length > AT_ONCE_MAX && at % SLICE_DOCUMENTS === 0;
+    const pause = isDue ? rows.budget.wait() : undefined;
+    if (pause !== undefined) return enableAfter(pause, rows, changes, at + 1);
   }
   return undefined;
 }
 
-async function enableInTurns(rows: RowAccess, changes: readonly DocumentChange[]): Promise<void> {
-  for (const [at, change] of changes.entries()) {
-    if (change.type !== "put") continue;
-    if (at % 64 === 0) await rows.budget.wait();
-    const { hasId, data } = decodeDocumentRow(change.value);
-    const isShort = data.length <= SHORT_DOCUMENT_BYTES;
-    if (hasId || (isShort ? usesNewTypes(data) : await usesNewTypesInTurns(data, rows.budget))) {
-      return rows.enable(NEW_VALUES);
-    }
-  }
-  return undefined;
+/** Goes on with `enableValues` after a wait. @param waiting Resolves to true if it has found a document that needs the feature. */
+async function enableAfter(
+  waiting: Promise<unknown>,
+  rows: RowAccess,
+  changes: readonly DocumentChange[],
+  from: number,
+): Promise<void> {
+  await ((await waiting) === true ? rows.enable(NEW_VALUES) : enableValues(rows, changes, from));
 }

@@ -32,18 +32,19 @@ import type { RowAccess } from "../rows/row-access.ts";
 import { sequenceOf, storedDocument, withSequence } from "../rows/rows.ts";
 import type { DocumentChange } from "../rows/write-parts.ts";
 
-/** What an insert evicts at most beyond its own documents and bytes. A cap that was lowered is reached in such steps. */
+/** An insert evicts at most this much more than it adds. After a cap was lowered, the collection shrinks to it in such steps. */
 const EVICTED_DOCUMENTS_MAX = 10_000;
 const EVICTED_BYTES_MAX: number = 4 << 20;
 /**
- * Half of what an entry can hold, so that the counter has room behind any number that a caller gives. In place of a higher
- * one the next is drawn: the original of a copy may have counted on from here, and gives those numbers in their order.
+ * The highest sequence number that a caller may set. It is half of what an entry can hold, so that the counter has room after it.
+ * A higher number is replaced by the next one of the counter. A copy may meet such numbers if its original has counted on from
+ * this limit, and it keeps their order because the original sends them in that order.
  */
 const GIVEN_SEQUENCE_MAX: number = 2 ** 47;
 /** Documents between two looks at the clock. */
 const SLICE_DOCUMENTS = 64;
 
-/** Gives the rows of the documents and of their other indexes. */
+/** Returns the mutations of the documents and of all their indexes except the hidden one. */
 type Derive = (changes: readonly DocumentChange[]) => DependentWrite | Promise<DependentWrite>;
 
 export class OrderedWrite {
@@ -54,14 +55,14 @@ export class OrderedWrite {
   readonly #changes: DocumentChange[] = [];
   readonly #entries: Mutation[] = [];
 
-  /** @param space That of the collection. */
+  /** @param space The space of the collection. */
   constructor(rows: RowAccess, space: number, order: OrderIndex) {
     this.#rows = rows;
     this.#space = space;
     this.#order = order;
   }
 
-  /** The write of a collection that is not capped. @param sequences The numbers of its inserts, if they are not drawn. */
+  /** The write of a collection that is not capped. @param sequences The numbers of its inserts, if the caller sets them. */
   async uncapped(
     changes: readonly DocumentChange[],
     counter: Counter,
@@ -153,7 +154,7 @@ export class OrderedWrite {
     const bytesMin = oldBytes - EVICTED_BYTES_MAX;
     while (this.#isOverfull(state) && evictions.length < countMax && state.bytes > bytesMin) {
       const oldest = await this.#takeOldest(state);
-      if (oldest === undefined) break; // by rule 2
+      if (oldest === undefined) break; // the state is stale, so by rule 2 the write is evaluated again
       evictions.push(oldest);
     }
     // The first documents of a long insert may not fit beside its last. They use up their numbers, and are never stored.
@@ -193,7 +194,7 @@ export class OrderedWrite {
     return undefined;
   }
 
-  /** The next number that may have a document, behind one whose document was deleted. */
+  /** The next number that may have a document, after a number whose document was deleted. */
   async #next(number: number): Promise<number> {
     const published = decodeCappedState(await this.#rows.read(cappedStateKey(this.#order)));
     const unpublished = Math.max(published.last, number) + 1;
@@ -209,7 +210,7 @@ export function checkSequences(sequences: readonly number[], count: number): voi
   throw protocolError("BAD_OPTION", message);
 }
 
-/** Rows that need no read, before the secondary writes of the other indexes. */
+/** Puts rows that need no read in front of the secondary writes of the other indexes. */
 function joined(own: readonly Mutation[], others: SecondaryWrites | undefined): SecondaryWrites {
   const keys = own.map(({ key }) => key);
   if (others === undefined) return { keys, mutations: () => own };

@@ -1,17 +1,16 @@
 import {
+  type AnyDocument,
   type DocumentObject,
   type DocumentValue,
   MemberNames,
   MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   appendMembers,
   compareValues,
-  decodeExact,
-  decodeExactListedInTurns,
-  decodeExactMembers,
-  decodeExactMembersInTurns,
+  decodeExactListedSoon,
   decodeObjectInto,
+  decodedSizeInTurns,
   encodeDocument,
+  isShortDocument,
 } from "@kvs/codec";
 import { type CancelSignal, type Clock } from "@kvs/env";
 import {
@@ -38,6 +37,7 @@ import { projectStored } from "../language/projection/project-in-turns.ts";
 import { queryError } from "../language/query-error.ts";
 import { ExternalSorter, type SortSpace } from "../language/sort/external-sorter.ts";
 import { type StoredDocument, bytesOfAll, headOf } from "../language/sort/sorted-runs.ts";
+import { withMembers } from "../language/stored-members.ts";
 import { type DocumentSource, isInTransaction } from "../plans/collection-view.ts";
 import { describeIdOf } from "../rows/document-id.ts";
 import { FewByEquality } from "./few-by-equality.ts";
@@ -92,17 +92,17 @@ export const QUERIES: Queries = {
     ),
 };
 
-type Steps = AsyncGenerator<readonly StoredDocument[], void, undefined>;
+type Chunks = AsyncGenerator<readonly StoredDocument[], void, undefined>;
 
-async function* oneStep(documents: readonly StoredDocument[]): Steps {
+async function* oneStep(documents: readonly StoredDocument[]): Chunks {
   yield documents;
 }
 
-/** What a query finds, some at a time: as it is stored, and decoded only where it must be. */
+/** The results of a query, in batches. Documents stay encoded unless a projection has to decode them. */
 class FoundDocuments implements Batches<FoundDocument> {
   readonly #execution: QueryExecution;
   readonly #decodes: boolean;
-  readonly #steps: Steps;
+  readonly #steps: Chunks;
   readonly #source: DocumentSource;
   /** Documents of the latest step, and how many of them were given out. */
   #found: readonly StoredDocument[] = [];
@@ -112,7 +112,7 @@ class FoundDocuments implements Batches<FoundDocument> {
   #isDone = false;
 
   /** @param decodes Whether the reader decodes them. */
-  constructor(execution: QueryExecution, steps: Steps, source: DocumentSource, decodes: boolean) {
+  constructor(execution: QueryExecution, steps: Chunks, source: DocumentSource, decodes: boolean) {
     this.#source = source;
     this.#execution = execution;
     this.#steps = steps;
@@ -124,7 +124,7 @@ class FoundDocuments implements Batches<FoundDocument> {
     if (this.#isClosed) return { items, isEnd: true };
     for (let bytes = 0; items.length < itemsMax && bytes < bytesMax;) {
       if (this.#used === this.#found.length) {
-        // Steps are short at first: whoever leaves the loop soon has not waited for more.
+        // A reader in this process gets one step at a time, so that a loop which ends early has not waited for more.
         if (this.#decodes && items.length > 0) break;
         const step = await this.#steps.next();
         this.#isDone = step.done === true;
@@ -169,29 +169,33 @@ class FoundDocuments implements Batches<FoundDocument> {
     return bytes instanceof Promise ? bytes.then((long) => ({ data: long })) : { data: bytes };
   }
 
-  /** Neither the time nor the length of the result follows from the document's length. */
+  /**
+   * A projection with expressions may take long, and make a long result even of a short document. So it may pause first, and
+   * counts as memory what the result has grown by.
+   */
   async #compute(projection: Projection, document: StoredDocument): Promise<FoundDocument> {
     const execution = this.#execution;
     const { clock, sortSpace } = this.#source;
     const project = async (): Promise<Uint8Array> => projectStored(projection, document, execution);
     const pause = execution.wait();
     if (pause !== undefined) await pause;
-    const isShort = document.data.length <= SHORT_DOCUMENT_BYTES;
-    const data = await (isShort ? project() : execution.withDecoded([document.data], project));
+    const data = await (sortSpace.decoding && !isShortDocument(document.data.length, execution)
+      ? sortSpace.decoding.run(await decodedSizeInTurns(document.data, execution), project)
+      : project());
     const bytes = sortSpace.decoding?.takeForGrowth(data.length - document.data.length) ?? 0;
     if (bytes > 0) afterTurns(clock, TURNS_KEPT, () => sortSpace.decoding!.give(bytes));
     return { data };
   }
 }
 
-/** After so many turns the connection counts a result among its answers. */
+/** A grown result counts as memory of its query for so many turns. By then the connection counts it among its answers. */
 const TURNS_KEPT = 4;
 
 function afterTurns(clock: Clock, turns: number, action: () => void): void {
   clock.defer(turns === 1 ? action : () => afterTurns(clock, turns - 1, action));
 }
 
-/** Runs a query to its end, which comes soon after the signal says that nobody waits. */
+/** Runs a query to its end, and cancels it if the signal says that nobody waits for it any more. */
 async function whileAwaited<T>(
   execution: QueryExecution,
   signal: CancelSignal | undefined,
@@ -216,13 +220,14 @@ async function* distinctValues(
   execution: QueryExecution,
   path: DocumentPath,
   space: SortSpace,
-): Steps {
+): Chunks {
   const sort = [{ path, direction: 1 }] as const;
   const sorter = new ExternalSorter({ sort, skip: 0, limit: Infinity, space, turns: execution });
   const names = new MemberNames(new Set(path.names.slice(0, 1)), new Set(path.names));
+  const means = { turns: execution, decoding: space.decoding };
   const seen = new Set<DocumentValue>();
   let added = 0;
-  const add = async (members: DocumentObject): Promise<void> => {
+  const add = async (members: AnyDocument): Promise<void> => {
     for (const v of elementsAt(members, path.names, 0)) {
       if (seen.has(v)) continue;
       if (seen.size < SEEN_MAX && isSmall(v)) seen.add(v);
@@ -235,15 +240,10 @@ async function* distinctValues(
   try {
     for await (const documents of execution.found({ distinct: path.text })) {
       for (const document of documents) {
-        const { data } = document;
-        if (data.length <= SHORT_DOCUMENT_BYTES) {
-          await add(decodeExactMembers(data, names, headOf(document)));
-        } else {
-          const field = await fieldOf(document, names, execution);
-          await execution.withDecoded([field], async () =>
-            add(await decodeExactMembersInTurns(field, names, execution, headOf(document))),
-          );
-        }
+        // Each value takes a byte at least, so a shorter document needs no count.
+        if (document.data.length > FIELD_VALUES_MAX)
+          await requireFewValues(document, names, execution);
+        await withMembers(document, names, means, add);
         await execution.wait();
       }
     }
@@ -251,11 +251,7 @@ async function* distinctValues(
     for await (const documents of sorter.sorted()) {
       const kept: StoredDocument[] = [];
       for (const document of documents) {
-        const { data } = document;
-        const { v } =
-          data.length <= SHORT_DOCUMENT_BYTES
-            ? (decodeExact(data) as DocumentObject)
-            : ((await decodeExactListedInTurns(data, execution)) as DocumentObject);
+        const { v } = (await decodeExactListedSoon(document.data, execution)) as DocumentObject;
         const key = collate(v!, execution.plan.collation);
         if (last === undefined || compareValues(last, key) !== 0) kept.push(document);
         last = key;
@@ -271,7 +267,7 @@ async function* distinctValues(
 /** With texts of `SEEN_CHARACTERS`, the set stays within the megabyte that each sort reserves. */
 const SEEN_MAX = 4096;
 const SEEN_CHARACTERS = 64;
-/** Names and values within the field of one document. A value is encoded and compared within one turn. */
+/** The most names and values that the field may hold in one document. Each value of `distinct` is encoded and compared within one turn. */
 const FIELD_VALUES_MAX = 100_000;
 
 function isSmall(value: DocumentValue): boolean {
@@ -279,18 +275,17 @@ function isSmall(value: DocumentValue): boolean {
   return typeof value !== "object" || value === null;
 }
 
-/** A long document with only the member that a path begins with. @throws {KvsError} `QUERY_TOO_LARGE`. */
-async function fieldOf(
+/** Counts the values in the member that a path begins with. @throws {KvsError} `QUERY_TOO_LARGE`. */
+async function requireFewValues(
   document: StoredDocument,
   names: MemberNames,
   execution: QueryExecution,
-): Promise<Uint8Array> {
+): Promise<void> {
   const { data } = document;
   const walk = new MemberWalk(data, names);
-  const empty = encodeDocument({});
-  if (!(await walk.findInTurns(execution))) return empty;
-  const field = appendMembers(empty, 1, [data.subarray(walk.memberFrom, walk.to)]);
-  if (new MemberWalk(field).find(FIELD_VALUES_MAX + 1) === "found") return field;
+  if (!(await walk.findInTurns(execution))) return;
+  const field = appendMembers(encodeDocument({}), 1, [data.subarray(walk.memberFrom, walk.to)]);
+  if (new MemberWalk(field).find(FIELD_VALUES_MAX + 1) === "found") return;
   const message =
     `${JSON.stringify(walk.name())} of document ${describeIdOf(document)} holds more than the ${FIELD_VALUES_MAX} ` +
     "values that distinct compares; exclude the document with a filter";

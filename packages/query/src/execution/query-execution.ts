@@ -3,17 +3,15 @@ import {
   type DocumentObject,
   MemberWalk,
   type MemberNames,
-  SHORT_DOCUMENT_BYTES,
   type Turns,
   decodeExactInto,
   decodeExactMembers,
-  decodeExactMembersInTurns,
   decodeMembers,
   decodeObjectInto,
-  decodedSizeInTurns,
+  isShortDocument,
 } from "@kvs/codec";
 import { KvsError, ManyFields, assert, throwIfCanceled } from "@kvs/env";
-import { Encoded, type Explanation, type FindQuery, decodeQueryInTurns } from "@kvs/protocol";
+import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs/protocol";
 import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { planForSource } from "../indexes/series/sorted-meta.ts";
 import { PAUSE_WORK } from "../language/element-stack.ts";
@@ -26,7 +24,8 @@ import { type Step, type Sink } from "../plans/plan-reader.ts";
 import { QueryMeter } from "../plans/query-meter.ts";
 import { ExternalSorter } from "../language/sort/external-sorter.ts";
 import { type SortKey, sortKeyInTurns, sortKeyOf } from "../language/sort/sort-key.ts";
-import { type StoredDocument, exactInTurns, headOf } from "../language/sort/sorted-runs.ts";
+import { type StoredDocument, headOf } from "../language/sort/sorted-runs.ts";
+import { withMembers } from "../language/stored-members.ts";
 import { type DocumentSource } from "../plans/collection-view.ts";
 import { type QueryPlan, isPlan, planOf } from "../plans/query-plan.ts";
 import { withScores } from "../language/sort/sort-spec.ts";
@@ -37,7 +36,7 @@ export interface Match {
   /** The members that the filter and the sort ask for, or all of them. */
   readonly members: AnyDocument;
   readonly isWhole: boolean;
-  /** Of a long document in a sort: its key. Its members are not kept. */
+  /** The sort key of a long document, whose members are not kept. */
   readonly key?: SortKey | undefined;
 }
 
@@ -45,8 +44,8 @@ export interface Match {
  * One execution of a query: filters, sorts and cuts. Documents stay as they are stored; only the members that
  * the filter and the sort ask for are decoded, and those of a long document over several turns.
  *
- * 1. A query that was given up ends at its next pause, `CANCELED`: some milliseconds later.
- * 2. What it holds is given back when its generator ends, however that is.
+ * 1. A canceled query fails with `CANCELED` at its next pause, which is some milliseconds later.
+ * 2. A query gives back all that it holds when its generator ends, also by an error or an early return.
  */
 export class QueryExecution extends ManyFields implements Turns {
   /** A query that came encoded is planned when it begins. */
@@ -60,13 +59,13 @@ export class QueryExecution extends ManyFields implements Turns {
   #releaseFilter: (() => void) | undefined;
   #explains = false;
   #sliced: SlicedFilter | undefined;
-  /** Whether it was asked about documents that its search has not found, and that no index may have seen. */
+  /** True once a caller has passed in documents to test. Unlike those that a search finds, no index has validated their shapes. */
   #isGivenDocuments = false;
   #isCanceled = false;
   #isSorting = false;
   /** Work since the latest pause. */
   #unpaused = 0;
-  /** Of the documents that a sort holds decoded. */
+  /** The encoded bytes of the documents that a sort holds decoded. */
   #wholeBytes = 0;
   /** Matches that were read and dropped for `skip`. */
   #skipped = 0;
@@ -96,7 +95,7 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#plan;
   }
 
-  /** Of the stored documents that it holds between two steps. A sort counts its own as request memory. */
+  /** The bytes of the stored documents that the query holds between two steps. Those of a sort count as request memory instead. */
   get heldBytes(): number {
     return this.#search?.heldBytes ?? 0;
   }
@@ -115,7 +114,7 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#search?.plans;
   }
 
-  /** Before the query begins: `found` may leave out the matches that this has taken. The query must have a plan. */
+  /** Offers matches to a sink as they are read, and `found` leaves out those that it takes. Call it before a query with a plan begins. */
   offerTo(sink: Sink): void {
     const { indexSearch, sort, skip, limit } = this.plan;
     if (indexSearch || sort.length > 0 || skip > 0 || limit < Infinity) return;
@@ -132,7 +131,7 @@ export class QueryExecution extends ManyFields implements Turns {
     };
   }
 
-  /** Nobody waits for it any more. */
+  /** Makes the query fail at its next pause, because nobody waits for it any more. */
   cancel(): void {
     this.#isCanceled = true;
   }
@@ -157,7 +156,7 @@ export class QueryExecution extends ManyFields implements Turns {
   /**
    * What the query finds, some at a time.
    *
-   * @param need What the caller reads of each document. One that an index covers has no other members.
+   * @param need What the caller reads of each document. A document that is built from an index has no other members.
    */
   async *found(need: Need = "whole"): AsyncGenerator<readonly StoredDocument[], void, undefined> {
     const meter = this.#meter;
@@ -214,14 +213,14 @@ export class QueryExecution extends ManyFields implements Turns {
     }
   }
 
-  /** Runs the query, and tells how. */
+  /** Runs the query, and returns its plan and what it has examined. */
   async explain(): Promise<Explanation> {
     this.prepareExplanation();
     for await (const _ of this.found("projected")) await this.wait();
     return this.explanation;
   }
 
-  /** Before the query begins: has it keep what `explanation` tells of its plans. */
+  /** Makes the query keep its chosen and rejected plans for `explanation`. Call it before the query begins. */
   prepareExplanation(): void {
     this.#explains = true;
   }
@@ -258,7 +257,7 @@ export class QueryExecution extends ManyFields implements Turns {
     );
   }
 
-  /** As `matches`, of many, for a query without an `indexSearch`: those for which the filter holds. */
+  /** The documents for which the filter holds. The query must have a plan, and no `indexSearch`. */
   async matching(documents: readonly StoredDocument[]): Promise<StoredDocument[]> {
     return (await this.#testGiven(documents)).map(documentOf);
   }
@@ -269,8 +268,8 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#test(documents);
   }
 
-  async #planInTurns({ bytes }: Encoded): Promise<void> {
-    const query = await decodeQueryInTurns(bytes, this);
+  async #planEncoded({ bytes }: Encoded): Promise<void> {
+    const query = await decodeQuerySoon(bytes, this);
     await this.wait();
     this.#plan = planOf(query);
     this.#fillScope();
@@ -287,7 +286,7 @@ export class QueryExecution extends ManyFields implements Turns {
   /** Takes the moment of the query, and chooses its plan. `undefined` if its limit leaves nothing to find. */
   async #begin(need: Need): Promise<DocumentSearch | undefined> {
     this.#meter.start();
-    if (this.#plan instanceof Encoded) await this.#planInTurns(this.#plan);
+    if (this.#plan instanceof Encoded) await this.#planEncoded(this.#plan);
     this.#holdFilter();
     const { under } = this.plan;
     const finding = under && this.#source.collation?.();
@@ -306,7 +305,7 @@ export class QueryExecution extends ManyFields implements Turns {
     });
     this.#search = search;
     if (this.plan.limit > 0) await search.open();
-    // Not before: a query sees the moment of its start.
+    // Indexing the lists may pause. It comes after `open`, so that the query sees the moment of its start.
     if (this.plan.lists.length > 0) await this.#index();
     if (this.plan.limit <= 0) return undefined;
     const ruling = takeGeoRule(this.plan, () => search.catalog());
@@ -338,14 +337,14 @@ export class QueryExecution extends ManyFields implements Turns {
     return toSkip === 0 && found.length <= left ? found : found.slice(toSkip, toSkip + left);
   }
 
-  /** The reader's time does not count, unless the reader is part of the query. */
+  /** Stops the meter while the caller has the documents. The work of `distinct` on them is part of the query, and stays counted. */
   #givenOut(documents: readonly StoredDocument[], need: Need): readonly StoredDocument[] {
     this.#meter.documentsReturned += documents.length;
     if (typeof need === "string" || !("distinct" in need)) this.#meter.stop();
     return documents;
   }
 
-  /** What the query gives of the run that begins with this step. */
+  /** Sorts the run that begins with this step, and gives what skip and limit leave of it. */
   async *#sortedRun(
     search: DocumentSearch,
     first: Step,
@@ -376,7 +375,7 @@ export class QueryExecution extends ManyFields implements Turns {
       turns: this,
       isSelective: this.plan.testCost > 0,
     });
-    // Only this generator knows it, so it is lost when the generator is.
+    // Only this generator refers to `owner`. If a reader abandons the generator, both are collected, and the sorter is closed.
     const owner = { sorter };
     space.whenLost?.(owner, () => void sorter.close().catch(() => undefined));
     try {
@@ -403,7 +402,7 @@ export class QueryExecution extends ManyFields implements Turns {
       : sortKeyOf(decodeExactMembers(document.data, names, headOf(document)), sort);
   }
 
-  /** Also where no document is tested: an invalid regular expression is an error whatever the collection holds. */
+  /** Prepares the lists of the filter. It runs even if no document is tested, so that an invalid regular expression is always an error. */
   async #index(): Promise<void> {
     const { plan } = this;
     if (plan.lists.length === 0) return;
@@ -414,10 +413,11 @@ export class QueryExecution extends ManyFields implements Turns {
   async #test(documents: readonly StoredDocument[]): Promise<Match[]> {
     if (this.plan.lists.length > 0) await this.#index();
     const { names, testCost, decoding } = this.plan;
+    const { turns } = this.#source;
     const found: Match[] = [];
     for (const document of documents) {
       const { data } = document;
-      const isShort = data.length <= SHORT_DOCUMENT_BYTES;
+      const isShort = isShortDocument(data.length, turns);
       let work = bytesOf(document) * testCost;
       if (isShort && work > AT_ONCE_WORK_MAX && decoding !== "whole")
         work = testedBytesOf(document, names) * testCost;
@@ -433,6 +433,7 @@ export class QueryExecution extends ManyFields implements Turns {
     return found;
   }
 
+  /** The plain case of `#testLong` without its promises, which each scanned document would pay for. */
   #testShort(document: StoredDocument): Match | undefined {
     const { matches, names, decoding } = this.plan;
     const { data } = document;
@@ -449,40 +450,26 @@ export class QueryExecution extends ManyFields implements Turns {
     return matches(members) ? { document, members, isWhole } : undefined;
   }
 
-  /** The document counts meanwhile: the memory that was taken to read it is given back after a few turns. */
+  /**
+   * Tests a long document, or one with a costly filter, over several turns. It counts the document as memory, because the memory
+   * that was taken to read it is given back after a few turns.
+   */
   async #testLong(document: StoredDocument): Promise<Match | undefined> {
     const { memory } = this.#source.sortSpace;
     const bytes = DOCUMENT_COPIES * document.data.length;
     memory.charge(bytes);
-    try {
-      return await this.#testInTurns(document);
-    } finally {
-      memory.give(bytes);
-    }
-  }
-
-  async #testInTurns(document: StoredDocument): Promise<Match | undefined> {
     const { names, sort, decoding } = this.plan;
-    const { data } = document;
-    const values: Uint8Array[] = [];
-    const walk = new MemberWalk(data, names);
-    const isBounded = this.#source.sortSpace.decoding !== undefined;
-    for (
-      let left = isBounded ? names.count : 0;
-      left > 0 && (await walk.findInTurns(this));
-      left--
-    ) {
-      values.push(data.subarray(walk.from, walk.to));
-    }
-    return this.withDecoded(decoding === "whole" ? [data] : values, async () => {
-      const members =
-        decoding === "whole"
-          ? await exactInTurns(document, this)
-          : await decodeExactMembersInTurns(data, names, this, headOf(document));
+    const means = { turns: this, decoding: this.#source.sortSpace.decoding };
+    const test = async (members: AnyDocument): Promise<Match | undefined> => {
       if (!(await this.#matches(members, bytesOf(document)))) return undefined;
       const key = this.#isSorting ? await sortKeyInTurns(members, sort, this) : undefined;
       return { document, members: {}, isWhole: false, key };
-    });
+    };
+    try {
+      return await withMembers(document, decoding === "whole" ? "all" : names, means, test);
+    } finally {
+      memory.give(bytes);
+    }
   }
 
   #matches(members: AnyDocument, bytes: number): boolean | Promise<boolean> {
@@ -495,18 +482,9 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#sliced.matches(filter, members, bytes);
   }
 
-  /** Runs `body`, which decodes these values, once there is memory for them. @throws {KvsError} `MEMORY_LIMIT`. */
-  async withDecoded<T>(values: readonly Uint8Array[], body: () => Promise<T>): Promise<T> {
-    const { decoding } = this.#source.sortSpace;
-    if (decoding === undefined) return body();
-    let bytes = 0;
-    for (const value of values) bytes += await decodedSizeInTurns(value, this);
-    return decoding.run(bytes, body);
-  }
-
   /**
-   * Whether to decode a document at once that is probably given out. A sort holds those few that take little
-   * memory decoded; with a limit it gives out hardly any.
+   * Whether to decode all of a document for its test, which pays if the document is then returned. Without a sort that is likely
+   * while most documents match. A sort with a limit returns few. Any other sort keeps decoded documents up to `WHOLE_BYTES_MAX`.
    */
   #isWorthWhole(bytes: number): boolean {
     if (this.plan.sort.length === 0) return this.#matched * 2 > this.#tested;
@@ -515,7 +493,7 @@ export class QueryExecution extends ManyFields implements Turns {
     return true;
   }
 
-  /** What was long ago does not count. */
+  /** Tracks the share of documents that match. Halving the counts lets recent documents weigh most. */
   #note(isMatch: boolean): void {
     if (++this.#tested > 64) {
       this.#tested /= 2;
@@ -525,7 +503,7 @@ export class QueryExecution extends ManyFields implements Turns {
   }
 }
 
-/** What a long document takes while it is tested, in its own length: a walk holds it twice, and leaves as much garbage. */
+/** A long document takes so many times its length while it is tested: a walk holds it twice, and leaves as much garbage. */
 const DOCUMENT_COPIES = 4;
 /** Encoded bytes of documents that a sort holds decoded: some 40 MB of memory. */
 const WHOLE_BYTES_MAX: number = 4 << 20;

@@ -7,7 +7,7 @@ import { keyOfRow, rowRange } from "../rows/rows.ts";
 export interface RawWalkDependencies {
   readonly rows: RowAccess;
   readonly keys: KeyRows;
-  /** Takes the moment that the walk sees; not needed where all of `rows` is of one moment. */
+  /** Takes the snapshot that the walk reads. Absent if `rows` shows one moment by itself, as a transaction does. */
   readonly snapshot?: () => Snapshot;
 }
 
@@ -22,7 +22,7 @@ export class RawWalk implements Batches<RawScanEntry> {
   #rowsOfStep: readonly Entry[] = [];
   #used = 0;
   #snapshot: Snapshot | undefined;
-  /** The moment that it sees: what expires later is there until the walk ends. */
+  /** The time at which the walk began. A key that expires later stays visible to the walk. */
   #readMs: number | undefined;
   #left: number;
   #isClosed = false;
@@ -54,7 +54,7 @@ export class RawWalk implements Batches<RawScanEntry> {
     await this.#letGo();
   }
 
-  /** Takes entries up to a limit. Returns whether that was all. */
+  /** Takes entries up to a limit. Returns whether the walk has ended. */
   async #fill(
     target: RawScanEntry[],
     steps: AsyncGenerator<readonly Entry[], void, undefined>,

@@ -18,7 +18,7 @@ import { isPlainObject } from "../language/filter/value-kind.ts";
 /** Longer queries and texts are rare, and take the general way. */
 const QUERY_BYTES_MAX = 256;
 
-/** An encoded equality begins so, and its path follows. A limit changes the first byte, which counts the members. */
+/** An encoded equality begins with these bytes, and its path follows. A limit changes the first byte, which counts the members. */
 const EQUALITY = encodeDocument({ filter: { a: null } }).slice(0, -3);
 const FILTER = EQUALITY.subarray(1);
 const LIMIT = encodeDocument("limit");
@@ -45,7 +45,7 @@ export function soleId(query: FindQuery, shortcut: Shortcut): DocumentValue | un
   return id as DocumentValue;
 }
 
-/** `undefined` unless it is an equality on another path than `_id`. Nothing of the query is kept, so its caller may change it. */
+/** The equality that a query consists of, unless its path is `_id`. The result does not refer to the query, so its caller may change it. */
 export function equalityIn(query: FindQuery | Encoded): EqualityQuery | undefined {
   if (query instanceof Encoded) return equalityInBytes(query.bytes);
   if (!isPlainObject(query) || hasOtherOptions(query)) return undefined;
@@ -57,8 +57,8 @@ export function equalityIn(query: FindQuery | Encoded): EqualityQuery | undefine
 }
 
 /**
- * Most other queries are told by their bytes, and so are decoded only by the general way. An equality on `_id`, or with
- * null or an array, is decoded here as well.
+ * The first bytes rule most other queries out, so that only the general way decodes them. An equality on `_id`, or with null
+ * or an array, passes that test and is decoded twice.
  */
 function equalityInBytes(query: Uint8Array): EqualityQuery | undefined {
   if (query.length > QUERY_BYTES_MAX) return undefined;
@@ -75,7 +75,7 @@ function equalityInBytes(query: Uint8Array): EqualityQuery | undefined {
   }
 }
 
-/** Whether it has anything but a filter and a positive limit. */
+/** Whether the query has anything but a filter and a positive limit. */
 function hasOtherOptions(query: FindQuery): boolean {
   for (const name in query) {
     const isKnown = name === "filter" || name === "limit";

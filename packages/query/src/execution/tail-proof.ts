@@ -6,9 +6,9 @@
  *
  * 1. The version is that of the commit which has inserted the document `after`. As in the token of a change feed, a row with
  *    that version shows that the history is the same. The row is the entry of the hidden index, which updates leave alone.
- * 2. The entry goes when its document is deleted or evicted. Then the timeline decides: the commit must belong to the same
- *    one here. Data without timelines can only show that no number up to `after` was given later than that version.
- * 3. A node that has not reached the version may only be behind. It gives nothing until it can tell.
+ * 2. The entry is deleted with its document. Then the timeline decides: in these data, the commit must belong to the timeline
+ *    that the proof names. Data without timelines can only show that no number up to `after` was given later than that version.
+ * 3. A node that has not reached the version may only be behind. It returns no documents until it can tell.
  */
 import { protocolError } from "@kvs/protocol";
 import type { Timestamp } from "@kvs/txn";
@@ -18,11 +18,11 @@ import { type Timeline, readTimelines } from "../indexes/stored-timelines.ts";
 import { firstRow } from "../rows/change-log-rows.ts";
 import type { RowView } from "../rows/row-access.ts";
 
-/** Of the 32 random digits of a timeline's id. */
+/** A proof has the first of the 32 random digits of a timeline's id. */
 const TIMELINE_DIGITS = 12;
 const PROOF = /^(\d{1,16})(?:\.([\da-f]{12}))?$/;
 
-/** What some rows say about a position. */
+/** Whether the rows have the history of a position, have not reached the position yet, or have another history. */
 export type Standing = "same" | "behind" | "other";
 
 /** The proof of a position above 0 that was reached in these rows. */

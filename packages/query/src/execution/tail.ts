@@ -2,8 +2,8 @@
  * One step of a tailable cursor. The caller keeps the position, so any node can answer the next step.
  *
  * The inserts of a capped collection commit in the order of their numbers (ordered-writes.ts). So a snapshot that has a
- * number has all lower ones, and whoever goes on behind it misses nothing, unless a document was evicted first.
- * That holds within one history, so a position carries the proof of its own: tail-proof.ts.
+ * number has all lower ones, and a cursor that continues after that number misses nothing, unless a document was evicted first.
+ * This holds only while the data keep their history. So a position says from which history it comes: see tail-proof.ts.
  */
 import { encodeDocument } from "@kvs/codec";
 import { CancelSource, quote } from "@kvs/env";
@@ -17,7 +17,7 @@ import {
   type RequestContext,
   type RequestOf,
   TAIL_WAIT_MS,
-  decodeQueryInTurns,
+  decodeQuerySoon,
   protocolError,
 } from "@kvs/protocol";
 import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
@@ -41,7 +41,7 @@ type Position = Pick<RequestOf<"tail">, "id" | "after" | "proof">;
 /** The documents of a step, and the position behind them. */
 interface Found extends Position {
   readonly documents: readonly StoredDocument[];
-  /** Of the snapshot that was read. */
+  /** The timestamp of the snapshot that was read. */
   readonly timestamp: number;
 }
 
@@ -97,7 +97,7 @@ export class TailStep implements Batches<FoundDocument> {
     if (isInTransaction(source))
       throw badTail("does not run within a transaction; open it outside", 72);
     const plan = planOf(
-      query instanceof Encoded ? await decodeQueryInTurns(query.bytes, source.turns) : query,
+      query instanceof Encoded ? await decodeQuerySoon(query.bytes, source.turns) : query,
     );
     checkPlan(plan);
     const own = plan.under && (await source.collation?.());
@@ -166,7 +166,7 @@ export class TailStep implements Batches<FoundDocument> {
     last: number,
   ): Promise<Standing> {
     if (proof !== undefined) return standingOf(rows, order, after, proof);
-    // Programs of 3f42e9e0 send no proof. Only a number that current data have never given shows their history to be lost.
+    // Clients of commit 3f42e9e0 send no proof. A lost history then shows only if the newest data have never given their number.
     const isCurrent = (this.#context.consistency?.consistency ?? "linearizable") === "linearizable";
     if (after <= last || !isCurrent) return "same";
     return (await readTimelines(rows)).timelines.length > 1 ? "other" : "behind";

@@ -2,15 +2,15 @@ import {
   ByteWriter,
   type DocumentValue,
   MemberWalk,
-  SHORT_DOCUMENT_BYTES,
   type Turns,
   decodeExact,
-  decodeExactInTurns,
+  decodeExactSoon,
   isDocument,
+  isShortDocument,
   memberOf,
   prependMember,
 } from "@kvs/codec";
-import { type Shortcuts } from "@kvs/env";
+import { type Shortcuts, andThen } from "@kvs/env";
 import {
   CHANGE_LIMITS,
   Encoded,
@@ -19,8 +19,7 @@ import {
   type ModifyAnswer,
   type ModifyRequest,
   QUERY_VALUES_MAX,
-  decodeQuery,
-  decodeQueryInTurns,
+  decodeQuerySoon,
   protocolError,
 } from "@kvs/protocol";
 import { type Variables } from "../language/expression/variables.ts";
@@ -36,10 +35,12 @@ import {
 } from "../language/update/compile-update.ts";
 import { FlatUpdate } from "../language/update/flat-update.ts";
 import { versionMismatch } from "../rows/document-id.ts";
-import { splitReplacement, splitReplacementInTurns } from "../rows/document-input.ts";
+import { splitReplacementSoon } from "../rows/document-input.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { type QueryPlan, planOf } from "../plans/query-plan.ts";
 import { soleId } from "./short-queries.ts";
+
+const COUNTED_LIMITS = { ...CHANGE_LIMITS, valuesMax: QUERY_VALUES_MAX };
 
 /** An update, replacement or removal of the documents that a query finds, checked and compiled. */
 export class WriteOperation {
@@ -55,7 +56,7 @@ export class WriteOperation {
   readonly #turns: Turns;
   readonly #shortcuts: Shortcuts;
   readonly #selection: UpdateOptions;
-  /** The same operation with a collation; `undefined` if it has its own. */
+  /** Compiles the operation again under a collation. Absent if the operation names a collation itself. */
   readonly #remake: ((collation: object) => WriteOperation) | undefined;
   #plan: QueryPlan | undefined;
   #update: CompiledUpdate | Promise<CompiledUpdate> | undefined;
@@ -110,12 +111,12 @@ export class WriteOperation {
     this.projecting = { ...projecting, filter: { type: "and", filters: [] }, matches: () => true };
   }
 
-  /** The operation on a collection that has this collation of its own, or none. */
+  /** The operation as it applies to a collection with this default collation. A collation in the query takes precedence. */
   under(collation: object | undefined): WriteOperation {
     return (collation && this.#remake?.(collation)) ?? this;
   }
 
-  /** Finds its documents: whole, and only one unless it writes many. */
+  /** The query that finds the documents to write. It has no projection, and a limit of one unless the operation writes many. */
   get plan(): QueryPlan {
     return (this.#plan ??= planOf({ filter: { _id: this.id } }));
   }
@@ -125,7 +126,7 @@ export class WriteOperation {
     return this.given.type === "delete" ? "deleted" : "modified";
   }
 
-  /** A promise only for a long query, or one with a large shape. */
+  /** Compiles the query of an operation. Returns a promise only for a long query, or for one with a large shape. */
   static of(
     given: Modification,
     means: Means,
@@ -139,8 +140,7 @@ export class WriteOperation {
         : operation;
     };
     if (!(query instanceof Encoded)) return make(query);
-    if (query.bytes.length <= SHORT_DOCUMENT_BYTES) return make(decodeQuery(query.bytes));
-    return decodeQueryInTurns(query.bytes, means.budget).then(make);
+    return andThen(decodeQuerySoon(query.bytes, means.budget), make);
   }
 
   /** An invalid shape is an error also where the write tests no document. */
@@ -156,8 +156,8 @@ export class WriteOperation {
   }
 
   /**
-   * What becomes of each document; `undefined`: it is removed. A long update is compiled over several turns, so that
-   * waits until the write has its place.
+   * What becomes of each document; `undefined`: it is removed. A long update is compiled over several turns. So the first
+   * call of this method compiles it, when the write has its place in the order of writes.
    *
    * @throws {KvsError} `QUERY_…`, `UPDATE_…`, `CODEC_…`.
    */
@@ -176,7 +176,11 @@ export class WriteOperation {
     return { matched: 0 };
   }
 
-  /** @param made What an upsert inserts. Its `_id`, if it has one, is its first member. */
+  /**
+   * Gives the document of an upsert the `upsertId` of the operation, unless the document has an `_id`.
+   *
+   * @param made Its `_id`, if it has one, is its first member.
+   */
   withUpsertId(made: Uint8Array): Uint8Array {
     const { upsertId } = this.given;
     const walk = new MemberWalk(made);
@@ -187,11 +191,9 @@ export class WriteOperation {
   }
 
   #replacement(bytes: Uint8Array): CompiledUpdate | Promise<CompiledUpdate> {
-    const compile = (): CompiledUpdate => compileEncodedReplacement(bytes, this.#selection);
-    if (bytes.length > SHORT_DOCUMENT_BYTES)
-      return splitReplacementInTurns(bytes, this.#turns).then(compile);
-    splitReplacement(bytes);
-    return compile();
+    return andThen(splitReplacementSoon(bytes, this.#turns), () =>
+      compileEncodedReplacement(bytes, this.#selection),
+    );
   }
 
   #operators(bytes: Uint8Array): CompiledUpdate | Promise<CompiledUpdate> {
@@ -208,18 +210,13 @@ export class WriteOperation {
       const variables = this.#plan?.variables;
       return variables === undefined ? update : withVariables(update, variables);
     };
-    const compileShort = (): CompiledUpdate => compile(decodeExact(bytes, CHANGE_LIMITS));
-    if (bytes.length <= SHORT_DOCUMENT_BYTES) {
-      const shortcut = this.#shortcuts["flat-update"];
-      const flat = shortcut.isOn ? FlatUpdate.of(bytes, compileShort) : undefined;
-      if (flat !== undefined) shortcut.noteTaken();
-      return flat ?? compileShort();
-    }
-    return decodeExactInTurns(
-      bytes,
-      { ...CHANGE_LIMITS, valuesMax: QUERY_VALUES_MAX },
-      this.#turns,
-    ).then(compile);
+    const shortcut = this.#shortcuts["flat-update"];
+    const flat =
+      shortcut.isOn && isShortDocument(bytes.length, this.#turns)
+        ? FlatUpdate.of(bytes, () => compile(decodeExact(bytes, CHANGE_LIMITS)))
+        : undefined;
+    if (flat !== undefined) shortcut.noteTaken();
+    return flat ?? andThen(decodeExactSoon(bytes, COUNTED_LIMITS, this.#turns), compile);
   }
 }
 

@@ -220,7 +220,7 @@ export function splitReplacementSoon(bytes: Uint8Array, turns: Turns): Soon<Spli
 }
 
 /** Checks an encoded replacement. @throws {KvsError} as `split` and `checkReplacement`. */
-export function splitReplacement(bytes: Uint8Array): SplitDocument {
+function splitReplacement(bytes: Uint8Array): SplitDocument {
   const document = split(bytes);
   const outline = new Outline();
   const walk = new MemberWalk(document.rest);
@@ -230,10 +230,7 @@ export function splitReplacement(bytes: Uint8Array): SplitDocument {
 }
 
 /** As `splitReplacement`, over as many turns as it takes. */
-export async function splitReplacementInTurns(
-  bytes: Uint8Array,
-  turns: Turns,
-): Promise<SplitDocument> {
+async function splitReplacementInTurns(bytes: Uint8Array, turns: Turns): Promise<SplitDocument> {
   const document = await splitInTurns(bytes, turns);
   const outline = new Outline();
   const walk = new MemberWalk(document.rest);
