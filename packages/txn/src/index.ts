@@ -12,7 +12,12 @@ export {
   onePut,
   takeHeadroom,
 } from "./batch-format.ts";
-export { copyBytes } from "@kvs/btree";
+export {
+  INLINE_CELL_BYTES_MAX,
+  LEAF_REST_OFFSET,
+  OVERFLOW_PAGE_BYTES,
+  copyBytes,
+} from "@kvs/btree";
 export { KeySorter } from "./key-sorter.ts";
 export { type WriteWatch } from "./transactions/write-watch.ts";
 export { type StampedBatch } from "./batch-run.ts";

@@ -8,10 +8,18 @@
  */
 import type { Turns } from "@kvs/codec";
 import { encodeBucket } from "@kvs/series";
-import type { Entry, KeyInterval, Mutation } from "@kvs/txn";
+import {
+  type Entry,
+  INLINE_CELL_BYTES_MAX,
+  type KeyInterval,
+  LEAF_REST_OFFSET,
+  type Mutation,
+  OVERFLOW_PAGE_BYTES,
+} from "@kvs/txn";
 import type { ReadRows } from "../packed/pending-rows.ts";
 import { pointsOfBucket } from "./points.ts";
 import {
+  BUCKET_KEY_BYTES,
   type Group,
   type Point,
   type Series,
@@ -25,8 +33,7 @@ import {
 export const BUCKET_POINTS = 1000;
 const BUCKET_BYTES: number = 256 << 10;
 /** The store keeps a value of so many bytes beside its key, and gives a longer one whole pages: docs/formats/btree-page.md. */
-const INLINE_BYTES = 940;
-const PAGE_BYTES = 4032;
+const INLINE_BYTES: number = INLINE_CELL_BYTES_MAX - LEAF_REST_OFFSET - BUCKET_KEY_BYTES;
 /** About what a bucket takes whatever its count. */
 const HEAD_BYTES = 200;
 /** Points differ in size, so a bucket that is cut to fit gets so many fewer than the average allows. */
@@ -153,7 +160,7 @@ function fitToPages(
 ): { readonly count: number; readonly value: Uint8Array } {
   const whole = { count: points.length, value: encodeBucket(points, timeField) };
   const { length } = whole.value;
-  const room = Math.max(INLINE_BYTES, length - (length % PAGE_BYTES));
+  const room = Math.max(INLINE_BYTES, length - (length % OVERFLOW_PAGE_BYTES));
   if (length <= room || length - room + HEAD_BYTES > INLINE_BYTES) return whole;
   const count =
     Math.floor((points.length * (room - HEAD_BYTES)) / (length - HEAD_BYTES)) - SPARE_POINTS;

@@ -64,6 +64,8 @@ const EARLIEST_AT = FULL_AT + 1;
 const LATEST_AT = EARLIEST_AT + 5;
 const COUNT_AT = LATEST_AT + 5;
 const STAMP_AT = COUNT_AT + 2;
+/** The length of the key of a bucket, which ends with a stamp of 16 bytes. */
+export const BUCKET_KEY_BYTES: number = STAMP_AT + 16;
 /** Added to a window in a key, so that those before 1970 sort first. A window has at least a second. */
 export const WINDOW_BIAS: number = 2 ** 47;
 /** No document's row begins with it. */

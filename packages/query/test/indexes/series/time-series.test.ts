@@ -178,6 +178,18 @@ test("a bucket that would spill a little into a second page leaves those points 
     expect(await opened.things.count()).toBe(500);
   }));
 
+test("a bucket is cut if the points that it leaves fit into a leaf of the store", () =>
+  withSeries(async (opened) => {
+    await opened.things.insertMany(points(630).map(({ at }) => ({ at })));
+    await sleep(opened.environment.clock, 20_000);
+
+    const all = await collect(opened.store.scan(rowRange(FIRST_SPACE, undefined, undefined)));
+    const [open, full] = all.filter(({ key }) => isBucketKey(key));
+    expect(full?.value.length).toBeLessThanOrEqual(4032);
+    expect(open!.value.length).toBeGreaterThan(940);
+    expect(open!.value.length).toBeLessThanOrEqual(1274);
+  }));
+
 test("a serializable read is in conflict with a matching write, packed or not, and with no packing", () =>
   withSeries(async (opened) => {
     const { database, things } = opened;
