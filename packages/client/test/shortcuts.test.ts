@@ -26,8 +26,9 @@ const ROUNDS = repeats(60);
 
 /** Only a cluster has these. */
 const NOT_TAKEN = { plain: ["blind-put", "batch-run"], encoded: [] };
+type Form = keyof typeof NOT_TAKEN;
 
-function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
+function requestsOf(db: Database, random: Random, form: Form): (() => Promise<unknown>)[] {
   const things = db.collection<object, unknown>("things");
   const value = (): unknown => (random.chance(0.1) ? [pick(random, VALUES)] : pick(random, VALUES));
   const byId = (): object => ({ _id: pick(random, IDS) });
@@ -65,10 +66,12 @@ function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
       Promise.all(
         [1, 2, 3].map(() => things.updateOne({ _id: "hot" }, { $inc: { c: 1 } }, { upsert: true })),
       ),
-    // Calls that are not awaited take effect in their order.
+    // Calls that are not awaited take effect in their order. A client's ordered list is a transaction, which they may overtake.
     () =>
       Promise.all([
-        things.insertMany([{ _id: "passing", c: 1 }], { ordered: true }),
+        form === "plain"
+          ? things.insertMany([{ _id: "passing", c: 1 }], { ordered: true })
+          : things.insert({ _id: "passing", c: 1 }),
         things.updateOne({ _id: "passing" }, { $inc: { c: 1 } }),
         things.findOneAndDelete({ _id: "passing" }),
       ]),
@@ -83,6 +86,7 @@ function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
 async function play(
   db: Database,
   random: Random,
+  form: Form,
   sleep: (ms: number) => Promise<void>,
 ): Promise<unknown[]> {
   const things = db.collection<object, unknown>("things");
@@ -106,7 +110,7 @@ async function play(
   await things.insertMany(IDS.map((_id, n) => ({ _id, n })));
   await things.createIndex({ n: 1 });
   await things.createIndex({ a: -1, n: 1 });
-  const requests = requestsOf(db, random);
+  const requests = requestsOf(db, random, form);
   const outcomes: unknown[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     // Each kind comes three times, so that it also meets what the first has left in caches.
@@ -129,7 +133,7 @@ function refusalOf(error: unknown): string {
 }
 
 async function run(
-  form: keyof typeof NOT_TAKEN,
+  form: Form,
   seed: number,
   shortcutsOff: readonly ShortcutName[],
 ): Promise<{ outcomes: unknown[]; taken: string[] }> {
@@ -140,7 +144,7 @@ async function run(
     await world.sleep(1000);
     const before = shortcutsOff.length === 0 ? counts() : {};
     const db = await (form === "plain" ? openDatabase(world.environment, "data") : world.connect());
-    played.outcomes = await play(db, createRandom(seed), world.sleep);
+    played.outcomes = await play(db, createRandom(seed), form, world.sleep);
     played.taken = shortcutNames().filter(
       (name) => counts()[`shortcut.${name}`] !== before[`shortcut.${name}`],
     );

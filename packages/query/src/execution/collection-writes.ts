@@ -1,9 +1,9 @@
 /**
  * Chooses the code that writes a collection, by the type that its name resolves to.
  *
- *   type        insert                                    update and delete by a filter
- *   documents   `DocumentInsertion` (insert-documents.ts) `ModifyRows` (modify-rows.ts)
- *   series      `PointInsertion` (append-points.ts)       `ModifyPoints` (modify-points.ts)
+ *   type        insert                                      update and delete by a filter
+ *   documents   DocumentInsertion (insert-documents.ts)     ModifyRows (modify-rows.ts)
+ *   series      PointInsertion (append-points.ts)           ModifyPoints (modify-points.ts)
  */
 import { type DocumentValue } from "@kvs/codec";
 import { type Soon, unreachable } from "@kvs/env";

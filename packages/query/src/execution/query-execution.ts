@@ -433,7 +433,7 @@ export class QueryExecution extends ManyFields implements Turns {
     return found;
   }
 
-  /** The plain case of `#testLong` without its promises, which each scanned document would pay for. */
+  /** The shortcut `short-document`: as `#testLong`, without the promises that each scanned document would pay for. */
   #testShort(document: StoredDocument): Match | undefined {
     const { matches, names, decoding } = this.plan;
     const { data } = document;
