@@ -6,11 +6,11 @@
  * 2. It moves the reader from such a source to one that can confirm, or else to one that has more commits.
  * 3. It moves the reader back to a source earlier in the list, once that source can confirm again.
  */
-import { continues } from "../timelines/history.ts";
 import { type Environment, type Timer, ignoreFailure, isKvsError, scheduleUpkeep } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { PacedQuestions } from "../replication/paced-questions.ts";
+import { continues } from "../timelines/history.ts";
 import { type CommitSource, type SourceHead } from "./commit-source.ts";
 import { type StreamReaderStore } from "./stream-reader-store.ts";
 import { type Puller } from "./puller.ts";

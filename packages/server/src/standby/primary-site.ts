@@ -111,6 +111,10 @@ export class PrimarySite implements SiteRole {
       else if (fence.row?.disks.some((disk) => disks.includes(disk)) !== true) {
         throw refused("this cluster is fenced already, and not for that standby");
       }
+      // This node may have been deposed while it proposed the fence. It may then apply the fence in one run with its
+      // successor's promotion back. `version` would name a later commit, which the standby's cancellation does not
+      // cover, and the standby would be promoted beside a primary that takes writes.
+      if (fence.row?.timeline !== timeline) throw refused("this cluster has called the switch off");
       const fenceTs = replica.version;
       // Upload the last commits at once, because the new primary will end the backup target's timeline.
       await backup?.catchUp();

@@ -11,6 +11,17 @@ export const mutants = [
     },
   },
   {
+    id: "server.standby-lifted-fence",
+    breaks: "a deposed leader names a commit of the next timeline as its fence",
+    file: "packages/server/src/standby/primary-site.ts",
+    find: "fence.row?.timeline !== timeline",
+    replace: "false",
+    tests: {
+      "packages/server/test/standby/planned-switch.test.ts":
+        "a deposed leader does not confirm a fence",
+    },
+  },
+  {
     id: "server.standby-second-promotion",
     breaks: "a standby founds two clusters",
     file: "packages/server/src/standby/promotion.ts",

@@ -1,6 +1,6 @@
 import { encodeUtf8 } from "@kvs/codec";
 import { subsetsOf } from "@kvs/sim";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { repeats } from "../../../../vitest.config.ts";
 import { NodeSource, ReplicatedNode, amongNodes } from "../../src/index.ts";
 import { type Sites, tlsOf, withSites } from "./sites-world.ts";
@@ -141,6 +141,42 @@ test("a fence that was called off promotes no standby, even one that has not see
     await sites.restart("b2");
 
     await expect(sites.promote("b2")).rejects.toThrow(/called this switch off/);
+  });
+});
+
+test("a deposed leader does not confirm a fence that its successor has lifted", async () => {
+  await withSites({ a: 3, b: 1 }, async (sites) => {
+    const { network } = sites.simulation;
+    const { history, disks } = sites.status("b1")!;
+    const old = await sites.leader("a");
+    const others = sites.hosts("a").filter((host) => host !== old);
+    const { core } = (sites.node(old) as ReplicatedNode).raft;
+    const { log } = core.state;
+    // The leader appends a barrier, and then the fence. The others get the fence, but their answers are lost.
+    const fenceIndex = log.lastIndex + 2;
+    const fencing = sites.site(old).fence({ timeline: history.at(-1)!.id, disks: disks! });
+    const answer = fencing.catch((error: unknown) => error);
+    while (log.lastIndex < fenceIndex) await sites.sleep(0);
+    const cuts = others.map((host) => network.cut(host, old));
+    await sites.sleep(20);
+    sites.simulation.host(old).pause(60_000);
+    const leads = (host: string): boolean => sites.node(host)!.accounts.isLeading;
+    await sites.until(() => others.some(leads));
+    const successor = others.find(leads)!;
+    await sites.promote(successor);
+    // The old leader is slow to apply, so it gets the fence and the commit that lifts it in one run.
+    const liftedIndex = (sites.node(successor) as ReplicatedNode).raft.appliedIndex;
+    const ready = core.ready.bind(core);
+    vi.spyOn(core, "ready").mockImplementation((holdsApply) =>
+      ready(holdsApply === true || log.persistedIndex < liftedIndex),
+    );
+
+    for (const host of others) network.resetConnections(host, old);
+    for (const cut of cuts) cut.heal();
+    sites.simulation.host(old).wake();
+
+    expect(await answer).toMatchObject(REFUSED);
+    await sites.expectPrimary("a", "b");
   });
 });
 
