@@ -362,7 +362,11 @@ export class CollectionService {
     const rows = this.#rows;
     const { catalogs } = this.#spaces;
     // A rename meanwhile must not lose the documents under their new name.
-    const requireNamed = (): void => this.#spaces.requireNamed(space, collection!);
+    const requireNamed = (): void => {
+      this.#spaces.requireNamed(space, collection!);
+      // Another drop has emptied the space, and a time series has taken it. The next try detaches that.
+      if (this.#spaces.isSeries(space)) throw collectionMoved(collection!);
+    };
     let hadRows = false;
     for await (const found of rows.walk(rowRange(space, undefined, undefined))) {
       const keys = found.map(({ key }) => key);

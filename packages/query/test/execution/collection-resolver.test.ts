@@ -17,14 +17,15 @@ async function withUncachedSeries(body: (opened: Opened) => Promise<void>): Prom
   await withThings(storage, body);
 }
 
+// A drop keeps the space only of a collection whose ids are texts, and only then does the type of a space change.
 test.each<[string, (things: Things) => Promise<unknown>]>([
-  ["an insert", (things) => things.insert({ _id: 1, at })],
-  ["an upsert", (things) => things.updateOne({ _id: 1 }, { $set: { at } }, { upsert: true })],
+  ["an insert", (things) => things.insert({ _id: "b", at })],
+  ["an upsert", (things) => things.updateOne({ _id: "b" }, { $set: { at } }, { upsert: true })],
 ])("%s that waits while its collection becomes a time series appends a point", (_name, write) =>
   withThings(newStorage(), async ({ database, things, store, environment }) => {
-    await things.insert({ _id: 0 });
+    await things.insert({ _id: "a" });
     const holder = await database.begin({ mode: "pessimistic" });
-    await holder.collection<{ _id: number }>("things").insert({ _id: 1 });
+    await holder.collection<{ _id: string }>("things").insert({ _id: "b" });
     const writing = write(things);
     await sleep(environment.clock, 10);
 
@@ -34,8 +35,40 @@ test.each<[string, (things: Things) => Promise<unknown>]>([
     await holder.rollback();
     await writing;
 
-    expect(await things.find().toArray()).toEqual([{ _id: 1, at }]);
+    expect(await things.find().toArray()).toEqual([{ _id: "b", at }]);
     expect(await checkIndexes(store)).toEqual([]);
+  }),
+);
+
+test("a drop of the database goes on while one of its collections becomes a time series", () =>
+  withThings(newStorage(), async ({ database, things, environment }) => {
+    const earlier = database.collection<{ _id: string }>("earlier");
+    await earlier.insert({ _id: "a" });
+    await things.insert({ _id: "a" });
+    const holder = await database.begin({ mode: "pessimistic" });
+    await holder.collection("earlier").updateOne({ _id: "a" }, { $set: { n: 1 } });
+    const dropping = database.dropDatabase();
+    await sleep(environment.clock, 10);
+
+    await things.drop();
+    await database.createCollection("things", { timeseries });
+    await things.insert({ at });
+    await holder.rollback();
+    await dropping;
+
+    expect((await database.stats()).collections).toEqual([]);
+  }));
+
+const SCORED = { pipelines: { one: [{ $score: { score: 1 } }] }, normalization: "none" };
+
+test.each([
+  { $rankFusion: { input: { pipelines: { one: [{ $sort: { at: 1 } }] } } } },
+  { $scoreFusion: { input: SCORED, combination: { method: "expression", expression: "$$one" } } },
+])("%j is refused on a time series", (stage) =>
+  withUncachedSeries(async ({ things }) => {
+    const fused = things.aggregate([stage]).toArray();
+
+    await expect(fused).rejects.toThrow(/is a time series/u);
   }),
 );
 

@@ -23,7 +23,9 @@ import { showValue } from "../../language/show-value.ts";
 import { type SortKey, compareSortKeys, sortKeyOf } from "../../language/sort/sort-key.ts";
 import { type SortSpec, withScores } from "../../language/sort/sort-spec.ts";
 import type { StoredDocument } from "../../language/sort/sorted-runs.ts";
+import { type DocumentSource, NO_ID_INDEX } from "../../plans/collection-view.ts";
 import { idOf } from "../../rows/document-id.ts";
+import { notById } from "../collection-resolver.ts";
 import type { Reservation } from "./pipeline-memory.ts";
 import {
   type GivenStage,
@@ -248,6 +250,13 @@ const keyOfScored = (scored: StoredDocument): SortKey => [metaOf(scored)!.score,
 /** The approximate memory of a `Candidate` without its id, and of a `Place` without its highlights and details. */
 const PLACE_BYTES = 128;
 
+/** Reads the document of a candidate again. @throws {KvsError} `BAD_OPTION` in a time series. */
+async function candidateOf(source: DocumentSource, id: DocumentValue): Promise<StoredDocument> {
+  const found = await source.byId(id);
+  if (found === NO_ID_INDEX) throw notById(source.collection);
+  return found!;
+}
+
 function fusing(call: StageCall, inputs: readonly Input[], begin: () => Fusion): Stage {
   const { run, at } = call;
   const source = run.source(call.within.source!.collection);
@@ -269,7 +278,7 @@ function fusing(call: StageCall, inputs: readonly Input[], begin: () => Fusion):
       const output = new Output();
       for await (const stubs of best) {
         for (const stub of stubs) {
-          const document = { ...((await source.byId(idOf(stub))) as StoredDocument) };
+          const document = { ...(await candidateOf(source, idOf(stub))) };
           if (output.add(withMeta(document, metaOf(stub)))) yield output.take();
           await run.wait();
         }
@@ -494,7 +503,7 @@ function combining(call: StageCall, inputs: readonly Input[], given: DocumentVal
   const evaluate = own.compile(readExpression(given, at), "expression");
   const source = call.run.source(call.within.source!.collection);
   return async (values, id) => {
-    const document = (await source.byId(id)) as StoredDocument;
+    const document = await candidateOf(source, id);
     const variables = names.map((name, position) => [name, asDouble(values[position]!)] as const);
     call.enter(inner, variables);
     return own.read(document, (evaluation) => checkedScore(own, evaluate(evaluation)));
