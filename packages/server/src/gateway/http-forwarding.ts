@@ -26,14 +26,21 @@ export function isForwarded({ headers }: HttpRequest): boolean {
   return headers.has(FORWARDED_HEADER);
 }
 
-/** The principal for which a member asks; `undefined` if the request does not come from a member that has proven it. */
+/**
+ * The principal for which a member asks; `undefined` if the request does not come from a member that has proven it.
+ *
+ * @throws {KvsError} `UNAUTHENTICATED` if such a member has sent a malformed principal.
+ */
 export function forwardedPrincipal(
   cluster: KnownCluster,
   request: HttpRequest,
 ): Principal | undefined {
   if (!isForwarded(request)) return undefined;
   const admitted = admit(NODE_CALLS.forwardedRequest, request, { proof: "data-node", cluster });
-  return admitted.type === "admitted" ? admitted.message : undefined;
+  if (admitted.type === "admitted") return admitted.message;
+  if (admitted.status === 403) return undefined;
+  // The request would otherwise run with the rights of the node that has sent it.
+  throw protocolError("UNAUTHENTICATED", `the header ${FORWARDED_HEADER} names no caller`);
 }
 
 interface Forwarding {

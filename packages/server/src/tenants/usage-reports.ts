@@ -137,6 +137,7 @@ export class UsageReports {
 
   async #send(report: UsageReport, address: string): Promise<boolean> {
     const { amongNodes, accounts } = this.#deps;
+    if (accounts.tokenKey === undefined) return false;
     const outgoing = { message: report, key: accounts.tokenKey };
     try {
       return (await send(amongNodes, NODE_CALLS.usage, address, outgoing)).status === 204;

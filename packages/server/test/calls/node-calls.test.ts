@@ -2,7 +2,7 @@
  * Each call between nodes, made with its proof and without. The paths and bytes are written out here, and do not come from
  * the table, because nodes of other releases depend on them.
  */
-import { encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
+import { type DocumentValue, encodeBase64, encodeDocument, encodeUtf8 } from "@kvs/codec";
 import {
   type ClientTls,
   type Environment,
@@ -126,12 +126,15 @@ const CHECKS: Record<keyof typeof NODE_CALLS, Check> = {
     check: () =>
       withCluster(async (_world, leader) => {
         const root = { type: "user", name: "root", method: "password", address: "192.0.2.1" };
-        const believed = (alternativeNames: readonly string[] | undefined) =>
+        const believed = (
+          alternativeNames: readonly string[] | undefined,
+          principal: DocumentValue = root,
+        ) =>
           forwardedPrincipal(roleOf(leader), {
             method: "GET",
             path: "/v1/health",
             query: "",
-            headers: new Map([["kvs-forwarded", encodeBase64(encodeDocument(root))]]),
+            headers: new Map([["kvs-forwarded", encodeBase64(encodeDocument(principal))]]),
             body: new Uint8Array(),
             remote: { host: "n2", port: 1 },
             identity: alternativeNames && { commonName: "n2", alternativeNames, fingerprint: "" },
@@ -142,6 +145,7 @@ const CHECKS: Record<keyof typeof NODE_CALLS, Check> = {
         expect(believed(["URI:kvs://node/n9"])).toBeUndefined();
         expect(believed([])).toBeUndefined();
         expect(believed(undefined)).toBeUndefined();
+        expect(() => believed(["URI:kvs://node/n2"], { name: 1 })).toThrow(/names no caller/);
       }),
   },
   site: {
