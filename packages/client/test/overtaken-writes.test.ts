@@ -85,6 +85,39 @@ describe.each(Object.entries(LOSSES))("if %s before the answers arrive", (_, los
       expect(outcomes).toEqual(["ok", "VERSION_MISMATCH none", "ok"]);
     }));
 
+  test("a list of inserts keeps its place, and is answered as the first time", () =>
+    withPeople(async (db, world) => {
+      const people = db.collection("people");
+      const bob = { _id: "bob", name: "Bob" };
+      let ids: unknown;
+
+      const outcomes = await withoutAnswers(world, lose, () => [
+        people.insertMany([bob, { name: "Eve" }], { ordered: true }).then((made) => (ids = made)),
+        people.insert({ _id: "bob", name: "Twin" }),
+      ]);
+
+      expect(outcomes).toEqual(["ok", "DUPLICATE_ID none"]);
+      const eves = await people.find({ filter: { name: "Eve" } }).toArray();
+      expect(ids).toEqual(["bob", ...eves.map(({ _id }) => _id)]);
+      expect(await people.get("bob")).toEqual(bob);
+    }));
+
+  test("a list of inserts of which one fails makes the others once", () =>
+    withPeople(async (db, world) => {
+      const people = db.collection("people");
+      const operations = [{ _id: "ada" }, { name: "Eve" }].map((document) => ({
+        insertOne: { document },
+      }));
+
+      const [outcome] = await withoutAnswers(world, lose, () => [
+        people.bulkWrite(operations, { ordered: false }),
+        db.kv.put("new", 1),
+      ]);
+
+      expect(outcome).toMatch(/^BULK_WRITE_FAILED/);
+      expect(await people.count({ name: "Eve" })).toBe(1);
+    }));
+
   test("a write that still waited for its lock is made", () =>
     withPeople(async (db, world) => {
       const holder = await db.begin();

@@ -26,9 +26,8 @@ const ROUNDS = repeats(60);
 
 /** Only a cluster has these. */
 const NOT_TAKEN = { plain: ["blind-put", "batch-run"], encoded: [] };
-type Form = keyof typeof NOT_TAKEN;
 
-function requestsOf(db: Database, random: Random, form: Form): (() => Promise<unknown>)[] {
+function requestsOf(db: Database, random: Random): (() => Promise<unknown>)[] {
   const things = db.collection<object, unknown>("things");
   const value = (): unknown => (random.chance(0.1) ? [pick(random, VALUES)] : pick(random, VALUES));
   const byId = (): object => ({ _id: pick(random, IDS) });
@@ -66,12 +65,10 @@ function requestsOf(db: Database, random: Random, form: Form): (() => Promise<un
       Promise.all(
         [1, 2, 3].map(() => things.updateOne({ _id: "hot" }, { $inc: { c: 1 } }, { upsert: true })),
       ),
-    // Calls that are not awaited take effect in their order. A client's ordered list is a transaction, which they may overtake.
+    // Calls that are not awaited take effect in their order.
     () =>
       Promise.all([
-        form === "plain"
-          ? things.insertMany([{ _id: "passing", c: 1 }], { ordered: true })
-          : things.insert({ _id: "passing", c: 1 }),
+        things.insertMany([{ _id: "passing", c: 1 }], { ordered: true }),
         things.updateOne({ _id: "passing" }, { $inc: { c: 1 } }),
         things.findOneAndDelete({ _id: "passing" }),
       ]),
@@ -86,7 +83,6 @@ function requestsOf(db: Database, random: Random, form: Form): (() => Promise<un
 async function play(
   db: Database,
   random: Random,
-  form: Form,
   sleep: (ms: number) => Promise<void>,
 ): Promise<unknown[]> {
   const things = db.collection<object, unknown>("things");
@@ -110,7 +106,7 @@ async function play(
   await things.insertMany(IDS.map((_id, n) => ({ _id, n })));
   await things.createIndex({ n: 1 });
   await things.createIndex({ a: -1, n: 1 });
-  const requests = requestsOf(db, random, form);
+  const requests = requestsOf(db, random);
   const outcomes: unknown[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     // Each kind comes three times, so that it also meets what the first has left in caches.
@@ -133,7 +129,7 @@ function refusalOf(error: unknown): string {
 }
 
 async function run(
-  form: Form,
+  form: keyof typeof NOT_TAKEN,
   seed: number,
   shortcutsOff: readonly ShortcutName[],
 ): Promise<{ outcomes: unknown[]; taken: string[] }> {
@@ -144,7 +140,7 @@ async function run(
     await world.sleep(1000);
     const before = shortcutsOff.length === 0 ? counts() : {};
     const db = await (form === "plain" ? openDatabase(world.environment, "data") : world.connect());
-    played.outcomes = await play(db, createRandom(seed), form, world.sleep);
+    played.outcomes = await play(db, createRandom(seed), world.sleep);
     played.taken = shortcutNames().filter(
       (name) => counts()[`shortcut.${name}`] !== before[`shortcut.${name}`],
     );

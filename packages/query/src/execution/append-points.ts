@@ -173,7 +173,7 @@ export class PointInsertion {
 
   /** Appends the points. @throws {KvsError} `BAD_OPTION`, `COLLECTION_MOVED`, `TXN_OVERLOADED`; as `RowAccess.write`. */
   async write(collection: StoredCollection, place: HeldPlace): Promise<unknown> {
-    const { documents, context, session } = this.#call;
+    const { documents, context, keeper } = this.#call;
     const target = documents.target(collection);
     const catalog = await seriesCatalog(target, collection.name);
     const mutations = await appendInserted(target, catalog, this.#points);
@@ -183,8 +183,8 @@ export class PointInsertion {
       return { catalog: await seriesCatalog(target, collection.name), mutations };
     };
     const written = documents.rows.write(
-      session === undefined ? keys : [...keys, session.key],
-      session?.around(evaluate, () => ({ inserted: [...this.ids.entries()] })) ?? evaluate,
+      keeper?.key === undefined ? keys : [...keys, keeper.key],
+      keeper?.around(evaluate, () => ({ inserted: [...this.ids.entries()] })) ?? evaluate,
       context.write,
       place.call,
       context,

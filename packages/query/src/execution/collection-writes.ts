@@ -15,11 +15,10 @@ import {
   checkCollectionName,
 } from "@kvs/protocol";
 import { whileMoved } from "../indexes/space-list.ts";
-import type { SessionRow } from "../rows/session-rows.ts";
 import { PointInsertion } from "./append-points.ts";
 import type { ResolvedCollection, StoredCollection } from "./collection-resolver.ts";
 import type { DocumentRows } from "./document-rows.ts";
-import { DocumentInsertion, type InsertCall } from "./insert-documents.ts";
+import { type AnswerKeeper, DocumentInsertion, type InsertCall } from "./insert-documents.ts";
 import type { Modifier, ModifyCall } from "./modify-call.ts";
 import { ModifyPoints } from "./modify-points.ts";
 import { ModifyRows } from "./modify-rows.ts";
@@ -42,21 +41,20 @@ export function modifierOf(call: ModifyCall, collection: ResolvedCollection): Mo
 /**
  * Inserts all documents of a request or none, and creates their collection if it is absent.
  *
- * @param session The row of a retryable write, which is written with the documents.
  * @returns The ids of the documents.
  */
 export async function insertInto(
   documents: DocumentRows,
   request: InsertRequest,
   context: RequestContext,
-  session?: SessionRow,
+  keeper?: AnswerKeeper,
 ): Promise<DocumentValue[]> {
   const count = request.documents.length;
   checkCollectionName(request.collection);
   if (count > BATCH_OPERATIONS_MAX) throw batchTooLarge(count);
   if (count === 0) return [];
   if (request.sequences !== undefined) checkSequences(request.sequences, count);
-  const insert = new CollectionInsert({ documents, context, session }, request);
+  const insert = new CollectionInsert({ documents, context, keeper }, request);
   await whileMoved((isFirst) => insert.attempt(isFirst));
   return insert.ids;
 }

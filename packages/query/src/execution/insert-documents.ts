@@ -18,8 +18,13 @@ import { mutationsFor } from "./mutations-for.ts";
 export interface InsertCall {
   readonly documents: DocumentRows;
   readonly context: RequestContext;
-  /** The row of a retryable write, which is written with the documents. */
-  readonly session: SessionRow | undefined;
+  readonly keeper: AnswerKeeper | undefined;
+}
+
+/** Stores the answer of a request with its documents, so that a repetition gets the same answer. A `SessionRow` is one. */
+export interface AnswerKeeper extends Pick<SessionRow, "around"> {
+  /** A row that the write has to lock for this. */
+  readonly key?: Uint8Array;
 }
 
 /** The place that a write has taken in the order of writes, before it knew its keys. */
@@ -156,9 +161,9 @@ export class DocumentInsertion {
   /** Writes the rows, unless one of them is there already. @throws {KvsError} `refusal`, `DUPLICATE_ID`; as `mutationsFor`. */
   write(collection: StoredCollection, place?: HeldPlace): Promise<unknown> {
     if (this.refusal !== undefined) throw this.refusal;
-    const { documents, session } = this.#call;
+    const { documents, keeper } = this.#call;
     const keys = this.#keys.in(collection.space);
-    const locked = session === undefined ? keys : [...keys, session.key];
+    const locked = keeper?.key === undefined ? keys : [...keys, keeper.key];
     if (place === undefined || !this.isLong || documents.rows.type !== "store")
       return this.#writeRows(collection, keys, locked, place);
     return documents.rows
@@ -172,7 +177,7 @@ export class DocumentInsertion {
     locked: readonly Uint8Array[],
     place: HeldPlace | undefined,
   ): Promise<unknown> {
-    const { documents, context, session } = this.#call;
+    const { documents, context, keeper } = this.#call;
     const { ids, hasOnlyOldTypes } = this.#insertion;
     const { sequences } = this.#request;
     const target = Object.assign(documents.target(collection), { hasOnlyOldTypes, sequences });
@@ -186,15 +191,9 @@ export class DocumentInsertion {
     };
     const evaluate = (): Soon<Evaluation> =>
       andThen(firstTaken(documents.rows, keys), mutationsIfAbsent);
-    const withSession = session?.around(evaluate, () => ({ inserted: [...ids.entries()] }));
+    const withAnswer = keeper?.around(evaluate, () => ({ inserted: [...ids.entries()] }));
     const { rows } = documents;
-    const written = rows.write(
-      locked,
-      withSession ?? evaluate,
-      context.write,
-      place?.call,
-      context,
-    );
+    const written = rows.write(locked, withAnswer ?? evaluate, context.write, place?.call, context);
     place?.release?.();
     return written;
   }

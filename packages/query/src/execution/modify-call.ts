@@ -1,5 +1,5 @@
 import { type DocumentValue } from "@kvs/codec";
-import { KvsError, isKvsError } from "@kvs/env";
+import { KvsError, andThen, isKvsError } from "@kvs/env";
 import {
   type FindQuery,
   type ModifyAnswer,
@@ -8,7 +8,7 @@ import {
   encodeModifyAnswer,
   hasModified,
 } from "@kvs/protocol";
-import { type Mutation } from "@kvs/txn";
+import { type Evaluation, type Mutation } from "@kvs/txn";
 import { withMeta } from "../language/document-meta.ts";
 import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts";
 import { type UpdateContext } from "../language/update/compile-update.ts";
@@ -19,6 +19,7 @@ import { type StoredAnswers } from "../rows/stored-answers.ts";
 import type { StoredCollection } from "./collection-resolver.ts";
 import type { DocumentRows } from "./document-rows.ts";
 import { tooLarge } from "./found-keys.ts";
+import type { AnswerKeeper } from "./insert-documents.ts";
 import { QUERIES } from "./queries.ts";
 import type { WriteOperation } from "./write-operation.ts";
 
@@ -98,7 +99,7 @@ export class ModifyCall {
         const within = documents.within(rows);
         const answer = await body(isPart ? within.asPart() : within);
         const ofSession = hasModified(answer) ? session?.mutations(answer) : undefined;
-        const stored = ofSession ?? this.answerRows(answer);
+        const stored = ofSession ?? this.#answerRows(answer);
         if (stored.length > 0) await rows.write([], () => stored);
         return answer;
       });
@@ -109,13 +110,29 @@ export class ModifyCall {
   }
 
   /** The rows that keep an answer for a repetition of the request. The usual answer follows from the request, and needs none. */
-  answerRows(answer: ModifyAnswer): Mutation[] {
+  #answerRows(answer: ModifyAnswer): Mutation[] {
     const { write, answerOwner } = this.context;
     const { operations } = this.request;
     if (write === undefined || !hasModified(answer)) return [];
     const isUsual =
       operations.length === 1 && answer.matched === 1 && answer.document === undefined;
     return isUsual ? [] : this.#answers.mutations(write, encodeModifyAnswer(answer), answerOwner);
+  }
+
+  /** What stores the answer of a list of inserts that runs without a transaction. */
+  get keeper(): AnswerKeeper | undefined {
+    if (this.session !== undefined || this.context.write === undefined) return this.session;
+    return {
+      around: (evaluate, answer) => () =>
+        andThen(evaluate(), (evaluated) => this.withAnswerRows(evaluated, answer())),
+    };
+  }
+
+  /** Adds the rows that keep its answer to a write that changes something. */
+  withAnswerRows(evaluated: Evaluation, answer: ModifyAnswer): Evaluation {
+    const stored = this.#answerRows(answer);
+    if (stored.length === 0 || !("mutations" in evaluated)) return evaluated;
+    return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
   }
 
   /**

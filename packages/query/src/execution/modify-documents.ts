@@ -26,7 +26,7 @@ import {
   checkCollectionName,
   decodeModifyAnswer,
 } from "@kvs/protocol";
-import { type WriteCall } from "@kvs/txn";
+import { type Requester, type WriteCall } from "@kvs/txn";
 import { whileMoved } from "../indexes/space-list.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import { LIST_BYTES, LIST_DOCUMENTS, partError, writeInParts } from "../rows/write-parts.ts";
@@ -84,7 +84,9 @@ export class ModifyDocuments {
     const [only] = operations;
     if (only === undefined) return Promise.resolve({});
     if (operations.length > 1 || onError !== "undo" || only.type === "insert")
-      return this.#counted(() => (this.#isInsertList ? this.#runInserts() : this.#runList()));
+      return this.#counted(() =>
+        this.#isInsertList ? this.#runInserts(isFirst) : this.#runList(),
+      );
     const compiling = (this.#compiling ??= WriteOperation.of(only, documents.rows, returns));
     const resolving = documents.resolver.resolve(collection, only.upsert === true);
     if (resolving instanceof Promise || compiling instanceof Promise)
@@ -290,24 +292,21 @@ export class ModifyDocuments {
   }
 
   get #isInsertList(): boolean {
-    const { request, context } = this.#call;
-    return context.write === undefined && request.operations.every(({ type }) => type === "insert");
+    return this.#call.request.operations.every(({ type }) => type === "insert");
   }
 
   /**
    * A list of inserts needs no transaction, unless one of them fails and the answer has to say which. This is no shortcut
    * with a switch, because it is also what gives the inserts their place in the order of the calls.
    */
-  async #runInserts(): Promise<ModifyAnswer> {
-    const { request, context, session, documents: all } = this.#call;
+  async #runInserts(isFirst: boolean): Promise<ModifyAnswer> {
+    const { request, context, keeper, documents: all } = this.#call;
     const { collection, operations, onError } = request;
     const documents = operations.map(({ content }) => new Encoded(content!));
     try {
       const insert = { type: "insert", collection, documents } as const;
       const target = this.#isListPart ? all.asPart() : all;
-      const { kill, span, onCommit } = context;
-      const witness = onCommit && { found: () => undefined, committed: onCommit };
-      const ids = await insertInto(target, insert, { kill, span, witness }, session);
+      const ids = await insertInto(target, insert, insertContextOf(context, isFirst), keeper);
       return { inserted: [...ids.entries()] };
     } catch (error) {
       const isAlone = operations.length === 1 && onError === "undo";
@@ -344,6 +343,17 @@ function strategyOf(
   const mayBeCut = request.atomicity === "document" && !isNumbered && rows.type === "store";
   if (operation.given.isMany === true && mayBeCut) return { type: "in-parts", modifier };
   return { type: "transaction", modifier };
+}
+
+/** The context in which a list of inserts runs as one insert. */
+function insertContextOf(
+  { kill, span, write, principal, memoryQuota, hold, onCommit }: RequestContext,
+  isFirst: boolean,
+): RequestContext & Requester {
+  const witness = onCommit && { found: () => undefined, committed: onCommit };
+  const origin = { kill, span, write, principal, memoryQuota, witness };
+  // If an insert fails, a transaction runs the list under the same number, so the failure must not close that number.
+  return { ...origin, hold: isFirst ? hold : undefined, triesOtherKeys: true };
 }
 
 /** The answer of one operation that has written one existing document. */

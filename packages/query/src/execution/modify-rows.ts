@@ -143,9 +143,7 @@ export class ModifyRows implements Modifier {
     const withAnswer = (evaluated: Evaluation): Evaluation => {
       if (isCounted)
         changedBytes = bytesOf("mutations" in evaluated ? evaluated.mutations : evaluated);
-      const stored = isWithin ? [] : call.answerRows(answer);
-      if (stored.length === 0 || !("mutations" in evaluated)) return evaluated;
-      return { ...evaluated, mutations: [...evaluated.mutations, ...stored] };
+      return isWithin ? evaluated : call.withAnswerRows(evaluated, answer);
     };
     const evaluate = (): Soon<Evaluation> => {
       this.#giveGrown();
