@@ -3,14 +3,14 @@
  *
  *     index.js     what a test loads: a few kB, which start a thread
  *     worker.js    that thread, which loads:
- *     server.js    the database and the gateway, as one function in ASCII
+ *     server.js    the database and the gateway, as one script in ASCII
  *     re2js.js …   libraries that it rarely needs
  *
  * It is CommonJS, as the package that it replaces: Jest loads no other modules by default, and `import` takes it, too.
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { bundleOne, bundleScript, licencesOf, root, sources } from "./bundling.mjs";
+import { bundleOne, bundleScripts, licencesOf, loaderOf, root, sources } from "./bundling.mjs";
 import { writeDeclarations } from "./declarations.mjs";
 
 const into = resolve(process.argv[2]);
@@ -31,10 +31,10 @@ write("index.js", await bundle({ input: join(app, "src", "index.ts") }, { banner
 for (const [name, user] of LAZY)
   write(`${name}.js`, await bundle({ input: name, cwd: join(root, user) }, {}));
 const worker = { input: join(app, "src", "worker.ts"), external: [...LAZY.keys()] };
-const server = await bundleScript(worker, "load-server.cjs");
+const [server] = await bundleScripts(worker, { codeSplitting: false });
 bundled.push(...server.moduleIds);
 write("server.js", server.code);
-write("worker.js", server.loaderCode);
+write("worker.js", loaderOf(server, "load-server.cjs"));
 
 writeDeclarations({
   root,

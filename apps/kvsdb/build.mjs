@@ -5,9 +5,9 @@
  *     dist/wal.js, pager.js …             the layers, likewise
  *     dist/web.js                         the client for browsers
  *     dist/react.js, react.cjs            the hook for React, which imports nothing else
- *     dist/library.cjs                    all those once more, for loaders that cannot require ES modules, such as Jest's
  *     dist/kvs-server.js, kvsctl.js       the programs
- *     dist/server.cjs                     the server once more, as one script: V8 keeps all its bytecode between starts
+ *     dist/server.cjs                     the server, as one script: V8 keeps all its bytecode between starts
+ *     dist/library.cjs                    what the imports need beyond that script, for loaders without ES modules, such as Jest's
  *     dist/opentelemetry.cjs              the SDK, which it loads only if it exports traces or metrics
  *     dist/*-worker.js                    the threads that it may start, for its sockets and for compression
  *     dist/worker.js, worker.cjs          the thread of a `MongoMemoryServer`, which runs the same script
@@ -25,11 +25,11 @@ import { bundleWeb } from "./build-web.mjs";
 import {
   bundleOne,
   bundleOptions,
-  bundleScript,
+  bundleScripts,
   licencesOf,
+  loaderOf,
   root,
   sources,
-  withStaticImports,
 } from "./bundling.mjs";
 import { buildConsole } from "../../packages/console/build.mjs";
 import { writeDeclarations } from "./declarations.mjs";
@@ -51,7 +51,6 @@ rmSync(dist, { recursive: true, force: true });
 const bundled = [...(await bundle()), ...(await bundleServer())];
 bundled.push(...(await buildConsole(join(dist, "console"), bundleOptions.plugins)));
 cpSync(join(here, "programs"), dist, { recursive: true });
-await bundleLibrary();
 const web = await bundleWeb();
 bundled.push(...web.moduleIds);
 writeFileSync(join(dist, "web.js"), web.code);
@@ -84,7 +83,9 @@ async function bundle() {
       ? { id: "./serve.cjs", external: true }
       : null;
   const plugins = [{ name: "server-script", resolveId }, ...bundleOptions.plugins];
-  const build = await rolldown({ input, ...bundleOptions, plugins });
+  // Each layer has chunks of its own. V8 loads a constant of another chunk at each use, so its value takes its place.
+  const optimization = { inlineConst: { mode: "all" } };
+  const build = await rolldown({ input, ...bundleOptions, plugins, optimization });
   const { output } = await build.write({
     dir: dist,
     format: "esm",
@@ -108,31 +109,10 @@ async function bundle() {
   return output.flatMap((chunk) => Object.keys(chunk.modules ?? {}));
 }
 
-async function bundleLibrary() {
-  const text = ENTRIES.map(
-    (name) => `export * as ${name} from ${JSON.stringify(join(here, "src", `${name}.ts`))};`,
-  ).join("\n");
-  const { input, plugins } = entryOf(text);
-  plugins.push({ name: "static", transform: withStaticImports });
-  const { code } = await bundleOne({ input, plugins });
-  writeFileSync(join(dist, "library.cjs"), code);
-}
-
 async function bundleReact() {
   const input = { input: join(here, "src", "react.ts"), platform: "neutral", external: ["react"] };
   writeFileSync(join(dist, "react.js"), (await bundleOne(input, { format: "esm" })).code);
   writeFileSync(join(dist, "react.cjs"), (await bundleOne(input)).code);
-}
-
-/** The bundler's options for an entry that is no file. */
-function entryOf(text) {
-  const input = "\0entry";
-  const entry = {
-    name: "entry",
-    resolveId: (specifier) => (specifier === input ? input : null),
-    load: (id) => (id === input ? text : null),
-  };
-  return { input, plugins: [entry, ...bundleOptions.plugins] };
 }
 
 /**
@@ -165,19 +145,49 @@ function withBundlableRequire(code) {
   return changed;
 }
 
-/** @returns the files that went into the script. */
+/**
+ * Writes the server's script, and the library in CommonJS. The library imports the script, so every module that both need
+ * lies in the script, and the server loads nothing that only the library needs.
+ *
+ * @returns the files that went into them.
+ */
 async function bundleServer() {
+  const quoted = (file) => JSON.stringify(join(root, file));
   // The test server needs little that the server has not: a script of its own would make the package 3 MB larger.
-  const text = ["apps/server/src/serve.ts", "apps/memory-server/src/answer-calls.ts"]
-    .map((file) => `export * from ${JSON.stringify(join(root, file))};`)
-    .join("\n");
-  const { input, plugins } = entryOf(text);
-  const resolveId = (specifier, importer) =>
-    specifier === "./sdk.ts" && dirname(importer) === dirname(OPENTELEMETRY)
-      ? { id: "opentelemetry", external: true }
-      : null;
-  plugins.unshift({ name: "opentelemetry", resolveId });
-  const server = await bundleScript({ input, plugins, external: ["re2js"] }, "load-serve.cjs");
+  const served = ["apps/server/src/serve.ts", "apps/memory-server/src/answer-calls.ts"];
+  const texts = new Map([
+    ["\0server", served.map((file) => `export * from ${quoted(file)};`)],
+    [
+      "\0library",
+      [
+        'export * as server from "\\0server";',
+        ...ENTRIES.map(
+          (name) => `export * as ${name} from ${quoted(`apps/kvsdb/src/${name}.ts`)};`,
+        ),
+      ],
+    ],
+  ]);
+  const resolveId = (specifier, importer) => {
+    if (texts.has(specifier)) return specifier;
+    const isSdk = specifier === "./sdk.ts" && dirname(importer) === dirname(OPENTELEMETRY);
+    return isSdk ? { id: "opentelemetry", external: true } : null;
+  };
+  const load = (id) => texts.get(id)?.join("\n") ?? null;
+  const scripts = await bundleScripts(
+    {
+      input: { server: "\0server", library: "\0library" },
+      plugins: [{ name: "entries", resolveId, load }, ...bundleOptions.plugins],
+      external: ["re2js"],
+      preserveEntrySignatures: "allow-extension",
+    },
+    {
+      entryFileNames: "[name].cjs",
+      chunkFileNames: "[name]-[hash].cjs",
+      hashCharacters: "hex",
+      paths: { opentelemetry: "./opentelemetry.cjs", re2js: "./re2js.cjs" },
+    },
+  );
+  const server = scripts.find(({ name }) => name === "server");
   const opentelemetry = await bundleOne({ input: OPENTELEMETRY });
   const re2js = await bundleOne({ input: "re2js", cwd: join(root, "packages/query") });
   for (const name of WORKERS) {
@@ -185,14 +195,14 @@ async function bundleServer() {
     const worker = await bundleOne({ input: source }, { format: "esm" });
     writeFileSync(join(dist, `${name}.js`), worker.code);
   }
-  writeFileSync(join(dist, "server.cjs"), server.code);
-  writeFileSync(join(dist, "serve.cjs"), server.loaderCode);
+  for (const { fileName, code } of scripts) writeFileSync(join(dist, fileName), code);
+  writeFileSync(join(dist, "serve.cjs"), loaderOf(server, "load-serve.cjs"));
   // The test server's `Host` looks for the worker with the extension of its own file.
   writeFileSync(join(dist, "worker.cjs"), 'require("./serve.cjs").answerCalls();\n');
   writeFileSync(join(dist, "worker.js"), 'import "./worker.cjs";\n');
   writeFileSync(join(dist, "re2js.cjs"), re2js.code);
   writeFileSync(join(dist, "opentelemetry.cjs"), opentelemetry.code);
-  return [...server.moduleIds, ...opentelemetry.moduleIds];
+  return [...scripts, opentelemetry].flatMap(({ moduleIds }) => moduleIds);
 }
 
 /**

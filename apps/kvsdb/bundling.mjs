@@ -29,24 +29,22 @@ export const bundleOptions = {
 
 /** One file of CommonJS, with all that it imports. Returns its `code` and `moduleIds`. */
 export async function bundleOne(input, output = {}) {
+  return (await bundleCommonJs(input, { codeSplitting: false, ...output }))[0];
+}
+
+async function bundleCommonJs(input, output) {
   const build = await rolldown({ ...bundleOptions, ...input });
   const comments = { legal: true, annotation: false, jsdoc: false };
-  const format = {
-    format: "cjs",
-    exports: "named",
-    strict: true,
-    codeSplitting: false,
-    dynamicImportInCjs: false,
-  };
-  return (await build.generate({ ...format, comments, ...output })).output[0];
+  const format = { format: "cjs", exports: "named", strict: true, dynamicImportInCjs: false };
+  return (await build.generate({ ...format, comments, ...output })).output;
 }
 
 /**
- * As `bundleOne`, as the function that `programs/cached-script.cjs` runs.
+ * Files of CommonJS that `programs/cached-script.cjs` can run: they are all ASCII, and load none of our modules late.
  *
- * @param loader The file in this folder that loads it. `loaderCode` is its text, with the hash of the bundle.
+ * @returns The `fileName`, `code` and `moduleIds` of each entry, of the bundler's helpers, and of libraries that are loaded late.
  */
-export async function bundleScript(input, loader) {
+export async function bundleScripts(input, output = {}) {
   const minify = {
     compress: false,
     mangle: false,
@@ -56,14 +54,20 @@ export async function bundleScript(input, loader) {
     ...(input.plugins ?? bundleOptions.plugins),
     { name: "static", transform: withStaticImports },
   ];
-  const { code, moduleIds } = await bundleOne({ ...input, plugins }, { minify });
-  if (Buffer.byteLength(code) !== code.length) throw new Error("the server is not all ASCII");
-  const loaderText = readFileSync(join(import.meta.dirname, loader), "utf8");
-  return {
-    code: `(function (require, exports, __filename, __dirname) {${code}\n})\n`,
-    loaderCode: loaderText.replaceAll("HASH", hash("sha256", code).slice(0, 16)),
-    moduleIds,
-  };
+  const chunks = await bundleCommonJs({ ...input, plugins }, { minify, ...output });
+  for (const { fileName, code, isEntry, moduleIds } of chunks) {
+    // V8 would have no saved bytecode of such a chunk, and each use of its exports would be a lookup.
+    const ours = moduleIds.find((id) => id.endsWith(".ts"));
+    if (!isEntry && ours !== undefined) throw new Error(`${ours} is split off into ${fileName}`);
+    if (Buffer.byteLength(code) !== code.length) throw new Error(`${fileName} is not all ASCII`);
+  }
+  return chunks;
+}
+
+/** The text of the file `loader` of this folder, with the hash of the script that it runs. */
+export function loaderOf(script, loader) {
+  const text = readFileSync(join(import.meta.dirname, loader), "utf8");
+  return text.replaceAll("HASH", hash("sha256", script.code).slice(0, 16));
 }
 
 function nameAndVersion() {
@@ -97,7 +101,7 @@ function withStaticRequire(code) {
  * Within one file, the bundler wraps a module that is imported late into a function, and all that it imports too. The
  * constants of `env`, `codec` and `protocol` would become variables, which V8 has to load and check at each use.
  */
-export function withStaticImports(code) {
+function withStaticImports(code) {
   const imports = [];
   const body = code.replaceAll(/(?<=await )import\(("(?:\.|@kvs)\/[^"]+")\)/g, (_call, from) => {
     const name = `lateModule${imports.length}`;

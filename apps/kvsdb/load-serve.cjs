@@ -4,11 +4,17 @@ const path = require("node:path");
 const { runScript } = require("./cached-script.cjs");
 
 const SCRIPT = path.join(__dirname, "server.cjs");
-const LAZY = new Map([
-  ["opentelemetry", "./opentelemetry.cjs"],
-  ["re2js", "./re2js.cjs"],
-  ...["https", "tls", "node:https", "node:tls", "node:dns/promises"].map((name) => [name, name]),
-]);
+const LAZY = new Map(
+  [
+    "./opentelemetry.cjs",
+    "./re2js.cjs",
+    "https",
+    "tls",
+    "node:https",
+    "node:tls",
+    "node:dns/promises",
+  ].map((name) => [name, name]),
+);
 
 exports.serve = async function serve() {
   const { exported, save } = runScript(SCRIPT, "HASH", LAZY);

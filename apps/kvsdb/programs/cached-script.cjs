@@ -7,15 +7,18 @@
  * folder, where other users could replace it. V8 rejects that of another version or of other flags, but runs damaged
  * bytecode, or ends the process at it. So the file ends with its CRC-32.
  */
-const { accessSync, constants, readFileSync, renameSync, writeFileSync } = require("node:fs");
+const fs = require("node:fs");
 const path = require("node:path");
 const { cachedDataVersionTag } = require("node:v8");
 const { Script } = require("node:vm");
 const { threadId } = require("node:worker_threads");
 const { crc32 } = require("node:zlib");
 
+const HEAD = "(function (require, exports, __filename, __dirname) {";
+const TAIL = "\n})";
+
 /**
- * @param filename Of one function in ASCII, as `bundleScript` makes it.
+ * @param filename Of a module of CommonJS in ASCII, as `bundleScripts` makes it.
  * @param hash Of its text, of which V8 compares only the length.
  * @param lazy Modules that a start does not need, and where they are. No hot path may use them.
  * @returns What the bundle exports, and `save`, which writes the bytecode unless it is there.
@@ -28,12 +31,30 @@ exports.runScript = function runScript(filename, hash, lazy) {
   );
   const isCached = !process.env.NODE_DISABLE_COMPILE_CACHE;
   const cachedData = isCached ? readCache(cache) : undefined;
-  const script = new Script(readFileSync(filename, "latin1"), { filename, cachedData });
+  const script = new Script(readAsFunction(filename), { filename, cachedData });
   const exported = {};
   script.runInThisContext()((name) => requireLazily(name, lazy), exported, filename, folder);
   const isSaved = !isCached || script.cachedDataRejected === false;
   return { exported, save: () => void (isSaved || writeCache(cache, script)) };
 };
+
+/** The parts are joined as bytes. If they were joined as strings, V8 would copy the megabytes of the script into its heap. */
+function readAsFunction(filename) {
+  const file = fs.openSync(filename);
+  try {
+    const end = HEAD.length + fs.fstatSync(file).size;
+    const bytes = Buffer.allocUnsafe(end + TAIL.length);
+    for (let at = bytes.write(HEAD); at < end;) {
+      const count = fs.readSync(file, bytes, at, end - at, null);
+      if (count === 0) throw new Error(`${filename} was shortened while it was read`);
+      at += count;
+    }
+    bytes.write(TAIL, end);
+    return bytes.toString("latin1");
+  } finally {
+    fs.closeSync(file);
+  }
+}
 
 /** The proxy is a prototype, because the bundle copies the own members of a module that it imports whole. */
 function requireLazily(name, lazy) {
@@ -44,7 +65,7 @@ function requireLazily(name, lazy) {
 
 function readCache(cache) {
   try {
-    const file = readFileSync(cache);
+    const file = fs.readFileSync(cache);
     const bytecode = file.subarray(0, -4);
     return checksumOf(bytecode).equals(file.subarray(-4)) ? bytecode : undefined;
   } catch {
@@ -59,10 +80,10 @@ function checksumOf(bytes) {
 function writeCache(cache, script) {
   const partial = `${cache}.${process.pid}-${threadId}`;
   try {
-    accessSync(path.dirname(cache), constants.W_OK);
+    fs.accessSync(path.dirname(cache), fs.constants.W_OK);
     const bytecode = script.createCachedData();
-    writeFileSync(partial, Buffer.concat([bytecode, checksumOf(bytecode)]));
-    renameSync(partial, cache);
+    fs.writeFileSync(partial, Buffer.concat([bytecode, checksumOf(bytecode)]));
+    fs.renameSync(partial, cache);
   } catch {
     // The folder is read-only, and each start compiles.
   }

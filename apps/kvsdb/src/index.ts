@@ -121,8 +121,8 @@ export async function resolveAcross(
   return (await loadProtocol()).resolveAcross(databases);
 }
 
-function loadProtocol(): Promise<typeof Protocol> {
-  return import("@kvs/protocol");
+async function loadProtocol(): Promise<typeof Protocol> {
+  return await import("@kvs/protocol");
 }
 
 /**

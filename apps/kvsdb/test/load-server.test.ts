@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 
-const SERVER = `(function () { console.log("sound text"); process.nextTick(() => process.emit("message", { type: "stop" })); })`;
+const SERVER = `console.log("sound text"); process.nextTick(() => process.emit("message", { type: "stop" }));`;
 
 test("damaged bytecode is replaced, and never run", async () => {
   const folder = await mkdtemp(join(tmpdir(), "kvs-bytecode-"));

@@ -462,6 +462,18 @@ test("no module of its server is wrapped for loading late, which makes variables
   expect(code.match(/^var init_\w+/gm)).toBeNull();
 });
 
+test("the library in CommonJS repeats no module of the server's script", async () => {
+  const modulesOf = async (file: string): Promise<Set<string>> => {
+    const code = await readFile(join(user, "node_modules", "kvsdb", "dist", file), "latin1");
+    return new Set(code.match(/^\/\/ \S*packages\/\S+\.ts$/gm));
+  };
+
+  const [library, server] = [await modulesOf("library.cjs"), await modulesOf("server.cjs")];
+
+  expect(Math.min(library.size, server.size)).toBeGreaterThan(0);
+  expect([...library].filter((module) => server.has(module))).toEqual([]);
+});
+
 test("its programs start on every system", async () => {
   for (const program of ["kvs-server", "kvsctl"]) {
     const file = join(user, "node_modules", ".bin", program);

@@ -77,7 +77,7 @@ test("Jest loads it without flags, also under fake timers", async () => {
   // The time limit of a test is no matter of this one, and a busy machine would exceed the default.
   const printed = await project.node("jest", [...jest, "--testTimeout=200000"], variables);
 
-  expect(printed).toMatch(/^Tests: +11 passed, 11 total$/m);
+  expect(printed).toMatch(/^Tests: +12 passed, 12 total$/m);
 });
 
 test("vitest's fake timers do not hold it up", async () => {
