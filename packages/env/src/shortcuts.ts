@@ -54,7 +54,7 @@ export const SHORTCUTS = {
     does: "builds an index from sorted runs of entries, without locks",
   },
   "short-document": {
-    savedPercent: undefined,
+    savedPercent: 41,
     does: "handles a document of up to 32 KiB without the code that can pause",
   },
   "commit-at-once": {
