@@ -4,7 +4,7 @@ import {
   lastIndexOf,
   payloadAt,
   type StateMachine,
-} from "@kvs/raft";
+} from "kvsdb/raft";
 
 /** The replicated state. Every node applies the same commands in the same order, and so reaches the same value. */
 export class Counter implements StateMachine<number[]> {

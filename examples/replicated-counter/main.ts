@@ -1,9 +1,7 @@
 /** `node main.ts ID` runs node 1, 2 or 3. `POST /` adds one to the counter, and `GET /` reads it. */
 import { createServer } from "node:http";
-import { isKvsError } from "@kvs/env";
-import { createNodeEnvironment } from "@kvs/node";
-import { DiskSnapshotStore, MultiRaft, NetworkTransport } from "@kvs/raft";
-import { WalLogStore } from "@kvs/raft/wal";
+import { createNodeEnvironment, isKvsError } from "kvsdb/env";
+import { DiskSnapshotStore, MultiRaft, NetworkTransport, WalLogStore } from "kvsdb/raft";
 import { Counter, encode } from "./counter.ts";
 
 const MEMBERS = [1, 2, 3];

@@ -336,11 +336,7 @@ test("the example of a leaderboard in React passes its test", async () => {
 });
 
 test("the example of a replicated counter passes its test, without the database", async () => {
-  const layers = ["env", "codec", "node", "wal", "raft"];
-  const cwd = await installExample("replicated-counter", [
-    ...layers.map((layer) => `../release/kvs-${layer}-0.1.0.tgz`),
-    join(root, "packages/node/node_modules/ws"),
-  ]);
+  const cwd = await installExample("replicated-counter", [KVSDB]);
 
   expect(await testExample(cwd, "--test-reporter=tap")).toContain("# pass 1\n# fail 0\n");
 });
