@@ -125,8 +125,23 @@ function stepOf(request: DataRequest): string {
   return request.type === "moveTenant" ? request.step.action : request.type;
 }
 
+/** Waits until a later version than this one can be restored. */
+async function untilBackedUp(version: number): Promise<void> {
+  const newest = async (): Promise<number> => {
+    const { ranges } = JSON.parse(await run("backups list --from backups --json")) as {
+      ranges: { toVersion: number }[];
+    };
+    return ranges.at(-1)!.toVersion;
+  };
+  await vi.waitFor(async () => expect(await newest()).toBeGreaterThan(version), {
+    timeout: 120_000,
+    interval: 300,
+  });
+}
+
 // It comes first, while the backup is small.
 test("the page's restore brings one tenant back to a moment, and leaves the others alone", async () => {
+  await untilBackedUp(0); // no moment before the first full backup can be restored
   const login = await createTenant("careless");
   const [db, other] = [await open("old", "careless"), await open("old", "careful")];
   await db.collection("orders").insert({ n: 1 });
@@ -142,16 +157,7 @@ test("the page's restore brings one tenant back to a moment, and leaves the othe
   const line = (await lineOfPage("restore"))
     .replace(/\S+ --at ".*"/, `backups --at ${version}`)
     .replace("shop", "careless");
-  const newest = async (): Promise<number> => {
-    const { ranges } = JSON.parse(await run("backups list --from backups --json")) as {
-      ranges: { toVersion: number }[];
-    };
-    return ranges.at(-1)!.toVersion;
-  };
-  await vi.waitFor(async () => expect(await newest()).toBeGreaterThan(version), {
-    timeout: 120_000,
-    interval: 300,
-  });
+  await untilBackedUp(version);
 
   expect(await run(line.replace(" --yes", ""))).toMatch(/^1 .*add --yes/);
   expect(await run(line)).toContain("the tenant careless holds the data of careless as of");
