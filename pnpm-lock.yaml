@@ -763,15 +763,6 @@ importers:
       '@hono/zod-validator':
         specifier: 'catalog:'
         version: 0.9.1(hono@5.0.6)(zod@4.6.7)
-      '@kvs/env':
-        specifier: workspace:*
-        version: link:../packages/env
-      '@kvs/node':
-        specifier: workspace:*
-        version: link:../packages/node
-      '@kvs/raft':
-        specifier: workspace:*
-        version: link:../packages/raft
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
