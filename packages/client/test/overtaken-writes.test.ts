@@ -32,6 +32,10 @@ const PAIRS: Readonly<Record<string, readonly [first: Call, second: Call]>> = {
     (db) => db.collection("people").updateOne({ _id: "bob" }, { $set: { isLate: true } }),
     (db) => db.collection("people").insert({ _id: "bob", name: "Bob" }),
   ],
+  "a list that deletes an absent id": [
+    (db) => db.collection("people").bulkWrite([{ deleteOne: { filter: { _id: "bob" } } }]),
+    (db) => db.collection("people").insert({ _id: "bob", name: "Bob" }),
+  ],
   "an update whose filter matches nothing": [
     (db) => db.collection("people").updateOne({ name: "Bob" }, { $set: { isLate: true } }),
     (db) => db.collection("people").insert({ _id: "bob", name: "Bob" }),

@@ -453,14 +453,15 @@ export class CommitPipeline {
     const mutations =
       this.#mutationsOf(write, result) ??
       (await this.#withSecondary(write, result as DependentWrite));
-    if (mutations === undefined) return undefined;
+    const catalog = "catalog" in result ? result.catalog : undefined;
+    if (mutations === undefined || catalog?.isCurrent === false) return undefined;
     if (mutations.length === 0) return {};
     const encoding = this.#encode(write, mutations);
     const batch = encoding instanceof Promise ? await encoding : encoding;
     const isFirst = this.#untilFirst(write, write.position, batch.length);
     if (isFirst !== undefined) await isFirst;
     write.waitsForTurn = false;
-    return "catalog" in result ? { batch, catalog: result.catalog } : { batch };
+    return { batch, catalog };
   }
 
   /** All mutations of an evaluation. `undefined` if secondary writes are missing, or its catalog has changed. */
@@ -470,7 +471,7 @@ export class CommitPipeline {
     if (!("catalog" in result)) return result;
     const { catalog, mutations, secondary } = result;
     // A batch is sorted by key and has no notes, so the change log gets the documents as they were evaluated.
-    if (this.#deps.changes?.isOn === true) write.history = () => mutations;
+    if (this.#deps.changes?.isOn === true) write.history = result.history ?? (() => mutations);
     return secondary === undefined && catalog.isCurrent ? mutations : undefined;
   }
 
@@ -504,7 +505,7 @@ export class CommitPipeline {
     const isLarge = lockKeys.length > SEPARATE_LOCKS_MAX;
     const lockKeySet = isLarge ? await lockKeySetOf(lockKeys, this.#turns) : undefined;
     write.written = { lockKeys, lockKeySet };
-    const more = secondary.mutations();
+    const more = secondary.mutations(write);
     return mutations.concat(more instanceof Promise ? await more : more);
   }
 
@@ -778,7 +779,7 @@ export interface CommitPipelineDependencies {
 /** An autocommit write that is ready for validation. It has no batch if it has nothing to commit. */
 interface EncodedWrite {
   readonly batch?: Uint8Array;
-  readonly catalog?: CatalogDependency;
+  readonly catalog?: CatalogDependency | undefined;
 }
 
 interface Proposal extends Pick<Commit, "batch" | "keys"> {

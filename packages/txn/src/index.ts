@@ -133,3 +133,4 @@ export { IdleLog, type LogUse, RECLAIM_LOOK_MS } from "./space-reclaimer.ts";
 export { preferredSegmentBytes, smallestSegmentBytes } from "./space-reservation.ts";
 export { SEGMENT_BYTES_DEFAULT } from "@kvs/wal";
 export { type ReaderMemory } from "./value-memory.ts";
+export type { DraftedWrite } from "./transactions/drafted-write.ts";

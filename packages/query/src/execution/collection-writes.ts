@@ -18,7 +18,12 @@ import { whileMoved } from "../indexes/space-list.ts";
 import { PointInsertion } from "./append-points.ts";
 import type { ResolvedCollection, StoredCollection } from "./collection-resolver.ts";
 import type { DocumentRows } from "./document-rows.ts";
-import { type AnswerKeeper, DocumentInsertion, type InsertCall } from "./insert-documents.ts";
+import {
+  type AnswerKeeper,
+  DocumentInsertion,
+  type HeldPlace,
+  type InsertCall,
+} from "./insert-documents.ts";
 import type { Modifier, ModifyCall } from "./modify-call.ts";
 import { ModifyPoints } from "./modify-points.ts";
 import { ModifyRows } from "./modify-rows.ts";
@@ -57,6 +62,24 @@ export async function insertInto(
   const insert = new CollectionInsert({ documents, context, keeper }, request);
   await whileMoved((isFirst) => insert.attempt(isFirst));
   return insert.ids;
+}
+
+/** What a caller has that has resolved the collection itself, while it held a place in the order of writes. */
+export interface PlacedInsert {
+  readonly collection: StoredCollection;
+  readonly place: HeldPlace;
+}
+
+/** One try of `insertInto` for such a caller. */
+export async function insertAtPlace(
+  call: InsertCall,
+  request: InsertRequest,
+  { collection, place }: PlacedInsert,
+): Promise<DocumentValue[]> {
+  const insertion = insertionFor(collection.type, call, request);
+  await insertion.prepare();
+  await insertion.write(collection, place);
+  return insertion.ids;
 }
 
 type Insertion = DocumentInsertion | PointInsertion;

@@ -2,7 +2,7 @@
 import { type ByteWriter, type DocumentValue } from "@kvs/codec";
 import { type KvsError, type Soon, andThen, isKvsError } from "@kvs/env";
 import { Encoded, type InsertRequest, type RequestContext } from "@kvs/protocol";
-import { type Evaluation, type WriteCall } from "@kvs/txn";
+import { type Evaluation, type Evaluator, type WriteCall } from "@kvs/txn";
 import { NewKeys, duplicateId, requireDistinct } from "../rows/document-id.ts";
 import { Insertion, ROW_HEAD_BYTES } from "../rows/document-input.ts";
 import { firstTaken } from "../rows/first-taken.ts";
@@ -162,7 +162,7 @@ export class DocumentInsertion {
   write(collection: StoredCollection, place?: HeldPlace): Promise<unknown> {
     if (this.refusal !== undefined) throw this.refusal;
     const { documents, keeper } = this.#call;
-    const keys = this.#keys.in(collection.space);
+    const keys = this.keysIn(collection);
     const locked = keeper?.key === undefined ? keys : [...keys, keeper.key];
     if (place === undefined || !this.isLong || documents.rows.type !== "store")
       return this.#writeRows(collection, keys, locked, place);
@@ -177,6 +177,20 @@ export class DocumentInsertion {
     locked: readonly Uint8Array[],
     place: HeldPlace | undefined,
   ): Promise<unknown> {
+    const { documents, context } = this.#call;
+    const evaluate = this.evaluator(collection, keys);
+    const written = documents.rows.write(locked, evaluate, context.write, place?.call, context);
+    place?.release?.();
+    return written;
+  }
+
+  /** The row keys of the documents. Call it after `prepare`. */
+  keysIn({ space }: StoredCollection): readonly Uint8Array[] {
+    return this.#keys.in(space);
+  }
+
+  /** Evaluates the insert for a write that has locked `keys`, the result of `keysIn`. */
+  evaluator(collection: StoredCollection, keys: readonly Uint8Array[]): Evaluator {
     const { documents, context, keeper } = this.#call;
     const { ids, hasOnlyOldTypes } = this.#insertion;
     const { sequences } = this.#request;
@@ -191,11 +205,7 @@ export class DocumentInsertion {
     };
     const evaluate = (): Soon<Evaluation> =>
       andThen(firstTaken(documents.rows, keys), mutationsIfAbsent);
-    const withAnswer = keeper?.around(evaluate, () => ({ inserted: [...ids.entries()] }));
-    const { rows } = documents;
-    const written = rows.write(locked, withAnswer ?? evaluate, context.write, place?.call, context);
-    place?.release?.();
-    return written;
+    return keeper?.around(evaluate, () => ({ inserted: [...ids.entries()] })) ?? evaluate;
   }
 }
 

@@ -1,7 +1,9 @@
 import { type DocumentValue } from "@kvs/codec";
 import { KvsError, andThen, isKvsError } from "@kvs/env";
 import {
+  Encoded,
   type FindQuery,
+  type InsertRequest,
   type ModifyAnswer,
   type ModifyRequest,
   type RequestContext,
@@ -14,6 +16,7 @@ import { type StoredDocument, wholeBytes } from "../language/sort/sorted-runs.ts
 import { type UpdateContext } from "../language/update/compile-update.ts";
 import { type DocumentSource } from "../plans/collection-view.ts";
 import { idOf } from "../rows/document-id.ts";
+import { type RowAccess } from "../rows/row-access.ts";
 import { type SessionRow } from "../rows/session-rows.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import type { StoredCollection } from "./collection-resolver.ts";
@@ -88,25 +91,42 @@ export class ModifyCall {
     isPart: boolean,
     body: TransactionBody,
   ): Promise<ModifyAnswer> {
-    const { documents, context, session } = this;
+    const { documents, context } = this;
     const scope = { space: collection.space, isPart };
     try {
-      return await documents.rows.atomically(scope, context, async (rows) => {
-        // After a rename, a further try would keep other writers out of the wrong space.
-        documents.resolver.requireUnchanged(collection);
-        this.releaseHeld();
-        if (session !== undefined) await session.lock(rows);
-        const within = documents.within(rows);
-        const answer = await body(isPart ? within.asPart() : within);
-        const ofSession = hasModified(answer) ? session?.mutations(answer) : undefined;
-        const stored = ofSession ?? this.#answerRows(answer);
-        if (stored.length > 0) await rows.write([], () => stored);
-        return answer;
-      });
+      return await documents.rows.atomically(scope, context, (rows) =>
+        this.runWithin(rows, collection, (within) => body(isPart ? within.asPart() : within)),
+      );
     } catch (error) {
       const isOfCommit = isKvsError(error, "TXN_TOO_LARGE") && !("memoryBytes" in error.details);
       throw isOfCommit && documents.part === undefined && !isPart ? tooLarge(error) : error;
     }
+  }
+
+  /** One try of `atomically`, on the rows of its transaction. */
+  async runWithin(
+    rows: RowAccess,
+    collection: StoredCollection,
+    body: TransactionBody,
+  ): Promise<ModifyAnswer> {
+    const { documents, session } = this;
+    // After a rename, a further try would keep other writers out of the wrong space.
+    documents.resolver.requireUnchanged(collection);
+    this.releaseHeld();
+    if (session !== undefined) await session.lock(rows);
+    const answer = await body(documents.within(rows));
+    const ofSession = hasModified(answer) ? session?.mutations(answer) : undefined;
+    const stored = ofSession ?? this.#answerRows(answer);
+    if (stored.length > 0) await rows.write([], () => stored);
+    return answer;
+  }
+
+  /** The request as one insert; `undefined` unless all its operations are inserts. */
+  asInsert(): InsertRequest | undefined {
+    const { collection, operations } = this.request;
+    if (operations.some(({ type }) => type !== "insert")) return undefined;
+    const documents = operations.map(({ content }) => new Encoded(content!));
+    return { type: "insert", collection, documents };
   }
 
   /** The rows that keep an answer for a repetition of the request. The usual answer follows from the request, and needs none. */
@@ -187,4 +207,10 @@ export class ModifyCall {
       await found.close();
     }
   }
+}
+
+/** Whether the transaction goes on after this error, and a repetition of the operation would fail alike. */
+export function concernsOnlyItsOperation(error: unknown): error is KvsError {
+  if (!isKvsError(error) || error.retryable || error.outcome !== "none") return false;
+  return /^(?:QUERY|UPDATE|EXPRESSION|INDEX|DUPLICATE|SCHEMA|CODEC|VERSION|BAD)_/u.test(error.code);
 }

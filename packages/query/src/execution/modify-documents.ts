@@ -11,11 +11,12 @@
  * 4. `in-parts`. A write of many documents that needs to be atomic only for each of them takes several commits, as
  *    write-parts.ts describes. A write with a number is not cut here, because a number covers one commit.
  *
- * A list of operations is one transaction. If it needs to be atomic only for each document, it counts as one part, which its
+ * A list of operations is one commit. If each operation names its `_id`, the list keeps its place as in 2 (list-by-ids.ts).
+ * Any other list is a transaction. If a list needs to be atomic only for each document, it counts as one part, which its
  * caller cuts if it is refused. A `Modifier` does what depends on the type of the collection.
  */
 import { type DocumentValue } from "@kvs/codec";
-import { type KvsError, type Soon, isKvsError, throwIfCanceled, unreachable } from "@kvs/env";
+import { type Soon, isKvsError, throwIfCanceled, unreachable } from "@kvs/env";
 import {
   Encoded,
   type Modification,
@@ -28,12 +29,14 @@ import {
 } from "@kvs/protocol";
 import { type Requester, type WriteCall } from "@kvs/txn";
 import { whileMoved } from "../indexes/space-list.ts";
+import { type StoreAccess } from "../rows/row-access.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import { LIST_BYTES, LIST_DOCUMENTS, partError, writeInParts } from "../rows/write-parts.ts";
 import type { ResolvedCollection } from "./collection-resolver.ts";
-import { insertInto, modifierOf } from "./collection-writes.ts";
+import { type PlacedInsert, insertAtPlace, insertInto, modifierOf } from "./collection-writes.ts";
 import type { DocumentRows } from "./document-rows.ts";
-import { type Modifier, ModifyCall } from "./modify-call.ts";
+import { ListByIds } from "./list-by-ids.ts";
+import { type Modifier, ModifyCall, concernsOnlyItsOperation } from "./modify-call.ts";
 import { ModifyRows } from "./modify-rows.ts";
 import { Total } from "./modify-total.ts";
 import { QueryExecution } from "./query-execution.ts";
@@ -48,6 +51,8 @@ export class ModifyDocuments {
   readonly #answers: StoredAnswers;
   /** The only operation. A second try must not read the query again, because its caller may have changed it. */
   #compiling: Soon<WriteOperation> | undefined;
+  /** How many operations of a list the latest try has done. */
+  #doneCount = 0;
 
   constructor(
     documents: DocumentRows,
@@ -84,9 +89,7 @@ export class ModifyDocuments {
     const [only] = operations;
     if (only === undefined) return Promise.resolve({});
     if (operations.length > 1 || onError !== "undo" || only.type === "insert")
-      return this.#counted(() =>
-        this.#isInsertList ? this.#runInserts(isFirst) : this.#runList(),
-      );
+      return this.#counted(() => this.#runList(isFirst));
     const compiling = (this.#compiling ??= WriteOperation.of(only, documents.rows, returns));
     const resolving = documents.resolver.resolve(collection, only.upsert === true);
     if (resolving instanceof Promise || compiling instanceof Promise)
@@ -237,36 +240,73 @@ export class ModifyDocuments {
     }
   }
 
-  /** Runs a list of operations in one transaction. */
-  async #runList(): Promise<ModifyAnswer> {
-    const { request, context, documents } = this.#call;
-    const { collection, operations, onError } = request;
-    const creates = operations.some(({ type, upsert }) => type === "insert" || upsert === true);
-    const modifier = modifierOf(this.#call, await documents.resolver.resolve(collection, creates));
-    let doneCount = 0;
-    const runAll = async (within: DocumentRows): Promise<ModifyAnswer> => {
-      const total = new Total();
-      for (const [index, given] of operations.entries()) {
-        doneCount = index;
-        await within.rows.budget.wait();
-        throwIfCanceled(context.kill);
-        try {
-          total.add(await this.#runListed(within, modifier, given), index);
-        } catch (error) {
-          if (onError === "undo" || !concernsOnlyItsOperation(error)) throw error;
-          total.fail(error, index);
-          if (onError === "stop") break;
-        }
-      }
-      return total.answer;
-    };
-    if (modifier === undefined) return runAll(documents);
+  /**
+   * Gateways number their writes by rows of sessions, or cut their lists into parts. They await each write, and so need no
+   * place in the order. A list that is undone at its first failure comes only from `insertMany`, and gets its place as an insert.
+   */
+  async #runList(isFirst: boolean): Promise<ModifyAnswer> {
+    const { request, session, documents } = this.#call;
+    const { rows } = documents;
+    const isOfGateway = session !== undefined || request.atomicity === "document";
+    const answer = await (rows.type === "store" && !isOfGateway && request.onError !== "undo"
+      ? this.#tryInPlace(rows, isFirst)
+      : this.#tryAsInsert(isFirst));
+    return answer ?? this.#runListInTransaction();
+  }
+
+  /** Runs a list at its place in the order of the calls. @returns `undefined`, with nothing done, if it needs a transaction. */
+  async #tryInPlace(rows: StoreAccess, isFirst: boolean): Promise<ModifyAnswer | undefined> {
+    const call = this.#call;
+    const place = { call: rows.begin(), release: isFirst ? call.context.hold?.() : undefined };
+    try {
+      const collection = await this.#resolveForList();
+      const modifier = modifierOf(call, collection);
+      const runAll = (within: DocumentRows): Promise<ModifyAnswer> =>
+        this.#runAll(within, modifier);
+      if (collection.type === "absent") return await runAll(call.documents);
+      if (modifier instanceof ModifyRows)
+        return await new ListByIds(call, rows, collection, runAll).run(place);
+      return await this.#tryAsInsert(isFirst, { collection, place });
+    } finally {
+      place.release?.();
+      rows.end(place.call);
+    }
+  }
+
+  async #runListInTransaction(): Promise<ModifyAnswer> {
+    const { request, documents } = this.#call;
+    const modifier = modifierOf(this.#call, await this.#resolveForList());
+    if (modifier === undefined) return this.#runAll(documents, modifier);
     const isPart = this.#isListPart;
     try {
-      return await modifier.atomically(isPart, runAll);
+      return await modifier.atomically(isPart, (within) => this.#runAll(within, modifier));
     } catch (error) {
-      throw isPart ? partError(error, operations.length, doneCount) : error;
+      throw isPart ? partError(error, request.operations.length, this.#doneCount) : error;
     }
+  }
+
+  #resolveForList(): Soon<ResolvedCollection> {
+    const { collection, operations } = this.#call.request;
+    const creates = operations.some(({ type, upsert }) => type === "insert" || upsert === true);
+    return this.#call.documents.resolver.resolve(collection, creates);
+  }
+
+  async #runAll(within: DocumentRows, modifier: Modifier | undefined): Promise<ModifyAnswer> {
+    const { operations, onError } = this.#call.request;
+    const total = new Total();
+    for (const [index, given] of operations.entries()) {
+      this.#doneCount = index;
+      await within.rows.budget.wait();
+      throwIfCanceled(this.#call.context.kill);
+      try {
+        total.add(await this.#runListed(within, modifier, given), index);
+      } catch (error) {
+        if (onError === "undo" || !concernsOnlyItsOperation(error)) throw error;
+        total.fail(error, index);
+        if (onError === "stop") break;
+      }
+    }
+    return total.answer;
   }
 
   async #runListed(
@@ -291,28 +331,27 @@ export class ModifyDocuments {
     return atomicity === "document" && operations.length > 1;
   }
 
-  get #isInsertList(): boolean {
-    return this.#call.request.operations.every(({ type }) => type === "insert");
-  }
-
   /**
-   * A list of inserts needs no transaction, unless one of them fails and the answer has to say which. This is no shortcut
-   * with a switch, because it is also what gives the inserts their place in the order of the calls.
+   * Runs a list of inserts as one insert. This is no shortcut with a switch, because it also keeps the order of the calls.
+   *
+   * @returns `undefined` if the list has other operations, or if an insert has failed and the answer has to say which.
    */
-  async #runInserts(isFirst: boolean): Promise<ModifyAnswer> {
-    const { request, context, keeper, documents: all } = this.#call;
-    const { collection, operations, onError } = request;
-    const documents = operations.map(({ content }) => new Encoded(content!));
+  async #tryAsInsert(isFirst: boolean, placed?: PlacedInsert): Promise<ModifyAnswer | undefined> {
+    const { request, keeper, documents: all } = this.#call;
+    const insert = this.#call.asInsert();
+    if (insert === undefined) return undefined;
+    const documents = this.#isListPart ? all.asPart() : all;
+    const context = insertContextOf(this.#call, isFirst);
     try {
-      const insert = { type: "insert", collection, documents } as const;
-      const target = this.#isListPart ? all.asPart() : all;
-      const ids = await insertInto(target, insert, insertContextOf(context, isFirst), keeper);
+      const ids = await (placed === undefined
+        ? insertInto(documents, insert, context, keeper)
+        : insertAtPlace({ documents, context, keeper }, insert, placed));
       return { inserted: [...ids.entries()] };
     } catch (error) {
-      const isAlone = operations.length === 1 && onError === "undo";
-      if (isAlone || !isKvsError(error) || error.retryable || error.outcome !== "none") throw error;
-      if (error.code === "TXN_TOO_LARGE" && (this.#isListPart || onError === "undo")) throw error;
-      return this.#runList();
+      const isRefusal = isKvsError(error) && !error.retryable && error.outcome === "none";
+      if (request.onError === "undo" || !isRefusal) throw error;
+      if (error.code === "TXN_TOO_LARGE" && this.#isListPart) throw error;
+      return undefined;
     }
   }
 }
@@ -347,22 +386,21 @@ function strategyOf(
 
 /** The context in which a list of inserts runs as one insert. */
 function insertContextOf(
-  { kill, span, write, principal, memoryQuota, hold, onCommit }: RequestContext,
+  { request, context }: ModifyCall,
   isFirst: boolean,
 ): RequestContext & Requester {
+  const { kill, span, write, principal, memoryQuota, hold, onCommit } = context;
   const witness = onCommit && { found: () => undefined, committed: onCommit };
   const origin = { kill, span, write, principal, memoryQuota, witness };
-  // If an insert fails, a transaction runs the list under the same number, so the failure must not close that number.
-  return { ...origin, hold: isFirst ? hold : undefined, triesOtherKeys: true };
+  // If an insert fails, a transaction may run the list under the same number, so the failure must not close that number.
+  return {
+    ...origin,
+    hold: isFirst ? hold : undefined,
+    triesOtherKeys: request.onError !== "undo",
+  };
 }
 
 /** The answer of one operation that has written one existing document. */
 function usualAnswer({ type }: Modification): ModifyAnswer {
   return type === "delete" ? { matched: 1, deleted: 1 } : { matched: 1, modified: 1 };
-}
-
-/** Whether the transaction goes on after this error, and a repetition of the operation would fail alike. */
-function concernsOnlyItsOperation(error: unknown): error is KvsError {
-  if (!isKvsError(error) || error.retryable || error.outcome !== "none") return false;
-  return /^(?:QUERY|UPDATE|EXPRESSION|INDEX|DUPLICATE|SCHEMA|CODEC|VERSION|BAD)_/u.test(error.code);
 }

@@ -9,6 +9,7 @@ import {
   type Turns,
   checkDocument,
   checkDocumentInTurns,
+  checkDocumentSoon,
   encodeDocument,
   encodeDocumentInto,
   isEncodedObject,
@@ -195,6 +196,17 @@ async function splitInTurns(bytes: Uint8Array, turns: Turns): Promise<SplitDocum
 /** As `splitChecked`, for a document of any length. Returns a promise only for a long one. */
 export function splitCheckedSoon(bytes: Uint8Array, turns: Turns): Soon<SplitDocument> {
   return isShortDocument(bytes.length, turns) ? splitChecked(bytes) : splitInTurns(bytes, turns);
+}
+
+/** Checks an encoded document, and returns its exact `_id`. */
+export async function idOfEncoded(
+  bytes: Uint8Array,
+  turns: Turns,
+): Promise<DocumentValue | undefined> {
+  await checkDocumentSoon(bytes, turns);
+  requireObject(bytes);
+  const walk = new MemberWalk(bytes, ID);
+  return (await walk.findInTurns(turns)) ? idAt(walk) : undefined;
 }
 
 /** The exact `_id` that a walk has found. @throws {KvsError} `QUERY_BAD_ID`. */

@@ -11,6 +11,7 @@ import {
 } from "@kvs/env";
 import { type NumberedWrite, type RequestContext, type UuidSource } from "@kvs/protocol";
 import {
+  type DraftedWrite,
   type Entry,
   type EntryBatch,
   type Evaluator,
@@ -111,6 +112,8 @@ export interface StoreAccess extends CommonAccess {
   readonly type: "store";
   /** As `Transactions.withLockKeys`. */
   withLockKeys(call: WriteCall, keys: readonly Uint8Array[]): Promise<WriteCall>;
+  /** As `Transactions.draft`. */
+  draft(origin: WriteOrigin, body: (rows: RowAccess) => Promise<void>): DraftedWrite;
   /** As `Transactions.firstNewest`. */
   firstForWrite(range: KeyInterval): readonly Entry[] | undefined;
   /** As `Transactions.writeBlind`. */

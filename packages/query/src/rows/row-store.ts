@@ -19,6 +19,7 @@ import { type NumberedWrite, type RequestContext, UuidSource } from "@kvs/protoc
 import {
   type ChangeStage,
   type CommitLog,
+  type DraftedWrite,
   type Entry,
   type Evaluator,
   type EntryBatch,
@@ -44,6 +45,7 @@ import {
 } from "./row-access.ts";
 import { type SlowQueryTable } from "./slow-query-table.ts";
 import { type Thresholds, thresholdsOf } from "./thresholds.ts";
+import { TransactionRows } from "./transaction-rows.ts";
 
 /** What is read: a store, or something that reads like one. */
 export type RowSource = Pick<Store, "read" | "scan" | "scanBatches" | "snapshot" | "publishedTs"> &
@@ -310,6 +312,13 @@ export class RowStore extends ManyFields implements StoreAccess {
     span?: Span,
   ): Promise<Timestamp> | undefined {
     return this.transactions.writeBlind(row, batch, number, span);
+  }
+
+  draft({ memoryQuota }: WriteOrigin, body: (rows: RowAccess) => Promise<void>): DraftedWrite {
+    return this.transactions.draft(
+      (draft) => body(new TransactionRows(this, draft)),
+      memoryQuota?.shareOwner,
+    );
   }
 
   atomically<T>(

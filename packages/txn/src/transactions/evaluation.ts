@@ -1,5 +1,6 @@
 /** What the caller of `Transactions.write` gives to the commit pipeline, and what its evaluation returns. */
 import { MAIN_TREE, type Mutation } from "../batch-format.ts";
+import type { Commit } from "../commit-log.ts";
 import { type Timestamp } from "../timestamp.ts";
 import { lockKeyOf } from "./lock-key.ts";
 
@@ -20,6 +21,8 @@ export interface DependentWrite {
   readonly mutations: readonly Mutation[];
   /** Not allowed in `UNORDERED` writes. */
   readonly secondary?: SecondaryWrites | undefined;
+  /** The steps that the change log records. Default: `mutations`. */
+  readonly history?: Commit["history"];
 }
 
 /**
@@ -51,7 +54,13 @@ export interface SecondaryWrites {
   /** In the main tree. */
   readonly keys: readonly Uint8Array[];
   /** Called when the keys are locked: reads them if it needs to, and returns their mutations. */
-  mutations(): readonly Mutation[] | Promise<readonly Mutation[]>;
+  mutations(holder?: LockHolder): readonly Mutation[] | Promise<readonly Mutation[]>;
+}
+
+/** The autocommit write that holds the locks. */
+export interface LockHolder {
+  /** Waits until the writes are published from which it has taken over a lock. */
+  untilFollowed(): Promise<void>;
 }
 
 /** @deprecated Use `DependentWrite`. */

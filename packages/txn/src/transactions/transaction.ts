@@ -96,6 +96,8 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   isAutocommit = false;
   /** That request. */
   requester: Requester | undefined = undefined;
+  /** Set if it is the draft of a `DraftedWrite`. It then adds keys here instead of locking them. */
+  draftedKeys: Set<string> | undefined = undefined;
   /** See `LockParty`. The database sets it for each request. */
   span: Span | undefined = undefined;
   /** What it and the attempts before it have met. Only `Retries` changes it. */
@@ -577,7 +579,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
     tree: number,
     snapshot: Snapshot | undefined,
   ): Found | Promise<Found> {
-    const holdsLocks = this.heldKeys !== undefined;
+    const holdsLocks = (this.heldKeys ?? this.draftedKeys) !== undefined;
     const found = this.#context.source.read(
       key,
       snapshot === undefined ? { tree, holdsLocks } : { tree, snapshot, holdsLocks },
@@ -605,7 +607,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
   ): ReturnType<TransactionContext["source"]["scanBatches"]> {
     this.#requireOpen(); // a scan gets here at its first step, and the transaction may have ended since the call
     const snapshot = given ?? this.#takeSnapshot();
-    const holdsLocks = this.heldKeys !== undefined;
+    const holdsLocks = (this.heldKeys ?? this.draftedKeys) !== undefined;
     const options = { ...range, holdsLocks, ...(snapshot !== undefined && { snapshot }) };
     return this.#context.source.scanBatches(options);
   }
@@ -661,6 +663,7 @@ export class Transaction extends ManyFields implements LockOwner, AsyncDisposabl
 
   #lock(lockKey: string): Promise<void> | undefined {
     if (lockKey === this.#lockedLast) return undefined;
+    if (this.draftedKeys !== undefined) return void this.draftedKeys.add(lockKey);
     const waiting = this.#context.pipeline.lockFor(this, lockKey);
     if (waiting !== undefined) return this.#lockLater(lockKey, waiting);
     return this.#catchUpSoon(lockKey);

@@ -22,8 +22,9 @@ import { type CallSite, type LockWait, type Requester } from "./lock-wait.ts";
 import { type Entry } from "../scan.ts";
 import { type ReadOptions, type VersionedValue } from "../store-reads.ts";
 import { type Timestamp } from "../timestamp.ts";
-import { type InFlightWrites, type WriteCall } from "./autocommit-write.ts";
+import { type InFlightWrites, UNORDERED, type WriteCall } from "./autocommit-write.ts";
 import { ConflictWindow, type FoundConflict } from "./conflict-window.ts";
+import { DraftedWrite } from "./drafted-write.ts";
 import { type Evaluator, type TreeKey } from "./evaluation.ts";
 import {
   isInRange,
@@ -286,6 +287,16 @@ export class Transactions extends ManyFields {
     requester?: Requester,
   ): Promise<Timestamp | undefined> {
     return this.#pipeline.write(keys, evaluate, routeOf(via), call, requester);
+  }
+
+  /** Makes an evaluation for `write` that runs `body` in a transaction. @param shareOwner As in `TransactionOptions`. */
+  draft(body: (draft: Transaction) => Promise<void>, shareOwner?: string): DraftedWrite {
+    const deps = {
+      context: this.#context,
+      begin: () => this.begin({ isolation: "snapshot", timeoutMs: Infinity, shareOwner }),
+      settleDoubts: () => this.write([], () => [], undefined, UNORDERED),
+    };
+    return new DraftedWrite(deps, body);
   }
 
   /** A row of the main tree as the write before has left it, durable or not: for a write that holds its lock. */

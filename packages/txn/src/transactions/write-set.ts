@@ -1,5 +1,5 @@
 import { type ByteSlabs, ByteWriter } from "@kvs/codec";
-import { type Clock, MemoryBudget, type TurnBudget, assert } from "@kvs/env";
+import { type Clock, MemoryBudget, type Soon, type TurnBudget, assert } from "@kvs/env";
 import { type Mutation, encodeDistinctInTurns, writeMutation } from "../batch-format.ts";
 import { type PastWrite } from "../commit-log.ts";
 import {
@@ -199,13 +199,14 @@ export class WriteSet {
   /** As `encode`, over as many turns as it takes. Nothing is written or taken back meanwhile. */
   encodeInTurns(turns: TurnBudget): Promise<Uint8Array> {
     return encodeDistinctInTurns(
-      this.#mutations(),
+      this.mutations(),
       { count: this.size, bytes: this.sizeBytes },
       turns,
     );
   }
 
-  *#mutations(): Generator<Mutation, void, undefined> {
+  /** The latest write of each key. The values are views. */
+  *mutations(): Generator<Mutation, void, undefined> {
     for (const [lockKey, place] of this.#places) {
       const [tree, key, value] = [
         treeOfLockKey(lockKey),
@@ -325,15 +326,22 @@ export class WriteMemory {
     writeBytes: number,
     body: () => Promise<T>,
   ): Promise<T> {
-    const bytes = Math.min(COPIES * writeBytes, this.#memory.limitBytes);
-    if (!this.#memory.tryTake(bytes)) {
-      const isVain = (): boolean => owner.isAwaited;
-      await this.#memory.takeUnlessVain(bytes, { clock: this.#clock, lookMs: LOOK_MS, isVain });
-    }
+    // Without a wait, the commit takes its queue position within this call.
+    const taking = this.take(owner, writeBytes);
+    const give = taking instanceof Promise ? await taking : taking;
     try {
       return await body();
     } finally {
-      this.#memory.give(bytes);
+      give();
     }
+  }
+
+  /** Takes the memory as `commit` does. @returns What gives it back. */
+  take(owner: { readonly isAwaited: boolean }, writeBytes: number): Soon<() => void> {
+    const bytes = Math.min(COPIES * writeBytes, this.#memory.limitBytes);
+    const give = (): void => this.#memory.give(bytes);
+    if (this.#memory.tryTake(bytes)) return give;
+    const wait = { clock: this.#clock, lookMs: LOOK_MS, isVain: () => owner.isAwaited };
+    return this.#memory.takeUnlessVain(bytes, wait).then(() => give);
   }
 }

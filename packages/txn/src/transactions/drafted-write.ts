@@ -1,0 +1,174 @@
+/**
+ * Evaluates an autocommit write in a transaction that never commits itself: its *draft*.
+ *
+ * A list of operations needs a transaction, because each operation sees those before it and can fail alone. But a
+ * transaction has no place in the order of the calls, and loses its locks when it is repeated. So the locks and the place
+ * belong to an autocommit write, and the draft only works out that write's mutations.
+ *
+ * 1. A draft reads a snapshot. It takes no lock, and notes the keys that it would have locked.
+ * 2. The write locks these as its secondary keys. If one was written since the snapshot, it makes a new draft.
+ * 3. The write keeps all its locks meanwhile, so no key outdates two of its drafts.
+ *
+ * For example, a list inserts a unique name whose holder is being deleted. The first draft finds the name taken. The write
+ * then waits for the lock of that index entry, and sees that it has changed. The second draft finds the name free.
+ */
+import { type Soon, andThen, isKvsError } from "@kvs/env";
+import type { Mutation } from "../batch-format.ts";
+import {
+  type DependentWrite,
+  type Evaluation,
+  type Evaluator,
+  type LockHolder,
+  evaluationResult,
+  outdatedCatalog,
+} from "./evaluation.ts";
+import { SLICE_KEYS, keyOfLockKey } from "./lock-key.ts";
+import type { Transaction } from "./transaction.ts";
+import type { CommittingTransaction, TransactionContext } from "./transaction-context.ts";
+
+/**
+ * The drafts of one write, after which it fails with a conflict. By rule 3, only a catalog that keeps changing, or a conflict
+ * window that keeps overflowing, can take so many.
+ */
+const DRAFTS_MAX = 32;
+const NO_KEY = new Uint8Array(0);
+
+export interface DraftedWriteDependencies {
+  readonly context: TransactionContext;
+  /** Begins a pessimistic transaction at the level `snapshot`. */
+  readonly begin: () => Transaction;
+  /** Waits until no write is in doubt, or says why that fails. Such a write holds no lock, and outdates every draft. */
+  readonly settleDoubts: () => Promise<unknown>;
+}
+
+/** Give `evaluate`, or the result of `asFallbackOf`, to `Transactions.write`. Call `end` however that write ends. */
+export class DraftedWrite {
+  readonly #deps: DraftedWriteDependencies;
+  readonly #body: (draft: Transaction) => Promise<void>;
+  #draft: Transaction | undefined;
+  #draftCount = 0;
+  /** Returns the memory for the copies that a commit makes of long writes. */
+  #giveMemory: (() => void) | undefined;
+
+  /** @param body Writes only the main tree, and locks each key that its result depends on. It may be called more than once. */
+  constructor(deps: DraftedWriteDependencies, body: (draft: Transaction) => Promise<void>) {
+    this.#deps = deps;
+    this.#body = body;
+  }
+
+  readonly evaluate = async (): Promise<DependentWrite> => {
+    for (;;) {
+      this.end(false);
+      if (this.#deps.context.isInDoubt()) await this.#deps.settleDoubts();
+      const draft = (this.#draft = this.#deps.begin());
+      const lockKeys = (draft.draftedKeys = new Set());
+      draft.isAutocommit = draft.isCommitDue = true;
+      this.#draftCount++;
+      try {
+        await this.#body(draft);
+        return await this.#writeOf(draft.beginCommit(), lockKeys);
+      } catch (error) {
+        if (!isKvsError(error, "TXN_CONFLICT") || this.#draftCount >= DRAFTS_MAX) throw error;
+      }
+    }
+  };
+
+  /** Evaluates the write by `plain`, and by drafts once that has thrown an error which passes the test. */
+  asFallbackOf(plain: Evaluator, needsDraft: (error: unknown) => boolean): Evaluator {
+    let hasFailed = false;
+    const tried = async <T>(step: () => Soon<T>): Promise<T | undefined> => {
+      try {
+        return await step();
+      } catch (error) {
+        if (!needsDraft(error)) throw error;
+        hasFailed = true;
+        return undefined;
+      }
+    };
+    const guarded = (evaluated: Evaluation): Evaluation => {
+      const result = evaluationResult(evaluated);
+      if (!("catalog" in result) || result.secondary === undefined) return result;
+      const { catalog, mutations, secondary } = result;
+      return {
+        catalog: currentWhile(() => !hasFailed && catalog.isCurrent),
+        mutations,
+        secondary: {
+          keys: secondary.keys,
+          mutations: async () => (await tried(() => secondary.mutations())) ?? [],
+        },
+      };
+    };
+    return async () =>
+      (hasFailed ? undefined : await tried(() => andThen(plain(), guarded))) ?? this.evaluate();
+  }
+
+  /** Releases the snapshot and the memory of the latest draft. */
+  end(isCommitted: boolean): void {
+    this.#draft?.endCommit(isCommitted);
+    this.#giveMemory?.();
+    this.#draft = this.#giveMemory = undefined;
+  }
+
+  async #writeOf(draft: CommittingTransaction, lockKeys: Set<string>): Promise<DependentWrite> {
+    const { owner, writes, unchecked, catalogs } = draft;
+    for (const lockKey of unchecked ?? []) lockKeys.add(lockKey);
+    const keys: Uint8Array[] = [];
+    await this.#forEach(lockKeys, (lockKey) => keys.push(keyOfLockKey(lockKey)));
+    let isOutdated = false;
+    const mutations = async (holder?: LockHolder): Promise<Mutation[]> => {
+      isOutdated = await this.#isOutdated(owner, lockKeys);
+      if (!isOutdated) return this.#mutationsOf(draft);
+      await holder?.untilFollowed(); // the next snapshot must hold what the earlier holders of the locks have written
+      return [];
+    };
+    return {
+      catalog: currentWhile(() => !isOutdated && outdatedCatalog(catalogs) === undefined),
+      mutations: [],
+      secondary: { keys, mutations },
+      history: () => writes.pastWrites(),
+    };
+  }
+
+  /** Rule 2. The keys are locked, so the answer holds until the write is proposed. */
+  async #isOutdated(draft: Transaction, lockKeys: ReadonlySet<string>): Promise<boolean> {
+    const { context } = this.#deps;
+    const timestamp = draft.readTimestamp;
+    if (timestamp === undefined) return false;
+    const changed: string[] = [];
+    await this.#forEach(lockKeys, (lockKey) => {
+      if (context.window.isWrittenAfter(lockKey, timestamp)) changed.push(lockKey);
+    });
+    if (changed.length === 0 && timestamp >= context.window.floor) return false;
+    if (this.#draftCount >= DRAFTS_MAX) throw context.conflict(draft, { lockKey: changed[0] });
+    return true;
+  }
+
+  async #mutationsOf({ writes, holdsMemory }: CommittingTransaction): Promise<Mutation[]> {
+    // Later writes wait behind this one, and may hold the memory that it asks for.
+    const owner = { isAwaited: true };
+    if (holdsMemory)
+      this.#giveMemory = await this.#deps.context.writeMemory!.take(owner, writes.sizeBytes);
+    const mutations: Mutation[] = [];
+    await this.#forEach(writes.mutations(), (mutation) => mutations.push(mutation));
+    return mutations;
+  }
+
+  async #forEach<T>(items: Iterable<T>, visit: (item: T) => unknown): Promise<void> {
+    let count = 0;
+    for (const item of items) {
+      if (++count % SLICE_KEYS === 0) await this.#deps.context.turns.wait();
+      visit(item);
+    }
+  }
+}
+
+/** A dependency on no row. The pipeline evaluates its write again when the test fails. */
+function currentWhile(isCurrent: () => boolean): DependentWrite["catalog"] {
+  return {
+    key: NO_KEY,
+    version: 0,
+    get isCurrent() {
+      return isCurrent();
+    },
+  };
+}
