@@ -1,3 +1,5 @@
+import { isKvsError } from "./kvs-error.ts";
+
 /**
  * Files, as a database needs them. Both environments pass one conformance suite (`@kvs/sim`).
  *
@@ -272,4 +274,21 @@ export function parentOf(path: string): string {
   const slash = path.lastIndexOf("/", end - 1);
   if (slash < 0) return ".";
   return slash === 0 ? "/" : path.slice(0, slash);
+}
+
+/**
+ * Makes the name of a directory durable, and the names of those above it. Any of them may have been made a moment ago, by
+ * this process or by one that died.
+ */
+export async function syncParents(disk: Disk, directory: string): Promise<void> {
+  let path = directory;
+  do {
+    path = parentOf(path);
+    try {
+      await disk.syncDirectory(path);
+    } catch (error) {
+      // This process has not made a directory that it may not read.
+      if (!isKvsError(error, "DISK_DENIED")) throw error;
+    }
+  } while (path !== "." && path !== "/");
 }

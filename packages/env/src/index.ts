@@ -39,6 +39,7 @@ export {
   type FileStat,
   type OpenOptions,
   parentOf,
+  syncParents,
   readFullyAt,
   readFullyAtSync,
   writeFullyAt,

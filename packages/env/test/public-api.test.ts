@@ -68,6 +68,7 @@ test("the package exports these names", () => {
       "shortcutsOf",
       "shuffle",
       "sleep",
+      "syncParents",
       "throwIfCanceled",
       "unreachable",
       "untilTrue",

@@ -1,4 +1,4 @@
-import { type Environment, isKvsError, parentOf } from "@kvs/env";
+import { type Environment, syncParents } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { noLog } from "../src/log-gate.ts";
 import { createPageFile } from "../src/page-file.ts";
@@ -30,7 +30,7 @@ export async function openPager(path: string, options: OpenPagerOptions = {}): P
   const lock = await disk.lock(`${path}/lock`);
   try {
     if ((await disk.stat(settings.path)) === undefined) {
-      await syncParents(environment, path);
+      await syncParents(environment.disk, path);
       await createEmptyFile(environment, settings);
     }
     const pager = await Pager.open(environment, settings);
@@ -42,16 +42,6 @@ export async function openPager(path: string, options: OpenPagerOptions = {}): P
   } catch (error) {
     await lock.release();
     throw error;
-  }
-}
-
-/** Makes the name of a new folder durable, and the names of the folders that were made on the way to it. */
-async function syncParents({ disk }: Environment, folder: string): Promise<void> {
-  for (let path = folder; path !== parentOf(path); path = parentOf(path)) {
-    await disk.syncDirectory(parentOf(path)).catch((error: unknown) => {
-      // This process has not made a folder that it may not read.
-      if (!isKvsError(error, "DISK_DENIED")) throw error;
-    });
   }
 }
 

@@ -18,7 +18,7 @@ import {
   Mutex,
   assert,
   isKvsError,
-  parentOf,
+  syncParents,
   readFullyAt,
 } from "@kvs/env";
 
@@ -111,7 +111,7 @@ export class SegmentSet {
     const { disk } = environment;
     const { startPosition: base, segmentBytes } = options;
     await disk.makeDirectory(directory);
-    await syncParents(environment, directory);
+    await syncParents(environment.disk, directory);
     const logId = environment.random.fill(new Uint8Array(LOG_ID_BYTES));
     const previousLsn = base + SEGMENT_HEADER_BYTES;
     const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
@@ -368,20 +368,4 @@ export class SegmentSet {
     }
     await file.writeDurableAt(emptyDroppedHeader(), 0);
   }
-}
-
-/**
- * Makes the names of a directory and of those above it durable: any of them may have been made a
- * moment ago, by this process or by one that died. A directory that may not even be read was not.
- */
-async function syncParents(environment: Environment, directory: string): Promise<void> {
-  let path = directory;
-  do {
-    path = parentOf(path);
-    try {
-      await environment.disk.syncDirectory(path);
-    } catch (error) {
-      if (!isKvsError(error, "DISK_DENIED")) throw error;
-    }
-  } while (path !== "." && path !== "/");
 }
