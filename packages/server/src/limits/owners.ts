@@ -24,7 +24,7 @@ import {
 } from "@kvs/protocol";
 import { type Accounts } from "../accounts/account-view.ts";
 import { type Caller, type Guard } from "../base/guard.ts";
-import { inTurns } from "../tenants/turn-sharing.ts";
+import { withTurnOwner } from "../tenants/turn-sharing.ts";
 import { type Admission } from "./admission.ts";
 import { IdleCursors } from "./idle-cursors.ts";
 
@@ -131,7 +131,7 @@ export class Owners {
       if (hasTenant) return executor.execute(request, { ...context, memoryQuota });
       const answer = executor.execute(request, { ...context, memoryQuota, onResume: takeTurn });
       const isCursor = REQUEST_FORMATS[request.type].answer.type === "batches";
-      return isCursor ? inTurns(answer as Batches<unknown>, takeTurn) : answer;
+      return isCursor ? withTurnOwner(answer as Batches<unknown>, takeTurn) : answer;
     };
     const passTo =
       (executor: Executor): Executor["execute"] =>

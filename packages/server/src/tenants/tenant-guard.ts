@@ -29,7 +29,7 @@ import { type TenantRecord } from "../accounts/tenant-rows.ts";
 import { GrowthQuota, mayGrowMuch, quotaExceeded } from "./growth-quota.ts";
 import { type Meter } from "./meters.ts";
 import { type StorageSurvey } from "./storage-survey.ts";
-import { type TurnSharing, inTurns } from "./turn-sharing.ts";
+import { type TurnSharing, withTurnOwner } from "./turn-sharing.ts";
 
 /** Rule 4: a tenth. */
 const TRANSACTIONS_MAX = 1000;
@@ -101,7 +101,7 @@ export class TenantGuard implements DatabaseExecutor {
       isShort ? context : { ...context, onResume: this.#takeTurn },
     );
     if (format.type === "batches")
-      return inTurns(new OpenBatches(answer as Batches<unknown>), this.#takeTurn);
+      return withTurnOwner(new OpenBatches(answer as Batches<unknown>), this.#takeTurn);
     if (isWrite && answer instanceof Promise) answer.then(this.#noteWrite, this.#noteWrite);
     return answer;
   }

@@ -36,11 +36,11 @@ export class TurnSharing {
 }
 
 /** The same results. Each step first calls `takeTurn`, which names the owner of its work. */
-export function inTurns<T>(
+export function withTurnOwner<T>(
   batches: Batches<T> | Promise<Batches<T>>,
   takeTurn: () => void,
 ): Batches<T> | Promise<Batches<T>> {
-  if (batches instanceof Promise) return batches.then((opened) => inTurns(opened, takeTurn));
+  if (batches instanceof Promise) return batches.then((opened) => withTurnOwner(opened, takeTurn));
   return {
     get isRepeatable() {
       return batches.isRepeatable === true;
