@@ -61,6 +61,7 @@ export class AccessWorld {
   users!: Users;
   readonly #options: AccessOptions;
   readonly #names: readonly string[];
+  readonly servers = new Map<string, Server>();
   readonly #nodes = new Map<string, ReplicatedNode>();
 
   constructor(simulation: Simulation, options: AccessOptions) {
@@ -214,7 +215,8 @@ export class AccessWorld {
       ...(requestsMax && { requestsMax }),
       ...(connectionsMax && { connectionsMax }),
     };
-    await Server.start(environment, { ...parts, tls, host: name, insecure: true, limits });
+    const served = { ...parts, tls, host: name, insecure: true, limits };
+    this.servers.set(name, await Server.start(environment, served));
     this.#nodes.set(name, node);
   }
 }

@@ -63,6 +63,9 @@ test("an evicted tenant is kept out for five seconds, and told why", () => {
       code: "RATE_LIMITED",
       message: expect.stringContaining("was about to run out of memory"),
     });
+    expect(world.servers.get("n1")!.metrics()).toMatch(
+      /^kvs_rate_limited_total\S*tenant\S* [1-9]/m,
+    );
     expect(await codeOf(connectAs("next"))).toBe("ok");
     await world.sleep(4000);
     expect(await codeOf(connectAs("loud"))).toBe("ok");

@@ -16,6 +16,7 @@ import { type Principal, protocolError } from "@kvs/protocol";
 import { type Counter, type Metrics } from "../base/metrics.ts";
 import { type OperationRegistry } from "../operations/operation-registry.ts";
 import { type Holding, type Owners } from "./owners.ts";
+import { type Refusals } from "./refusals.ts";
 
 /** Rule 1, as a part of the memory of requests. */
 const HELD_PART_MIN = 1 / 8;
@@ -55,7 +56,7 @@ export class Eviction {
   }
 
   /** Rule 2. @throws {KvsError} `RATE_LIMITED`, after which clients wait by themselves, if a new caller's owner is kept out. */
-  requireAdmitted(principal: Principal): void {
+  requireAdmitted(principal: Principal, refusals: Refusals): void {
     const { environment, owners } = this.#deps;
     if (this.#last === undefined) return;
     const { owner, atMs } = this.#last;
@@ -63,7 +64,8 @@ export class Eviction {
     if (retryAfterMs <= 0 || owners.labelOf(principal) !== owner) return;
     const message = `${causeFor(owner)}; it may connect again in ${retryAfterMs} ms`;
     const scope = owners.isOfTenant(principal) ? "tenant" : "caller";
-    const details = { retryAfterMs, scope, limit: "connections", max: 0 };
+    const details = { retryAfterMs, scope, limit: "connections", max: 0 } as const;
+    refusals.count(details);
     throw protocolError("RATE_LIMITED", message, { details });
   }
 

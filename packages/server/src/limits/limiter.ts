@@ -106,7 +106,7 @@ export class Limiter extends ManyFields {
   enter(caller: Caller, repeatsInOrder: boolean): Throttle | undefined {
     const { principal } = caller;
     if (principal.type === "node" || principal.method === "join") return undefined;
-    this.#eviction?.requireAdmitted(principal);
+    this.#eviction?.requireAdmitted(principal, this.#refusals);
     const shares: Share[] = [];
     if (this.#ofAddress !== undefined) {
       const usage = this.#hold(this.#addresses, countedAddress(principal.address), caller);

@@ -40,9 +40,13 @@ export class Refusals {
     );
   }
 
+  count({ scope, limit }: Pick<Excess, "scope" | "limit">): void {
+    this.#counters.get(`${scope} ${limit}`)!.add();
+  }
+
   /** Counts a refusal and returns its `RATE_LIMITED`. */
   refuse(excess: Excess, advice?: string): KvsError {
-    this.#counters.get(`${excess.scope} ${excess.limit}`)!.add();
+    this.count(excess);
     if (advice !== undefined) return rateLimited(excess, advice);
     if (this.#last === undefined || !isSame(this.#last.excess, excess)) {
       this.#last = { excess, error: rateLimited(excess, "nothing happened, try again") };
