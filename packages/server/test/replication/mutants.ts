@@ -102,7 +102,7 @@ export const mutants = [
   {
     id: "server.give-up-proposals",
     breaks: "a write that is not committed for long loses its locks, although its node still leads",
-    file: "packages/server/src/nodes/replicated-node.ts",
+    file: "packages/server/src/nodes/open-parts.ts",
     find: "proposalTimeoutTicks: Infinity,",
     replace: "",
     tests: {
