@@ -222,12 +222,15 @@ export class AutocommitWrite
     const site = lockKeys.length > 1 ? once(callSite) : callSite;
     let waits: Promise<void>[] | undefined;
     const timeoutMs = LOCK_TIMEOUT_MS_DEFAULT;
-    if (lockKeySet !== undefined && locks.takesSet(lockKeySet.size)) {
-      const request = { owner: this, timeoutMs, retriesOnTimeout: true, site };
+    if (
+      lockKeySet !== undefined &&
+      (locks.takesSet(lockKeySet.size) || locks.areManyTaken(lockKeys))
+    ) {
+      const request = { owner: this, timeoutMs, retriesOnTimeout: true, site, isAtOnce: true };
       return [locks.acquireSet(request, lockKeySet, () => this.onAsked?.())];
     }
     for (const key of lockKeys) {
-      const request = { owner: this, key, timeoutMs, retriesOnTimeout: true, site };
+      const request = { owner: this, key, timeoutMs, retriesOnTimeout: true, site, isAtOnce: true };
       const waiting = locks.acquire(request);
       if (waiting !== undefined) (waits ??= []).push(waiting);
     }

@@ -25,6 +25,9 @@ const SITES_PER_KEY_MAX = 8;
 /** A new set needs so many keys for each that is there: every set costs a look-up for each key that others lock. */
 const KEYS_PER_OTHER_SET = 1024;
 
+/** A long write that would wait for more keys than this gets a set, however many sets there are. */
+const TAKEN_KEYS_MAX = 256;
+
 /** Who holds and waits for locks: one transaction. */
 export interface LockOwner extends LockParty {
   /** When it began, as a number that grows: of a circle the one with the largest is rolled back. */
@@ -69,6 +72,8 @@ export interface LockRequest {
    * or a process that stood still are no reason to abort a write, which would then be repeated behind later ones.
    */
   readonly retriesOnTimeout?: boolean;
+  /** Whether the owner, holding nothing before, asks for this key and all its others in one turn or as one set: rule 7. */
+  readonly isAtOnce?: boolean;
   /** Tells where in the user's code the key is asked for; called only if it has to wait. */
   readonly site?: (() => CallSite) | undefined;
 }
@@ -109,6 +114,8 @@ interface LockSet {
  *    lock go earlier, that one has it back.
  * 6. Before anybody asks for a key, each earlier set that has the key asks for it, once. A set therefore has its
  *    place at all of its keys from the start, and entries only where it meets others.
+ * 7. Of the owners that ask for all their keys at once, each waits only for earlier ones. A circle therefore needs a wait
+ *    of another kind. Searching regardless would make a queue of n writes of the same keys cost n² steps.
  *
  * A transaction keeps its locks until its commit is durable, so transactions on one key commit one after another. Releasing
  * locks earlier would let them share a sync, but open transactions could then read values that a crash takes back.
@@ -131,6 +138,8 @@ export class LockTable {
   readonly #guards = new LockGuards();
   /** Each wait takes 1 of it. */
   readonly #places: MemoryBudget;
+  /** The waits whose requests are not `isAtOnce`. */
+  readonly #stepwiseWaits = new FreshMap<Wait, true>();
   #deadlockCount = 0;
 
   constructor(options: LockTableOptions) {
@@ -185,16 +194,28 @@ export class LockTable {
     const hasSets = this.#sets.length > 0 || this.takesSet(request.owner.heldKeys?.length ?? 0);
     const waiting = hasSets ? this.#askAmongSets(request) : this.#ask(request);
     if (this.#newWaits.length === 0) return waiting;
+    // Without sets, an owner that asks at once is the last in all its queues, so nobody waits for it.
+    this.#checkNewWaits(request.isAtOnce === true && !hasSets);
+    return waiting;
+  }
+
+  #checkNewWaits(isLast: boolean): void {
     for (const wait of this.#newWaits.splice(0)) {
       if (this.#searched?.start !== wait.owner) this.#searched = undefined;
+      if (isLast || this.#stepwiseWaits.size === 0) continue; // rule 7
       if (this.#mayBeWaitedFor(wait.owner)) this.#breakCycles(wait);
     }
-    return waiting;
   }
 
   /** Whether so many keys are better locked as a set. */
   takesSet(count: number): boolean {
     return count > SEPARATE_LOCKS_MAX && count > KEYS_PER_OTHER_SET * this.#sets.length;
+  }
+
+  /** Whether so many of these keys are taken that a set, which waits for one at a time, is cheaper than a wait for each. */
+  areManyTaken(keys: readonly string[]): boolean {
+    let count = 0;
+    return keys.some((key) => !this.isFree(key) && ++count > TAKEN_KEYS_MAX);
   }
 
   /**
@@ -458,6 +479,7 @@ export class LockTable {
       const wait: Wait = { owner, lock, site: site?.(), resolve, reject, sinceMs, onKill, timer };
       kill?.addEventListener("abort", onKill);
       lock.queue.push(wait);
+      if (request.isAtOnce !== true) this.#stepwiseWaits.set(wait, true);
       const waits = this.#waits.get(owner);
       if (waits === undefined) this.#waits.set(owner, new Set([wait]));
       else waits.add(wait);
@@ -639,6 +661,7 @@ export class LockTable {
     queue.splice(queue.indexOf(wait), 1);
     const waits = this.#waits.get(wait.owner)!;
     waits.delete(wait);
+    this.#stepwiseWaits.delete(wait);
     this.#searched = undefined;
     if (waits.size === 0) this.#waits.delete(wait.owner);
     this.#places.give(1, wait.owner.shareOwner);

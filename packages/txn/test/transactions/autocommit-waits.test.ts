@@ -1,5 +1,6 @@
 import { type Clock, sleep } from "@kvs/env";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { WaitSearch } from "../../src/transactions/wait-graph.ts";
 import { type Transaction, Transactions } from "../../src/index.ts";
 import { bytes, codeIs, newStorage, put, withStore } from "../fixture.ts";
 
@@ -116,4 +117,37 @@ test("the writes and transactions of an owner have only its share of the waits f
 
     await Promise.all([loud, quiet]);
     expect(transactions.stats().waits).toBe(0);
+  }));
+
+test("writes that queue for the same keys are not searched for deadlocks", () =>
+  withStore(newStorage(), async (store, environment) => {
+    const transactions = new Transactions(environment, { source: store, log: store.commitLog });
+    const keys = [{ key: bytes("a") }, { key: bytes("b") }];
+    using search = vi.spyOn(WaitSearch.prototype, "findCycle");
+
+    await Promise.all(
+      Array.from({ length: 20 }, () => transactions.write(keys, () => [put("a", "1")])),
+    );
+
+    expect(search.mock.calls.length).toBe(0);
+  }));
+
+test("long writes of the same keys need few waits, and keep their order", () =>
+  withStore(newStorage(), async (store, environment) => {
+    const options = { source: store, log: store.commitLog, lockWaitsMax: 100 };
+    const transactions = new Transactions(environment, options);
+    const keys = Array.from({ length: 4100 }, (_, at) => ({ key: bytes(`k${at}`) }));
+    const callers = [0, 1, 2, 3, 4, 5, 6, 7];
+    const order: number[] = [];
+
+    await Promise.all(
+      callers.map((caller) =>
+        transactions.write(caller % 2 === 0 ? keys : keys.toReversed(), () => {
+          order.push(caller);
+          return [put("k0", "1")];
+        }),
+      ),
+    );
+
+    expect(order).toEqual(callers);
   }));
