@@ -82,6 +82,22 @@ describe.each(["embedded", "cluster"] as const)("%s", (form) => {
       expect([isDeleted, await things.count()]).toEqual([true, 4999]);
     }));
 
+  test("a list keeps its place if it names an id that is too long for any document", () =>
+    withDatabase(async (db) => {
+      const things = db.collection<object, unknown>("things");
+      await things.insert({ _id: "a" });
+
+      const [, isDeleted] = await Promise.all([
+        things.bulkWrite([
+          { deleteOne: { filter: { _id: "x".repeat(5000) } } },
+          { insertOne: { document: { _id: "b" } } },
+        ]),
+        things.delete("b"),
+      ]);
+
+      expect(isDeleted).toBe(true);
+    }));
+
   test("a list that waits for a transaction keeps its place at its other ids", () =>
     withDatabase(async (db, world) => {
       const things = db.collection<object, unknown>("things");
@@ -105,6 +121,26 @@ describe.each(["embedded", "cluster"] as const)("%s", (form) => {
       ]);
     }));
 });
+
+test("lists take effect once and in order across a failover", () =>
+  withReplicas({ knobs: { buggify: false } }, async (world) => {
+    const leader = await world.leader();
+    await using db = await world.connect({ timeoutMs: 60_000 });
+    const things = db.collection<object, unknown>("things");
+    await things.insertMany([{ _id: "a" }, { _id: "b" }]);
+    const steps = Array.from({ length: 20 }, (_, step) => step);
+
+    const calls = steps.map((step) =>
+      things.bulkWrite(
+        ["a", "b"].map((_id) => ({ updateOne: { filter: { _id }, update: push(step) } })),
+      ),
+    );
+    await calls[3];
+    world.kill(leader);
+    await Promise.all(calls);
+
+    expect(await documentsOf(db, "things")).toEqual(["a", "b"].map((_id) => ({ _id, steps })));
+  }));
 
 function drawCall(random: Random, step: number): Call {
   const id = (): { _id: unknown } => ({ _id: pick(random, IDS) });

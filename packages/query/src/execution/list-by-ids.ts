@@ -87,7 +87,7 @@ export class ListByIds {
         const id = await this.#idOf(given);
         const key = id === undefined ? undefined : rowKeyOfId(this.#collection.space, id);
         if (key !== undefined) keys.push(key);
-        else if (given.type !== "insert") return undefined;
+        else if (id === undefined && given.type !== "insert") return undefined;
       } catch (error) {
         ignoreFailure(error); // the operation writes nothing, and the draft reports why
       }
