@@ -43,3 +43,4 @@ export { type CorruptionReason, type PagerErrorCode } from "./pager-error.ts";
 export { type PageFileReport, type PageProblem, type VerifyOptions, verifyPages } from "./check.ts";
 export { type Run } from "./deprecated.ts";
 export { inspectPage, printPage } from "./inspect.ts";
+export { type WalkControl, type WalkedPages } from "./page-walk.ts";

@@ -42,6 +42,7 @@ export class PageFile {
   readonly #headerKeyIds: number[];
   /** Whether the newest header on disk is known to be durable, so that the other may go. */
   #isHeaderDurable = false;
+  #unsettledHeader: PageId | undefined;
   #growing: Promise<void> = Promise.resolve();
   #growthCount = 0;
   /** Whether a `FileExtension` writes behind the end. */
@@ -56,6 +57,7 @@ export class PageFile {
     this.#length = pageCount;
     this.#header = headers.newest;
     this.#headerKeyIds = headers.keyIds;
+    this.#unsettledHeader = headers.broken;
   }
 
   /**
@@ -100,6 +102,14 @@ export class PageFile {
   /** Which key each of the two copies of the header is under; 0 for none. */
   get headerKeyIds(): readonly number[] {
     return this.#headerKeyIds;
+  }
+
+  /**
+   * The copy of the header that may be torn without any fault of the disk: its write is under way or has failed, or it was
+   * broken when the file was opened, as a crash may leave it. The next write of the header replaces this copy.
+   */
+  get unsettledHeader(): PageId | undefined {
+    return this.#unsettledHeader;
   }
 
   /** The header as read, or as written last. */
@@ -199,6 +209,7 @@ export class PageFile {
       // about to be overwritten would then be the only one.
       if (!this.#isHeaderDurable) await this.file.datasync();
       this.#isHeaderDurable = true;
+      this.#unsettledHeader = headerPageOf(sequence);
       await writeFullyAt(this.file, page, headerPageOf(sequence) * PAGE_BYTES);
       await this.file.datasync();
     } catch (error) {
@@ -206,6 +217,7 @@ export class PageFile {
       throw error instanceof KvsError ? writeFailed(this.#path, error) : error;
     }
     this.#header = header;
+    this.#unsettledHeader = undefined;
     this.#headerKeyIds[headerPageOf(sequence)] = sealedKeyOf(page);
   }
 
@@ -330,6 +342,8 @@ interface Headers {
   /** The page that it was read from. */
   readonly page: Uint8Array;
   readonly keyIds: number[];
+  /** The other copy, if it is not intact. */
+  readonly broken: PageId | undefined;
 }
 
 async function readHeaderCopies({ hooks }: Environment, file: File): Promise<Headers> {
@@ -337,17 +351,21 @@ async function readHeaderCopies({ hooks }: Environment, file: File): Promise<Hea
   let newest: PageFileHeader | undefined;
   let newestPage: Uint8Array | undefined;
   const keyIds: number[] = [];
+  let broken: PageId | undefined;
   for (let copy = 0; copy < HEADER_COPIES; copy++) {
     const page = new Uint8Array(PAGE_BYTES);
     const header = await readHeaderCopy(file, page, copy as PageId, knownFormat);
     keyIds.push(header === undefined ? 0 : sealedKeyOf(page));
-    if (header === undefined) continue;
+    if (header === undefined) {
+      broken = copy as PageId;
+      continue;
+    }
     if (newest !== undefined && newest.sequence > header.sequence) continue;
     newest = header;
     newestPage = page;
   }
   if (newest === undefined || newestPage === undefined) throw noHeader(file.path);
-  return { newest, page: newestPage, keyIds };
+  return { newest, page: newestPage, keyIds, broken };
 }
 
 /** A copy that cannot be read is as good as a damaged one: the other may be intact. */

@@ -1,4 +1,5 @@
 import { type Environment, FreshMap, KvsError, TurnBudget, readFullyAt } from "@kvs/env";
+import { HEADER_COPIES } from "./file-header.ts";
 import { type FrameCache } from "./frame-cache.ts";
 import { type PageFile } from "./page-file.ts";
 import { PAGE_BYTES } from "./page-header.ts";
@@ -148,6 +149,20 @@ export class PageLoader {
   supersede(id: PageId): void {
     this.#loading.delete(id);
     this.quarantine.lift(id);
+  }
+
+  /** Whether bytes from the disk would be accepted as this page, or as this copy of the header. It may change them. */
+  accepts(id: PageId, page: Uint8Array): boolean {
+    const { fileId, sealer } = this.#deps;
+    try {
+      if (id >= HEADER_COPIES) this.#verify(id, page);
+      else if (findPageFault(page, { id, fileId }) === undefined) sealer.requireAuthentic(page, id);
+      else return false;
+      return true;
+    } catch (error) {
+      if (error instanceof KvsError) return false;
+      throw error;
+    }
   }
 
   /** Waits until no read is under way. */

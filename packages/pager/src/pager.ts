@@ -13,6 +13,7 @@ import { readPageLsn } from "./page-seal.ts";
 import { PageSealer } from "./page-sealer.ts";
 import { ABSENT } from "./page-table.ts";
 import { PageView } from "./page-view.ts";
+import { type WalkControl, type WalkedPages, walkPages } from "./page-walk.ts";
 import { type OldKeyPages, findOldKeyPages } from "./old-keys.ts";
 import { closed, corruptPage } from "./pager-error.ts";
 import { type PagerOptions, type PagerStats } from "./pager-options.ts";
@@ -374,6 +375,19 @@ export class Pager {
   pagesUnderOldKeys(from: PageId, countMax: number): Promise<OldKeyPages> {
     const deps = { ...this.#deps, space: this.space };
     return findOldKeyPages(deps, from, countMax);
+  }
+
+  /**
+   * Reads up to `countMax` pages from the file, whether or not the cache has them, and names those in use that a load would
+   * refuse. Pages 0 and 1 are the copies of the header. It changes nothing: a damaged page that is cached goes on serving.
+   *
+   * @throws {KvsError} `PAGER_CLOSED`, `PAGER_WRITE_FAILED`; of the disk, but `DISK_IO`: such a page is damaged.
+   */
+  scrub(from: PageId, countMax: number, control: WalkControl): Promise<WalkedPages> {
+    assert(countMax >= 1, "a stretch has a page at least");
+    const isSound = (id: PageId, bytes: Uint8Array): boolean => this.#loader.accepts(id, bytes);
+    const deps = { ...this.#deps, space: this.space };
+    return walkPages(deps, { from, to: from + countMax, isSound, control });
   }
 
   /**

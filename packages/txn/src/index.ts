@@ -128,9 +128,19 @@ export {
   type TwoPhaseCommitDependencies,
 } from "./transactions/two-phase-commit.ts";
 export { type LoadResult } from "./tree-loader.ts";
-export { type TxnErrorCode } from "./txn-error.ts";
+export { type TxnErrorCode, isStoreDamage } from "./txn-error.ts";
 export { IdleLog, type LogUse, RECLAIM_LOOK_MS } from "./space-reclaimer.ts";
 export { preferredSegmentBytes, smallestSegmentBytes } from "./space-reservation.ts";
 export { SEGMENT_BYTES_DEFAULT } from "@kvs/wal";
 export { type ReaderMemory } from "./value-memory.ts";
 export type { DraftedWrite } from "./transactions/drafted-write.ts";
+export { PAGE_BYTES, type WalkedPages } from "@kvs/pager";
+export {
+  type DigestComparison,
+  type DigestOptions,
+  type DigestPart,
+  type RowDigest,
+  type RowPosition,
+  compareDigests,
+  digestRows,
+} from "./row-digest.ts";

@@ -541,6 +541,11 @@ export class RowBytes {
   valueFrom = 0;
   valueTo = 0;
 
+  /** The bytes of the key and the value together. */
+  get length(): number {
+    return this.keyTo - this.keyFrom + this.valueTo - this.valueFrom;
+  }
+
   /** Points at two whole arrays. */
   set(key: Uint8Array, value: Uint8Array): this {
     this.key = key;

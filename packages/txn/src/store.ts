@@ -1,7 +1,7 @@
 import { ByteSlabs, ByteWriter } from "@kvs/codec";
 import { type DrawnKey, type MapEntry } from "@kvs/btree";
-import { CopyOnWriteDisk, type Environment, type Random } from "@kvs/env";
-import { PAGE_BYTES, type Pager } from "@kvs/pager";
+import { CopyOnWriteDisk, type Environment, type Random, TurnBudget, isKvsError } from "@kvs/env";
+import { PAGE_BYTES, type Pager, type WalkedPages, toPageId } from "@kvs/pager";
 import { type Wal } from "@kvs/wal";
 import { storePaths } from "./store-files.ts";
 import { BatchMemory, MAIN_TREE, type Mutation, checkBatch } from "./batch-format.ts";
@@ -457,6 +457,33 @@ export class Store implements CommitPipe, AsyncDisposable {
     this.#requireOpen();
     const { pager, forest } = this.#deps.engine;
     return this.#deps.queue.exclusive(() => checkStore(pager, forest));
+  }
+
+  /**
+   * Reads up to `countMax` pages of the page file, past the cache, and names the damaged ones. Begin at page 0, and go on at
+   * `next`. Writers wait only while a page that has failed is read again.
+   *
+   * @throws {KvsError} `TXN_CLOSED`, `TXN_POISONED`; errors of the disk, except `DISK_IO`, which counts as damage.
+   */
+  async scrub(fromPage: number, countMax: number): Promise<WalkedPages> {
+    this.#requireOpen();
+    const { environment, engine, queue } = this.#deps;
+    const whileUnchanged = (body: () => Promise<void>): Promise<void> =>
+      queue.exclusive(() => {
+        engine.guard.requireSound();
+        engine.mini.startAttempt(); // pages that a failed attempt has picked were never written
+        return body();
+      });
+    const pause = (): Promise<void> | undefined => {
+      this.#requireOpen();
+      return TurnBudget.of(environment.clock).wait();
+    };
+    try {
+      return await engine.pager.scrub(toPageId(fromPage), countMax, { whileUnchanged, pause });
+    } catch (error) {
+      if (isKvsError(error)) this.#requireOpen();
+      throw error;
+    }
   }
 
   /**

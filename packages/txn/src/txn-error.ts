@@ -115,3 +115,18 @@ export function withoutEffect(error: unknown): unknown {
     cause: error,
   });
 }
+
+/** Whether a read has failed because the store's file is damaged or unreadable in that place. */
+export function isStoreDamage(error: unknown): boolean {
+  return error instanceof KvsError && DAMAGE_CODES.has(error.code);
+}
+
+const DAMAGE_CODES: ReadonlySet<string> = new Set([
+  "PAGER_CORRUPT_PAGE",
+  "PAGER_NOT_AUTHENTIC",
+  "PAGER_KEY_UNKNOWN",
+  "PAGER_LOST_WRITE",
+  "BTREE_DAMAGED_PAGE",
+  "BTREE_DAMAGED_VALUE",
+  "DISK_IO",
+]);
