@@ -19,6 +19,14 @@ export { type KvsErrorCode } from "./error-code.ts";
 export { isKvsError } from "./is-kvs-error.ts";
 export type {
   CompactionResult,
+  IndexFinding,
+  RowDifference,
+  RowPlace,
+  VerifiedCopy,
+  VerifyProgress,
+  VerifyReport,
+  VerifyStatus,
+  VerifyOptions,
   TakenBackup,
   BulkOperation,
   BulkOptions,

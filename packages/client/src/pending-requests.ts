@@ -77,7 +77,9 @@ export class PendingRequests {
     let sinceMs: number | undefined;
     for (const request of this.#requests.values()) {
       if (request.channel !== channel) continue;
-      const dueMs = request.sentMs + (request.kind.code === RequestCode.LIVE ? this.pollMs : 0);
+      const { code } = request.kind;
+      const isPoll = code === RequestCode.LIVE || code === RequestCode.VERIFY;
+      const dueMs = request.sentMs + (isPoll ? this.pollMs : 0);
       if (sinceMs === undefined || dueMs < sinceMs) sinceMs = dueMs;
     }
     return sinceMs;

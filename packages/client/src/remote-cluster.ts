@@ -12,14 +12,18 @@ import {
   REQUEST_FORMATS,
   type StandbyStatus,
   type TakenBackup,
+  type VerifyOptions,
+  type VerifyReport,
+  type VerifyStatus,
   badArgument,
   checkInteger,
   checkNodeName,
+  runVerification,
   takeFullBackup,
 } from "@kvs/protocol";
 import { type Dispatcher } from "./dispatcher.ts";
 import { ask } from "./request.ts";
-import { send } from "./send-request.ts";
+import { RemoteExecutor } from "./remote-executor.ts";
 
 /** The default lifetime of a join token. */
 const TOKEN_MS = 3_600_000;
@@ -90,6 +94,14 @@ export interface Cluster {
    *   `NOT_LEADER` or `CONNECTION_LOST` if the leader changes meanwhile; `PROTOCOL_UNKNOWN_CODE` from an older server.
    */
   takeBackup(): Promise<TakenBackup>;
+  /** The verification that is running and the one that ended last. It starts none: `db.verify` does. */
+  verifyStatus(): Promise<VerifyStatus>;
+  /**
+   * Replaces the data of a node by those of a node that agrees with the majority, and then verifies all copies.
+   *
+   * @throws {KvsError} as `db.verify`; `BAD_OPTION`.
+   */
+  repair(name: string, options?: VerifyOptions): Promise<VerifyReport>;
   /** Whether the connected node belongs to a primary or a standby, and how far it is. */
   standbyStatus(): Promise<StandbyStatus>;
   /**
@@ -121,7 +133,7 @@ export class RemoteCluster implements Cluster {
 
   constructor(path: Dispatcher) {
     this.#path = path;
-    this.#calls = new CallerStackExecutor({ execute: (request) => send(path, request) });
+    this.#calls = new CallerStackExecutor(new RemoteExecutor(path));
   }
 
   async getClusterStatus(): Promise<ClusterStatus> {
@@ -173,6 +185,15 @@ export class RemoteCluster implements Cluster {
 
   takeBackup(): Promise<TakenBackup> {
     return takeFullBackup(this.#calls, {});
+  }
+
+  async verifyStatus(): Promise<VerifyStatus> {
+    return this.#calls.execute({ type: "verifyStatus" }, {});
+  }
+
+  async repair(name: string, options?: VerifyOptions): Promise<VerifyReport> {
+    checkNodeName(name);
+    return runVerification(this.#calls, options, name);
   }
 
   async standbyStatus(): Promise<StandbyStatus> {

@@ -24,6 +24,7 @@ import { send } from "./send-request.ts";
 const BEGIN = requestKind(RequestCode.BEGIN)!;
 /** How older releases refuse LIVE: as an unknown code, or within RELAXED as a bad request. */
 const UNKNOWN_LIVE = /^PROTOCOL_.* request with code 96\b/;
+const VERIFYING: ReadonlySet<string> = new Set(["verify", "verifyStatus", "repairNode"]);
 
 /** Answers requests by asking a server, or a cluster. */
 export class RemoteExecutor implements DatabaseExecutor {
@@ -42,7 +43,22 @@ export class RemoteExecutor implements DatabaseExecutor {
     const path = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
     if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);
     if (request.type === "live") return this.#poll(path, request) as Promise<AnswerTo<R>>;
+    if (scope === "cluster" && VERIFYING.has(request.type)) return this.#verify(request);
     return send(pathWithin(path, span), request);
+  }
+
+  async #verify<R extends DataRequest>(request: R): Promise<AnswerTo<R>> {
+    const dispatcher = this.#dispatcher;
+    const wait = request.type === "verify" && {
+      waitMs: Math.min(request.waitMs, dispatcher.pollMs),
+    };
+    try {
+      return await send<R>(dispatcher, { ...request, ...wait });
+    } catch (error) {
+      if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE")) throw error;
+      const message = "the server is too old to verify or repair its data; upgrade it";
+      throw protocolError("PROTOCOL_UNKNOWN_CODE", message, { cause: error });
+    }
   }
 
   /** A reader that has a result keeps it while no node answers: after a pause, it hears of no difference and asks again. */

@@ -574,3 +574,13 @@ export {
 } from "./requests/live-requests.ts";
 export { TAIL_WAIT_MS } from "./requests/query-requests.ts";
 export type { IndexUsage } from "./requests/operation-requests.ts";
+export type {
+  IndexFinding,
+  RowDifference,
+  RowPlace,
+  VerifiedCopy,
+  VerifyProgress,
+  VerifyReport,
+  VerifyStatus,
+} from "./data/verification.ts";
+export { type VerifyOptions, runVerification } from "./api/run-verification.ts";

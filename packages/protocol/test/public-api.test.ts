@@ -193,6 +193,7 @@ test("the package exports these names", () => {
       "retryAfterMsOf",
       "returnNotice",
       "runTransaction",
+      "runVerification",
       "saltPassword",
       "scramKeys",
       "scramNonce",

@@ -35,7 +35,14 @@ export {
   type ProjectionTree,
   parseProjection,
 } from "./language/projection/parse-projection.ts";
-export { checkIndexes } from "./engine/check-indexes.ts";
+export {
+  type CheckedIndexes,
+  type IndexCheckOptions,
+  checkIndexes,
+  checkSomeIndexes,
+  indexAdvice,
+} from "./engine/check-indexes.ts";
+export { type StoreMoment, describePosition } from "./engine/describe-position.ts";
 export { type IndexErrorCode } from "./indexes/index-error.ts";
 export { type QueryErrorCode } from "./language/query-error.ts";
 export {

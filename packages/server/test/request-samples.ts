@@ -191,6 +191,23 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
   health: { "": [{}] },
   history: { "": [{ after: undefined }] },
   backups: { "": [{}] },
+  verify: {
+    "": [
+      { runId: undefined, waitMs: 0 },
+      { isPoll: false, report: { id: "r" } },
+    ],
+    poll: [
+      { runId: "r", waitMs: 0 },
+      { isPoll: true, report: { id: "r" } },
+    ],
+    verdict: [
+      { runId: "r", waitMs: 0 },
+      { isPoll: true, report: { id: "r", verdict: "ok" } },
+    ],
+  },
+  verifyStatus: { "": [{}] },
+  repairNode: { "": [{ name: "n2" }] },
+  verifyReport: { "": [{ node: undefined, message: Uint8Array.of(1) }] },
   takeBackup: { "": [{}] },
   auditRecords: {
     "": [

@@ -289,3 +289,24 @@ test("a feed and a long result go on when the owner closes, and a visitor never 
   await machine.until(joined.close());
   await expect(machine.until(visitor.kv.get("key"))).rejects.toMatchObject({ code: "DISK_LOCKED" });
 });
+
+test("every process can verify the folder, and the next owner begins a run again that died with the owner", async () => {
+  const machine = new Machine();
+  const [owner, joined] = [await machine.open(machine.a), await machine.open(machine.b)];
+  const sound = { verdict: "ok", copies: [{ kind: "folder", state: "agrees" }] };
+  for (const each of [owner, joined])
+    expect(await machine.until(each.verify())).toMatchObject(sound);
+
+  const started = Promise.withResolvers<{ readonly id: string }>();
+  const verifying = joined.verify({ onProgress: started.resolve });
+  const { id } = await machine.until(
+    started.promise.finally(() => machine.simulation.network.cut("a", "b")),
+  );
+  machine.a.kill();
+  machine.simulation.network.resetConnections("a", "b");
+  machine.simulation.network.heal();
+
+  const report = await machine.until(verifying);
+  expect(report).toMatchObject(sound);
+  expect(report.id).not.toBe(id);
+});

@@ -45,6 +45,8 @@ import {
   type BeginOptions,
 } from "../data/transaction-options.ts";
 import { ExecutorTransaction, type Transaction } from "./transaction.ts";
+import { type VerifyOptions, runVerification } from "./run-verification.ts";
+import type { VerifyReport } from "../data/verification.ts";
 import type { Users } from "./users.ts";
 import { checkFlag } from "./write-options.ts";
 import type { DatabaseStats } from "../data/database-stats.ts";
@@ -146,6 +148,17 @@ export interface Database extends AsyncDisposable, HasCollections {
    *   the disk. What was done until then stays, and the call can be repeated.
    */
   compact(): Promise<CompactionResult>;
+  /**
+   * Reads every page and row of the store, and checks all indexes against their documents, while readers and writers go on. In
+   * a cluster it also compares the copies. Damage is reported, not thrown.
+   *
+   * ```ts
+   * const { verdict, advice } = await db.verify();
+   * ```
+   *
+   * @throws {KvsError} `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call; `TXN_CLOSED`; the signal's reason.
+   */
+  verify(options?: VerifyOptions): Promise<VerifyReport>;
   stats(): Promise<DatabaseStats>;
   /** Copies of the store that holds this database, including its other databases. */
   backup(): Backups;
@@ -306,6 +319,10 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   compact(): Promise<CompactionResult> {
     return compactStore(this.executor, PLAIN);
+  }
+
+  verify(options?: VerifyOptions): Promise<VerifyReport> {
+    return runVerification(this.#calls, options);
   }
 
   async stats(): Promise<DatabaseStats> {

@@ -2,6 +2,7 @@
  * The requests with which a follower pulls the commits of another node. Their answers are messages with checksums, which
  * `@kvs/server` writes and reads (docs/formats/wire.md).
  */
+import type { AnswerFormat } from "./answer-formats.ts";
 import type { CompressibleRange } from "@kvs/env";
 import type { Batches } from "../executors/executor.ts";
 import type { FrameReader } from "../wire/frame-reader.ts";
@@ -43,6 +44,14 @@ export interface FollowAnswers {
   readonly followHead: Uint8Array;
   readonly follow: Batches<FeedMessage>;
 }
+
+/** A message between nodes, which only the server decodes. */
+export const OPAQUE_ANSWER: AnswerFormat<Uint8Array> = {
+  type: "value",
+  fields: 1,
+  write: (frame, message) => frame.bytes(message),
+  read: (reader) => reader.bytes(),
+};
 
 export const FOLLOW_ROWS: RequestRows<{ follow: 100; followHead: 101 }> = {
   follow: {
@@ -92,21 +101,16 @@ export const FOLLOW_ROWS: RequestRows<{ follow: 100; followHead: 101 }> = {
       isConfirmed: reader.bool(),
       isWatched: reader.bool(),
     }),
-    answer: {
-      type: "value",
-      fields: 1,
-      write: (frame, head) => frame.bytes(head),
-      read: (reader) => reader.bytes(),
-    },
+    answer: OPAQUE_ANSWER,
   },
 };
 
-function writeClaim(frame: FrameWriter, node: NodeClaim | undefined): void {
+export function writeClaim(frame: FrameWriter, node: NodeClaim | undefined): void {
   writeTextIfAny(frame, node?.name);
   frame.text(node?.secret ?? "");
 }
 
-function readClaim(reader: FrameReader): NodeClaim | undefined {
+export function readClaim(reader: FrameReader): NodeClaim | undefined {
   const [name, secret] = [reader.textIfAny(), reader.text()];
   return name === undefined ? undefined : { name, secret };
 }

@@ -51,6 +51,7 @@ import { STANDBY_ROWS, type StandbyAnswers, type StandbyRequest } from "./standb
 import { STORE_ROWS, type StoreAnswers, type StoreRequest } from "./store-requests.ts";
 import { MOVE_ROWS, type MoveAnswers, type MoveRequest } from "./move-requests.ts";
 import { TENANT_ROWS, type TenantAnswers, type TenantRequest } from "./tenant-requests.ts";
+import { VERIFY_ROWS, type VerifyAnswers, type VerifyRequest } from "./verify-requests.ts";
 import { type Target, completeTarget } from "./targets.ts";
 import {
   TRANSACTION_ROWS,
@@ -86,6 +87,7 @@ export type DataRequest =
   | AuditRequest
   | TenantRequest
   | MoveRequest
+  | VerifyRequest
   | AccountRequest;
 
 /** What each request is answered with. */
@@ -113,6 +115,7 @@ export interface Answers
     AuditAnswers,
     TenantAnswers,
     MoveAnswers,
+    VerifyAnswers,
     AccountAnswers {}
 
 type Rows = typeof KEY_ROWS &
@@ -137,6 +140,7 @@ type Rows = typeof KEY_ROWS &
   typeof AUDIT_ROWS &
   typeof TENANT_ROWS &
   typeof MOVE_ROWS &
+  typeof VERIFY_ROWS &
   typeof ACCOUNT_ROWS;
 
 const ROWS: Rows = {
@@ -163,6 +167,7 @@ const ROWS: Rows = {
   ...AUDIT_ROWS,
   ...TENANT_ROWS,
   ...MOVE_ROWS,
+  ...VERIFY_ROWS,
 };
 
 export type RequestType = DataRequest["type"];

@@ -30,6 +30,7 @@ import { DecodingMemory } from "../language/decoding-memory.ts";
 import { FilterMemory } from "../language/filter-memory.ts";
 import { SlowQueryTable } from "../rows/slow-query-table.ts";
 import { type EngineParts, commitLogOfEngine } from "./engine-pipe.ts";
+import type { FolderVerifier } from "./folder-verifier.ts";
 import { IndexService } from "./index-service.ts";
 import { Expiry } from "../rows/expiry.ts";
 import { LiveQueries } from "./live/live-queries.ts";
@@ -72,6 +73,8 @@ export interface EngineDependencies {
   checkpoint(): Promise<void>;
   /** Gives disk space back. Absent: there is none to give. */
   readonly compact?: () => Promise<CompactionResult>;
+  /** Absent on a node of a cluster, whose own store says nothing of the other copies. */
+  readonly verifier?: Pick<FolderVerifier, "verify">;
   /** The store as `Store.hotCopy` gives it. */
   copy(): AsyncIterable<Uint8Array>;
   stats(): StoreStats;

@@ -36,7 +36,8 @@ export class HandleExecutor implements DatabaseExecutor {
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (this.#isClosed) throw closedError();
-    if (request.type === "watch" || request.type === "live") return this.#watch(request, context);
+    if (request.type === "watch" || request.type === "live" || request.type === "verify")
+      return this.#watch(request, context);
     return this.#counted(this.#inner.execute(request, context));
   }
 
@@ -89,7 +90,7 @@ export class HandleExecutor implements DatabaseExecutor {
     throw this.#fulfilled(error);
   };
 
-  /** A feed's request waits for the next commit, which the closed handle must not deliver. */
+  /** A feed's request waits for the next commit, which the closed handle must not deliver. A poll of `verify` waits, too. */
   async #watch<R extends DataRequest>(request: R, context: RequestContext): Promise<AnswerTo<R>> {
     const asking = new CancelSource();
     const cancel = (): void => asking.cancel();

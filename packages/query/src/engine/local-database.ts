@@ -98,6 +98,7 @@ type OwnRequests =
   | "validate"
   | "checkpoint"
   | "compact"
+  | "verify"
   | "dump"
   | "copy";
 
@@ -290,6 +291,15 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
       await indexes.untilDropsEnd();
       return engine.compact?.() ?? { bytesFreed: 0, node: undefined, askedNodes: [] };
     });
+  }
+
+  async verify(request: RequestOf<"verify">): Promise<Answers["verify"]> {
+    const { verifier } = this.#deps.engine;
+    if (verifier !== undefined) return verifier.verify(request);
+    throw protocolError(
+      "BAD_OPTION",
+      "this engine cannot verify its store; open the folder with open or openEngine",
+    );
   }
 
   copy(): Answers["copy"] {

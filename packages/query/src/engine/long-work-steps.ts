@@ -20,17 +20,26 @@ export class LongWorkSteps<T extends object> implements Batches<T> {
 
   async next(): Promise<Batch<T>> {
     this.#result ??= this.#work();
-    const { promise: waited, resolve } = Promise.withResolvers<undefined>();
-    const timer = this.#clock.schedule(STEP_WAIT_MS, () => resolve(undefined));
-    try {
-      const result = await Promise.race([this.#result, waited]);
-      return result === undefined ? { items: [], isEnd: false } : { items: [result], isEnd: true };
-    } finally {
-      timer.cancel();
-    }
+    const result = await waitAtMost(this.#clock, this.#result, STEP_WAIT_MS);
+    return result === undefined ? { items: [], isEnd: false } : { items: [result], isEnd: true };
   }
 
   close(): Promise<void> {
     return Promise.resolve();
+  }
+}
+
+/** The result of some work, or `undefined` if it has none in time. The work goes on. */
+export async function waitAtMost<T>(
+  clock: Clock,
+  work: Promise<T>,
+  waitMs: number,
+): Promise<T | undefined> {
+  const { promise: waited, resolve } = Promise.withResolvers<undefined>();
+  const timer = clock.schedule(waitMs, () => resolve(undefined));
+  try {
+    return await Promise.race([work, waited]);
+  } finally {
+    timer.cancel();
   }
 }

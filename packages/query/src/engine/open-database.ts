@@ -24,6 +24,7 @@ import {
   type RunningBackup,
   checkBackupOptions,
 } from "./backup-options.ts";
+import { FolderVerifier } from "./folder-verifier.ts";
 import { storeCompaction } from "./compaction.ts";
 import { DatabaseEngine, type EngineDependencies } from "./database-engine.ts";
 import { isServerFolder, isStandalone, noteProgramFork, takeOverFolder } from "./server-folder.ts";
@@ -244,7 +245,8 @@ export async function openEngine(
   const store = await Store.open(environment, { ...options, ...streaming });
   let backup: RunningBackup | undefined;
   const startBackup = plan && (async (): Promise<void> => void (backup = await plan.start(store)));
-  const opening = openOn(environment, store, options, { startBackup, wrapLog });
+  const verifier = new FolderVerifier(environment, { store, path, backup: () => backup });
+  const opening = openOn(environment, store, options, { startBackup, wrapLog, verifier });
   const engine = await opening.catch(async (error: unknown) => {
     await backup?.close().catch(() => undefined);
     await store.close().catch(() => undefined); // why it cannot be opened says more
@@ -255,7 +257,7 @@ export async function openEngine(
     engine,
     backup,
     async close(backupMs) {
-      await engine.close();
+      await Promise.all([verifier.close(), engine.close()]);
       try {
         await backup?.close(backupMs);
       } finally {
@@ -302,16 +304,18 @@ async function openOn(
   {
     startBackup,
     wrapLog,
+    verifier,
   }: {
     readonly startBackup: (() => Promise<void>) | undefined;
     readonly wrapLog: LogWrapper | undefined;
+    readonly verifier: FolderVerifier;
   },
 ): Promise<DatabaseEngine> {
-  if (store.isReadOnly) return openToRead(environment, store, path);
+  if (store.isReadOnly) return openToRead(environment, store, path, verifier);
   // A node's store may lie below its folder. Only the cluster's log writes there, not even the expiry of keys.
   if (isReplicated !== true && (await takeOverFolder(environment, path))) {
     await noteProgramFork(environment, store, path);
-    const deps = await engineDependenciesOf(environment, store, path);
+    const deps = { ...(await engineDependenciesOf(environment, store, path)), verifier };
     await startBackup?.(); // after the new tree, which would be a gap, and before the engine's first write
     return DatabaseEngine.open(
       environment,
@@ -334,6 +338,7 @@ async function openOn(
   const parts = storePartsOf(environment, store, path);
   return DatabaseEngine.open(environment, {
     ...parts,
+    verifier,
     log: simpleCommitLog(environment.clock, store, refuse),
     isReadOnly: true,
   });
@@ -344,6 +349,7 @@ async function openToRead(
   environment: Environment,
   store: Store,
   path: string,
+  verifier: FolderVerifier,
 ): Promise<DatabaseEngine> {
   if ((await isServerFolder(environment, path)) && !(await isStandalone(environment, path))) {
     const message =
@@ -356,6 +362,7 @@ async function openToRead(
   return DatabaseEngine.open(environment, {
     ...storePartsOf(environment, store, path),
     ...(preparedTree !== undefined && { preparedTree }),
+    verifier,
     log: store.commitLog,
     enable: ({ format }) => store.raiseFormat(format),
     isReadOnly: true,

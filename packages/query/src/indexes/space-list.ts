@@ -568,14 +568,16 @@ export function readSpace(value: Uint8Array): number {
 
 const SHOWN_MAX = 100;
 
-function describeKey(key: Key): string {
+/** A key of `db.kv`, for a message. */
+export function describeKey(key: Key): string {
   const shown = JSON.stringify(key, (_name, value: unknown) =>
     value instanceof Uint8Array ? `${value.length} bytes` : value,
   );
   return shown.length > SHOWN_MAX ? `${shown.slice(0, SHOWN_MAX)}…` : shown;
 }
 
-function describeIdKey(key: Uint8Array): string {
+/** The `_id` in the key of a document, for a message. */
+export function describeIdKey(key: Uint8Array): string {
   const { value } = readValueKey(key, 0, false);
   return typeof value === "string" ? describeKey(value) : showValue(value);
 }
