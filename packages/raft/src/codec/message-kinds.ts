@@ -108,14 +108,25 @@ export const MESSAGE_KINDS: Kinds = {
     number: 6,
     write: (writer, m) => {
       writeNumbers(writer, m.round, m.patienceTicks);
-      if (m.newestFormat !== undefined) writeNumbers(writer, m.newestFormat, m.format ?? 1);
+      if (m.newestFormat === undefined) return;
+      writeNumbers(writer, m.newestFormat, m.format ?? 1);
+      if (m.isWithdrawn === true) writeFlags(writer, true);
     },
     read: (fields, _bulk, envelope) => {
       const round = fields.varint();
       const patienceTicks = fields.remaining > 0 ? fields.varint() : 0; // older programs promise nothing
       const hasFormats = fields.remaining > 0;
       const formats = hasFormats ? { newestFormat: fields.varint(), format: fields.varint() } : {};
-      return { type: "heartbeat-response", ...envelope, round, patienceTicks, ...formats };
+      const flags =
+        fields.remaining > 0 && (fields.u8() & 1) === 1 ? { isWithdrawn: true } : undefined;
+      return {
+        type: "heartbeat-response",
+        ...envelope,
+        round,
+        patienceTicks,
+        ...formats,
+        ...flags,
+      };
     },
   },
   "hibernate-request": {

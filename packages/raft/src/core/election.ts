@@ -31,6 +31,9 @@ import { trace } from "./raft-trace.ts";
 import { abortReads, forgoLease } from "./reads.ts";
 import { sendAfterPersist, sendNow, sendWithTerm } from "./ready.ts";
 
+/** A withdrawn node waits this many of its election timeouts, so that any other node that can win does so first. */
+const WITHDRAWN_TIMEOUTS = 4;
+
 /*
  * Campaigns.
  *
@@ -51,6 +54,8 @@ export function onElectionTimeout(state: RaftState): void {
     restartElectionTimer(state);
     return;
   }
+  if (state.isWithdrawn && state.electionElapsed < WITHDRAWN_TIMEOUTS * state.electionTimeout)
+    return;
   // A vote for oneself is a vote, too: it may be promised to the leader whose silence was waited out.
   if (state.ticks < state.voteBarrierTick && !state.isSoleVoter) return;
   // Its own vote decides, and is on the way to the disk: a new term would only begin that anew.
@@ -371,7 +376,9 @@ function activityOf(progress: Progress): number {
 export function handOver(state: RaftState): void {
   const { others } = leadershipOf(state);
   const { current } = state.membership;
-  const able = others.filter(({ id }) => isVoter(current, id) && !isWitness(current, id));
+  const able = others.filter(
+    ({ id, isWithdrawn }) => isVoter(current, id) && !isWitness(current, id) && !isWithdrawn,
+  );
   const successor = able.toSorted((one, other) => other.matchIndex - one.matchIndex)[0];
   if (successor !== undefined) sendTimeoutNow(state, successor.id);
   stepDown(state);
@@ -385,6 +392,8 @@ export function beginLeadershipTransfer(state: RaftState, to: NodeId): void {
   if (to === state.self) throw invalidTransfer(to, "it leads already");
   if (!current.incoming.includes(to)) throw invalidTransfer(to, "it is no voter");
   if (isWitness(current, to)) throw invalidTransfer(to, "it holds no data");
+  if (leading.peers.get(to)?.isWithdrawn === true)
+    throw invalidTransfer(to, "it is withdrawn until its data are repaired");
   leading.transfer = { to, isSent: false, ticks: 0 };
   continueTransfer(state);
 }
@@ -422,11 +431,41 @@ function sendTimeoutNow(state: RaftState, to: NodeId): void {
 export function stepTimeoutNow(state: RaftState, request: TimeoutNow): void {
   const { log } = state;
   const isComplete = log.lastIndex >= request.lastIndex && log.lastTerm >= request.lastTerm;
-  if (!canCampaign(state) || !isComplete) {
+  if (!canCampaign(state) || !isComplete || state.isWithdrawn) {
     state.drop("unsuitable-transfer");
     return;
   }
   campaign(state, true);
+}
+
+/*
+ * Withdrawn nodes.
+ *
+ * A node whose state is wrong still has a sound log, so it votes and acknowledges entries. It should not lead. But if it
+ * never campaigned, the group could be left without a leader:
+ *
+ *   n1   leads, commits entry 9 together with n2, and dies
+ *   n2   is withdrawn, and refuses its vote to n3, which lacks entry 9
+ *
+ * So it campaigns late, and leads only until another voter has its entries.
+ */
+
+/** A leader that withdraws ends its term at once, so nothing that was computed from its state is appended afterwards. */
+export function setWithdrawn(state: RaftState, isWithdrawn: boolean): void {
+  state.isWithdrawn = isWithdrawn;
+  if (isWithdrawn && state.role === "leader") handOver(state);
+}
+
+/** Withdrawn leader, each tick: passes leadership to a voter that answers and has all entries. */
+export function tickWithdrawnLeader(state: RaftState): void {
+  const { transfer, others } = leadershipOf(state);
+  if (transfer !== undefined) return;
+  const { current } = state.membership;
+  const successor = others.find(({ id, isActive, isWithdrawn, matchIndex }) => {
+    const canLead = current.incoming.includes(id) && !isWitness(current, id) && !isWithdrawn;
+    return canLead && isActive && matchIndex === state.log.lastIndex;
+  });
+  if (successor !== undefined) beginLeadershipTransfer(state, successor.id);
 }
 
 /* The transitions between roles. */

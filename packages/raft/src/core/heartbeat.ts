@@ -86,6 +86,7 @@ export function stepHeartbeatRequest(state: RaftState, request: HeartbeatRequest
     round: request.round,
     patienceTicks: lease === undefined ? 0 : electionTicksMin,
     ...(newestFormat > 1 && { newestFormat, format }),
+    ...(state.isWithdrawn && { newestFormat, format, isWithdrawn: true }),
   });
 }
 
@@ -104,6 +105,7 @@ export function stepHeartbeatResponse(state: RaftState, response: HeartbeatRespo
   progress.isActive = true;
   progress.newestFormat = response.newestFormat ?? 1;
   progress.format = response.format ?? 1;
+  progress.isWithdrawn = response.isWithdrawn === true;
   progress.ackedRound = Math.max(progress.ackedRound, response.round);
   if (response.patienceTicks >= state.settings.electionTicksMin) {
     progress.promisedRound = Math.max(progress.promisedRound, response.round);

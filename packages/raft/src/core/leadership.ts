@@ -227,6 +227,8 @@ export class Progress {
   newestFormat = 0;
   /** The format that the peer's data durably have; 0 until it has said so. */
   format = 0;
+  /** Whether the peer said in its last answer to a heartbeat that it is withdrawn. */
+  isWithdrawn = false;
   /** What the peer matched when it was last sent a heartbeat. */
   matchAtHeartbeat: LogIndex = 0;
   /** The commit index that the peer was last sent. */

@@ -7,7 +7,8 @@
  *        persistedIndex somewhere between base and "handed to Ready"
  *
  * 1. Terms of all entries in (base, last] are in memory; payloads from `firstCachedIndex` on.
- * 2. What was not handed to a Ready, or is not persisted, or not applied, is never evicted.
+ * 2. What was not handed to a Ready, or is not persisted, is never evicted. What is not applied is
+ *    evicted only on a withdrawn node.
  * 3. `persistedIndex` never exceeds what is durable, even if entries were cut off and replaced
  *    while a write was under way.
  * 4. A damaged entry has an identity, but is never read or acknowledged.

@@ -82,6 +82,8 @@ export interface HeartbeatResponse extends Envelope {
   readonly newestFormat?: number;
   /** The format that its data durably have. Absent: the first. */
   readonly format?: number;
+  /** Whether this node must not be handed leadership. It is sent only together with the formats. */
+  readonly isWithdrawn?: boolean;
 }
 
 /** Which format of data a node's program knows, and which its data have, durably. */

@@ -20,6 +20,7 @@ import {
   continueTransfer,
   isEligible,
   onOwnVotePersisted,
+  setWithdrawn,
 } from "./election.ts";
 import {
   bytesOf,
@@ -167,6 +168,12 @@ export class RaftCore {
   transferLeadership(to: NodeId): void {
     this.#call(beginLeadershipTransfer, to);
     this.#call(wake);
+  }
+
+  /** Says whether the state here cannot be trusted, so that other nodes should lead. */
+  setWithdrawn(isWithdrawn: boolean): void {
+    this.#call(wake);
+    this.#call(setWithdrawn, isWithdrawn);
   }
 
   /** Duty 3: the content of all Readys up to this number is durable. */
@@ -422,6 +429,8 @@ function onPersisted(state: RaftState, number: number): void {
     }
   }
   pendingWrites.splice(0, count);
+  // A withdrawn node may apply nothing for days. It reads the entries back from its log afterwards.
+  if (state.isWithdrawn && state.appliedIndex < state.handedIndex) log.evict(0, state.commitIndex);
   if (isRepaired) acknowledgeRepair(state);
   if (state.role === "candidate" && isOwnVoteIn(state, number)) onOwnVotePersisted(state);
   if (state.role === "leader") onLeaderPersisted(state);

@@ -105,6 +105,8 @@ export class RaftState extends ManyFields {
    * `tick`, and the next one knows from when on it counts.
    */
   voteBarrierTick: number;
+  /** Whether the state here cannot be trusted; see `setWithdrawn` in election.ts. */
+  isWithdrawn = false;
   /** What this node tells of its program and its data. */
   formats: NodeFormats = FIRST_FORMATS;
   /** Of the leader's data, as it told this follower. */

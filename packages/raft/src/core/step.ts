@@ -24,6 +24,7 @@ import {
   stepVoteResponse,
   tickCheckQuorum,
   tickLeadershipTransfer,
+  tickWithdrawnLeader,
   waitAfterStall,
 } from "./election.ts";
 import { broadcastHeartbeat, stepHeartbeatRequest, stepHeartbeatResponse } from "./heartbeat.ts";
@@ -248,6 +249,7 @@ function tickLeader(state: RaftState): void {
   if (state.role !== "leader") return;
   const leading = leadershipOf(state);
   tickLeadershipTransfer(state);
+  if (state.isWithdrawn) tickWithdrawnLeader(state);
   tickLearners(state);
   for (const progress of leading.others) {
     if (progress.state === "snapshot") tickTransfer(state, progress);

@@ -25,6 +25,7 @@ import { describeConfiguration, describeProgress, describeState } from "../core/
 import { type MembershipChangeOptions } from "../core/membership.ts";
 import { type Message, type NodeFormats } from "../core/message.ts";
 import { type RaftCore } from "../core/raft-core.ts";
+import { notLeader } from "../core/raft-error.ts";
 import { type Role } from "../core/raft-state.ts";
 import { type Ready, type WantedChunk } from "../core/ready.ts";
 import { type DropReason } from "../core/validate.ts";
@@ -174,6 +175,26 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     return this.#ask((waiters, resolve, reject) => {
       waiters.transfer({ to, tick: this.#ticks }, resolve, reject);
     });
+  }
+
+  /**
+   * Says whether the state here cannot be trusted. A withdrawn replica votes and acknowledges entries, in bounded memory
+   * even if its state machine waits. It sends no snapshot, is not handed leadership, and leads only for as long as no other
+   * voter has its entries. Do not propose on it. A restart forgets the setting.
+   */
+  setWithdrawn(isWithdrawn: boolean): void {
+    if (this.isStopped || isWithdrawn === this.isWithdrawn) return;
+    this.core.setWithdrawn(isWithdrawn);
+    this.wake();
+    if (!isWithdrawn) return;
+    // The state machine may never apply what the callers wait for.
+    this.#waiters?.abort(notLeader(this.core.state.leader));
+    this.#waiters = undefined;
+    this.#workers?.snapshots?.disown().catch((error: unknown) => this.fail(error));
+  }
+
+  get isWithdrawn(): boolean {
+    return this.core.state.isWithdrawn;
   }
 
   /** Tells the other members which format of data this node's program knows, and which its data have. */
@@ -433,7 +454,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
     if (ready.apply.length > 0) void this.#apply(ready.apply); // 5
     this.#waiters?.answerReads(ready); // 6
     for (const chunk of ready.wantedChunks) void this.#sendChunk(chunk); // 7
-    if (ready.isSnapshotWanted) void this.makeSnapshot();
+    if (ready.isSnapshotWanted && !this.isWithdrawn) void this.makeSnapshot();
   }
 
   async #apply(batches: readonly EntryBatch[]): Promise<void> {
@@ -504,7 +525,7 @@ export class RaftNode<Result = unknown> implements AsyncDisposable {
       const { index } = snapshot;
       const data = await this.#working.snapshots?.read(index, offset, length);
       if (this.isStopped) return;
-      if (data === undefined) this.core.snapshotLost(index);
+      if (data === undefined || this.isWithdrawn) this.core.snapshotLost(index);
       else this.core.sendSnapshotChunk(to, { index, offset, data });
       this.wake();
     } catch (error) {

@@ -187,6 +187,12 @@ export class Snapshots {
     return true;
   }
 
+  /** The state was found to be wrong, so no peer may get a snapshot that was made of it. */
+  async disown(): Promise<void> {
+    await this.#abort();
+    if (!(await this.forget(Infinity))) this.#snapshot = undefined;
+  }
+
   /** Aborts what is under way. What is left of it on the disk goes at the next start. */
   async close(): Promise<void> {
     this.#isClosed = true;
