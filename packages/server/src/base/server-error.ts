@@ -8,6 +8,7 @@ import { KvsError, type KvsErrorOptions } from "@kvs/env";
  * - `PROMOTION_REFUSED`: the roles of primary and standby do not allow the command, and nothing has changed; the message
  *   says why.
  * - `PROMOTION_UNFINISHED`: a promotion broke off, and the primary may be fenced; repeat the command.
+ * - `REPAIR_FAILED`: a node's store was not replaced, and the node stays quarantined; the message says why.
  * - `SERVER_BAD_CERTIFICATE`: other nodes would refuse this node's certificate; the message says why.
  * - `SERVER_BAD_CLUSTER`: the list of nodes is invalid, or lacks this node; correct `cluster.nodes`.
  * - `SERVER_DAMAGED_NODE`: a file of the node, such as `node.json`, is damaged or from a newer program; restore it, or
@@ -31,6 +32,7 @@ export type ServerErrorCode =
   | "CERTIFICATE_REFUSED"
   | "PROMOTION_REFUSED"
   | "PROMOTION_UNFINISHED"
+  | "REPAIR_FAILED"
   | "SERVER_BAD_CERTIFICATE"
   | "SERVER_BAD_CLUSTER"
   | "SERVER_DAMAGED_NODE"

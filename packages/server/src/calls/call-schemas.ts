@@ -57,6 +57,7 @@ const STATE = {
   feed: z.optional(z.enum(["ready", "soon", "none"])),
   catchUpTs: z.optional(COUNT),
   copy: z.optional(z.object({ copiedBytes: COUNT, totalBytes: z.optional(COUNT) })),
+  isWithdrawn: z.optional(z.boolean()),
   obstacle: z.optional(z.string()),
 };
 const BALLOT = { epoch: COUNT, ballot: COUNT };

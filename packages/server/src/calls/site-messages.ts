@@ -31,6 +31,8 @@ export interface PeerState {
   readonly copy?:
     | { readonly copiedBytes: number; readonly totalBytes?: number | undefined }
     | undefined;
+  /** Of a standby: as `StoreCondition.isWithdrawn`. */
+  readonly isWithdrawn?: boolean | undefined;
   /** Of a standby: what keeps it from accepting a promotion. */
   readonly obstacle?: string | undefined;
 }

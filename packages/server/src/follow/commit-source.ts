@@ -93,6 +93,8 @@ export interface SourceCopy extends Pick<SourceHead, "isAheadOfSource"> {
   readonly history: History;
   /** As `Store.hotCopy` gives them. */
   readonly chunks: AsyncIterable<Uint8Array>;
+  /** The copy has at least the commits up to this one, if the source tells. */
+  readonly newestTs?: Timestamp | undefined;
   /** An estimate of the total length of the chunks, if the source gives one. */
   readonly totalBytes?: number | undefined;
 }

@@ -15,6 +15,7 @@
  * 2. A stream ends when the node begins a timeline or replaces its store. The reader then has to prove again that its
  *    data are an ancestor of the node's.
  * 3. A stream reads only commits that are applied. No write waits for it.
+ * 4. A withdrawn node serves no stream and no copy.
  */
 import {
   type CancelSignal,
@@ -65,7 +66,7 @@ const COPY_LOG_BYTES: number = 1 << 30;
 
 /** The node whose commits are streamed: a member of the Raft group, or a node that is itself a stream reader. */
 export interface StreamOrigin {
-  readonly state: Pick<ReplicaState, "store" | "path">;
+  readonly state: Pick<ReplicaState, "store" | "path" | "condition">;
   readonly history: History;
   /** The timestamp of the newest commit that `openReader` can deliver, or 0 while the node has no data. */
   readonly newestTs: Timestamp;
@@ -83,6 +84,8 @@ export interface StreamOrigin {
   openReader(signal: CancelSignal, isForCopy: boolean): CommitReader;
   /** Whether another node may make this request. @param secret `undefined` if a certificate has proven the name. */
   admits(name: string, secret: string | undefined, request: FollowRequest["type"]): boolean;
+  /** Whether another node may take a copy for its repair, even if it may not follow. */
+  admitsRepair(name: string, secret: string | undefined): boolean;
 }
 
 /** Returns about `bytes` of the commits that follow a timestamp. The timestamp must not exceed `newestTs`. */
@@ -90,6 +93,9 @@ export type CommitReader = (
   timestamp: Timestamp,
   bytes: number,
 ) => Promise<CommitsAfter | { readonly type: "behind" }>;
+
+/** A copy for a repair is not followed by a stream. So the cluster keeps no log for it, and does not raise its format. */
+type Admission = "reader" | "repair";
 
 type Messages = AsyncGenerator<FeedMessage, void, undefined>;
 
@@ -102,6 +108,11 @@ export class CommitStreamServer {
   constructor(environment: Environment, origin: StreamOrigin) {
     this.#environment = environment;
     this.#origin = origin;
+    const { condition } = origin.state;
+    condition.onChange(() => {
+      if (condition.isWithdrawn)
+        for (const stream of this.#streams) stream.cancel(condition.refusal());
+    });
   }
 
   async head(request: RequestOf<"followHead">, principal?: Principal): Promise<Uint8Array> {
@@ -112,13 +123,13 @@ export class CommitStreamServer {
   }
 
   follow(request: RequestOf<"follow">, principal?: Principal): Batches<FeedMessage> {
-    this.#admit(request, principal);
+    const admission = this.#admit(request, principal);
     const position = request.position && decodePosition(request.position);
     const stream = new CancelSource();
     const pauseMs = Math.min(request.pauseMs, PAUSE_MS_MAX);
     const messages = position
       ? this.#commits(position, pauseMs, stream.signal)
-      : this.#copy(stream.signal);
+      : this.#copy(stream.signal, admission);
     this.#streams.add(stream);
     return {
       next: async () => {
@@ -145,10 +156,15 @@ export class CommitStreamServer {
    * Refuses a node that may not read the stream. The connection's guards have already checked users and API keys. But
    * without TLS anybody can log in as a node, so a node's claim is checked here.
    */
-  #admit({ type, node }: FollowRequest, principal: Principal | undefined): void {
+  #admit(request: FollowRequest, principal: Principal | undefined): Admission {
+    const { type, node } = request;
+    const { condition } = this.#origin.state;
     if (this.#isClosed) throw ended();
+    if (condition.isWithdrawn) throw condition.refusal();
     const claim = claimOf(node, principal);
-    if (claim === undefined || this.#origin.admits(claim.name, claim.secret, type)) return;
+    if (claim === undefined || this.#origin.admits(claim.name, claim.secret, type)) return "reader";
+    const isCopy = request.type === "follow" && request.position === undefined;
+    if (isCopy && this.#origin.admitsRepair(claim.name, claim.secret)) return "repair";
     const message =
       `the node ${JSON.stringify(claim.name.slice(0, 200))} may not follow this one; ` +
       "let it join as a read replica, or log in as a user with the role backup";
@@ -224,11 +240,11 @@ export class CommitStreamServer {
     return origin.state.store === store && origin.history.at(-1)?.id === history.at(-1)?.id;
   }
 
-  async *#copy(signal: CancelSignal): Messages {
+  async *#copy(signal: CancelSignal, admission: Admission): Messages {
     const origin = this.#origin;
-    await origin.prepare();
+    if (admission === "reader") await origin.prepare();
     if (origin.newestTs === 0) throw cutOff();
-    origin.openReader(signal, true);
+    if (admission === "reader") origin.openReader(signal, true);
     const { store, path } = origin.state;
     const head = this.#head("copy");
     const { dataBytes, wal } = store.stats();
@@ -244,6 +260,7 @@ export class CommitStreamServer {
         }
       }
     } catch (error) {
+      origin.state.condition.note(error);
       throw isKvsError(error, "TXN_CLOSED") ? ended() : error;
     }
   }

@@ -7,6 +7,7 @@ import { type Timestamp } from "@kvs/txn";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { hasOwnData } from "../replication/data-log.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
+import { permitsRepair } from "../replication/repair-permit.ts";
 import { type ReplicaAccess } from "../replication/replica-access.ts";
 import { type ReplicaState } from "../replication/replica-state.ts";
 import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
@@ -146,6 +147,14 @@ export class MemberOrigin implements StreamOrigin {
     const isMember = name !== roster.name && roster.members.some((member) => member.name === name);
     const isShown = secret === undefined || secret === String(roster.clusterId);
     return (request === "followHead" && isMember && isShown) || admitsFollower(name, secret);
+  }
+
+  /** The cluster id proves nothing here. A witness is trusted with no store, whatever its certificate. */
+  admitsRepair(name: string, secret: string | undefined): boolean {
+    const { roster, node, accounts } = this.#deps;
+    const id = roster.idOf(name);
+    const holdsData = id !== undefined && !node.configuration.witnesses.includes(id);
+    return (holdsData && secret === undefined) || permitsRepair(accounts.clusterRows, name, secret);
   }
 
   async close(): Promise<void> {

@@ -140,8 +140,8 @@ export class NodeSource implements CommitSource {
   async copy(signal: CancelSignal): Promise<SourceCopy> {
     const { head, messages } = await this.#follow(undefined, signal);
     if (head.format > newestFormat(this.#environment.hooks)) throw unknownFormat(head.format);
-    const { history, totalBytes, isAheadOfSource } = head;
-    return { history, chunks: chunksOf(messages), totalBytes, isAheadOfSource };
+    const { history, newestTs, totalBytes, isAheadOfSource } = head;
+    return { history, newestTs, chunks: chunksOf(messages), totalBytes, isAheadOfSource };
   }
 
   /**

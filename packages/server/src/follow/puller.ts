@@ -401,7 +401,7 @@ type Outcome = "gone" | "behind" | Progress;
  * Runs one use of a source with a signal of its own, which is canceled afterwards. A `KvsError` is returned, not
  * thrown.
  */
-async function attempt<T>(
+export async function attempt<T>(
   signal: CancelSignal,
   body: (signal: CancelSignal) => Promise<T>,
 ): Promise<T | KvsError> {
@@ -423,7 +423,7 @@ async function attempt<T>(
  * Rejects as soon as the signal is canceled, so that a pause or a close does not wait for a connection that is being
  * opened.
  */
-function orCanceled<T>(promise: Promise<T>, signal: CancelSignal): Promise<T> {
+export function orCanceled<T>(promise: Promise<T>, signal: CancelSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     signal.addEventListener("abort", () => reject(signal.reason));
     promise.then(resolve, reject);

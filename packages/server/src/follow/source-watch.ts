@@ -116,6 +116,8 @@ export class SourceWatch {
   #schedule(): void {
     this.#timer = scheduleUpkeep(this.#deps.environment.clock, CONTACT_MS, () => {
       this.#schedule();
+      const { condition, store } = this.#deps.data.state;
+      condition.look(store);
       const { state, source } = this.#deps.puller.progress;
       if (state !== "following") {
         this.#failures = 0;

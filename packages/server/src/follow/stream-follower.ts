@@ -8,17 +8,21 @@ import {
   throwIfCanceled,
   untilTrue,
 } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { type LeaderHint, protocolError } from "@kvs/protocol";
 import { type DatabaseEngine, removeStandaloneNote } from "@kvs/query/engine";
 import { type Store, type StoreOptions, type Timestamp, timestampToMs } from "@kvs/txn";
+import { serverError } from "../base/server-error.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
 import { NodeFile } from "../replication/node-file.ts";
+import { permitsRepair } from "../replication/repair-permit.ts";
 import { type ReplicatedAccounts } from "../replication/replicated-accounts.ts";
-import { type History, type Position } from "../timelines/history.ts";
+import { type StoreCondition } from "../replication/store-condition.ts";
+import { type History, type Position, continues } from "../timelines/history.ts";
 import { type CommitSource } from "./commit-source.ts";
 import { type StreamOrigin } from "./commit-stream-server.ts";
+import { type RepairedNode } from "./node-integrity.ts";
 import { StreamReaderStore } from "./stream-reader-store.ts";
-import { type CopyProgress, type StreamReaderState, Puller } from "./puller.ts";
+import { type CopyProgress, type Progress, type StreamReaderState, Puller } from "./puller.ts";
 import { SourceWatch } from "./source-watch.ts";
 
 /**
@@ -73,6 +77,8 @@ export interface FollowerStatus {
 export class StreamFollower {
   readonly file: NodeFile;
   readonly watch: SourceWatch;
+  /** Another node of the standby that serves reads. While this node is withdrawn, it sends its clients there. */
+  standIn: LeaderHint | undefined;
   readonly #environment: Environment;
   readonly #data: StreamReaderStore;
   readonly #puller: Puller;
@@ -82,6 +88,8 @@ export class StreamFollower {
   readonly #control = new Mutex();
   #sources: readonly CommitSource[];
   #run: { readonly stop: CancelSource; readonly ended: Promise<void> } | undefined;
+  /** Cancels the repair that is under way. */
+  #repair: CancelSource | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(
@@ -143,6 +151,10 @@ export class StreamFollower {
     return this.#data.engine;
   }
 
+  get condition(): StoreCondition {
+    return this.#data.state.condition;
+  }
+
   get accounts(): ReplicatedAccounts {
     return this.#data.accounts;
   }
@@ -199,8 +211,8 @@ export class StreamFollower {
   }
 
   status(): FollowerStatus {
-    const { progress, sourceTs } = this.#puller;
-    const { state, source, forkTs, error } = progress;
+    const { sourceTs } = this.#puller;
+    const { state, source, forkTs, error } = this.#progress;
     const { version } = this;
     const isConfirmed = this.watch.confirmed !== undefined && this.stalenessMs < CURRENT_MS;
     const isCurrent = state === "following" && version >= sourceTs && isConfirmed;
@@ -245,6 +257,7 @@ export class StreamFollower {
    * @throws {KvsError} errors of the disk.
    */
   pause(): Promise<Position> {
+    this.#repair?.cancel(pausedForPromotion());
     this.#run?.stop.cancel();
     return this.#control.run(async () => {
       await this.#stop();
@@ -351,6 +364,23 @@ export class StreamFollower {
       onCommit: (listener) => this.onChange(listener),
       openReader: () => async (timestamp, bytes) => data.tail.after(timestamp, bytes),
       admits,
+      admitsRepair: (name, secret) =>
+        this.file.isReadReplica && permitsRepair(this.clusterRows, name, secret),
+    };
+  }
+
+  /** Returns this reader as the subject of repairs. */
+  repaired(): RepairedNode {
+    return {
+      state: this.#data.state,
+      usualSources: () => this.#sources,
+      // Only an administrator may give up commits that the primary has lost.
+      isRelated: (copy) =>
+        !this.isAheadOfSource &&
+        copy.isAheadOfSource !== true &&
+        continues(this.position, copy.history),
+      noteFor: ({ history }) => ({ history }),
+      whilePaused: (body, stop) => this.#whilePaused(body, stop),
     };
   }
 
@@ -365,6 +395,32 @@ export class StreamFollower {
     });
     this.#tell();
     return this.#closing;
+  }
+
+  /** A promotion relies on the position at which it has paused the reader, so it goes before a repair. */
+  async #whilePaused<T>(body: () => Promise<T>, stop: CancelSource): Promise<T> {
+    if (this.#control.isHeld || this.#run?.stop.signal.aborted !== false)
+      throw pausedForPromotion();
+    this.#repair = stop;
+    return this.#control.run(async () => {
+      try {
+        await this.#stop();
+        return await body();
+      } finally {
+        this.#repair = undefined;
+        if (this.#closing === undefined) void this.#start(() => this.#sources, Infinity);
+      }
+    });
+  }
+
+  /** The loop also stands still during a repair, and on a poisoned store. Neither is the pause of a promotion. */
+  get #progress(): Progress {
+    if (this.#repair !== undefined) return { state: "copying" };
+    const { isStalled, damage } = this.condition;
+    const { progress } = this.#puller;
+    return isStalled && progress.state === "paused"
+      ? { state: "connecting", error: damage }
+      : progress;
   }
 
   #start(sources: () => readonly CommitSource[], goal: Timestamp | Position): Promise<void> {
@@ -387,6 +443,13 @@ export class StreamFollower {
   #tell(): void {
     for (const listener of this.#listeners) listener();
   }
+}
+
+function pausedForPromotion(): KvsError {
+  return serverError(
+    "REPAIR_FAILED",
+    "this node is paused for a promotion; repair it when that is over",
+  );
 }
 
 function closed(): Error {

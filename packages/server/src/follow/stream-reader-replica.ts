@@ -17,6 +17,7 @@ import { type Get } from "../replication/get-rounds.ts";
 import { type Replica } from "../replication/replica.ts";
 import { ReplicatedExecutor } from "../replication/replicated-executor.ts";
 import { toClientError } from "../replication/replication-error.ts";
+import { type StoreCondition } from "../replication/store-condition.ts";
 import { CATCH_UP_MS } from "./source-watch.ts";
 import { type StreamFollower } from "./stream-follower.ts";
 
@@ -37,12 +38,14 @@ const LOCAL: Freshness = { maxStalenessMs: Infinity, minVersion: 0 };
 export class StreamReaderReplica implements Replica, LocalReplica {
   readonly isBehindAnswers = false;
   readonly leadership: Replica["leadership"];
+  readonly condition: StoreCondition;
   readonly #follower: StreamFollower;
   readonly #default: Freshness | undefined;
   readonly #leader: () => LeaderHint | undefined;
 
   constructor(follower: StreamFollower, { defaultReads, leader }: StreamReaderReplicaOptions) {
     this.#follower = follower;
+    this.condition = follower.condition;
     this.#default = defaultReads === "local" ? LOCAL : undefined;
     this.#leader = leader ?? (() => undefined);
     this.leadership = {
@@ -140,7 +143,12 @@ export class StreamReaderReplica implements Replica, LocalReplica {
   }
 
   explain(error: unknown): unknown {
+    this.condition.note(error);
     return toClientError(error, this.#leader());
+  }
+
+  withdrawal(): Error {
+    return this.condition.refusal(this.#leader() ?? this.#follower.standIn);
   }
 
   /**

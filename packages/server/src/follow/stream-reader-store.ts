@@ -14,7 +14,7 @@ import { type StoreOptions, type Timestamp } from "@kvs/txn";
 import { hasOwnData } from "../replication/data-log.ts";
 import { type NodeFile } from "../replication/node-file.ts";
 import { openReader } from "../replication/replica-access.ts";
-import { ReplicaState, removeStore } from "../replication/replica-state.ts";
+import { ReplicaState } from "../replication/replica-state.ts";
 import { ReplicatedAccounts } from "../replication/replicated-accounts.ts";
 import { timelinesOf } from "../replication/timelines.ts";
 import { type History, type Position, continues } from "../timelines/history.ts";
@@ -135,7 +135,8 @@ export class StreamReaderStore {
   /** @throws {KvsError} `CLUSTER_VERSION`, `PROTOCOL_MALFORMED`; as `ReplicatedWrites.apply`; the reason of the signal. */
   async apply(page: CommitPage, options: ApplyOptions): Promise<void> {
     const { environment, file } = this.#deps;
-    const { store } = this.state;
+    const { store, condition } = this.state;
+    if (condition.isStalled) throw condition.damage!;
     const commits = commitsOf(page, this.version, options.untilTs);
     if (page.format > store.format) {
       if (page.format > newestFormat(environment.hooks)) throw unknownFormat(page.format);
@@ -163,7 +164,6 @@ export class StreamReaderStore {
    * @throws {KvsError} as `ReplicaState.replace`.
    */
   async install(copy: SourceCopy, accepts: (timestamp: Timestamp) => boolean): Promise<boolean> {
-    const { environment, file } = this.#deps;
     const before = this.state.store;
     try {
       await this.state.replace(copy.chunks, {
@@ -172,10 +172,7 @@ export class StreamReaderStore {
       });
     } catch (error) {
       // Remove the partial copy. A full disk may have caused the failure, and the partial copy would keep it full.
-      const removed = file
-        .settle()
-        .then(() => removeStore(environment, file.pathOf(file.nextStateName())));
-      await removed.catch(() => undefined);
+      await this.state.removeUnfinished().catch(() => undefined);
       throw error;
     }
     return this.state.store !== before;
@@ -193,6 +190,7 @@ export class StreamReaderStore {
         await this.state.store.replicated.apply(commit.batch, commit.timestamp);
         return this.tail.add(commit);
       } catch (error) {
+        this.state.condition.stall(error);
         if (!isKvsError(error) || !error.retryable || error.outcome !== "none") throw error;
         onWait(error);
         await sleep(this.#deps.environment.clock, RETRY_MS, signal);

@@ -140,7 +140,7 @@ export class OpenPort implements GatewayPort {
       timelineStart,
       isLeading: cluster.isLeading,
       isClosing: this.#closing !== undefined,
-      ...(this.#isDraining && { isDraining: true }),
+      ...((this.#isDraining || cluster.whyWithdrawn !== undefined) && { isDraining: true }),
       members: members.map((member) => {
         const isSelf = member.name === nodeName;
         const address = isSelf ? this.address : this.#finder.addressOf(member.id);

@@ -11,6 +11,7 @@ import {
 import { type StoreStats } from "@kvs/txn";
 import type { NodeBackupStatus } from "../backup/node-backup.ts";
 import type { CommitStreamServer } from "../follow/commit-stream-server.ts";
+import type { NodeIntegrity } from "../follow/node-integrity.ts";
 import type { FollowerStatus } from "../follow/stream-follower.ts";
 import { type AddNodeOptions } from "../replication/membership.ts";
 import { type SiteControl } from "../standby/site-control.ts";
@@ -50,6 +51,8 @@ export interface ClusterControl {
   readonly isLeading?: boolean;
   /** Serves followers. Absent: the node has none. */
   readonly feed?: Pick<CommitStreamServer, "head" | "follow">;
+  /** Quarantines and repairs the node. Absent: it has no other copy to be compared with. */
+  readonly integrity?: NodeIntegrity;
   /** Host and port of a read replica, which is not among the members. Absent on other nodes. */
   readonly replicaAddress?: string;
   /** Tells a read replica where one of its gateways listens, so that the other nodes can name it to drivers. */

@@ -12,6 +12,7 @@ import {
 import { type Store } from "@kvs/txn";
 import { type Accounts } from "../accounts/account-view.ts";
 import { CommitStreamServer } from "../follow/commit-stream-server.ts";
+import { NodeIntegrity } from "../follow/node-integrity.ts";
 import {
   StreamReaderReplica,
   type StreamReaderReplicaOptions,
@@ -49,6 +50,8 @@ export interface FollowerNodeOptions extends StreamFollowerOptions, StreamReader
 export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisposable {
   readonly follower: StreamFollower;
   readonly feed: CommitStreamServer;
+  /** Quarantines and repairs this node. */
+  readonly integrity: NodeIntegrity;
   readonly isLeading = false;
   /** Set by `SiteNode` on a node of a standby. */
   site: SiteControl | undefined;
@@ -70,6 +73,7 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
     const admits: StreamReaderCheck = (name, secret) =>
       options.admitsFollower?.(name, secret) === true;
     this.feed = new CommitStreamServer(environment, follower.origin(admits));
+    this.integrity = new NodeIntegrity(environment, () => options.name, follower.repaired());
   }
 
   /** @throws {KvsError} as `StreamFollower.open`. */
@@ -182,8 +186,9 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
     this.feed.close();
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.feed.close();
+    await this.integrity.close();
     return this.follower.close();
   }
 

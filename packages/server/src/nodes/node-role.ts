@@ -112,6 +112,11 @@ class AnyRole {
     return this.#control.site;
   }
 
+  /** Why the node serves no data; `undefined` unless it is quarantined, or too damaged to apply commits. */
+  get whyWithdrawn(): string | undefined {
+    return this.#control.integrity?.whyWithdrawn;
+  }
+
   onLeadership(listener: () => void): () => void {
     return this.#control.onLeadership?.(listener) ?? (() => undefined);
   }
@@ -133,6 +138,7 @@ class AnyRole {
   /** Why the node should get no requests; `undefined` if it may. */
   async whyNotReady(): Promise<string | undefined> {
     const control = this.#control;
+    if (this.whyWithdrawn !== undefined) return this.whyWithdrawn;
     if (control.whyNotReady !== undefined) return control.whyNotReady();
     const follower = control.followerStatus?.();
     if (follower !== undefined)

@@ -197,6 +197,7 @@ export async function openParts(
     ...(!isWitness && { machine }),
     snapshots: new DiskSnapshotStore(environment, file.snapshotPath),
   });
+  withdrawWith(state, node);
   const histories = openHistory({ environment, file, state }, accounts, options);
   const own = { environment, node, machine, state, roster, ...histories, log, groupLog };
   hold = openHold({ ...own, diskSpace, holdBytes: options.followerHoldBytes }, rows);
@@ -206,7 +207,7 @@ export async function openParts(
   replica = await ReplicaAccess.open({ ...deps, diskSpace, gate, compact, acrossPeers });
   accounts.serveBy(replica);
   replica.leadership.look();
-  if (node.core.state.isSoleVoter) await replica.leadership.untilReady();
+  if (node.core.state.isSoleVoter && !node.isWithdrawn) await replica.leadership.untilReady();
   members = openMembers({ ...deps, replica, file, options, transport });
   const logs = { ...deps, logBytesMax: options.logBytesMax };
   backup = options.backup?.({ ...logs, path, clusterId: roster.clusterId, replica, diskSpace });
@@ -215,6 +216,13 @@ export async function openParts(
   const founding = new Founding({ environment, file, roster, path, ...ends });
   const base = { ...logs, diskSpace, raft, transport, backup, tls };
   return { ...base, file, compactor, replica, members, founding, accounts, isWitness };
+}
+
+/** Keeps Raft informed of the store's condition. Call it before others listen, so that they find the node's new role. */
+function withdrawWith({ condition }: ReplicaState, node: RaftNode): void {
+  const tell = (): void => node.setWithdrawn(condition.isWithdrawn);
+  condition.onChange(tell);
+  tell();
 }
 
 /** The timelines of a node's data, and the fence that ends the newest one. */

@@ -16,6 +16,7 @@ import { type Store, storePaths } from "@kvs/txn";
 import { type Accounts } from "../accounts/account-view.ts";
 import { serverError } from "../base/server-error.ts";
 import { type CommitStreamServer } from "../follow/commit-stream-server.ts";
+import { type NodeIntegrity } from "../follow/node-integrity.ts";
 import { NodeSource } from "../follow/node-source.ts";
 import { type FollowerStatus, type StreamFollowerOptions } from "../follow/stream-follower.ts";
 import { LeaderLink } from "../replicas/leader-link.ts";
@@ -162,6 +163,11 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     return this.#node.feed;
   }
 
+  /** Quarantines and repairs this node. */
+  get integrity(): NodeIntegrity {
+    return this.#node.integrity;
+  }
+
   get membersVersion(): number {
     return this.#link.cluster?.version ?? 0;
   }
@@ -297,6 +303,11 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
         this.#follow(undefined);
       },
     });
+    let { isWithdrawn } = follower.condition;
+    follower.condition.onChange(() => {
+      if (follower.condition.isWithdrawn !== isWithdrawn) this.#link.reportSoon();
+      ({ isWithdrawn } = follower.condition);
+    });
     let { state } = follower.status();
     follower.onChange(() => {
       const before = state;
@@ -323,14 +334,16 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
   #report(): ReplicaReport {
     const { state, lagMs } = this.followerStatus();
     const { currentZone } = this.#options;
+    const { isWithdrawn } = this.#node.follower.condition;
     this.#record = withLocation(this.#record, locationNow(locationOf(this.#record), currentZone));
     return {
       replica: this.#record,
       token: typeof this.#token === "function" ? this.#token() : this.#token,
-      state: this.#isLeaving ? "leaving" : this.#isUnlisted ? "draining" : state,
+      state: this.#isLeaving ? "leaving" : this.#isUnlisted || isWithdrawn ? "draining" : state,
       source: this.#source?.name ?? "",
       hasData: lagMs !== undefined,
       lagMs: lagMs ?? 0,
+      ...(isWithdrawn && { isWithdrawn }),
     };
   }
 

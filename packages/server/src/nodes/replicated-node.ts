@@ -26,6 +26,7 @@ import { type JoinGuard } from "../base/peer-listener.ts";
 import { REPLICA_PATH } from "../calls/node-calls.ts";
 import { CommitStreamServer } from "../follow/commit-stream-server.ts";
 import { type StreamReaderCheck, MemberOrigin } from "../follow/member-origin.ts";
+import { NodeIntegrity } from "../follow/node-integrity.ts";
 import { listsReplica } from "../replicas/replica-list.ts";
 import { type ReplicaService, serveReplicas } from "../replicas/replica-service.ts";
 import { type ClusterRows } from "../replication/cluster-rows.ts";
@@ -58,6 +59,8 @@ export type { ReplicatedNodeOptions };
  */
 export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDisposable {
   readonly feed: CommitStreamServer;
+  /** Quarantines and repairs this node. */
+  readonly integrity: NodeIntegrity;
   readonly site: SiteControl | undefined;
   readonly #deps: NodeDependencies;
   readonly #origin: MemberOrigin;
@@ -70,6 +73,19 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const admitsFollower: StreamReaderCheck = (name, secret) => this.admitsFollower(name, secret);
     this.#origin = new MemberOrigin({ ...deps, admitsFollower });
     this.feed = new CommitStreamServer(deps.environment, this.#origin);
+    this.integrity = new NodeIntegrity(deps.environment, () => this.name, {
+      state: deps.state,
+      usualSources: () => [],
+      // The only timeline that a cluster begins while it has several members is its first one.
+      isRelated: ({ history }) =>
+        this.history.length === 0
+          ? history.length <= 1
+          : history.at(-1)?.id === this.history.at(-1)!.id,
+      whilePaused: async (body) => {
+        if (deps.isWitness) throw protocolError("BAD_OPTION", "a witness has no data to repair");
+        return deps.machine.whilePaused(body);
+      },
+    });
     this.#replicas = serveReplicas(deps, () => ({
       ...deps.roster.status(deps.node),
       ...(deps.fence.isRaised && { isStandby: true }),
@@ -238,7 +254,9 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       ...(record !== undefined && { founding: record }),
       ...(survival !== undefined && { survival }),
       ...(isPreferable &&
-        (this.#isRetiring || diskSpace.isStillFull) && { declinesLeadership: true }),
+        (this.#isRetiring || diskSpace.isStillFull || node.isWithdrawn) && {
+          declinesLeadership: true,
+        }),
       ...(timelineStart !== undefined && { timelineStart }),
       ...(this.#deps.fence.isRaised && { isStandby: true }),
     };
@@ -343,7 +361,11 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     hold.close();
     void this.#origin.close();
     if (backup !== undefined) await backup.close();
+    await this.integrity.close();
+    // A command that gives up waiting for a repair must not count as a failure of the replica.
+    const stopped = machine.isWaiting ? node.close() : undefined;
     machine.stop();
+    await stopped;
     this.#deps.diskSpace.close();
     this.#deps.compactor.close();
     await founding.close();

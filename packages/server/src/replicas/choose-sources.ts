@@ -27,6 +27,8 @@ export interface ReportingReplica extends NodeLocation {
   readonly source: string;
   /** Whether it has got nothing from that source for a while, or stays far behind. */
   readonly isStuck: boolean;
+  /** Whether it is quarantined or too damaged to apply commits, and so serves no other replica. */
+  readonly isWithdrawn?: boolean | undefined;
   /** How well it would serve as a relay; more is better. */
   readonly fitness: number;
 }
@@ -100,7 +102,7 @@ function chooseRelay(
   const relay =
     replicas.find((each) => hasReaders(each) && !readsFromReplica(each)) ??
     replicas.find(readsFromMember);
-  if (relay?.isStuck === false) return relay;
+  if (relay?.isStuck === false && relay.isWithdrawn !== true) return relay;
   const at = relay === undefined ? 0 : replicas.indexOf(relay) + 1;
   const inTurn = [...replicas.slice(at), ...replicas.slice(0, at)];
   return inTurn.toSorted((a, b) => b.fitness - a.fitness)[0]!;

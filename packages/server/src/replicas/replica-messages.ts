@@ -30,6 +30,8 @@ export interface ReplicaReport {
   readonly source: string;
   readonly hasData: boolean;
   readonly lagMs: number;
+  /** Whether it serves no data. Its state is then `draining`, so that a leader of any release unlists it. */
+  readonly isWithdrawn?: boolean;
 }
 
 const REPORT: z.ZodMiniType<ReplicaReport> = z.object({
@@ -49,6 +51,7 @@ const REPORT: z.ZodMiniType<ReplicaReport> = z.object({
   source: z.string(),
   hasData: z.boolean(),
   lagMs: count,
+  isWithdrawn: z.exactOptional(z.boolean()),
 });
 
 /** Where a replica takes the commits from. */

@@ -69,6 +69,8 @@ interface ReplicaServiceDependencies extends ReplicaRegisterDependencies {
   readonly membersVersion: () => number;
   /** Whether this node leads, and takes writes. */
   readonly isLeading: () => boolean;
+  /** As `Quorum.isWithdrawn`. */
+  readonly isWithdrawn: (id: number) => boolean;
 }
 
 /** The parts of a member that its `ReplicaService` works with. */
@@ -77,7 +79,7 @@ export interface MemberParts {
   readonly file: NodeFile;
   readonly roster: Roster;
   readonly replica: ReplicaAccess;
-  readonly members: Pick<MemberService, "book" | "formats" | "membership">;
+  readonly members: Pick<MemberService, "book" | "formats" | "membership" | "quorum">;
   readonly accounts: Pick<ReplicatedAccounts, "clusterRows">;
   readonly timelines: Timelines;
   readonly tls: NetworkTls | undefined;
@@ -103,6 +105,7 @@ export function serveReplicas(parts: MemberParts, status: () => ClusterStatus): 
     format: () => file.format,
     version: () => replica.version,
     membersVersion: () => roster.version,
+    isWithdrawn: (id) => members.quorum.isWithdrawn(id),
     isLeading: () => replica.leadership.engine !== undefined,
   });
   members.formats.oldReplicas = (format) => service.tooOldFor(format);
@@ -402,8 +405,9 @@ export class ReplicaService {
     for (const name of this.#activeMs.keys()) {
       if (members.every((each) => each.name !== name)) this.#activeMs.delete(name);
     }
-    return members.filter(({ name, role: own, isActive, matchIndex = 0, hasJoined }) => {
+    return members.filter(({ id, name, role: own, isActive, matchIndex = 0, hasJoined }) => {
       if (isActive === true) this.#activeMs.set(name, nowMs);
+      if (this.#deps.isWithdrawn(id)) return false;
       const hasData = (hasJoined || matchIndex > 0) && (own === "voter" || own === "learner");
       return hasData && this.#silentMs(this.#activeMs.get(name)) < SILENT_MS;
     });
@@ -421,7 +425,12 @@ export class ReplicaService {
     const { report, atMs, wellMs } = heard;
     const isStuck = report.source === entry.source && atMs - wellMs >= STUCK_MS;
     const cannotRelay = ["diverged", "outdated", "draining"].includes(report.state);
-    return { ...entry, isStuck, fitness: cannotRelay ? -1 : Number(report.hasData) };
+    return {
+      ...entry,
+      isStuck,
+      isWithdrawn: report.isWithdrawn,
+      fitness: cannotRelay ? -1 : Number(report.hasData),
+    };
   }
 
   /** A change of source takes a moment, so a ready replica stays so until it lags. */

@@ -24,6 +24,8 @@ export interface LeadershipDependencies {
   /** Makes the first writes of a term, before anybody else gets the engine. */
   readonly prepare: (engine: DatabaseEngine) => Promise<void>;
   readonly leader: () => LeaderHint | undefined;
+  /** As `StoreCondition.stall`. */
+  readonly stall: (error: KvsError) => boolean;
 }
 
 /** The engine that evaluates writes and the commit log that proposes them, for the term that this node leads. */
@@ -38,7 +40,8 @@ interface LeaderTerm {
  * applied, so it sees every acknowledged write, and rebuilds the locks of prepared transactions. It closes with the
  * term, which ends its open transactions.
  *
- * If the data cannot be opened for writes, the replica stops: such a leader could serve no client.
+ * If the data cannot be opened for writes, the replica stops: such a leader could serve no client. If damage is the
+ * cause, the node withdraws instead. A withdrawn node opens no engine, even while Raft needs it as the leader.
  */
 export class Leadership {
   readonly #deps: LeadershipDependencies;
@@ -91,7 +94,8 @@ export class Leadership {
     const { term } = node.core;
     if (this.#leading !== undefined && (role !== "leader" || this.#leading.term !== term))
       this.#end();
-    if (role !== "leader" || this.#leading !== undefined || this.#isClosed) return;
+    if (role !== "leader" || this.#leading !== undefined || this.#isClosed || node.isWithdrawn)
+      return;
     this.#leading = { term, engine: undefined, log: undefined };
     void this.#begin(this.#leading);
   }
@@ -145,7 +149,7 @@ export class Leadership {
 
   #stopReplica(error: KvsError): void {
     const { node } = this.#deps;
-    node.fail(error);
+    if (!this.#deps.stall(error)) node.fail(error);
     for (const ready of this.#waiting.splice(0)) ready.reject(node.failure ?? error);
   }
 

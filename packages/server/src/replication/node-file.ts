@@ -356,9 +356,13 @@ export class NodeFile {
 
   /** A name that the next store may have. */
   nextStateName(): string {
+    return `${STATE_PREFIX}${this.stateNumber + 1}`;
+  }
+
+  /** How often the store has been replaced. */
+  get stateNumber(): number {
     const { state } = this.#content;
-    const number = state === "" ? 0 : Number(state.slice(STATE_PREFIX.length));
-    return `${STATE_PREFIX}${number + 1}`;
+    return state === "" ? 0 : Number(state.slice(STATE_PREFIX.length));
   }
 
   /** Says where the store is from now on. Durable when this resolves. */

@@ -36,6 +36,11 @@ export class Quorum {
     return progress?.isActive === true || progress?.wasActive === true;
   }
 
+  /** Whether a member has told this leader that it is quarantined, or too damaged to apply commits. */
+  isWithdrawn(id: NodeId): boolean {
+    return this.#node.core.state.leading?.peers.get(id)?.isWithdrawn === true;
+  }
+
   /** Whether a member has acknowledged entries to this leader. */
   hasLog(id: NodeId): boolean {
     const { core } = this.#node;
@@ -77,7 +82,12 @@ export class Quorum {
   successor(): NodeId | undefined {
     const { incoming, witnesses } = this.#node.configuration;
     const others = (this.#node.core.state.leading?.others ?? []).filter(({ id }) => {
-      return incoming.includes(id) && !witnesses.includes(id) && this.isActive(id);
+      return (
+        incoming.includes(id) &&
+        !witnesses.includes(id) &&
+        this.isActive(id) &&
+        !this.isWithdrawn(id)
+      );
     });
     const { preferredRegion } = this.#roster;
     const preferred = others.filter(({ id, matchIndex }) => {
@@ -109,7 +119,7 @@ export class Quorum {
     }
     if (!incoming.includes(id)) return undefined;
     const others = incoming.filter((each) => each !== id);
-    if (others.every((each) => witnesses.includes(each))) {
+    if (others.every((each) => witnesses.includes(each) || this.isWithdrawn(each))) {
       return `${name} is the only node that votes and holds the data`;
     }
     const active = others.filter((each) => this.isActive(each) && this.#hasAnswered(each)).length;

@@ -21,6 +21,7 @@ import { type Replica } from "./replica.ts";
 import { type ReplicaState } from "./replica-state.ts";
 import { toClientError } from "./replication-error.ts";
 import { type Roster } from "./roster.ts";
+import { type StoreCondition } from "./store-condition.ts";
 import { type StoreMachine } from "./store-machine.ts";
 import { type Timelines } from "./timelines.ts";
 
@@ -62,6 +63,7 @@ export interface ReplicaAccessDependencies {
  */
 export class ReplicaAccess implements LocalReplica, Replica {
   readonly leadership: Leadership;
+  readonly condition: StoreCondition;
   /** Turns a feature on in the whole cluster. `openMembers` sets it before any client connects. */
   enable: EngineDependencies["enable"];
   /** `openMembers` sets this function too. */
@@ -108,7 +110,10 @@ export class ReplicaAccess implements LocalReplica, Replica {
       },
       prepare: (engine) => timelines.commitNoted(engine),
       leader: () => this.#hint,
+      stall: (error) => state.condition.stall(error),
     });
+    this.condition = state.condition;
+    state.condition.onChange(() => this.leadership.look());
     state.onReplaced(() => this.#readAgain());
     this.#keepContact();
   }
@@ -314,7 +319,13 @@ export class ReplicaAccess implements LocalReplica, Replica {
 
   /** Translates an error for the client. */
   explain(error: unknown): unknown {
+    this.condition.note(error);
     return toClientError(error, this.#hint);
+  }
+
+  /** The error with which a withdrawn node sends a client to the leader. */
+  withdrawal(): Error {
+    return this.condition.refusal(this.#hint);
   }
 
   async close(): Promise<void> {
@@ -338,6 +349,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
   #keepContact(): void {
     const { environment, node, roster } = this.#deps;
     this.#contactTimer = environment.clock.schedule(CONTACT_MS, () => {
+      this.condition.look(this.#deps.state.store);
       const isAsked = !this.#isAlone && !node.configuration.witnesses.includes(roster.self);
       const asked = isAsked ? this.#readIndex() : Promise.resolve();
       void asked
@@ -365,7 +377,9 @@ export class ReplicaAccess implements LocalReplica, Replica {
 
   /** Waits until the state has what is committed now. @throws {KvsError} as `confirm`. */
   #catchUp(): Promise<number> {
-    const { environment, node, roster } = this.#deps;
+    const { environment, node, roster, machine } = this.#deps;
+    // Raft would keep each question until the repair is over.
+    if (machine.isWaiting) return Promise.reject(this.withdrawal());
     const { promise, resolve, reject } = Promise.withResolvers<number>();
     const leave = (): void => {
       const isTakingOver = node.leader === roster.self; // the hint would name this node
@@ -385,7 +399,7 @@ export class ReplicaAccess implements LocalReplica, Replica {
 
   get #hint(): ReturnType<Roster["hint"]> {
     const { node, roster } = this.#deps;
-    return roster.hint(node.leader);
+    return node.isWithdrawn && node.leader === roster.self ? undefined : roster.hint(node.leader);
   }
 
   async #refused(error: unknown, engine: DatabaseEngine | undefined): Promise<never> {

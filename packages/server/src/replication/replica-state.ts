@@ -7,8 +7,10 @@ import {
   readTimelinesFile,
   writeTimelinesFile,
 } from "../timelines/timelines-file.ts";
+import { keepEvidence } from "./evidence.ts";
 import { type NodeFile } from "./node-file.ts";
 import { SessionFile } from "./session-table.ts";
+import { StoreCondition } from "./store-condition.ts";
 
 /** Snapshots for other nodes are not throttled. */
 const SNAPSHOT_BYTES_PER_SECOND: number = 2 ** 40;
@@ -17,6 +19,8 @@ const SNAPSHOT_BYTES_PER_SECOND: number = 2 ** 40;
  * service.
  */
 const KEYS_RETRY_MS = 2000;
+/** The pause after a snapshot has met a damaged page. Each attempt reads the store up to that page again. */
+const DAMAGE_RETRY_MS = 2000;
 
 export interface ReplicaStateDependencies {
   readonly environment: Environment;
@@ -39,7 +43,9 @@ export interface StoreCopy {
 }
 
 interface ReplaceOptions {
-  readonly timelinesNote?: TimelinesNote;
+  readonly timelinesNote?: TimelinesNote | undefined;
+  /** Whether the old store is kept, if there is room. */
+  readonly keepsEvidence?: boolean;
   readonly accepts?: (store: Store) => boolean;
 }
 
@@ -47,6 +53,8 @@ interface OpenedStore {
   readonly store: Store;
   readonly timelinesNote: TimelinesNote | undefined;
   readonly useCopy: (() => void) | undefined;
+  /** After this call, a failure of the store no longer concerns the node. */
+  readonly retire: () => void;
 }
 
 /**
@@ -54,12 +62,20 @@ interface OpenedStore {
  * then `node.json` is updated, and only then is the old store removed. So a crash leaves one or the other.
  */
 export class ReplicaState {
+  readonly condition: StoreCondition;
   readonly #deps: ReplicaStateDependencies;
   #store: Store;
+  #retire: () => void;
   #timelinesNote: TimelinesNote | undefined;
   #onReplaced: () => Promise<void> = () => Promise.resolve();
 
-  private constructor(deps: ReplicaStateDependencies, opened: OpenedStore) {
+  private constructor(
+    deps: ReplicaStateDependencies,
+    opened: OpenedStore,
+    condition: StoreCondition,
+  ) {
+    this.condition = condition;
+    this.#retire = opened.retire;
     this.#deps = deps;
     this.#store = opened.store;
     this.#timelinesNote = opened.timelinesNote;
@@ -69,9 +85,12 @@ export class ReplicaState {
   static async open(deps: ReplicaStateDependencies): Promise<ReplicaState> {
     const { environment, file } = deps;
     await requireStoreOrWholeLog(environment, file);
+    const condition = await StoreCondition.open(environment, file);
     // Open the store first, which takes its lock. A directory that looks left over could otherwise be a snapshot that a
     // running node is installing.
-    const opened = await openStore(deps, file.statePath);
+    const opened = await openStore(deps, file.statePath, condition).catch((error: unknown) => {
+      throw condition.explainOpening(error);
+    });
     const { store, useCopy } = opened;
     try {
       for (const name of await file.otherStates())
@@ -81,7 +100,7 @@ export class ReplicaState {
       throw error;
     }
     useCopy?.();
-    return new ReplicaState(deps, opened);
+    return new ReplicaState(deps, opened, condition);
   }
 
   /** The in-memory copy of some rows, if the node keeps one. */
@@ -119,7 +138,20 @@ export class ReplicaState {
    * applied while it is read.
    */
   snapshot(): AsyncIterable<Uint8Array> {
-    return this.#store.hotCopy({ bytesPerSecond: SNAPSHOT_BYTES_PER_SECOND });
+    return this.#notingDamage(this.#store.hotCopy({ bytesPerSecond: SNAPSHOT_BYTES_PER_SECOND }));
+  }
+
+  /** Raft stops a replica whose snapshot fails for good, so damage becomes a retryable error. */
+  async *#notingDamage(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+    try {
+      yield* chunks;
+    } catch (error) {
+      if (!this.condition.note(error)) throw error;
+      const { code } = this.condition.damage!;
+      await sleep(this.#deps.environment.clock, DAMAGE_RETRY_MS);
+      const message = "this node's store is damaged, so another node must send the snapshot";
+      throw new KvsError(code, message, { outcome: "none", retryable: true, cause: error });
+    }
   }
 
   /**
@@ -129,9 +161,13 @@ export class ReplicaState {
    * durable when this resolves.
    *
    * @param options `timelinesNote` comes into effect together with the snapshot. `accepts` decides in place of the rule above.
+   * @returns The folder in which the old store is kept, if it is.
    * @throws {KvsError} `TXN_DAMAGED_COPY`, `KEY_UNAVAILABLE`; errors of the disk. The state is as it was.
    */
-  async replace(snapshot: AsyncIterable<Uint8Array>, options: ReplaceOptions = {}): Promise<void> {
+  async replace(
+    snapshot: AsyncIterable<Uint8Array>,
+    options: ReplaceOptions = {},
+  ): Promise<string | undefined> {
     const { environment, file } = this.#deps;
     const [oldStore, oldPath] = [this.#store, file.statePath];
     const { accepts = (store) => store.publishedTs >= oldStore.publishedTs } = options;
@@ -140,19 +176,19 @@ export class ReplicaState {
     // write on the old timeline.
     const { timelinesNote = this.#timelinesNote } = options;
     const name = file.nextStateName();
-    await file.settle();
-    // Remove what an earlier, failed attempt may have left.
-    await removeStore(environment, file.pathOf(name));
+    await this.removeUnfinished();
     await restoreCopy(environment, snapshot, file.pathOf(name));
     if (timelinesNote) await writeTimelinesFile(environment, file.pathOf(name), timelinesNote);
-    const { store, useCopy } = await openStore(this.#deps, file.pathOf(name)).catch(
-      (error: unknown) => waitForKeys(environment, error),
-    );
+    const { store, useCopy, retire } = await openStore(
+      this.#deps,
+      file.pathOf(name),
+      this.condition,
+    ).catch((error: unknown) => waitForKeys(environment, error));
     if (!accepts(store)) {
       await store.close();
       await removeStore(environment, file.pathOf(name));
       await oldStore.checkpoint();
-      return;
+      return undefined;
     }
     try {
       await file.setState(name);
@@ -165,10 +201,36 @@ export class ReplicaState {
     this.#timelinesNote = timelinesNote;
     useCopy?.();
     this.#store = store;
-    await this.#onReplaced();
-    await oldStore.close();
+    this.#retire();
+    this.#retire = retire;
+    try {
+      await this.#onReplaced();
+    } finally {
+      await oldStore.close().catch((error: unknown) => this.#warnOfOldStore(error));
+    }
+    this.condition.forgetDamage();
     assert(file.statePath !== oldPath, "the store that node.json names is never removed");
-    await removeStore(environment, oldPath);
+    const old = { path: oldPath, dataBytes: store.stats().dataBytes };
+    const keeping =
+      options.keepsEvidence === true ? keepEvidence(environment, file, old) : undefined;
+    const evidencePath = await keeping?.catch((error: unknown) => this.#warnOfOldStore(error));
+    await removeStore(environment, oldPath).catch((error: unknown) => this.#warnOfOldStore(error));
+    return evidencePath;
+  }
+
+  /** Removes what a failed `replace` has left, which could keep the disk full. @throws {KvsError} errors of the disk. */
+  async removeUnfinished(): Promise<void> {
+    const { environment, file } = this.#deps;
+    await file.settle();
+    await removeStore(environment, file.pathOf(file.nextStateName()));
+  }
+
+  /** The new store is in use by now, and the next start removes what is left of the old one. */
+  #warnOfOldStore(error: unknown): undefined {
+    if (!isKvsError(error)) throw error;
+    const message = "the replaced store was not put away cleanly";
+    this.#deps.environment.trace.event("warn", "server.cluster", message, { error: error.message });
+    return undefined;
   }
 
   close(): Promise<void> {
@@ -197,13 +259,19 @@ async function requireStoreOrWholeLog(environment: Environment, file: NodeFile):
 async function openStore(
   { environment, options, file, copy }: ReplicaStateDependencies,
   path: string,
+  condition: StoreCondition,
 ): Promise<OpenedStore> {
-  const store = await Store.open(environment, { ...options, path, isReplicated: true });
+  let isRetired = false;
+  const retire = (): void => void (isRetired = true);
+  const onFailure = (error: unknown): void => {
+    if (!isRetired && !condition.stall(error)) options.onFailure?.(error);
+  };
+  const store = await Store.open(environment, { ...options, path, isReplicated: true, onFailure });
   try {
     await file.raiseFormat(store.format);
     await store.raiseFormat(file.format);
     const timelinesNote = await readTimelinesFile(environment, path);
-    return { store, timelinesNote, useCopy: await copy?.load(store) };
+    return { store, timelinesNote, retire, useCopy: await copy?.load(store) };
   } catch (error) {
     await store.close().catch(() => undefined); // the first error is the one to report
     throw error;

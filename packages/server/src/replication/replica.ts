@@ -4,6 +4,7 @@ import { type Timestamp } from "@kvs/txn";
 import { type Get } from "./get-rounds.ts";
 import { type Leadership } from "./leadership.ts";
 import { type WriteAnswers } from "./repeat-write.ts";
+import { type StoreCondition } from "./store-condition.ts";
 
 /**
  * What databases and accounts need from a node's copy of the data. `ReplicaAccess` implements it for a member of the
@@ -12,6 +13,7 @@ import { type WriteAnswers } from "./repeat-write.ts";
 export interface Replica {
   readonly engine: DatabaseEngine;
   readonly leadership: Pick<Leadership, "engine" | "require">;
+  readonly condition: StoreCondition;
   readonly toldVersion: Timestamp;
   readonly isBehindAnswers: boolean;
   readonly hasCaughtUp: boolean;
@@ -21,5 +23,6 @@ export interface Replica {
   readShortly<T>(freshness: Freshness | undefined, body: () => T | Promise<T>): Promise<T>;
   get(freshness: Freshness | undefined, get: Get): Promise<RawEntry | undefined>;
   write<T>(body: () => Promise<T>, answers: WriteAnswers<T>, write?: NumberedWrite): Promise<T>;
+  withdrawal(): Error;
   explain(error: unknown): unknown;
 }

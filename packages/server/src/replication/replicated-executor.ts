@@ -51,6 +51,8 @@ const UNDECIDED_MS = 500;
  * 4. A write with a number is executed once, however often it is asked for.
  * 5. A put may be answered before it is applied. So everything that reads keys without locking them first waits until
  *    such puts are applied: reads, the begin of a transaction, and requests whose format has `seesAllKeys`.
+ * 6. A withdrawn node answers only requests about itself. A read that has waited, such as a poll for changes or the step
+ *    of a cursor, is checked again before its answer leaves.
  */
 export class ReplicatedExecutor implements DatabaseExecutor {
   readonly #replica: Replica;
@@ -76,6 +78,8 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    if (this.#replica.condition.isWithdrawn && isRefusedAtOnce(request))
+      return Promise.reject(this.#replica.withdrawal());
     if (request.type === "put") return this.#put(request, context) as Promise<AnswerTo<R>>;
     if (context.at !== undefined) return this.#answerAt(request, context) as AnswerTo<R>;
     if (request.type !== "get") return this.#answer(request, context) as AnswerTo<R>;
@@ -94,6 +98,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   /** Reads of the transaction see all that was acknowledged before this was called. */
   async begin(options: TransactionOptions): Promise<TransactionExecutor> {
     const replica = this.#replica;
+    requireServing(replica);
     replica.leadership.require();
     const transaction = await replica.read(undefined, () => {
       // Check again, because the confirmation also succeeds on a node that has become a follower meanwhile.
@@ -148,7 +153,13 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     if (scope !== "data" || kind.isWrite) return this.#write(request, context);
     const freshness = freshnessOf(context.consistency);
     const wanted = request.type === "live" ? notOlderThan(request, freshness) : freshness;
-    const read = this.#replica.readShortly(wanted, async () => local());
+    const { withdrawalCount } = this.#replica.condition;
+    const read = this.#replica.readShortly(wanted, async () => {
+      const pending = local();
+      const found: unknown = pending instanceof Promise ? await pending : pending;
+      requireServing(this.#replica, withdrawalCount);
+      return found;
+    });
     if (request.type !== "databases") return read;
     return read.then((names) => (names as string[]).filter((name) => name !== CLUSTER_DATABASE));
   }
@@ -161,6 +172,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
   #getLater(request: RequestOf<"get">, context: RequestContext): Promise<RawEntry | undefined> {
     const { owner } = this.#turns;
     return this.#replica.get(freshnessOf(context.consistency), () => {
+      requireServing(this.#replica);
       this.#turns.owner = owner;
       const found = this.#local().execute(request, context);
       return found instanceof Promise ? found.then(copyOf) : copyOf(found);
@@ -181,6 +193,22 @@ export class ReplicatedExecutor implements DatabaseExecutor {
       this.#local().execute(request, { ...context, executedAt });
     return this.#replica.write(evaluate, answersOf(request, again), context.write);
   }
+}
+
+/** Whether a withdrawn node rejects a request. It opens a cursor, whose first step then fails. */
+function isRefusedAtOnce({ type }: DataRequest): boolean {
+  const { isOfNode, answer } = REQUEST_FORMATS[type];
+  return isOfNode !== true && answer.type !== "batches";
+}
+
+/** @param withdrawalCount As it was when the read began. @throws {KvsError} `NOT_LEADER` (rule 6). */
+function requireServing(
+  replica: Replica,
+  withdrawalCount: number = replica.condition.withdrawalCount,
+): void {
+  const { condition } = replica;
+  if (condition.isWithdrawn || condition.withdrawalCount !== withdrawalCount)
+    throw replica.withdrawal();
 }
 
 /**
@@ -208,6 +236,7 @@ class ReplicatedBatches<T> implements Batches<T> {
   readonly #replica: Replica;
   readonly #freshness: Freshness | undefined;
   readonly #open: () => Batches<T> | Promise<Batches<T>>;
+  readonly #withdrawalCount: number;
   #batches: Batches<T> | undefined;
   #isClosed = false;
 
@@ -219,15 +248,19 @@ class ReplicatedBatches<T> implements Batches<T> {
     this.#replica = replica;
     this.#freshness = freshness;
     this.#open = open;
+    this.#withdrawalCount = replica.condition.withdrawalCount;
   }
 
   async next(itemsMax: number, bytesMax: number): Promise<Batch<T>> {
+    requireServing(this.#replica, this.#withdrawalCount);
     if (this.#batches === undefined) await this.#replica.confirm(this.#freshness);
     try {
       this.#batches ??= await this.#open();
       // The cursor may have been closed while this call waited for the confirmation.
       if (this.#isClosed) await this.#batches.close();
-      return await this.#batches.next(itemsMax, bytesMax);
+      const batch = await this.#batches.next(itemsMax, bytesMax);
+      requireServing(this.#replica, this.#withdrawalCount);
+      return batch;
     } catch (error) {
       throw this.#replica.explain(error);
     }

@@ -1,5 +1,14 @@
 import { concatBytes } from "@kvs/codec";
-import { type Clock, type Environment, type Trace, assert, isKvsError, sleep } from "@kvs/env";
+import {
+  type Clock,
+  type Environment,
+  ManyFields,
+  Mutex,
+  type Trace,
+  assert,
+  isKvsError,
+  sleep,
+} from "@kvs/env";
 import {
   type EntryBatch,
   type SnapshotStream,
@@ -38,8 +47,13 @@ interface Mark {
  * 3. While the disk is full the replica waits; nothing is left out.
  * 4. The log may be truncated up to the point at which both the store and the table are durable. The table is saved
  *    only when `durablePoint` is called, so each truncation can use only the save that the previous one started.
+ * 5. While the store is too damaged to take a command, or is being repaired, the replica waits too. The new store may be
+ *    ahead of the log, and rule 2 skips the commands that it has.
  */
-export class StoreMachine implements StateMachine<readonly CommandResult[] | undefined> {
+export class StoreMachine
+  extends ManyFields
+  implements StateMachine<readonly CommandResult[] | undefined>
+{
   readonly sessions: SessionTable = new SessionTable();
   /** The newest command whose client was answered before it was applied here. */
   answeredTs: Timestamp = 0;
@@ -59,8 +73,14 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
   /** The latest of those commands that the replay has met in the log, or `undefined` if it has met none or is over. */
   #seenTs: Timestamp | undefined;
   #isStopped = false;
+  /** Held while a snapshot or a repair replaces the store. */
+  readonly #replacing = new Mutex();
+  #isPaused = false;
+  /** The latest command that had to wait inside the store. A repair lets it end first. */
+  #applying: Promise<unknown> = Promise.resolve();
 
   private constructor(environment: Environment, state: ReplicaState, file: SessionFile) {
+    super();
     const { clock, trace } = environment;
     this.#clock = clock;
     this.#trace = trace;
@@ -94,6 +114,11 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
     return Math.max(this.lastTs, timestampFromMs(this.#state.store.nowMs()));
   }
 
+  /** Whether commands wait for a repair (rule 5). */
+  get isWaiting(): boolean {
+    return this.#isPaused || this.#state.condition.isStalled;
+  }
+
   /** @returns One result for each command, or nothing if all took effect. */
   async apply(batch: EntryBatch, point: LogPoint): Promise<readonly CommandResult[] | undefined> {
     let results: CommandResult[] | undefined;
@@ -109,17 +134,14 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
       }
     }
     for (let at = 0; at < commands.length;) {
-      const command = commands[at]!;
-      const hasBatch = command.batch.length > 0;
-      const isNew = command.timestamp > this.#replayedTs && hasBatch;
-      if (hasBatch) this.#follow(command.timestamp);
-      const end = isNew ? this.#applyRun(commands, at) : at;
-      if (end === at) {
-        const applying = isNew ? this.#applyCommand(command) : undefined;
-        if (applying !== undefined) await applying;
-        this.sessions.apply(command);
+      // A repair may begin in any pause, so the test is repeated in the turn that applies the command.
+      while (this.isWaiting) await this.#wait();
+      try {
+        const next = this.#applyFrom(commands, at);
+        at = typeof next === "number" ? next : await next;
+      } catch (error) {
+        if (!this.#state.condition.stall(error)) throw error;
       }
-      at = Math.max(end, at + 1);
     }
     this.#applied = point;
     this.#mark(point);
@@ -133,12 +155,32 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
 
   async restore(snapshot: AsyncIterable<Uint8Array>, point: LogPoint): Promise<void> {
     await this.#saving;
-    this.#saving = this.#restore(snapshot, point);
+    this.#saving = this.#replacing.run(() => this.#restore(snapshot, point));
     try {
       await this.#saving;
     } finally {
       this.#saving = undefined;
     }
+  }
+
+  /** Runs `body`, which may replace the store by one that is no older, while no command or snapshot is applied. */
+  whilePaused<T>(body: () => Promise<T>): Promise<T> {
+    return this.#replacing.run(async () => {
+      this.#isPaused = true;
+      await Promise.allSettled([this.#applying]);
+      const before = this.#state.store;
+      try {
+        return await body();
+      } finally {
+        const { store } = this.#state;
+        assert(store.publishedTs >= before.publishedTs, "a repair takes no command away");
+        if (store !== before) {
+          this.#replayedTs = store.publishedTs;
+          this.#seenTs = undefined;
+        }
+        this.#isPaused = false;
+      }
+    });
   }
 
   durablePoint(): LogPoint | undefined {
@@ -162,7 +204,7 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
     await this.#saving;
   }
 
-  /** Gives up waiting for a full disk. */
+  /** Gives up waiting for a full disk, or for a repair. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -186,6 +228,26 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
   /** Call it before the first `apply`, or after `close`. @throws {KvsError} of the disk. */
   saveSessions(): Promise<void> {
     return this.#file.save(this.sessions.encode());
+  }
+
+  /** Applies the command at `at`, and perhaps some after it. Returns the index of the first that is left. */
+  #applyFrom(commands: readonly Command[], at: number): number | Promise<number> {
+    const command = commands[at]!;
+    const hasBatch = command.batch.length > 0;
+    const isNew = command.timestamp > this.#replayedTs && hasBatch;
+    if (hasBatch) this.#follow(command.timestamp);
+    const end = isNew ? this.#applyRun(commands, at) : at;
+    if (end > at) return end;
+    const applying = isNew ? this.#applyCommand(command) : undefined;
+    if (applying !== undefined) return this.#finishLater(applying, command, at);
+    this.sessions.apply(command);
+    return at + 1;
+  }
+
+  async #finishLater(applying: Promise<boolean>, command: Command, at: number): Promise<number> {
+    if (!(await applying)) return at;
+    this.sessions.apply(command);
+    return at + 1;
   }
 
   /**
@@ -215,24 +277,35 @@ export class StoreMachine implements StateMachine<readonly CommandResult[] | und
     return end;
   }
 
-  /** Synchronous unless it has to wait for a page or for disk space. */
-  #applyCommand({ batch, timestamp }: Command): void | Promise<void> {
+  async #wait(): Promise<void> {
+    if (this.#isStopped) throw this.#state.condition.refusal();
+    await sleep(this.#clock, RETRY_MS);
+  }
+
+  /** Synchronous unless it has to wait for a page or for disk space. It resolves with false if it gave way to a repair. */
+  #applyCommand({ batch, timestamp }: Command): Promise<boolean> | undefined {
     const { store, copy } = this.#state;
     assert(timestamp > store.publishedTs, "timestamps of the cluster's log only grow");
     copy?.follow(batch);
     const applying = store.replicated.apply(batch, timestamp);
-    if (applying instanceof Promise) return this.#applyLater(applying, batch, timestamp);
+    if (!(applying instanceof Promise)) return undefined;
+    return (this.#applying = this.#applyLater(applying, batch, timestamp));
   }
 
-  async #applyLater(first: Promise<void>, batch: Uint8Array, timestamp: Timestamp): Promise<void> {
+  async #applyLater(
+    first: Promise<void>,
+    batch: Uint8Array,
+    timestamp: Timestamp,
+  ): Promise<boolean> {
     for (let applying: void | Promise<void> = first; ;) {
       try {
         await applying;
-        return;
+        return true;
       } catch (error) {
         const canWait = isKvsError(error) && error.retryable && error.outcome === "none";
         if (!canWait || this.#isStopped) throw error;
         await sleep(this.#clock, RETRY_MS);
+        if (this.#isPaused) return false;
         applying = this.#state.store.replicated.apply(batch, timestamp);
       }
     }

@@ -42,6 +42,7 @@
  *     A later ballot may be bound by A's acceptance, and would drop those writes. So no node accepts before a majority
  *     is at the fork, which is what the trial finds out. After such a wait, a command goes on only if a caller is still
  *     there (promote-command.ts), and a forced command asks the primary again.
+ * 11. A withdrawn node votes, but gives nobody its data. So the fork is the position of another node.
  *
  * A forced promotion skips the fence if the primary does not answer. That primary takes writes until it sees the fork.
  */
@@ -64,6 +65,10 @@ import {
   supersedes,
 } from "../timelines/history.ts";
 import { type Promotion, type StandbyRecord } from "../timelines/site-record.ts";
+
+export const ALL_WITHDRAWN: string =
+  "every node of the standby that is up is quarantined or damaged; start or repair another one. To promote " +
+  "quarantined data all the same, stop the node, remove the file quarantine from its data directory, and start it";
 
 /** What a ballot is to decide, unless an earlier ballot may have decided a promotion. */
 export type Intent =
@@ -262,6 +267,7 @@ function propose(
   intent: PromoteIntent,
 ): Promotion | string {
   const { fenceTs, isForced } = intent;
+  if (promises.every(({ isWithdrawn }) => isWithdrawn)) return ALL_WITHDRAWN;
   const newest = chooseFork(promises, fenceTs);
   if (newest.timestamp === 0) return "the standby has no data yet; wait for its first copy";
   const isCanceled = promises.some(({ role }) => role.site.standby!.canceledTs >= newest.timestamp);
@@ -300,7 +306,10 @@ function propose(
  * give up its commits (rule 7). If some node is at the fence, only positions at or after the fence are considered.
  */
 function chooseFork(nodes: readonly PeerState[], fenceTs: Timestamp | undefined): Position {
-  const sorted = nodes.toSorted((a, b) => b.position!.timestamp - a.position!.timestamp);
+  const sound = nodes.filter(({ isWithdrawn }) => isWithdrawn !== true);
+  const sorted = (sound.length > 0 ? sound : nodes).toSorted(
+    (a, b) => b.position!.timestamp - a.position!.timestamp,
+  );
   const fence = sorted.find(({ position }) => position!.timestamp === fenceTs)?.position;
   const candidates = sorted.filter(
     ({ position }) => fence === undefined || leadsTo(fence, position!),

@@ -28,6 +28,7 @@ import { Laggards } from "./laggards.ts";
 import { OtherSiteClient, causeOf } from "./other-site.ts";
 import { PromoteCommand } from "./promote-command.ts";
 import {
+  ALL_WITHDRAWN,
   type Intent,
   type PromoteIntent,
   type BallotResult,
@@ -188,6 +189,7 @@ export class StandbySite implements SiteRole {
     const up = await this.#finishEarlier(first, command);
     if (this.#promotion !== undefined) return unfenced;
     await this.#acting.run(() => this.#acceptor.resume());
+    if (up.every(({ isWithdrawn }) => isWithdrawn)) throw refused(ALL_WITHDRAWN);
     const blocked = blockedFork(up, members.length);
     if (blocked !== undefined) throw twoBranches(up, blocked);
     const fenceTs = await fencePrimary({
@@ -333,6 +335,7 @@ export class StandbySite implements SiteRole {
       isAheadOfSource: follower.isAheadOfSource || undefined,
       divergedTimeline: follower.divergedTimeline,
       feed: this.#feed(),
+      isWithdrawn: follower.condition.isWithdrawn || undefined,
       catchUpTs: catchUp?.progress?.version,
       copy: catchUp?.progress && follower.copyProgress,
       obstacle: condition.state === "diverged" ? condition.cause : catchUp?.describe(),
@@ -340,6 +343,7 @@ export class StandbySite implements SiteRole {
   }
 
   #feed(): PeerState["feed"] {
+    if (this.#deps.follower.condition.isWithdrawn) return "none";
     const { state, error } = this.#deps.follower.status();
     if (state === "following") return this.#acceptor.record.mayDiscard ? "soon" : "ready";
     return error === undefined && (state === "connecting" || state === "copying") ? "soon" : "none";
@@ -349,6 +353,8 @@ export class StandbySite implements SiteRole {
     const up = await this.#survey();
     if (this.#closing.signal.aborted || this.#promotion !== undefined) return LOOK_MS;
     this.#chooseSources(up);
+    const serving = up.filter(({ isWithdrawn, position }) => !isWithdrawn && position?.timestamp);
+    this.#deps.follower.standIn = this.#recordsOf(serving)[0];
     const acceptor = this.#acceptor;
     if (this.#deps.follower.status().state === "following") {
       acceptor.missedFork = undefined;

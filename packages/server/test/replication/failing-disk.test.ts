@@ -98,6 +98,7 @@ async function failuresOfLeader(error: KvsError): Promise<readonly unknown[]> {
       engineParts: () => Promise.reject(error),
       prepare: () => Promise.resolve(),
       leader: () => undefined,
+      stall: () => false,
     });
     leadership.look();
     await leadership.untilReady().catch((reason: unknown) => failures.push(reason));

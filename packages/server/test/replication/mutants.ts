@@ -244,8 +244,8 @@ export const mutants = [
     id: "server.skip-when-full",
     breaks: "a command that does not fit on a full disk is left out",
     file: "packages/server/src/replication/store-machine.ts",
-    find: "await sleep(this.#clock, RETRY_MS);",
-    replace: "return;",
+    find: "if (this.#isPaused) return false;",
+    replace: "return true;",
     tests: {
       "packages/server/test/replication/store-machine.test.ts":
         "a command waits while the disk is full",

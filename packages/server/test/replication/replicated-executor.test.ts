@@ -38,6 +38,7 @@ test.each([
   "a get that needs no confirmation can be retried if the store closes %s it",
   async (_, execute) => {
     const replica = {
+      condition: { isWithdrawn: false },
       isFresh: () => true,
       explain: (error: unknown) => toClientError(error, undefined),
     };
