@@ -1618,6 +1618,9 @@ importers:
       '@kvs/protocol':
         specifier: workspace:*
         version: link:../../packages/protocol
+      '@kvs/released-tool':
+        specifier: workspace:*
+        version: link:../released
       '@kvs/server':
         specifier: workspace:*
         version: link:../../packages/server
@@ -1642,9 +1645,6 @@ importers:
       mongodb:
         specifier: 'catalog:'
         version: 7.10.1(socks@2.8.11)
-      rolldown:
-        specifier: 'catalog:'
-        version: 1.2.19
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -1881,10 +1881,10 @@ importers:
       '@kvs/txn':
         specifier: workspace:*
         version: link:../../packages/txn
+      rolldown:
+        specifier: 'catalog:'
+        version: 1.2.19
     devDependencies:
-      '@kvs/chaos-tool':
-        specifier: workspace:*
-        version: link:../chaos
       '@kvs/kvsctl-app':
         specifier: workspace:*
         version: link:../../apps/kvsctl

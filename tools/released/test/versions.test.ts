@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { promisify } from "node:util";
-import { bundleProgram } from "@kvs/chaos-tool/bundle-program";
 import { type ClientOptions, type ConnectedDatabase, connect } from "@kvs/client";
 import { type DocumentValue, Double, ObjectId, newestFormat } from "@kvs/codec";
 import { noTestHooks } from "@kvs/env";
@@ -25,6 +24,7 @@ import {
   test,
   vi,
 } from "vitest";
+import { bundleProgram } from "../src/bundle-program.ts";
 import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "../src/features.ts";
 import { type RunningNode, startNode } from "../src/make-data.ts";
