@@ -5,3 +5,4 @@ export { findDifference, rowsOf } from "./scenarios/cluster/replica-rows.ts";
 export { takeStep } from "./scenarios/cluster/worker.ts";
 export { type Workload } from "./scenarios/cluster/workload.ts";
 export { createWorkloads } from "./scenarios/cluster/workloads/workloads.ts";
+export { Model, keepsFewChanges } from "./scenarios/model/model.ts";

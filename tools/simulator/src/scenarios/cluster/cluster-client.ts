@@ -18,6 +18,8 @@ export interface ClientDependencies {
   readonly database: Database;
   /** Opens `OTHER_DATABASE` of the same store. Only runs that use two databases call it. */
   readonly openOther?: () => Promise<Database>;
+  /** Whether the login is a tenant's, which may ask nothing that concerns the whole server. Default: false. */
+  readonly isTenant?: boolean;
   readonly history: ClusterHistory;
   readonly notes: ClusterNotes;
   readonly knobs: ClientKnobs;
@@ -35,6 +37,7 @@ export class ClusterClient {
   readonly notes: ClusterNotes;
   readonly knobs: ClientKnobs;
   readonly random: Random;
+  readonly isTenant: boolean;
   readonly #deps: ClientDependencies;
   #process: number;
   #other: ClusterClient | undefined;
@@ -47,6 +50,7 @@ export class ClusterClient {
     this.notes = deps.notes;
     this.knobs = deps.knobs;
     this.random = deps.random;
+    this.isTenant = deps.isTenant ?? false;
     this.#process = deps.history.newProcess();
   }
 

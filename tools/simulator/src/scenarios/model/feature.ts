@@ -145,6 +145,8 @@ export function readKind<Request, Answer>(kind: ReadKind<Request, Answer>): Read
 export interface StepKind {
   readonly name: string;
   readonly weight: number;
+  /** Whether it concerns the whole server, so that a tenant leaves it out. */
+  readonly isServerWide?: boolean;
   take(turn: Turn): Promise<void>;
 }
 

@@ -158,7 +158,9 @@ export class Model implements Workload {
         write: insertMany(turn.drawFrom(), 1 + random.below(setup.size)),
       });
     const kind = turn.choose(
-      setup.features.flatMap(({ steps = [] }) => steps),
+      setup.features
+        .flatMap(({ steps = [] }) => steps)
+        .filter(({ isServerWide }) => !(isServerWide === true && turn.client.isTenant)),
       (name) => name,
     );
     await kind.take(turn);

@@ -16,7 +16,8 @@ import { type Doc, exactTextOf, textOf } from "./values.ts";
 /** The id of a prepared transaction names its decision, so that any client can make it when the one who prepared it has died. */
 export const PREPARED = { commit: "model-commit-", rollback: "model-rollback-" } as const;
 
-export async function decidePrepared({ database }: ClusterClient): Promise<void> {
+export async function decidePrepared({ database, isTenant }: ClusterClient): Promise<void> {
+  if (isTenant) return;
   for (const { globalId } of await database.inDoubt()) {
     if (globalId.startsWith(PREPARED.commit)) await database.commitPrepared(globalId);
     if (globalId.startsWith(PREPARED.rollback)) await database.rollbackPrepared(globalId);

@@ -131,6 +131,7 @@ export const catalog: Feature = {
     {
       name: "checkpoint",
       weight: 0.5,
+      isServerWide: true,
       take: async (turn) => (await turn.client.database.checkpoint(), turn.reach("checkpoint")),
     },
   ],

@@ -172,7 +172,7 @@ export const transactions: Feature = {
   name: "transactions",
   steps: [
     { name: "transaction", weight: 9, take: commitOrRollBack },
-    { name: "prepared transaction", weight: 1, take: prepare },
+    { name: "prepared transaction", weight: 1, isServerWide: true, take: prepare },
     { name: "old snapshot", weight: 2, take: readOldSnapshot },
     { name: "conflict", weight: 4, take: provokeConflict },
   ],
