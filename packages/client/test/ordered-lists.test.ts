@@ -98,6 +98,38 @@ describe.each(["embedded", "cluster"] as const)("%s", (form) => {
       expect(isDeleted).toBe(true);
     }));
 
+  test.each<[string, Call]>([
+    ["dropped", (db, name) => db.collection(name).drop()],
+    ["renamed", (db, name) => db.renameCollection(name, "others")],
+  ])("writes that wait while their collection is %s come before later ones", (_, move) =>
+    withDatabase(async (db, world) => {
+      const things = db.collection<object, unknown>("things");
+      await things.createIndex({ steps: 1 });
+      const holder = await db.begin();
+      await holder.collection<object>("things").insert({ _id: "a" });
+      const [filter, upsert] = [{ _id: "a" }, true];
+      const calls: Promise<unknown>[] = [
+        things.insertMany([filter], { bypassValidation: true }),
+        things.update("a", { steps: [] }),
+      ];
+      const steps = Array.from({ length: 30 }, (__, step) => step);
+
+      for (const step of steps) {
+        calls.push(
+          step % 2 === 0
+            ? things.bulkWrite([{ updateOne: { filter, update: push(step), upsert } }])
+            : things.updateOne(filter, push(step), { upsert }),
+        );
+        if (step === 5) calls.push(move(db, "things"));
+        await world.sleep(step);
+      }
+      await holder.rollback();
+      await Promise.all(calls);
+
+      expect(await documentsOf(db, "things")).toEqual([{ _id: "a", steps }]);
+    }),
+  );
+
   test("a list that waits for a transaction keeps its place at its other ids", () =>
     withDatabase(async (db, world) => {
       const things = db.collection<object, unknown>("things");

@@ -23,7 +23,7 @@ import { type CollectionService } from "./collection-service.ts";
 import { type DocumentRows } from "../execution/document-rows.ts";
 import { insertInto } from "../execution/collection-writes.ts";
 import { ModifyDocuments } from "../execution/modify-documents.ts";
-import { whileMoved } from "../indexes/space-list.ts";
+import { whileMoved } from "../indexes/named-writes.ts";
 import { emptiedMark } from "../rows/change-log-rows.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import { LIST_BYTES, LIST_DOCUMENTS, writeInParts } from "../rows/write-parts.ts";

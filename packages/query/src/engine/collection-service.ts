@@ -46,15 +46,14 @@ import { checkValidator, validatesPlaces } from "../indexes/collection-schema.ts
 import { mutationsFor } from "../execution/mutations-for.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { rowRange } from "../rows/rows.ts";
+import { collectionMoved, whileMoved } from "../indexes/named-writes.ts";
 import {
   type Listed,
   MOVED_NOW,
   type SpaceList,
-  collectionMoved,
   isView,
   listKey,
   readListed,
-  whileMoved,
 } from "../indexes/space-list.ts";
 import { requireOpen, type DocumentChange } from "../rows/write-parts.ts";
 import { tryEnable } from "../rows/try-enable.ts";

@@ -19,7 +19,8 @@ import {
 } from "@kvs/protocol";
 import { BackgroundTask } from "../rows/background-task.ts";
 import { type RowStore } from "../rows/row-store.ts";
-import { type SpaceList, collectionMoved, whileMoved } from "../indexes/space-list.ts";
+import { collectionMoved, whileMoved } from "../indexes/named-writes.ts";
+import { type SpaceList } from "../indexes/space-list.ts";
 import { showValue } from "../language/show-value.ts";
 import {
   type Catalog,

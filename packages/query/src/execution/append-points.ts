@@ -16,7 +16,7 @@ import type { DependentWrite, Mutation } from "@kvs/txn";
 import type { Catalog } from "../indexes/catalog.ts";
 import { PointPlacer } from "../indexes/series/points.ts";
 import { Kind, type Point, encodeRecords } from "../indexes/series/series-rows.ts";
-import { collectionMoved } from "../indexes/space-list.ts";
+import { collectionMoved } from "../indexes/named-writes.ts";
 import { idAt, requireObject } from "../rows/document-input.ts";
 import type { StoredCollection } from "./collection-resolver.ts";
 import type { HeldPlace, InsertCall } from "./insert-documents.ts";

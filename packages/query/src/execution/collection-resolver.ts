@@ -5,14 +5,20 @@
  * The answer may be out of date by the time the write is evaluated. For example, an insert resolves `readings` to an ordinary
  * collection and waits for a lock. Meanwhile `readings` is dropped, which may leave the name its space, and is created again
  * as a time series. So every write calls `requireUnchanged` once it has its catalog. That call fails with `COLLECTION_MOVED`,
- * and `whileMoved` begins the write again with a new lookup. A still later change outdates the catalog, so that the write is
+ * and `runWrite` begins the write again with a new lookup. A still later change outdates the catalog, so that the write is
  * evaluated again, or its transaction is in conflict.
  */
 import { type Soon, andThen, quote } from "@kvs/env";
 import { checkCollectionName } from "@kvs/protocol";
 import { newCatalogsOf } from "../indexes/catalog.ts";
 import { seriesError } from "../indexes/series/series-options.ts";
-import { type SpaceList, collectionMoved } from "../indexes/space-list.ts";
+import {
+  type Hold,
+  type NamedWrite,
+  collectionMoved,
+  whileMoved,
+} from "../indexes/named-writes.ts";
+import type { SpaceList } from "../indexes/space-list.ts";
 import type { RowAccess } from "../rows/row-access.ts";
 
 /** What a name stood for when it was looked up. A view has no case here, because its lookup fails with `COLLECTION_IS_VIEW`. */
@@ -52,6 +58,13 @@ export class CollectionResolver {
     if (this.unnamedSpace !== undefined) return this.#resolveUnnamed(name, this.unnamedSpace);
     const space = this.space(name, creates);
     return space instanceof Promise ? this.#whenFound(name, space) : this.#describe(name, space);
+  }
+
+  /** Runs a write of this collection, and begins it again after `COLLECTION_MOVED`. A transaction orders its writes itself. */
+  runWrite<T>(name: string, write: NamedWrite<T>, hold: Hold): Promise<T> {
+    if (this.rows.type === "store" && this.unnamedSpace === undefined)
+      return this.spaces.writes.run(this.database, name, write, hold);
+    return whileMoved((isFirst) => write.attempt(isFirst ? hold : undefined));
   }
 
   /** As `resolve`, for a caller that needs only the space. */

@@ -9,21 +9,17 @@ import { type DocumentValue } from "@kvs/codec";
 import { type Soon, unreachable } from "@kvs/env";
 import {
   BATCH_OPERATIONS_MAX,
+  Encoded,
   type InsertRequest,
   type RequestContext,
   batchTooLarge,
   checkCollectionName,
 } from "@kvs/protocol";
-import { whileMoved } from "../indexes/space-list.ts";
+import type { Hold, NamedWrite } from "../indexes/named-writes.ts";
 import { PointInsertion } from "./append-points.ts";
 import type { ResolvedCollection, StoredCollection } from "./collection-resolver.ts";
 import type { DocumentRows } from "./document-rows.ts";
-import {
-  type AnswerKeeper,
-  DocumentInsertion,
-  type HeldPlace,
-  type InsertCall,
-} from "./insert-documents.ts";
+import { DocumentInsertion, type HeldPlace, type InsertCall } from "./insert-documents.ts";
 import type { Modifier, ModifyCall } from "./modify-call.ts";
 import { ModifyPoints } from "./modify-points.ts";
 import { ModifyRows } from "./modify-rows.ts";
@@ -52,15 +48,14 @@ export async function insertInto(
   documents: DocumentRows,
   request: InsertRequest,
   context: RequestContext,
-  keeper?: AnswerKeeper,
 ): Promise<DocumentValue[]> {
   const count = request.documents.length;
   checkCollectionName(request.collection);
   if (count > BATCH_OPERATIONS_MAX) throw batchTooLarge(count);
   if (count === 0) return [];
   if (request.sequences !== undefined) checkSequences(request.sequences, count);
-  const insert = new CollectionInsert({ documents, context, keeper }, request);
-  await whileMoved((isFirst) => insert.attempt(isFirst));
+  const insert = new CollectionInsert({ documents, context, keeper: undefined }, request);
+  await documents.resolver.runWrite(request.collection, insert, context.hold);
   return insert.ids;
 }
 
@@ -68,18 +63,6 @@ export async function insertInto(
 export interface PlacedInsert {
   readonly collection: StoredCollection;
   readonly place: HeldPlace;
-}
-
-/** One try of `insertInto` for such a caller. */
-export async function insertAtPlace(
-  call: InsertCall,
-  request: InsertRequest,
-  { collection, place }: PlacedInsert,
-): Promise<DocumentValue[]> {
-  const insertion = insertionFor(collection.type, call, request);
-  await insertion.prepare();
-  await insertion.write(collection, place);
-  return insertion.ids;
 }
 
 type Insertion = DocumentInsertion | PointInsertion;
@@ -101,14 +84,16 @@ function insertionFor(
  * returns, and an insert that is refused must not create its collection. So they are prepared for the type that the
  * collection is expected to have. If it has the other type, they are prepared again, from their encoded form.
  */
-class CollectionInsert {
+export class CollectionInsert implements NamedWrite<unknown> {
   readonly #call: InsertCall;
   readonly #name: string;
+  readonly #isEncoded: boolean;
   #insertion: Insertion;
 
   constructor(call: InsertCall, request: InsertRequest) {
     this.#call = call;
     this.#name = request.collection;
+    this.#isEncoded = request.documents[0] instanceof Encoded;
     this.#insertion = insertionFor(call.documents.resolver.expectedType(this.#name), call, request);
   }
 
@@ -116,15 +101,34 @@ class CollectionInsert {
     return this.#insertion.ids;
   }
 
+  capture(): void {
+    if (!this.#isEncoded) void this.#insertion.prepare(); // objects are read at once
+  }
+
   /** A short insert into an ordinary collection whose name is cached is proposed within the call. */
-  attempt(isFirst: boolean): Promise<unknown> {
+  attempt(hold: Hold): Promise<unknown> {
     const insertion = this.#insertion;
     const preparing = insertion.prepare();
     const found = preparing === undefined ? this.#resolve() : undefined;
     const waits = found === undefined || found instanceof Promise || insertion.isLong;
     if (!waits && found.type === "documents" && insertion.type === "documents")
       return insertion.write(found);
-    return this.#writeInPlace(found ?? preparing!.then(() => this.#resolve()), waits && isFirst);
+    return this.#writeInPlace(
+      found ?? preparing!.then(() => this.#resolve()),
+      waits ? hold : undefined,
+    );
+  }
+
+  /** One try of an insert of encoded documents, whose caller has resolved the collection and holds a place. */
+  async attemptAt({ collection, place }: PlacedInsert): Promise<unknown> {
+    await this.#insertion.prepare();
+    if (collection.type !== this.#insertion.type) await this.#prepareFor(collection);
+    return this.#insertion.write(collection, place);
+  }
+
+  #prepareFor({ type }: StoredCollection): Promise<void> | undefined {
+    this.#insertion = insertionFor(type, this.#call, this.#insertion.encodedRequest);
+    return this.#insertion.prepare();
   }
 
   #resolve(): Soon<ResolvedCollection> {
@@ -134,19 +138,16 @@ class CollectionInsert {
   /**
    * Keeps the place of the insert in the order of writes while it waits.
    *
-   * @param holds Whether the caller's later requests wait too, until the insert has asked for its locks.
+   * @param hold Makes the caller's later requests wait too, until the insert has asked for its locks.
    */
-  async #writeInPlace(resolving: Soon<ResolvedCollection>, holds: boolean): Promise<void> {
-    const { documents, context } = this.#call;
+  async #writeInPlace(resolving: Soon<ResolvedCollection>, hold: Hold): Promise<void> {
+    const { documents } = this.#call;
     const call = documents.rows.begin();
-    const release = holds ? context.hold?.() : undefined;
+    const release = hold?.();
     try {
       const collection = await resolving;
       if (collection.type === "absent") throw this.#insertion.refusal!;
-      if (collection.type !== this.#insertion.type) {
-        this.#insertion = insertionFor(collection.type, this.#call, this.#insertion.encodedRequest);
-        await this.#insertion.prepare();
-      }
+      if (collection.type !== this.#insertion.type) await this.#prepareFor(collection);
       await this.#insertion.write(collection, { call, release });
     } finally {
       release?.();

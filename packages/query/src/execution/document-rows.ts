@@ -8,7 +8,7 @@ import {
   encodeDocument,
   toPlain,
 } from "@kvs/codec";
-import { type Soon, andThen } from "@kvs/env";
+import { type Soon, andThen, ignoreFailure } from "@kvs/env";
 import {
   Encoded,
   type FoundDocument,
@@ -22,7 +22,8 @@ import {
 } from "@kvs/protocol";
 import { type Evaluation, type VersionedValue, type WriteCall, timestampToMs } from "@kvs/txn";
 import { type Catalogs, describeIndexes } from "../indexes/catalog.ts";
-import { type SpaceList, whileMoved } from "../indexes/space-list.ts";
+import type { Hold } from "../indexes/named-writes.ts";
+import { type SpaceList } from "../indexes/space-list.ts";
 import { showValue } from "../language/show-value.ts";
 import { type CompiledUpdate } from "../language/update/compile-update.ts";
 import { traced } from "../language/update/update-trace.ts";
@@ -36,7 +37,7 @@ import {
   splitReplacementSoon,
 } from "../rows/document-input.ts";
 import { isoTime } from "../rows/iso-time.ts";
-import { type RowAccess, type WriteOrigin } from "../rows/row-access.ts";
+import { type RowAccess } from "../rows/row-access.ts";
 import { decodeDocumentRow, rowKey, storedDocument } from "../rows/rows.ts";
 import { type DocumentChange, PartSize } from "../rows/write-parts.ts";
 import {
@@ -205,19 +206,17 @@ export class DocumentRows {
         : splitChecked(encodeDocument(replacement as DocumentObject));
     if (!(splitting instanceof Promise))
       return this.#writeOne(target, replacing(request, splitting, this.memory));
-    // The check of a long document takes several turns, in which no later write may overtake this one.
-    const call = this.rows.begin();
-    const release = context.hold?.();
-    try {
-      const document = await splitting;
-      const long = { ...target, call, isLong: document.rest.length > LONG_BYTES };
-      const written = this.#writeOne(long, replacing(request, document, this.memory));
-      release?.();
-      return await written;
-    } finally {
-      release?.();
-      this.rows.end(call);
-    }
+    splitting.catch(ignoreFailure); // the first try reports it, which may begin later
+    const attempt = (hold: Hold): Promise<boolean> =>
+      // The check of a long document takes several turns.
+      this.#inPlace(hold, async () => {
+        const document = await splitting;
+        const long = { ...target, isLong: document.rest.length > LONG_BYTES };
+        const evaluate = replacing(request, document, this.memory);
+        const resolved = await this.resolver.resolve(collection, upsert);
+        return (call) => this.#writeRow(resolved, long, evaluate, call);
+      });
+    return this.resolver.runWrite(collection, { attempt }, context.hold);
   }
 
   /** Deletes a document. @returns Whether there was one. */
@@ -234,34 +233,38 @@ export class DocumentRows {
 
   /** Changes one document. @returns Whether there was something to change. */
   #writeOne(target: WriteTarget, evaluate: RowEvaluator): Promise<boolean> {
-    return whileMoved((isFirst) =>
-      this.#writeOnce(isFirst ? target : { ...target, call: undefined }, evaluate),
-    );
+    const attempt = (hold: Hold): Promise<boolean> => {
+      const resolving = this.resolver.resolve(target.collection, target.creates);
+      if (!(resolving instanceof Promise)) return this.#writeRow(resolving, target, evaluate);
+      return this.#inPlace(hold, async () => {
+        const resolved = await resolving;
+        return (call) => this.#writeRow(resolved, target, evaluate, call);
+      });
+    };
+    return this.resolver.runWrite(target.collection, { attempt }, target.origin.hold);
   }
 
-  #writeOnce(target: WriteTarget, evaluate: RowEvaluator): Promise<boolean> {
-    const { idKey, ifVersion, origin } = target;
+  async #writeRow(
+    collection: ResolvedCollection,
+    { idKey, ifVersion, isLong, origin }: WriteTarget,
+    evaluate: RowEvaluator,
+    call?: WriteCall,
+  ): Promise<boolean> {
+    if (collection.type === "absent") return evaluate(idKey, undefined, ifVersion).length > 0;
+    if (collection.type !== "documents") throw notById(collection.name);
     const [{ rows }, { witness }] = [this, origin];
-    const write = async (collection: ResolvedCollection, call = target.call): Promise<boolean> => {
-      if (collection.type === "absent") return evaluate(idKey, undefined, ifVersion).length > 0;
-      if (collection.type !== "documents") throw notById(collection.name);
-      const key = rowKey(collection.space, idKey);
-      const evaluateFound = (found: VersionedValue | undefined): Soon<Evaluation> => {
-        const demanded = witness ? witness.found(key, witnessed(found)) : ifVersion;
-        const changes = evaluate(key, found?.value, demanded);
-        return mutationsFor(this.target(collection, true), changes);
-      };
-      const evaluateRow = (): Soon<Evaluation> => {
-        const reading = rows.readForWrite(key);
-        return andThen(target.isLong === true ? this.#afterPause(reading) : reading, evaluateFound);
-      };
-      const version = await rows.write([key], evaluateRow, origin.write, call, origin);
-      return version !== undefined;
+    const key = rowKey(collection.space, idKey);
+    const evaluateFound = (found: VersionedValue | undefined): Soon<Evaluation> => {
+      const demanded = witness ? witness.found(key, witnessed(found)) : ifVersion;
+      const changes = evaluate(key, found?.value, demanded);
+      return mutationsFor(this.target(collection, true), changes);
     };
-    const resolving = this.resolver.resolve(target.collection, target.creates);
-    if (!(resolving instanceof Promise)) return write(resolving);
-    // A write that has a place already must not take a second one, which would wait for the first for ever.
-    return target.call === undefined ? this.#whenResolved(resolving, write) : resolving.then(write);
+    const evaluateRow = (): Soon<Evaluation> => {
+      const reading = rows.readForWrite(key);
+      return andThen(isLong === true ? this.#afterPause(reading) : reading, evaluateFound);
+    };
+    const version = await rows.write([key], evaluateRow, origin.write, call, origin);
+    return version !== undefined;
   }
 
   async #afterPause<T>(reading: Soon<T>): Promise<T> {
@@ -270,15 +273,19 @@ export class DocumentRows {
     return found;
   }
 
-  /** Writes once the name is resolved, and keeps the place of the write in the order of writes meanwhile. */
-  async #whenResolved(
-    resolving: Promise<ResolvedCollection>,
-    write: (collection: ResolvedCollection, call: WriteCall) => Promise<boolean>,
+  /** Prepares a write and then makes it. No later write overtakes it meanwhile. */
+  async #inPlace(
+    hold: Hold,
+    prepare: () => Promise<(call: WriteCall) => Promise<boolean>>,
   ): Promise<boolean> {
     const call = this.rows.begin();
+    const release = hold?.();
     try {
-      return await write(await resolving, call);
+      const written = (await prepare())(call);
+      release?.();
+      return await written;
     } finally {
+      release?.();
       this.rows.end(call);
     }
   }
@@ -293,9 +300,7 @@ interface WriteTarget {
   readonly creates: boolean;
   /** Whether reading the old document and copying the new one are too much for one turn. */
   readonly isLong?: boolean;
-  /** The place in the order of writes, if the write has taken one already. */
-  readonly call?: WriteCall | undefined;
-  readonly origin: WriteOrigin;
+  readonly origin: RequestContext;
 }
 
 /** @param before The row of the document; `undefined` if it is absent. */

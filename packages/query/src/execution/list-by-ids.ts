@@ -89,7 +89,7 @@ export class ListByIds {
         if (key !== undefined) keys.push(key);
         else if (id === undefined && given.type !== "insert") return undefined;
       } catch (error) {
-        ignoreFailure(error); // the operation writes nothing, and the draft reports why
+        if (!concernsOnlyItsOperation(error)) throw error; // else the operation writes nothing, and the draft reports why
       }
     }
     return { keys, evaluate: this.#drafted.evaluate };

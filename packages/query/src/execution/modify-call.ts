@@ -1,6 +1,7 @@
 import { type DocumentValue } from "@kvs/codec";
 import { KvsError, andThen, isKvsError } from "@kvs/env";
 import {
+  BATCH_OPERATIONS_MAX,
   Encoded,
   type FindQuery,
   type InsertRequest,
@@ -121,9 +122,10 @@ export class ModifyCall {
     return answer;
   }
 
-  /** The request as one insert; `undefined` unless all its operations are inserts. */
+  /** The request as one insert; `undefined` unless all its operations are inserts, and one insert can take them. */
   asInsert(): InsertRequest | undefined {
     const { collection, operations } = this.request;
+    if (operations.length > BATCH_OPERATIONS_MAX) return undefined;
     if (operations.some(({ type }) => type !== "insert")) return undefined;
     const documents = operations.map(({ content }) => new Encoded(content!));
     return { type: "insert", collection, documents };

@@ -16,7 +16,7 @@
  * caller cuts if it is refused. A `Modifier` does what depends on the type of the collection.
  */
 import { type DocumentValue } from "@kvs/codec";
-import { type Soon, isKvsError, throwIfCanceled, unreachable } from "@kvs/env";
+import { type Soon, ignoreFailure, isKvsError, throwIfCanceled, unreachable } from "@kvs/env";
 import {
   Encoded,
   type Modification,
@@ -28,12 +28,17 @@ import {
   decodeModifyAnswer,
 } from "@kvs/protocol";
 import { type Requester, type WriteCall } from "@kvs/txn";
-import { whileMoved } from "../indexes/space-list.ts";
+import type { Hold, NamedWrite } from "../indexes/named-writes.ts";
 import { type StoreAccess } from "../rows/row-access.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
 import { LIST_BYTES, LIST_DOCUMENTS, partError, writeInParts } from "../rows/write-parts.ts";
 import type { ResolvedCollection } from "./collection-resolver.ts";
-import { type PlacedInsert, insertAtPlace, insertInto, modifierOf } from "./collection-writes.ts";
+import {
+  CollectionInsert,
+  type PlacedInsert,
+  insertInto,
+  modifierOf,
+} from "./collection-writes.ts";
 import type { DocumentRows } from "./document-rows.ts";
 import { ListByIds } from "./list-by-ids.ts";
 import { type Modifier, ModifyCall, concernsOnlyItsOperation } from "./modify-call.ts";
@@ -46,7 +51,7 @@ import { WriteOperation } from "./write-operation.ts";
 const LOOKS_MAX = 2;
 
 /** One request `modify`. Call `run` once. */
-export class ModifyDocuments {
+export class ModifyDocuments implements NamedWrite<ModifyAnswer> {
   readonly #call: ModifyCall;
   readonly #answers: StoredAnswers;
   /** The only operation. A second try must not read the query again, because its caller may have changed it. */
@@ -66,19 +71,33 @@ export class ModifyDocuments {
 
   /** Everything that a caller may change afterwards is read before the first wait. */
   run(): Promise<ModifyAnswer> {
-    const { session, context } = this.#call;
+    const { session, context, documents, request } = this.#call;
     try {
-      const run = (): Promise<ModifyAnswer> => whileMoved((isFirst) => this.#attempt(isFirst));
+      const run = (): Promise<ModifyAnswer> =>
+        documents.resolver.runWrite(request.collection, this, context.hold);
       return session?.answer(run, context.onCommit) ?? run();
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
+  /** The queries of a list are encoded, so only that of a single operation can change. */
+  capture(): void {
+    const { request, documents } = this.#call;
+    if (request.operations.length === 0 || this.#isList) return;
+    this.#compiling = WriteOperation.of(request.operations[0]!, documents.rows, request.returns);
+    if (this.#compiling instanceof Promise) this.#compiling.catch(ignoreFailure); // the first try reports it
+  }
+
+  get #isList(): boolean {
+    const { operations, onError } = this.#call.request;
+    return operations.length > 1 || onError !== "undo" || operations[0]!.type === "insert";
+  }
+
   /** This is no async function, because each of those on the way of a write by `_id` would cost it three promises. */
-  #attempt(isFirst: boolean): Promise<ModifyAnswer> {
+  attempt(hold: Hold): Promise<ModifyAnswer> {
     const { request, context, documents } = this.#call;
-    const { collection, operations, onError, returns } = request;
+    const { collection, operations, returns } = request;
     const { write, executedAt } = context;
     checkCollectionName(collection);
     if (write !== undefined && executedAt !== undefined) {
@@ -88,12 +107,11 @@ export class ModifyDocuments {
     }
     const [only] = operations;
     if (only === undefined) return Promise.resolve({});
-    if (operations.length > 1 || onError !== "undo" || only.type === "insert")
-      return this.#counted(() => this.#runList(isFirst));
+    if (this.#isList) return this.#counted(() => this.#runList(hold));
     const compiling = (this.#compiling ??= WriteOperation.of(only, documents.rows, returns));
     const resolving = documents.resolver.resolve(collection, only.upsert === true);
     if (resolving instanceof Promise || compiling instanceof Promise)
-      return this.#counted(() => this.#runWhenKnown(resolving, compiling, isFirst));
+      return this.#counted(() => this.#runWhenKnown(resolving, compiling, hold));
     const modifier = modifierOf(this.#call, resolving);
     const operation = compiling.under(modifier?.collection.collation);
     return this.#runBy(strategyOf(operation, modifier, this.#call), operation);
@@ -103,11 +121,11 @@ export class ModifyDocuments {
   async #runWhenKnown(
     resolving: Soon<ResolvedCollection>,
     compiling: Soon<WriteOperation>,
-    isFirst: boolean,
+    hold: Hold,
   ): Promise<ModifyAnswer> {
     const { rows } = this.#call.documents;
     const place = rows.begin();
-    const release = isFirst ? this.#call.context.hold?.() : undefined;
+    const release = hold?.();
     let answer: Promise<ModifyAnswer>;
     try {
       const [collection, compiled] = await Promise.all([resolving, compiling]);
@@ -244,20 +262,20 @@ export class ModifyDocuments {
    * Gateways number their writes by rows of sessions, or cut their lists into parts. They await each write, and so need no
    * place in the order. A list that is undone at its first failure comes only from `insertMany`, and gets its place as an insert.
    */
-  async #runList(isFirst: boolean): Promise<ModifyAnswer> {
+  async #runList(hold: Hold): Promise<ModifyAnswer> {
     const { request, session, documents } = this.#call;
     const { rows } = documents;
     const isOfGateway = session !== undefined || request.atomicity === "document";
     const answer = await (rows.type === "store" && !isOfGateway && request.onError !== "undo"
-      ? this.#tryInPlace(rows, isFirst)
-      : this.#tryAsInsert(isFirst));
+      ? this.#tryInPlace(rows, hold)
+      : this.#tryAsInsert(hold));
     return answer ?? this.#runListInTransaction();
   }
 
   /** Runs a list at its place in the order of the calls. @returns `undefined`, with nothing done, if it needs a transaction. */
-  async #tryInPlace(rows: StoreAccess, isFirst: boolean): Promise<ModifyAnswer | undefined> {
+  async #tryInPlace(rows: StoreAccess, hold: Hold): Promise<ModifyAnswer | undefined> {
     const call = this.#call;
-    const place = { call: rows.begin(), release: isFirst ? call.context.hold?.() : undefined };
+    const place = { call: rows.begin(), release: hold?.() };
     try {
       const collection = await this.#resolveForList();
       const modifier = modifierOf(call, collection);
@@ -266,7 +284,7 @@ export class ModifyDocuments {
       if (collection.type === "absent") return await runAll(call.documents);
       if (modifier instanceof ModifyRows)
         return await new ListByIds(call, rows, collection, runAll).run(place);
-      return await this.#tryAsInsert(isFirst, { collection, place });
+      return await this.#tryAsInsert(hold, { collection, place });
     } finally {
       place.release?.();
       rows.end(place.call);
@@ -336,17 +354,16 @@ export class ModifyDocuments {
    *
    * @returns `undefined` if the list has other operations, or if an insert has failed and the answer has to say which.
    */
-  async #tryAsInsert(isFirst: boolean, placed?: PlacedInsert): Promise<ModifyAnswer | undefined> {
+  async #tryAsInsert(hold: Hold, placed?: PlacedInsert): Promise<ModifyAnswer | undefined> {
     const { request, keeper, documents: all } = this.#call;
     const insert = this.#call.asInsert();
     if (insert === undefined) return undefined;
     const documents = this.#isListPart ? all.asPart() : all;
-    const context = insertContextOf(this.#call, isFirst);
+    const context = insertContextOf(this.#call);
     try {
-      const ids = await (placed === undefined
-        ? insertInto(documents, insert, context, keeper)
-        : insertAtPlace({ documents, context, keeper }, insert, placed));
-      return { inserted: [...ids.entries()] };
+      const inserting = new CollectionInsert({ documents, context, keeper }, insert);
+      await (placed === undefined ? inserting.attempt(hold) : inserting.attemptAt(placed));
+      return { inserted: [...inserting.ids.entries()] };
     } catch (error) {
       const isRefusal = isKvsError(error) && !error.retryable && error.outcome === "none";
       if (request.onError === "undo" || !isRefusal) throw error;
@@ -385,19 +402,12 @@ function strategyOf(
 }
 
 /** The context in which a list of inserts runs as one insert. */
-function insertContextOf(
-  { request, context }: ModifyCall,
-  isFirst: boolean,
-): RequestContext & Requester {
-  const { kill, span, write, principal, memoryQuota, hold, onCommit } = context;
+function insertContextOf({ request, context }: ModifyCall): RequestContext & Requester {
+  const { kill, span, write, principal, memoryQuota, onCommit } = context;
   const witness = onCommit && { found: () => undefined, committed: onCommit };
   const origin = { kill, span, write, principal, memoryQuota, witness };
   // If an insert fails, a transaction may run the list under the same number, so the failure must not close that number.
-  return {
-    ...origin,
-    hold: isFirst ? hold : undefined,
-    triesOtherKeys: request.onError !== "undo",
-  };
+  return { ...origin, triesOtherKeys: request.onError !== "undo" };
 }
 
 /** The answer of one operation that has written one existing document. */

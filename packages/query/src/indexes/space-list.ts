@@ -10,10 +10,11 @@ import {
   keyPrefixRange,
   readValueKey,
 } from "@kvs/codec";
-import { KvsError, isKvsError, quote } from "@kvs/env";
+import { KvsError, quote } from "@kvs/env";
 import { type CollectionDescription, protocolError } from "@kvs/protocol";
 import { type Mutation, type Timestamp, UNORDERED, type VersionedValue } from "@kvs/txn";
 import { Catalogs } from "./catalog.ts";
+import { NamedWrites, collectionMoved } from "./named-writes.ts";
 import { showValue } from "../language/show-value.ts";
 import { type RowAccess, type RowView, type TransactionAccess } from "../rows/row-access.ts";
 import { type RowStore } from "../rows/row-store.ts";
@@ -88,6 +89,7 @@ interface Named extends Place {
  */
 export class SpaceList {
   readonly catalogs: Catalogs;
+  readonly writes: NamedWrites;
   readonly #rows: RowStore;
   readonly #isFollowing: boolean;
   readonly #known = new Map<string, Named>();
@@ -106,6 +108,7 @@ export class SpaceList {
   constructor(rows: RowStore, isFollowing = false) {
     this.#rows = rows;
     this.#isFollowing = isFollowing;
+    this.writes = new NamedWrites(rows);
     this.catalogs = new Catalogs(rows, (space) => this.databaseOfSpace(space));
   }
 
@@ -279,9 +282,11 @@ export class SpaceList {
   forget(database: string, names: readonly string[], decided: Promise<void>): void {
     const labels = names.map((name) => lockKey(database, "collection", name));
     this.#changeCount++;
-    for (const label of labels) {
-      this.#forget(this.#known.get(label));
+    for (const [at, label] of labels.entries()) {
+      const known = this.#known.get(label);
+      this.#forget(known);
       this.#changing.set(label, decided);
+      this.writes.noteMove(database, names[at]!, known?.space);
     }
     void decided.then(() => {
       for (const label of labels) {
@@ -504,23 +509,6 @@ export class SpaceList {
     await this.#rows.write([COUNTER_ROW, key], evaluate, undefined, UNORDERED);
     return (await this.#look(place)) ?? this.#make(place, isHidden);
   }
-}
-
-/** Tries of a write whose collection is renamed or dropped under it. Each further one needs another such change. */
-const TRIES_MAX = 8;
-
-/** Begins a write again that has failed with `COLLECTION_MOVED`. The first try begins within the call. */
-export function whileMoved<T>(write: (isFirst: boolean) => Promise<T>, tries = 1): Promise<T> {
-  return write(tries === 1).catch((error: unknown) => {
-    const isRepeatable = isKvsError(error, "COLLECTION_MOVED") && error.outcome === "none";
-    if (tries === TRIES_MAX || !isRepeatable) throw error;
-    return whileMoved(write, tries + 1);
-  });
-}
-
-export function collectionMoved(name: string): KvsError {
-  const message = `collection ${quote(name)} was renamed or dropped meanwhile; try again`;
-  return protocolError("COLLECTION_MOVED", message);
 }
 
 export function isView(name: string): KvsError {

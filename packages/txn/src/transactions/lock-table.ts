@@ -321,6 +321,12 @@ export class LockTable {
     }
   }
 
+  /** Ends the waits that pass the test. Cost: looks at all who wait. */
+  failWaits(test: (owner: LockOwner, key: string) => boolean, error: KvsError): void {
+    const all = [...this.#waits.values()].flatMap((waits) => [...waits]);
+    for (const wait of all) if (test(wait.owner, wait.lock.key)) this.#fail(wait, error);
+  }
+
   isWaiting(owner: LockOwner): boolean {
     return this.#waits.has(owner);
   }

@@ -488,6 +488,14 @@ export class Transactions extends ManyFields {
     return lockKey && this.#describe(lockKey);
   }
 
+  /** Fails the requests outside of transactions that wait for a key of a space, as `observeSpaces` numbers it. */
+  failWaitsIn(space: number, error: KvsError): void {
+    this.#locks.failWaits(({ isAutocommit, requester }, lockKey) => {
+      const isInSpace = treeOfLockKey(lockKey) === MAIN_TREE && spaceOfLockKey(lockKey) === space;
+      return isInSpace && isAutocommit === true && requester !== undefined;
+    }, error);
+  }
+
   /** Who waits for which lock now, and who holds it. */
   lockWaits(): LockWait[] {
     return [...this.#locks.waits()];
