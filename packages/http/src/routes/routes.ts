@@ -15,6 +15,7 @@ import { QUERY_ROUTES } from "./query-routes.ts";
 import { SEARCH_ROUTES } from "./search-routes.ts";
 import { TENANT_ROUTES } from "./tenant-routes.ts";
 import { TRANSACTION_ROUTES } from "./transaction-routes.ts";
+import { VERIFY_ROUTES } from "./verify-routes.ts";
 
 export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
   keys: KEY_ROUTES,
@@ -26,7 +27,7 @@ export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
   catalog: CATALOG_ROUTES,
   accounts: [...LOGIN_ROUTES, ...ACCOUNT_ROUTES, ...AUDIT_ROUTES],
   tenants: TENANT_ROUTES,
-  cluster: CLUSTER_ROUTES,
+  cluster: [...CLUSTER_ROUTES, ...VERIFY_ROUTES],
   operations: OPERATION_ROUTES,
   monitoring: MONITORING_ROUTES,
 };
@@ -56,4 +57,5 @@ export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   fence: "a standby asks it of its primary during a promotion",
   cancelPromotion: "a standby asks it of its primary during a promotion",
   followHead: "only a node asks it",
+  verifyReport: "only a node sends it",
 };
