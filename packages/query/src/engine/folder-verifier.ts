@@ -1,5 +1,5 @@
 import { toHex } from "@kvs/codec";
-import { type Environment, KvsError, TurnBudget, isKvsError } from "@kvs/env";
+import { type Environment, KvsError, TurnBudget, isKvsError, within } from "@kvs/env";
 import type {
   Answers,
   IndexFinding,
@@ -11,7 +11,6 @@ import type {
 import { PAGE_BYTES, RowBytes, type Store, isStoreDamage } from "@kvs/txn";
 import { type ContinuousBackup } from "./backup-options.ts";
 import { checkSomeIndexes, indexAdvice } from "./check-indexes.ts";
-import { waitAtMost } from "./long-work-steps.ts";
 
 /** The length of a step. Closing waits for a step of pages, and each step of indexes has a snapshot of its own. */
 const STEP_BYTES: number = 4 << 20;
@@ -45,7 +44,7 @@ export class FolderVerifier {
       (run) => run !== undefined && run.id === runId,
     );
     if (polled !== undefined) {
-      await waitAtMost(this.#environment.clock, polled.ended, waitMs);
+      await within(this.#environment.clock, waitMs, polled.ended);
       this.#requireOpen();
       return { report: polled.report(), isPoll: true };
     }

@@ -1,4 +1,4 @@
-import { type Clock } from "@kvs/env";
+import { type Clock, within } from "@kvs/env";
 import { type Batch, type Batches } from "@kvs/protocol";
 
 /** So long a step waits for the end of the work: well below the timeout of a request. */
@@ -20,26 +20,11 @@ export class LongWorkSteps<T extends object> implements Batches<T> {
 
   async next(): Promise<Batch<T>> {
     this.#result ??= this.#work();
-    const result = await waitAtMost(this.#clock, this.#result, STEP_WAIT_MS);
+    const result = await within(this.#clock, STEP_WAIT_MS, this.#result);
     return result === undefined ? { items: [], isEnd: false } : { items: [result], isEnd: true };
   }
 
   close(): Promise<void> {
     return Promise.resolve();
-  }
-}
-
-/** The result of some work, or `undefined` if it has none in time. The work goes on. */
-export async function waitAtMost<T>(
-  clock: Clock,
-  work: Promise<T>,
-  waitMs: number,
-): Promise<T | undefined> {
-  const { promise: waited, resolve } = Promise.withResolvers<undefined>();
-  const timer = clock.schedule(waitMs, () => resolve(undefined));
-  try {
-    return await Promise.race([work, waited]);
-  } finally {
-    timer.cancel();
   }
 }
