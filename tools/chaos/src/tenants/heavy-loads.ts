@@ -344,7 +344,7 @@ export const HEAVY_LOADS: readonly HeavyLoad[] = [
         [MIB, 1],
         [50_000, 8],
       ] as const)
-        await loud.untilStalled(protocols.map((protocol) => write(protocol, bytes, count)));
+        await loud.untilRefused(protocols.map((protocol) => write(protocol, bytes, count)));
       await loud.untilStalled(
         protocols.flatMap((protocol) => range(loud.size(500, 10), () => write(protocol, 10, 1))),
       );

@@ -144,6 +144,14 @@ export class LoudTenant {
     return false;
   }
 
+  /**
+   * For requests that wait only beside other loads. At the least size each load runs alone, so this waits for their end. On a busy
+   * machine it would else give up before they have reached their limit.
+   */
+  untilRefused(requests: readonly Promise<unknown>[]): Promise<boolean> {
+    return this.#size === "least" ? this.all(requests) : this.untilStalled(requests);
+  }
+
   /** Gives the server time to take what it will of requests that never end. */
   stall(): Promise<undefined> {
     return wait(STALLED_MS[this.#size], undefined, { ref: false });
