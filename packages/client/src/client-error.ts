@@ -166,8 +166,12 @@ export function cursorLost(cause: unknown): KvsError<ClientErrorCode> {
 }
 
 /** `CONNECTION_LOST` (retryable): the server rolls back the transactions of a lost connection. */
-export function transactionLost(id: string, cause: unknown): KvsError<ClientErrorCode> {
-  const message = `the connection that held transaction ${id} broke, so it is rolled back; begin it again`;
+export function transactionLost(
+  id: string,
+  cause: unknown,
+  reason: string = `the connection that held transaction ${id} broke`,
+): KvsError<ClientErrorCode> {
+  const message = `${reason}, so it is rolled back; begin it again`;
   const details = { transaction: id };
   return new KvsError("CONNECTION_LOST", message, {
     outcome: "none",

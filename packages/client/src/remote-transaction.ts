@@ -183,6 +183,10 @@ export class RemoteTransaction implements TransactionExecutor, RequestPath {
     try {
       return await this.#submit(COMMIT, NUMBER.read, span);
     } catch (error) {
+      if (isKvsError(error, "SESSION_EXPIRED") && error.outcome === "none") {
+        // Other writes are sent again in a new session. A commit cannot be, so its transaction has to run again.
+        throw transactionLost(this.id, error, `the session of transaction ${this.id} has ended`);
+      }
       const isOpen = isKvsError(error) && error.outcome === "unknown" && !IS_FINAL.has(error.code);
       if (!isOpen) throw error;
       return await this.#askOutcome(id, commit.sequence, error);

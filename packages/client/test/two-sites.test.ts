@@ -87,6 +87,23 @@ test("a write whose answer was lost with the primary is unknown, and later ones 
     ]);
   }));
 
+test("a transaction runs again if the new primary does not know the session of its commit", () =>
+  withBoth(async (world) => {
+    await using db = await world.connect(BOTH);
+    await db.kv.put("a", 1);
+    await world.sleep(1500);
+    world.states[1] = { timelineStart: 20 };
+    await world.sleep(8000);
+    let runs = 0;
+
+    await db.transaction(async (tx) => {
+      runs++;
+      await tx.put("site", `${await tx.get<string>("site")}+`);
+    });
+
+    expect([await db.kv.get("site"), runs]).toEqual(["s+", 2]);
+  }));
+
 test("a client leaves a replaced primary that goes on answering, and does not return to it", () =>
   withBoth(async (world) => {
     await using db = await world.connect(BOTH);
