@@ -209,6 +209,7 @@ async function serveNode(
     nodeId: node.name,
     version: config.version,
     audit,
+    verify: { intervalMs: config.verifyInterval, bytesPerSecond: config.verifyRate },
     ...limitOptions(config),
     resourceUsage,
     systemMetrics: async () => [

@@ -74,3 +74,4 @@ export { type OtherSite, type SiteSource } from "./standby/other-site.ts";
 export { type SiteControl } from "./standby/site-control.ts";
 export { type RoleNode, SiteNode, type SiteNodeOptions } from "./nodes/site-node.ts";
 export { EmbeddedSessions } from "./embedded/embedded-sessions.ts";
+export { VERIFY_DEFAULTS, type VerifySchedule } from "./verify/schedule.ts";

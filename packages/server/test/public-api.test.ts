@@ -16,6 +16,7 @@ test("the package exports these names", () => {
       "Server",
       "SiteNode",
       "StreamFollower",
+      "VERIFY_DEFAULTS",
       "WIDE_AREA_ELECTION_TIMEOUT_MS",
       "addressOf",
       "amongNodes",

@@ -96,6 +96,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       ["standby"],
       ["replicas"],
       ["diverged"],
+      ["verify"],
       // The nodes, which assemble the parts of the cluster.
       ["nodes"],
       // Serving clients.

@@ -25,6 +25,7 @@ import { RESTORE_SETTINGS, type RestoreConfig } from "./restore-settings.ts";
 import { ACROSS_SETTINGS, type AcrossConfig } from "./across-settings.ts";
 import { STANDBY_SETTINGS, type StandbyConfig } from "./standby-settings.ts";
 import { TLS_SETTINGS, type TlsConfig } from "./tls-settings.ts";
+import { VERIFY_SETTINGS, type VerifyConfig } from "./verify-settings.ts";
 
 /**
  * Every setting of the server: its place in the configuration file, its environment variable, its
@@ -52,6 +53,7 @@ export interface ServerConfig
     HttpConfig,
     StandbyConfig,
     AcrossConfig,
+    VerifyConfig,
     LimitConfig,
     LoginConfig,
     MongodbConfig,
@@ -503,6 +505,7 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<ServerConfig[Na
   ...RESTORE_SETTINGS,
   ...STANDBY_SETTINGS,
   ...ACROSS_SETTINGS,
+  ...VERIFY_SETTINGS,
   ...AUDIT_SETTINGS,
   logLevel: {
     path: "log.level",

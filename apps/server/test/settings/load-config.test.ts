@@ -106,6 +106,8 @@ const SAMPLES: { readonly [Name in SettingName]: readonly [string, unknown, stri
   standbyOf: ["kvs://db1:5000", "kvs://db1:5000", "{}"],
   standbySecretFile: ["secret", "secret", "{}"],
   standbyAuthorityFile: ["ca.pem", "ca.pem", "{}"],
+  verifyInterval: ["off", 0, "7"],
+  verifyRate: ["2MB", 2 << 20, "1KB"],
   acrossPeersFile: ["peers", "peers", "{}"],
   acrossAuthorityFile: ["ca.pem", "ca.pem", "{}"],
   backupTo: ["s3://backups/shop", "s3://backups/shop", "{}"],

@@ -103,6 +103,8 @@ export class CommitStreamServer {
   readonly #environment: Environment;
   readonly #origin: StreamOrigin;
   readonly #streams = new Set<CancelSource>();
+  /** The streams of callers that are no nodes of this cluster. */
+  readonly #foreign = new Set<CancelSource>();
   #isClosed = false;
 
   constructor(environment: Environment, origin: StreamOrigin) {
@@ -113,6 +115,11 @@ export class CommitStreamServer {
       if (condition.isWithdrawn)
         for (const stream of this.#streams) stream.cancel(condition.refusal());
     });
+  }
+
+  /** Whether a standby reads from this node, even one that is too old to introduce itself. */
+  get feedsStandby(): boolean {
+    return this.#foreign.size > 0;
   }
 
   async head(request: RequestOf<"followHead">, principal?: Principal): Promise<Uint8Array> {
@@ -131,6 +138,7 @@ export class CommitStreamServer {
       ? this.#commits(position, pauseMs, stream.signal)
       : this.#copy(stream.signal, admission);
     this.#streams.add(stream);
+    if (claimOf(request.node, principal) === undefined) this.#foreign.add(stream);
     return {
       next: async () => {
         const step = await messages.next();
@@ -140,6 +148,7 @@ export class CommitStreamServer {
       },
       close: async () => {
         this.#streams.delete(stream);
+        this.#foreign.delete(stream);
         stream.cancel(ended());
         messages.return().catch(() => undefined); // it waits for a step that is under way
       },

@@ -15,6 +15,7 @@ import type { NodeIntegrity } from "../follow/node-integrity.ts";
 import type { FollowerStatus } from "../follow/stream-follower.ts";
 import { type AddNodeOptions } from "../replication/membership.ts";
 import { type SiteControl } from "../standby/site-control.ts";
+import type { Verifier } from "../verify/verifier.ts";
 
 /** What a node keeps on its disk. */
 export interface StorageFigures {
@@ -53,6 +54,8 @@ export interface ClusterControl {
   readonly feed?: Pick<CommitStreamServer, "head" | "follow">;
   /** Quarantines and repairs the node. Absent: it has no other copy to be compared with. */
   readonly integrity?: NodeIntegrity;
+  /** Compares the copies. Absent: the databases answer `verify` themselves. */
+  readonly verifier?: Verifier | undefined;
   /** Host and port of a read replica, which is not among the members. Absent on other nodes. */
   readonly replicaAddress?: string;
   /** Tells a read replica where one of its gateways listens, so that the other nodes can name it to drivers. */

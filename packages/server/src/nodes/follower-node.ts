@@ -26,6 +26,8 @@ import {
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { ReplicatedDatabase } from "../replication/replicated-database.ts";
 import { type SiteControl } from "../standby/site-control.ts";
+import { LAGGING_MS, type ReplicaRole, type StandbyRole } from "../verify/verified-node.ts";
+import { Verifier } from "../verify/verifier.ts";
 import { type ClusterControl, type StorageFigures } from "./cluster-control.ts";
 
 export interface FollowerNodeOptions extends StreamFollowerOptions, StreamReaderReplicaOptions {
@@ -36,6 +38,8 @@ export interface FollowerNodeOptions extends StreamFollowerOptions, StreamReader
   readonly membersVersion?: (() => number) | undefined;
   /** Which nodes may follow this one. It is asked before each page. Default: none; users and keys go by their rights. */
   readonly admitsFollower?: StreamReaderCheck | undefined;
+  /** How the node reports in verifications. `ReadReplica` and `SiteNode` set it. Default: it takes no part. */
+  readonly verifiedAs?: ReplicaRole | StandbyRole | undefined;
 }
 
 /**
@@ -52,6 +56,7 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
   readonly feed: CommitStreamServer;
   /** Quarantines and repairs this node. */
   readonly integrity: NodeIntegrity;
+  readonly verifier: Verifier | undefined;
   readonly isLeading = false;
   /** Set by `SiteNode` on a node of a standby. */
   site: SiteControl | undefined;
@@ -73,7 +78,23 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
     const admits: StreamReaderCheck = (name, secret) =>
       options.admitsFollower?.(name, secret) === true;
     this.feed = new CommitStreamServer(environment, follower.origin(admits));
-    this.integrity = new NodeIntegrity(environment, () => options.name, follower.repaired());
+    const repaired = follower.repaired();
+    this.integrity = new NodeIntegrity(environment, () => options.name, repaired);
+    this.verifier =
+      options.verifiedAs &&
+      new Verifier({
+        environment,
+        file: follower.file,
+        state: repaired.state,
+        accounts: follower.accounts,
+        integrity: this.integrity,
+        role: options.verifiedAs,
+        name: () => options.name,
+        history: () => follower.history,
+        isLagging: () => (follower.status().lagMs ?? Infinity) > LAGGING_MS,
+        copiedBytes: () => follower.copyProgress?.copiedBytes ?? 0,
+        feedsStandby: () => this.feed.feedsStandby,
+      });
   }
 
   /** @throws {KvsError} as `StreamFollower.open`. */
@@ -188,6 +209,7 @@ export class FollowerNode implements DatabaseProvider, ClusterControl, AsyncDisp
 
   async close(): Promise<void> {
     this.feed.close();
+    await this.verifier?.close();
     await this.integrity.close();
     return this.follower.close();
   }

@@ -22,6 +22,7 @@ import {
 import { type NodeBackupStatus } from "../backup/node-backup.ts";
 import { type FollowerStatus } from "../follow/stream-follower.ts";
 import { type SiteControl, answerStandby, isStandbyRequest } from "../standby/site-control.ts";
+import { type Verifier } from "../verify/verifier.ts";
 import {
   type ClusterControl,
   type RaftFigures,
@@ -112,6 +113,10 @@ class AnyRole {
     return this.#control.site;
   }
 
+  get verifier(): Verifier | undefined {
+    return this.#control.verifier;
+  }
+
   /** Why the node serves no data; `undefined` unless it is quarantined, or too damaged to apply commits. */
   get whyWithdrawn(): string | undefined {
     return this.#control.integrity?.whyWithdrawn;
@@ -150,6 +155,15 @@ class AnyRole {
   /** An executor that answers the requests about the cluster, and passes all others on to `database`. */
   inFrontOf(database: DatabaseExecutor): DatabaseExecutor {
     const cluster = this.#control;
+    const executeOther = (request: DataRequest, context: RequestContext): unknown => {
+      const { type } = request;
+      if (type === "verify" && cluster.verifier) return cluster.verifier.verify(request);
+      if (type === "repairNode") return verifierOf(cluster).repair(request.name);
+      if (type === "verifyReport")
+        return verifierOf(cluster).takeReport(request, context.principal);
+      if (!isStandbyRequest(request)) return database.execute(request, context);
+      return answerStandby(cluster.site, request, context.signal);
+    };
     const execute = (request: DataRequest, context: RequestContext): unknown => {
       const { type } = request;
       if (type === "clusterStatus") return cluster.status();
@@ -160,14 +174,18 @@ class AnyRole {
       if (type === "joinCluster") return cluster.joinCluster(request.node);
       if (type === "leaveCluster") return cluster.leaveCluster(request.name);
       if (type === "takeBackup") return cluster.takeBackup?.() ?? Promise.reject(noBackup());
-      if (!isStandbyRequest(request)) return database.execute(request, context);
-      return answerStandby(cluster.site, request, context.signal);
+      return executeOther(request, context);
     };
     return {
       execute: execute as DatabaseExecutor["execute"],
       begin: (options) => database.begin(options),
     };
   }
+}
+
+function verifierOf({ verifier }: ClusterControl): Verifier {
+  if (verifier === undefined) throw noCluster();
+  return verifier;
 }
 
 function feedOf({ feed }: ClusterControl): NonNullable<ClusterControl["feed"]> {

@@ -38,6 +38,7 @@ import { MEMBERS_KEY, type MemberList } from "../replication/membership-store.ts
 import { NodeFile } from "../replication/node-file.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
 import { amongNodes } from "../tls/node-network.ts";
+import { type Verifier } from "../verify/verifier.ts";
 import { type ClusterControl, type StorageFigures } from "./cluster-control.ts";
 import { FollowerNode } from "./follower-node.ts";
 
@@ -168,6 +169,10 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
     return this.#node.integrity;
   }
 
+  get verifier(): Verifier | undefined {
+    return this.#node.verifier;
+  }
+
   get membersVersion(): number {
     return this.#link.cluster?.version ?? 0;
   }
@@ -283,6 +288,7 @@ export class ReadReplica implements DatabaseProvider, ClusterControl, AsyncDispo
       onFailure,
       sources: [],
       leader: () => this.#leader(),
+      verifiedAs: { type: "read-replica", leader: () => this.#leader() },
       admitsFollower: (follower, secret) => this.#admits(follower, secret),
     });
     const { follower } = this.#node;

@@ -38,7 +38,9 @@ import { PEER_PATH } from "../replication/roster.ts";
 import { type SiteControl } from "../standby/site-control.ts";
 import { type History } from "../timelines/history.ts";
 import { amongNodes } from "../tls/node-network.ts";
+import { type Verifier } from "../verify/verifier.ts";
 import { type ClusterControl, type RaftFigures, type StorageFigures } from "./cluster-control.ts";
+import { memberVerifier } from "./member-verifier.ts";
 import {
   type Closable,
   type NodeDependencies,
@@ -61,6 +63,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   readonly feed: CommitStreamServer;
   /** Quarantines and repairs this node. */
   readonly integrity: NodeIntegrity;
+  readonly verifier: Verifier;
   readonly site: SiteControl | undefined;
   readonly #deps: NodeDependencies;
   readonly #origin: MemberOrigin;
@@ -91,6 +94,14 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       ...(deps.fence.isRaised && { isStandby: true }),
     }));
     this.site = site?.start(deps);
+    const { integrity, feed } = this;
+    this.verifier = memberVerifier({
+      ...deps,
+      integrity,
+      feed,
+      replicas: this.#replicas,
+      site: this.site,
+    });
   }
 
   /**
@@ -105,10 +116,12 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
   ): Promise<ReplicatedNode> {
     const opened: Closable[] = [];
     try {
-      return new ReplicatedNode(
+      const node = new ReplicatedNode(
         await openParts(amongNodes(environment, options.tls), options, opened),
         options,
       );
+      if (node.#deps.roster.members.length === 1) await node.verifier.load();
+      return node;
     } catch (error) {
       for (const each of opened.toReversed()) await each.close().catch(() => undefined);
       throw error;
@@ -327,6 +340,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
 
   async leaveCluster(name: string): Promise<void> {
     if (await this.#replicas.remove(name)) return;
+    if (await this.verifier.forgetStandby(name)) return;
     return this.#deps.members.membership.leave(name);
   }
 
@@ -360,6 +374,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     this.feed.close();
     hold.close();
     void this.#origin.close();
+    await this.verifier.close();
     if (backup !== undefined) await backup.close();
     await this.integrity.close();
     // A command that gives up waiting for a repair must not count as a failure of the replica.

@@ -245,6 +245,11 @@ async function openStandby(
     sources: [],
     isPaused: file.site!.standby!.accepted !== undefined,
     defaultReads: "local",
+    verifiedAs: {
+      type: "standby",
+      site: { id: identity.clusterId, names: members.map((member) => member.name).toSorted() },
+      sources: deps.otherSite?.sources() ?? [],
+    },
     status: (own) => standbyStatus(own, file, members),
     admitsFollower: (peer, secret) =>
       peerNames.includes(peer) && (secret === undefined || secret === secretOf(file)),

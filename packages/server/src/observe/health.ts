@@ -5,6 +5,7 @@ import type { BackupHealth } from "./backup-health.ts";
 import type { FollowerHealth } from "./follower-health.ts";
 import type { StandbyHealth } from "./standby-health.ts";
 import { checkSurvival } from "./survival-health.ts";
+import type { VerifyHealth } from "./verify-health.ts";
 
 /** Checks one resource. It may wait briefly; an exception counts as `fail`. */
 export type HealthProbe = () => CheckStatus | Promise<CheckStatus>;
@@ -47,11 +48,14 @@ export interface HealthReport {
     readonly follower?: CheckStatus;
     /** Only with a standby: it warns unless this node takes part in a primary, or follows one. */
     readonly standby?: CheckStatus;
+    /** It warns unless the last verification was `ok`, and while this node is quarantined or damaged. */
+    readonly verify?: CheckStatus;
   };
   readonly follower?: FollowerHealth;
   readonly backup?: BackupHealth;
   readonly survival?: Survival;
   readonly standby?: StandbyHealth;
+  readonly verify?: VerifyHealth;
   /** Only with an audit log: the records that it has lost since the start. */
   readonly audit_lost_records?: number;
   /** What is open to other machines; absent if nothing is. */

@@ -21,6 +21,7 @@ import { type ClusterControl } from "../nodes/cluster-control.ts";
 import { type HealthProbes } from "../observe/health.ts";
 import { type ResourceUsage } from "../observe/node-sample.ts";
 import { type NetworkTls } from "../tls/network-tls.ts";
+import { type VerifySchedule } from "../verify/schedule.ts";
 
 export interface ServerOptions {
   /** Where databases come from. The server closes what it opened. */
@@ -37,6 +38,8 @@ export interface ServerOptions {
   readonly compression?: CompressionMethod | undefined;
   /** Default: login is needed once there is an account, and beyond loopback without `insecure`. */
   readonly login?: LoginOptions | undefined;
+  /** The schedule on which the copies are verified while this node leads. Default: weekly. */
+  readonly verify?: VerifySchedule | undefined;
   /**
    * Web pages that may use the server from a browser, such as `https://app.example.com`; `*` stands for
    * all. Default: none. Programs need no permission.
@@ -107,6 +110,7 @@ const SERVER_OPTIONS: KnownOptions<ServerOptions> = new KnownOptions("Server.sta
   tls: true,
   compression: true,
   login: true,
+  verify: true,
   allowedOrigins: true,
   authorize: true,
   httpGateway: true,

@@ -48,6 +48,7 @@ import { type HealthReport, reportHealth } from "../observe/health.ts";
 import { answerHttp, refuseAddress, refusePage } from "../observe/http-routes.ts";
 import { NodeMonitor } from "../observe/node-monitor.ts";
 import { ServerMetrics, addClusterMetrics, addDatabaseMetrics } from "../observe/server-metrics.ts";
+import { verifyStatusOf } from "../observe/verify-health.ts";
 import { drainClients } from "../operations/drain.ts";
 import { OperationRegistry } from "../operations/operation-registry.ts";
 import { OperationRequests } from "../operations/operation-requests.ts";
@@ -180,6 +181,7 @@ export class Server extends ManyFields implements AsyncDisposable {
       clock: environment.clock,
       role: this.#role,
       tenants: this.#tenants,
+      verify: options.verify,
     });
     this.#addMetrics(options);
     this.#monitor = this.#makeMonitor(options);
@@ -294,7 +296,10 @@ export class Server extends ManyFields implements AsyncDisposable {
         operations,
         access,
         () => this.#role.status().nodeName,
-        (request) => this.#monitor.answer(request),
+        (request, { principal }) =>
+          request.type === "verifyStatus"
+            ? verifyStatusOf(this.#role, access.authorise(principal, { operation: "verify" }))
+            : this.#monitor.answer(request),
       ).guard,
     ];
   }

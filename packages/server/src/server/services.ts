@@ -4,21 +4,30 @@ import { type NodeRole } from "../nodes/node-role.ts";
 import { backupService } from "../observe/backup-health.ts";
 import { followerService } from "../observe/follower-health.ts";
 import { standbyService } from "../observe/standby-health.ts";
+import { verifyService } from "../observe/verify-health.ts";
 import { type TenantService } from "../tenants/tenant-service.ts";
+import { type VerifySchedule } from "../verify/schedule.ts";
 
 export interface ServiceDependencies {
   readonly clock: Clock;
   readonly role: NodeRole;
   /** Absent on a server whose databases are a program's own. */
   readonly tenants: TenantService | undefined;
+  readonly verify: VerifySchedule | undefined;
 }
 
 /** The services of a server, in the order in which it calls them. A new service gets a line here. */
-export function servicesOf({ clock, role, tenants }: ServiceDependencies): readonly Service[] {
+export function servicesOf({
+  clock,
+  role,
+  tenants,
+  verify,
+}: ServiceDependencies): readonly Service[] {
   return [
     tenants ?? IDLE_SERVICE,
     backupService(role, clock),
     followerService(role),
     standbyService(role),
+    verifyService(role, verify),
   ];
 }

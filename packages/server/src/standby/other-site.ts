@@ -1,5 +1,10 @@
 import { type Environment, type KvsError, isKvsError, within, withoutCode } from "@kvs/env";
-import { type AnswerTo, type StandbyRequest, type StandbyStatus } from "@kvs/protocol";
+import {
+  type AnswerTo,
+  type RequestOf,
+  type StandbyRequest,
+  type StandbyStatus,
+} from "@kvs/protocol";
 import { type CommitSource } from "../follow/commit-source.ts";
 import { supersedes } from "../timelines/history.ts";
 import { refused } from "./promotion.ts";
@@ -20,7 +25,10 @@ export interface OtherSite {
 
 export interface SiteSource extends CommitSource {
   /** As `NodeSource.ask`. A backup target lacks it. */
-  ask?<R extends StandbyRequest>(request: R, timeoutMs?: number): Promise<AnswerTo<R>>;
+  ask?<R extends StandbyRequest | RequestOf<"verifyReport">>(
+    request: R,
+    timeoutMs?: number,
+  ): Promise<AnswerTo<R>>;
 }
 
 /** The role and position of the other site. A backup target counts as a primary. */

@@ -22,6 +22,9 @@ export interface ClusterWorldOptions extends Partial<SimulationOptions> {
   readonly store?: Partial<StoreOptions>;
   readonly raft?: ReplicatedNodeOptions["raft"];
   readonly audit?: ServerOptions["audit"];
+  readonly verify?: ServerOptions["verify"];
+  /** Lower values for `hooks.threshold`, by name. */
+  readonly thresholds?: Readonly<Record<string, number>>;
   readonly logBytesMax?: number;
   readonly followerHoldBytes?: number;
   readonly timing?: ReplicatedNodeOptions["timing"];
@@ -110,6 +113,8 @@ export async function withNodes(
     older,
     backup,
     tls: tlsOf,
+    verify,
+    thresholds,
     audit,
     ...simulationOptions
   } = options;
@@ -123,7 +128,11 @@ export async function withNodes(
     host: string,
     who: Pick<ReplicatedNodeOptions, "cluster" | "join" | "tls">,
   ): Promise<void> => {
-    const environment = programOf(world, Number(newer?.has(host) ?? 0) - (older?.get(host) ?? 0));
+    const environment = programOf(
+      world,
+      Number(newer?.has(host) ?? 0) - (older?.get(host) ?? 0),
+      thresholds,
+    );
     const node = await ReplicatedNode.open(environment, {
       ...who,
       store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 20, ...store },
@@ -150,6 +159,7 @@ export async function withNodes(
       nodeId: node.name,
       insecure: true,
       tls: who.tls,
+      verify,
       audit,
     });
     nodes.set(host, node);
@@ -190,9 +200,13 @@ export async function withNodes(
 }
 
 /** The world of a program that knows so many more formats of data than this one. */
-export function programOf(world: Environment, furtherFormats: number): Environment {
+export function programOf(
+  world: Environment,
+  furtherFormats: number,
+  thresholds?: ClusterWorldOptions["thresholds"],
+): Environment {
   const { hooks } = world;
-  if (furtherFormats === 0) return world;
+  if (furtherFormats === 0 && thresholds === undefined) return world;
   return {
     ...world,
     hooks: {
@@ -200,6 +214,7 @@ export function programOf(world: Environment, furtherFormats: number): Environme
       probe: (state) => hooks.probe(state),
       hasMutant: (mutant) => hooks.hasMutant(mutant),
       furtherFormats,
+      threshold: (name, usual) => thresholds?.[name] ?? usual,
     },
   };
 }

@@ -1,0 +1,94 @@
+import {
+  type Failure,
+  type NodeReport,
+  type Outcome,
+  type Step,
+  isAction,
+} from "./verify-messages.ts";
+
+/** How long a node may take to reach a step, and how long a repair may go without copying, as it does while the new store opens. */
+const PATIENCE_MS = 600_000;
+const SILENT: Failure = {
+  type: "failed",
+  reason: "it does not report: it is down, cut off, or of a release that cannot verify",
+};
+const STUCK: Failure = { type: "failed", reason: "it lags too far behind, or makes no progress" };
+
+/** A step whose reports the leader is collecting. Every copy gets exactly one outcome. */
+export class OpenStep {
+  readonly step: Step;
+  readonly outcomes: Map<string, Outcome> = new Map();
+  /** The latest report of each copy, up to the one that brought its outcome. */
+  readonly reports: Map<string, NodeReport> = new Map();
+  /** No action is handed out before the step is committed, and no time counts. */
+  isCommitted = false;
+  readonly #ended = Promise.withResolvers<void>();
+  readonly #silenceMs: number;
+  readonly #aliveMs = new Map<string, number>();
+  #workedMs = 0;
+  #ageMs = 0;
+
+  constructor(step: Step, silenceMs: number) {
+    this.step = step;
+    this.#silenceMs = silenceMs;
+  }
+
+  get ended(): Promise<void> {
+    return this.#ended.promise;
+  }
+
+  /** The bytes that the slowest of the reporting copies has done. */
+  get doneBytes(): number {
+    const working = [...this.reports.values()].filter(({ stepId }) => stepId === this.step.id);
+    return working.length === 0 ? 0 : Math.min(...working.map(({ doneBytes }) => doneBytes));
+  }
+
+  awaits(id: string): boolean {
+    return this.step.copies.includes(id) && !this.outcomes.has(id);
+  }
+
+  take(id: string, report: NodeReport): void {
+    if (!this.awaits(id)) return;
+    const { task } = this.step;
+    const before = this.reports.get(id);
+    this.reports.set(id, report);
+    if (report.isStalled && !isAction(task)) {
+      this.#settle(id, {
+        type: "damaged",
+        reason: `damage keeps it from applying commits (${report.damage})`,
+      });
+    } else if (report.stepId !== this.step.id || report.outcome === undefined) {
+      if (this.#notesProgress(report, before)) this.#aliveMs.set(id, this.#ageMs);
+    } else if ("reason" in report.outcome || report.outcome.type === task.type)
+      this.#settle(id, report.outcome);
+  }
+
+  /** Lets time pass, and gives up on the copies that show no progress. */
+  age(elapsedMs: number): void {
+    if (!this.isCommitted) return;
+    this.#ageMs += elapsedMs;
+    for (const id of this.step.copies) {
+      const isLate = this.#ageMs - (this.#aliveMs.get(id) ?? 0) > this.#silenceMs;
+      if (isLate && !this.outcomes.has(id)) this.#settle(id, this.reports.has(id) ? STUCK : SILENT);
+    }
+  }
+
+  abandon(): void {
+    this.#ended.resolve();
+  }
+
+  #notesProgress(report: NodeReport, before: NodeReport | undefined): boolean {
+    if (report.stepId !== this.step.id)
+      return report.advance !== before?.advance && this.#ageMs < PATIENCE_MS;
+    const hasWorked = report.stepId !== before?.stepId || report.doneBytes !== before.doneBytes;
+    if (hasWorked) this.#workedMs = this.#ageMs;
+    return (
+      hasWorked || (this.step.task.type === "repair" && this.#ageMs - this.#workedMs < PATIENCE_MS)
+    );
+  }
+
+  #settle(id: string, outcome: Outcome): void {
+    this.outcomes.set(id, outcome);
+    if (this.outcomes.size === this.step.copies.length) this.#ended.resolve();
+  }
+}

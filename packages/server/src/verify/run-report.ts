@@ -1,0 +1,156 @@
+/** Turns the state of a run into the report that people read. */
+import { type VerifiedCopy, type VerifyReport } from "@kvs/protocol";
+import { indexAdvice } from "@kvs/query/engine";
+import { soundCopies, votersAmong } from "./compare-rows.ts";
+import { isRepairDue } from "./run-plan.ts";
+import { type KnownCopy } from "./verified-node.ts";
+import { type Run, type RunCopy } from "./verify-messages.ts";
+
+/** Stands for a standby whose nodes have never reported. */
+const UNKNOWN_STANDBY: RunCopy = {
+  id: "",
+  name: "(standby)",
+  kind: "standby",
+  rowsRead: 0,
+  pagesRead: 0,
+  state: "not-compared",
+  reason:
+    "none of its nodes has ever reported: they are down, still copying, or of a release that cannot verify",
+};
+
+export interface ReportFacts {
+  readonly leader: string | undefined;
+  readonly dataBytes: number;
+  /** What the step under way has done. */
+  readonly stepBytes?: number | undefined;
+  readonly backup?: VerifyReport["backup"];
+}
+
+export function runningReport(run: Run, facts: ReportFacts): VerifyReport {
+  const { id, isScheduled, startedMs, pass } = run;
+  const doneBytes = pass.doneBytes + (facts.stepBytes ?? 0);
+  const phase = pass.phase === "end" ? (isRepairDue(run) ? "repair" : "indexes") : pass.phase;
+  return {
+    id,
+    isScheduled,
+    startedMs,
+    progress: { phase, doneBytes, estimatedBytes: Math.max(doneBytes, facts.dataBytes) },
+    copies: pass.copies.map((copy) =>
+      copyOf(run, uncompared(copy, "the verification is still running"), facts),
+    ),
+    indexFindings: pass.indexFindings,
+    ...(facts.backup && { backup: facts.backup }),
+    advice: [],
+  };
+}
+
+export function finalReport(
+  run: Run,
+  facts: ReportFacts & {
+    readonly endedMs: number;
+    readonly known: readonly KnownCopy[];
+    readonly namesStandby: boolean;
+  },
+): VerifyReport {
+  const { pass, repair } = run;
+  const isLone = pass.lacksMajority && soundCopies(pass).length === 1;
+  const all = facts.known.map((known) => {
+    const copy = pass.copies.find(({ id }) => id === known.id);
+    if (copy === undefined)
+      return uncompared({ ...known, rowsRead: 0, pagesRead: 0 }, "it joined during the run");
+    return isLone ? uncompared(copy, "no other copy could be compared with it") : copy;
+  });
+  if ((facts.namesStandby || pass.feedsStandby) && all.every(({ kind }) => kind !== "standby"))
+    all.push(UNKNOWN_STANDBY);
+  const states = all.flatMap(({ state }) => state ?? []);
+  const hasFailed =
+    states.some((state) => state !== "not-compared") ||
+    pass.indexFindings.length > 0 ||
+    repair?.failure !== undefined;
+  const running = runningReport(run, facts);
+  return {
+    ...running,
+    endedMs: facts.endedMs,
+    verdict: hasFailed ? "failed" : states.length > 0 ? "incomplete" : "ok",
+    progress: { ...running.progress, estimatedBytes: running.progress.doneBytes },
+    copies: all.map((copy) => copyOf(run, copy, facts)),
+    advice: adviceOn(run, all),
+  };
+}
+
+/** The report without keys, and without the names of databases, collections and indexes. */
+export function withoutNames(report: VerifyReport): VerifyReport {
+  const description = "a row that kvsctl cluster verify names";
+  const aboutIndexes = new Set(report.indexFindings.map(indexAdvice));
+  return {
+    ...report,
+    copies: report.copies.map(({ difference, ...copy }) => ({
+      ...copy,
+      ...(difference && {
+        difference: { kind: difference.kind, space: difference.space, description },
+      }),
+    })),
+    indexFindings: report.indexFindings.map(() => ({
+      problem: "an index disagrees with its documents; kvsctl cluster verify names it",
+    })),
+    advice: report.advice.filter((sentence) => !aboutIndexes.has(sentence)),
+  };
+}
+
+function uncompared(copy: RunCopy, reason: string): RunCopy {
+  return copy.state === undefined ? { ...copy, state: "not-compared", reason } : copy;
+}
+
+function copyOf({ repair }: Run, copy: RunCopy, { leader }: ReportFacts): VerifiedCopy {
+  const { id, name, kind, state = "agrees", reason, difference, rowsRead, pagesRead } = copy;
+  const oldFilesPath = repair?.id === id ? repair.oldFilesPath : undefined;
+  return {
+    name,
+    kind,
+    isLeader: id === leader,
+    state,
+    ...(reason !== undefined && { reason }),
+    ...(difference && { difference }),
+    damagedPages: copy.damagedPages ?? [],
+    damagedPageCount: copy.damagedPageCount ?? 0,
+    rowsRead,
+    pagesRead,
+    isQuarantined: copy.isQuarantined === true,
+    ...(oldFilesPath !== undefined && { oldFilesPath }),
+  };
+}
+
+function adviceOn({ pass, repair, wrongLeaders }: Run, copies: readonly RunCopy[]): string[] {
+  const hasSource = votersAmong(pass.copies).some(
+    ({ state }) => state === undefined || state === "not-compared",
+  );
+  const advice = copies.flatMap((copy) => adviceOnCopy(copy, hasSource) ?? []);
+  if (repair?.failure !== undefined) {
+    const name = pass.copies.find(({ id }) => id === repair.id)?.name ?? "The node";
+    advice.unshift(`${name} was not repaired: ${repair.failure}.`);
+  }
+  for (const name of wrongLeaders) {
+    advice.push(
+      `${name} led while its data were wrong. The writes that it evaluated are on every node, and a repair does not undo them. Check the data that depend on the row that differed.`,
+    );
+  }
+  return [...new Set([...advice, ...pass.indexFindings.map(indexAdvice)])];
+}
+
+function adviceOnCopy(copy: RunCopy, hasSource: boolean): string | undefined {
+  const { name, kind, state } = copy;
+  if (state === undefined) return undefined;
+  if (copy === UNKNOWN_STANDBY)
+    return "Start or upgrade the standby, and verify again. If it is gone for good, start the primary's nodes without --standby-of.";
+  if (state === "undecided")
+    return "No majority agrees, so no node can be repaired. Bring back the voters that were not compared. Otherwise read the named row on each node, and replace the wrong nodes (kvsctl cluster remove, kvsctl cluster add), or restore a backup.";
+  if (state === "not-compared") {
+    if (!copy.isAbsent) return "Verify again when all nodes are at work.";
+    return `Start or upgrade ${name}, and verify again. If ${kind === "standby" ? "its whole standby" : "it"} is gone for good, run: kvsctl cluster remove ${name}`;
+  }
+  if (!hasSource)
+    return "No voter has a copy that is known to be sound. Check the disks, and restore a backup with kvsctl restore, or promote a sound standby.";
+  if (state === "damaged")
+    return `Check the disk of ${name}, and run: kvsctl cluster repair ${name}`;
+  return `${name} ${copy.isQuarantined ? "is quarantined" : "still serves its wrong data"}. Run: kvsctl cluster repair ${name}`;
+}

@@ -1,0 +1,182 @@
+import { expect, test } from "vitest";
+import { RIGHT, fill, prepare } from "../repair/repair-world.ts";
+import { rotPage } from "../repair/spoil.ts";
+import { fillUp } from "../replication/ballast.ts";
+import { withNodes } from "../replication/cluster-world.ts";
+import { withSites } from "../standby/sites-world.ts";
+import { SMALL, healthOf, put, summary, verify } from "./verify-world.ts";
+
+const START = { type: "verify", runId: undefined, waitMs: 0 } as const;
+
+test("a dead node is not compared, and costs one timeout", async () => {
+  await withNodes(SMALL, async (world) => {
+    const { odd } = await prepare(world);
+    world.kill(odd);
+
+    const report = await verify(world);
+
+    expect(summary(report)).toEqual(["incomplete", `${odd} not-compared`]);
+    expect(report.endedMs! - report.startedMs).toBeLessThan(
+      2 * SMALL.thresholds["verify.silenceMs"],
+    );
+  });
+});
+
+test.each(["pages", "rows", "indexes", "repair"])(
+  "a run outlasts the crash of its leader in the phase %s",
+  async (phase) => {
+    await withNodes(SMALL, async (world) => {
+      const { leader, odd } = await prepare(world, "drop");
+      const { verifier } = world.node(leader);
+      const { id } = await verifier.repair(odd);
+      while (verifier.status().running!.progress.phase !== phase) await world.sleep(0.5);
+
+      world.crash(leader);
+      await world.leader();
+      await world.restart(leader);
+
+      const report = await verify(world, { runId: id });
+      expect([report.id, ...summary(report)]).toEqual([id, "ok"]);
+    });
+  },
+);
+
+test.each([1, 2, 3])(
+  "sixteen writers and a restart cause no false alarm (seed %i)",
+  async (seed) => {
+    await withNodes({ ...SMALL, seed }, async (world) => {
+      const { leader, odd, kv } = await prepare(world);
+      const { verifier } = world.node(leader);
+      const { id } = (await verifier.verify(START)).report;
+      const writers = Array.from({ length: 16 }, async (_, writer) => {
+        for (let at = 0; verifier.status().running; at++) {
+          await kv.put(`b${writer}`, at, writer < 2 ? { ttlMs: 20 } : {});
+          if (at > 100) await world.sleep(50);
+        }
+      });
+      while (verifier.status().running!.progress.phase !== "rows") await world.sleep(1);
+      await world.sleep(5 * seed);
+      world.crash(odd);
+      await world.restart(odd);
+
+      await Promise.all(writers);
+
+      expect(summary(await verify(world, { runId: id }))).toEqual(["ok"]);
+    });
+  },
+);
+
+test("a difference that is overwritten before it is named makes the run compare everything again", async () => {
+  await withNodes({}, async (world) => {
+    const { leader, kv } = await prepare(world, "alter");
+    const { verifier, clusterRows } = world.node(leader);
+    const rows: string[] = [];
+    clusterRows.onChange(() => rows.push(clusterRows.get("verifyRun") as string));
+    const { id } = (await verifier.verify(START)).report;
+    while (!rows.at(-1)!.includes("doubt")) await world.sleep(0.5);
+
+    await kv.put("m", RIGHT);
+
+    expect(summary(await verify(world, { runId: id }))).toEqual(["ok"]);
+    expect(rows.join()).toContain('"repeatCount":1');
+  });
+});
+
+test("a recovered cluster does not take over the repair of its ancestor", async () => {
+  await withNodes({}, async (world) => {
+    const { leader, odd } = await prepare(world);
+    await world.node(leader).verifier.repair(odd);
+    for (const name of ["n1", "n2", "n3"]) world.crash(name);
+
+    await world.recover(leader, false);
+    await world.restart(leader);
+
+    expect(world.node(leader).clusterRows.get("verifyRun")).toContain("repair");
+    expect(world.node(leader).verifier.status()).toEqual({});
+    expect(summary(await verify(world, { hosts: [leader] }))).toEqual(["ok"]);
+  });
+});
+
+test("a single server commits nothing, keeps its verdict, and verifies on a full disk", async () => {
+  const hosts = ["n1"];
+  await withNodes({ names: hosts, knobs: { storage: { totalBytes: 24 << 20 } } }, async (world) => {
+    await fill((await world.app(await world.leader())).kv);
+    await world.sleep(1000);
+    const { publishedTs, format } = world.node("n1").store;
+    expect(summary(await verify(world, { hosts }))).toEqual(["ok"]);
+    expect(world.node("n1").store).toMatchObject({ publishedTs, format });
+    world.crash("n1");
+    await world.restart("n1");
+    expect(await healthOf(world, "n1")).toMatchObject({
+      checks: { verify: "ok" },
+      verify: { verdict: "ok" },
+    });
+
+    await rotPage(world.node("n1"), world.simulation.host("n1").storage, RIGHT);
+    fillUp(world, "n1");
+
+    expect(summary(await verify(world, { hosts }))).toEqual(["failed", "n1 damaged"]);
+    await expect(verify(world, { hosts, repair: "n1" })).rejects.toThrow("restore a backup");
+  });
+});
+
+test("a scheduled run is throttled until a caller joins it", async () => {
+  const options = {
+    ...SMALL,
+    verify: { intervalMs: 3000, bytesPerSecond: 2000 },
+  };
+  await withNodes(options, async (world) => {
+    const { odd } = await prepare(world);
+    await world.sleep(12_000);
+    const { running } = world.node(odd).verifier.status();
+    expect(running).toMatchObject({ isScheduled: true, progress: { phase: "pages" } });
+    const joinedMs = world.environment.clock.monotonicMs();
+
+    expect(await verify(world)).toMatchObject({ id: running!.id, verdict: "ok" });
+
+    expect(world.environment.clock.monotonicMs() - joinedMs).toBeLessThan(4000);
+  });
+});
+
+test("the schedule counts across a restart", async () => {
+  await withNodes({ names: ["n1"], verify: { intervalMs: 100_000 } }, async (world) => {
+    await put(world);
+    const first = await verify(world, { hosts: ["n1"] });
+    await world.sleep(30_000);
+    world.crash("n1");
+    await world.restart("n1");
+
+    await world.sleep(65_000);
+    expect(world.node("n1").verifier.status().last!.id).toBe(first.id);
+    await world.sleep(10_000);
+    expect(world.node("n1").verifier.status().last).toMatchObject({
+      isScheduled: true,
+      verdict: "ok",
+    });
+  });
+});
+
+test("a standby that is down is not compared until it is forgotten", async () => {
+  await withSites({ a: 1, b: 1 }, async (sites) => {
+    const hosts = ["a1"];
+    await sites.sleep(2000);
+    await expect(verify(sites, { hosts: ["b1"] })).rejects.toThrow("to its primary");
+    expect(summary(await verify(sites, { hosts }))).toEqual(["ok"]);
+    await sites.untilFollowing("b", "a");
+    expect(sites.server("b1").metrics()).toContain('kvs_verify_verdict{verdict="ok"} 1');
+    sites.kill("b1");
+
+    const report = await verify(sites, { hosts });
+    expect(summary(report)).toEqual(["incomplete", "b1 not-compared"]);
+    expect(report.advice[0]).toContain("kvsctl cluster remove b1");
+    await sites.node("a1")!.leaveCluster("b1");
+    expect(summary(await verify(sites, { hosts }))).toEqual([
+      "incomplete",
+      "(standby) not-compared",
+    ]);
+    sites.dropFlag("a1");
+    await sites.stop("a1");
+    await sites.restart("a1");
+    expect(summary(await verify(sites, { hosts }))).toEqual(["ok"]);
+  });
+});
