@@ -281,7 +281,12 @@ export class MemberChannels {
       },
     });
     if (!channel.isAlive) return;
-    if (topology.isReplaced(channel, address)) {
+    // The hosts of the URL may be of a standby. A linearizable read that is spread names no level, and a standby would answer
+    // it from the data that it has.
+    const isWrongSite = settings.spreadReads
+      ? !topology.isUsable(channel, address)
+      : topology.isReplaced(channel, address);
+    if (isWrongSite) {
       channel.close();
       this.#noteDown(member);
     } else if (this.#isClosed || this.#members.get(describeHost(address)) !== member) {

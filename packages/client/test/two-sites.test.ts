@@ -60,6 +60,14 @@ test("a standby does not stand in for a primary that is down", () =>
     );
   }));
 
+test("a standby answers no linearizable read of a client that spreads its reads", () =>
+  withBoth(async (world) => {
+    await using db = await world.connect(BOTH, { spreadReads: true });
+    for (const name of PRIMARY) world.simulation.host(name).kill();
+
+    await expect(db.kv.get("site")).rejects.toMatchObject({ outcome: "none" });
+  }));
+
 test("a client does not settle for a standby while both sites are one", () =>
   withBoth(async (world) => {
     world.states[0] = { timelineStart: 10, isStandby: true };
