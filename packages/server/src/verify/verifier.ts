@@ -104,19 +104,17 @@ export class Verifier {
   ): Promise<Uint8Array> {
     const { role } = this.#node;
     if (role.type !== "member") throw this.#refusal();
+    if (principal?.type === "node" && claim === undefined) throw unproven();
     const report = readNodeReport(message);
     if (report === undefined)
       throw protocolError("BAD_OPTION", "the report is malformed; only nodes send this request");
     // A standby contacts only its configured addresses, and the leader may not be among them.
-    if (report.site !== undefined && claim === undefined && principal?.type !== "node")
+    if (report.site !== undefined && claim === undefined)
       return encodeJson(await this.#send(report));
     const coordinator = this.#requireLeading();
     const isOwn = claim !== undefined && (report.site !== undefined || claim.name === report.name);
     if (!isOwn || !this.#isProven(role, claim, principal, coordinator.isOpenStep(report.stepId)))
-      throw protocolError(
-        "FORBIDDEN",
-        "the caller has not proven that it is this node of the cluster; check its certificate",
-      );
+      throw unproven();
     return encodeJson(await coordinator.take(report));
   }
 
@@ -233,4 +231,11 @@ export class Verifier {
       throw error;
     }
   }
+}
+
+function unproven(): Error {
+  return protocolError(
+    "FORBIDDEN",
+    "the caller has not proven that it is this node of the cluster; check its certificate",
+  );
 }

@@ -7,7 +7,7 @@
  * 2. A node has one job. It ends with the next step, when the leader no longer waits for it, or when no leader answers.
  * 3. A sound node outside a run sends nothing.
  */
-import { ignoreFailure, isKvsError, withoutCode, yieldTurn } from "@kvs/env";
+import { ManyFields, ignoreFailure, isKvsError, withoutCode, yieldTurn } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
 import { type RepairResult } from "../follow/node-integrity.ts";
 import { Job } from "./job.ts";
@@ -34,7 +34,7 @@ const MISSED: Outcome = {
   reason: "it restarted or replaced its store during a step, or cannot apply commits",
 };
 
-export class Worker {
+export class Worker extends ManyFields {
   readonly #node: VerifiedNode;
   readonly #ledger: Ledger;
   readonly #send: (report: NodeReport) => Promise<LeaderReply>;
@@ -59,6 +59,7 @@ export class Worker {
     ledger: Ledger,
     send: (report: NodeReport) => Promise<LeaderReply>,
   ) {
+    super();
     this.#node = node;
     this.#ledger = ledger;
     this.#send = send;

@@ -367,6 +367,11 @@ test("prepared transactions and expiry go on at the new primary", async () => {
     await app.commitPrepared("g1");
     expect(await app.kv.get("prepared")).toBe(1);
     await sites.sleep(1000);
+    // The new standby introduces itself by a commit, which must not be taken for that of the expiry.
+    const { clusterRows } = sites.node("b1") as ReplicatedNode;
+    await sites.until(
+      () => (clusterRows.get("verifySites") as string | undefined)?.includes('"a1"') === true,
+    );
     const { version } = sites.status("b1")!;
     await sites.until(() => sites.status("b1")!.version > version);
     expect(await app.kv.get("short")).toBeUndefined();
