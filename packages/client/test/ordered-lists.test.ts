@@ -130,6 +130,23 @@ describe.each(["embedded", "cluster"] as const)("%s", (form) => {
     }),
   );
 
+  test("a list with a search that waits while its collection is dropped begins again", () =>
+    withDatabase(async (db, world) => {
+      const things = db.collection<object, unknown>("things");
+      await things.createIndex({ steps: 1 });
+      const holder = await db.begin();
+      await holder.collection<object>("things").insert({ _id: "a" });
+      const search = { deleteOne: { filter: { steps: 1 } } };
+      const list = outcomeOf(things.bulkWrite([search, { insertOne: { document: { _id: "a" } } }]));
+      await world.sleep(200);
+
+      await things.drop();
+      await holder.rollback();
+
+      expect(await list).toMatchObject({ insertedCount: 1 });
+      expect(await documentsOf(db, "things")).toEqual([{ _id: "a" }]);
+    }));
+
   test("a list that waits for a transaction keeps its place at its other ids", () =>
     withDatabase(async (db, world) => {
       const things = db.collection<object, unknown>("things");

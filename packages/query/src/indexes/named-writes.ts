@@ -75,7 +75,7 @@ export class NamedWrites {
     if (isQueued) write.capture?.();
     if (before !== undefined) before.next = entry;
     this.#last = entry;
-    return isQueued ? this.#join(entry, write, 1) : this.#try(entry, write, hold, 1);
+    return isQueued ? this.#join(entry, write, 1, hold?.()) : this.#try(entry, write, hold, 1);
   }
 
   /** Call it when a name may have lost its space, or its type. */
@@ -111,13 +111,17 @@ export class NamedWrites {
     );
   }
 
-  /** Rule 1. */
-  #join<T>(entry: Entry, write: NamedWrite<T>, tries: number): Promise<T> {
+  /** Rule 1. @param release Lets the later requests of the write's caller begin. */
+  #join<T>(entry: Entry, write: NamedWrite<T>, tries: number, release?: () => void): Promise<T> {
     const queue = this.#ensureQueue(entry);
     if (tries > 1) queue.due = [];
     const call = this.#rows.begin(false); // closing the database waits for the write
     return new Promise<T>((resolve) => {
-      entry.resume = (hold) => resolve(this.#try(entry, write, hold, tries));
+      entry.resume = (hold) => {
+        resolve(this.#try(entry, write, hold, tries));
+        // Those requests may begin within `release`, which must not happen while the queue advances.
+        if (release !== undefined) void Promise.resolve().then(release);
+      };
       this.#noteTried(entry, queue);
     }).finally(() => this.#rows.end(call));
   }

@@ -321,10 +321,12 @@ export class LockTable {
     }
   }
 
-  /** Ends the waits that pass the test. Cost: looks at all who wait. */
-  failWaits(test: (owner: LockOwner, key: string) => boolean, error: KvsError): void {
-    const all = [...this.#waits.values()].flatMap((waits) => [...waits]);
-    for (const wait of all) if (test(wait.owner, wait.lock.key)) this.#fail(wait, error);
+  /** Ends each wait for which `errorFor` gives an error. Cost: looks at all who wait. */
+  failWaits(errorFor: (owner: LockOwner, key: string) => KvsError | undefined): void {
+    for (const wait of [...this.#waits.values()].flatMap((waits) => [...waits])) {
+      const error = errorFor(wait.owner, wait.lock.key);
+      if (error !== undefined) this.#fail(wait, error);
+    }
   }
 
   isWaiting(owner: LockOwner): boolean {

@@ -488,12 +488,17 @@ export class Transactions extends ManyFields {
     return lockKey && this.#describe(lockKey);
   }
 
-  /** Fails the requests outside of transactions that wait for a key of a space, as `observeSpaces` numbers it. */
+  /**
+   * Fails the requests outside of callers' transactions that wait for a key of a space, as `observeSpaces` numbers it. A
+   * transaction that was begun for such a request gets a conflict instead of `error`, so that it is repeated as a whole.
+   */
   failWaitsIn(space: number, error: KvsError): void {
-    this.#locks.failWaits(({ isAutocommit, requester }, lockKey) => {
+    this.#locks.failWaits((owner, lockKey) => {
       const isInSpace = treeOfLockKey(lockKey) === MAIN_TREE && spaceOfLockKey(lockKey) === space;
-      return isInSpace && isAutocommit === true && requester !== undefined;
-    }, error);
+      if (!isInSpace || owner.isAutocommit !== true || owner.requester === undefined)
+        return undefined;
+      return owner instanceof Transaction ? this.#conflict(owner, { lockKey }) : error;
+    });
   }
 
   /** Who waits for which lock now, and who holds it. */
