@@ -136,11 +136,9 @@ export { type ReaderMemory } from "./value-memory.ts";
 export type { DraftedWrite } from "./transactions/drafted-write.ts";
 export { PAGE_BYTES, type WalkedPages } from "@kvs/pager";
 export {
-  type DigestComparison,
   type DigestOptions,
   type DigestPart,
   type RowDigest,
   type RowPosition,
-  compareDigests,
   digestRows,
 } from "./row-digest.ts";

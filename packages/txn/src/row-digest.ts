@@ -10,7 +10,7 @@
  * Nodes of different releases compare these hashes. The hashed bytes, `RUN_BYTES` and the length of a row must not change.
  */
 import { copyBytes } from "@kvs/btree";
-import { ByteWriter, compareBytes } from "@kvs/codec";
+import { ByteWriter } from "@kvs/codec";
 import { type Environment, type Hashes, TurnBudget, assert, hashesOf } from "@kvs/env";
 import { CATALOG_TREE } from "./forest.ts";
 import { RowBytes } from "./scan.ts";
@@ -139,48 +139,4 @@ class PartHasher {
     this.#hash = this.#hashes.sha256(this.#hash, this.#run.view());
     this.#run.reset();
   }
-}
-
-export type DigestComparison =
-  | { readonly type: "equal" }
-  /** The copies are equal up to `after`, and differ in the part behind it. Digest from there with smaller parts. */
-  | { readonly type: "part"; readonly after: RowPosition | undefined }
-  /** The copies are equal up to `after`, and the next row of either copy is the first that differs. */
-  | {
-      readonly type: "row";
-      readonly after: RowPosition | undefined;
-      readonly position: RowPosition;
-      readonly kind: "missing" | "extra" | "altered";
-    };
-
-/** Finds where `other` first departs from `reference`. Both were made from `start`, with the same `partBytes` and `partsMax`. */
-export function compareDigests(
-  reference: RowDigest,
-  other: RowDigest,
-  start: RowPosition | undefined,
-): DigestComparison {
-  for (let at = 0; at < Math.max(reference.parts.length, other.parts.length); at++) {
-    const [expected, found] = [reference.parts[at], other.parts[at]];
-    if (expected && found && compareBytes(expected.hash, found.hash) === 0) continue;
-    return differenceOf(expected, found, reference.parts[at - 1]?.last ?? start);
-  }
-  return { type: "equal" };
-}
-
-function differenceOf(
-  expected: DigestPart | undefined,
-  found: DigestPart | undefined,
-  after: RowPosition | undefined,
-): DigestComparison {
-  if ((expected?.rowCount ?? 0) > 1 || (found?.rowCount ?? 0) > 1) return { type: "part", after };
-  const order = comparePositions(expected?.last, found?.last);
-  if (order > 0) return { type: "row", after, position: found!.last, kind: "extra" };
-  return { type: "row", after, position: expected!.last, kind: order < 0 ? "missing" : "altered" };
-}
-
-/** Here `undefined` stands for the end of the rows. */
-function comparePositions(one: RowPosition | undefined, other: RowPosition | undefined): number {
-  if (one === undefined) return 1;
-  if (other === undefined) return -1;
-  return one.tree - other.tree || compareBytes(one.key, other.key);
 }

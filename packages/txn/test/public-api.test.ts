@@ -30,7 +30,6 @@ test("exported names change only on purpose", () => {
       "VALUE_BYTES_MAX",
       "appendAndWait",
       "commitLogOf",
-      "compareDigests",
       "copyBytes",
       "dataKeysOf",
       "decodePreparedRow",

@@ -4,10 +4,9 @@ import {
   MAIN_TREE,
   type Mutation,
   type RowDigest,
-  compareDigests,
   digestRows,
 } from "../src/index.ts";
-import { bytes, del, newStorage, put, withStore } from "./fixture.ts";
+import { del, newStorage, put, withStore } from "./fixture.ts";
 import { SEALED } from "./sealed-fixture.ts";
 
 const OTHER_TREE = MAIN_TREE + 1;
@@ -46,12 +45,8 @@ function digestOf(
 test("empty trees, deleted rows, later writes and encryption do not count, but versions do", async () => {
   const digest = await digestOf(ROWS);
 
-  expect(compareDigests(digest, await digestOf(ROWS, {}, { isUnlike: true }), undefined)).toEqual({
-    type: "equal",
-  });
-  expect(compareDigests(digest, await digestOf(ROWS, {}, { isLate: true }), undefined)).toEqual({
-    type: "part",
-  });
+  expect(await digestOf(ROWS, {}, { isUnlike: true })).toEqual(digest);
+  expect(await digestOf(ROWS, {}, { isLate: true })).not.toEqual(digest);
 });
 
 test("a digest goes on behind its last part, and tells pause of every byte", async () => {
@@ -82,23 +77,10 @@ test.each([
   ["extra", put("z", "")],
   ["extra", put("b", "", OTHER_TREE)],
   ["altered", put("k649", "valuf")],
-])("smaller parts lead to the row that is %s: %#", async (kind, change) => {
-  const changed = [...ROWS, change];
+])("a row that is %s changes a hash: %#", async (_, change) => {
+  const digests = [await digestOf(ROWS), await digestOf([...ROWS, change])];
 
-  const coarse = compareDigests(await digestOf(ROWS), await digestOf(changed), undefined);
-  const fine = {
-    partBytes: 0,
-    after: coarse.type === "equal" ? { tree: 9, key: bytes("") } : coarse.after,
-  };
-  const found = compareDigests(
-    await digestOf(ROWS, fine),
-    await digestOf(changed, fine),
-    fine.after,
-  );
+  const [before, after] = digests.map(({ parts }) => parts.map(({ hash }) => hash));
 
-  expect(found).toMatchObject({
-    type: "row",
-    kind,
-    position: { tree: change.tree ?? MAIN_TREE, key: change.key },
-  });
+  expect(after).not.toEqual(before);
 });
