@@ -13,6 +13,7 @@ import { standbyScenario } from "./scenarios/standby.ts";
 import { storageScenario } from "./scenarios/storage.ts";
 import { trafficScenario } from "./scenarios/traffic.ts";
 import { transactionsScenario } from "./scenarios/transactions.ts";
+import { verifyScenario } from "./scenarios/verify.ts";
 
 /** Every scenario there is. A new one is a file in `scenarios` and a line here. */
 export const scenarios: readonly Scenario[] = [
@@ -27,6 +28,7 @@ export const scenarios: readonly Scenario[] = [
   regionsScenario,
   standbyScenario,
   acrossScenario,
+  verifyScenario,
   nodesScenario,
   failoverScenario,
   trafficScenario,

@@ -12,6 +12,7 @@ const LISTED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   transactions: [20, 21, 22, 24, 25, 27, 28],
   raft: [10],
   cluster: [3],
+  verify: [4, 5, 6, 7],
 };
 
 /** The seeds that a search tries at most. */

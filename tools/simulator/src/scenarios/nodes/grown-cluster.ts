@@ -1,11 +1,17 @@
 import { type ClientOptions, type ConnectedDatabase, connectWith } from "@kvs/client";
 import { type Environment, sleep } from "@kvs/env";
 import { CLUSTER_VERSION } from "@kvs/protocol";
-import { ReplicatedNode, type ReplicatedNodeOptions, Server } from "@kvs/server";
+import {
+  ReplicatedNode,
+  type ReplicatedNodeOptions,
+  Server,
+  type ServerOptions,
+} from "@kvs/server";
 import { Simulation, type SimulationKnobs } from "@kvs/sim";
 import { type SeedOptions, type SeedResult } from "../../scenario.ts";
 import { ClusterNotes } from "../cluster/cluster-notes.ts";
 import { DATABASE } from "../cluster/node-process.ts";
+import { verifyCopies } from "../cluster/verify-copies.ts";
 import { newMemory, RaftJudge } from "../raft/raft-judge.ts";
 
 /** The host of the run's script and of its clients. */
@@ -16,6 +22,7 @@ const PORT = 5000;
 /** Between two looks at a state. The judge looks as often: after each event, a hundred nodes would take hours. */
 const LOOK_MS = 10;
 const PATIENCE_MS = 60_000;
+const STORE = { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 18 };
 
 export interface GrownOptions extends SeedOptions {
   readonly seed: number;
@@ -24,6 +31,10 @@ export interface GrownOptions extends SeedOptions {
   readonly node?: Pick<ReplicatedNodeOptions, "raft" | "compression">;
   /** Changes the world of a node's process, at each start. */
   readonly environmentOf?: (name: string, environment: Environment) => Environment;
+  readonly storeOf?: (name: string) => ReplicatedNodeOptions["store"];
+  readonly verify?: ServerOptions["verify"];
+  /** Is called whenever a node has begun to serve. */
+  readonly onStart?: (node: ReplicatedNode) => void;
 }
 
 /** Ends a script that cannot go on. The notes have the reason. */
@@ -59,6 +70,11 @@ export class GrownCluster {
   /** The operator's world. */
   get environment(): Environment {
     return this.simulation.host(OPERATOR).environment;
+  }
+
+  /** The addresses of the nodes at work. */
+  get addresses(): string[] {
+    return [...this.nodes.keys()].map((name) => `${name}:${PORT}`);
   }
 
   get nowMs(): number {
@@ -177,6 +193,21 @@ export class GrownCluster {
     );
   }
 
+  /** Waits for work that has no time limit of its own, as `until` waits for a state. */
+  async untilDone(promise: string, work: Promise<void>): Promise<void> {
+    let isDone = false;
+    await Promise.all([work.finally(() => (isDone = true)), this.until(promise, () => isDone)]);
+  }
+
+  /** The product must find that the nodes at work agree, and these read replicas or standby nodes with them. */
+  verify(followers: readonly string[] = []): Promise<void> {
+    const copies = { addresses: this.addresses, names: [...this.nodes.keys(), ...followers] };
+    return this.untilDone(
+      "a verification ends",
+      verifyCopies(this.environment, this.notes, copies),
+    );
+  }
+
   get #url(): string {
     return `kvs://${this.#founders.map(({ host }) => `${host}:${PORT}`).join()}/${DATABASE}`;
   }
@@ -195,13 +226,19 @@ export class GrownCluster {
         ...this.#options.node,
         cluster: { nodeName: name, nodes: token === undefined ? this.#founders : alone },
         join: token === undefined ? undefined : this.#joinOptions(environment, name, token),
-        store: { path: "data", memoryBytes: 1 << 20, segmentBytes: 1 << 18 },
+        store: this.#options.storeOf?.(name) ?? STORE,
         onFailure: (error) => host.failed(error),
       });
-      const parts = { databases: node, clusterControl: node, peers: node };
+      const parts = {
+        databases: node,
+        clusterControl: node,
+        peers: node,
+        verify: this.#options.verify,
+      };
       const place = { host: name, port: PORT, nodeId: name, insecure: true };
       this.#servers.set(name, await Server.start(environment, { ...parts, ...place }));
       this.nodes.set(name, node);
+      this.#options.onStart?.(node);
       const id = node.raft.core.self;
       const isUp = (): boolean => this.nodes.get(name) === node;
       const unjudged = { machine: undefined, known: undefined, memory: newMemory() };
