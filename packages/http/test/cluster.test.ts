@@ -561,3 +561,21 @@ test("a token counts on every node and across a failover, until its logout", () 
     expect((await ask(follower!, "POST /logout", undefined, kept)).status).toBe(204);
     expect(await statusesOf(kept, others)).toEqual([401, 401]);
   }));
+
+test("a follower passes a verification and a repair to the leader, and reports their verdicts", () =>
+  withCluster({}, async ({ ask, roles, wait }) => {
+    const [, follower, other] = await roles();
+    await ask(follower!, "PUT /databases/a/keys/k", 1);
+
+    for (const path of ["verify", `members/${other}/repair`]) {
+      const started = await ask(follower!, `POST /cluster/${path}`);
+      await wait(15_000);
+
+      expect(outcomeOf(started)).toBe("202");
+      expect((await ask(follower!, "GET /cluster/verify")).body.last).toMatchObject({
+        id: started.body.id,
+        verdict: "ok",
+        copies: NAMES.map((name) => ({ name, state: "agrees" })),
+      });
+    }
+  }));

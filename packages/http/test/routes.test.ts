@@ -449,6 +449,17 @@ test("the node answers about its cluster and its files", async () => {
   );
 });
 
+test("a verification is started and polled, and a single server refuses a repair", async () => {
+  const { status, body } = await ask("POST /cluster/verify");
+
+  expect(status).toBe(202);
+  await expect
+    .poll(() => read("GET /cluster/verify"), { timeout: 60_000 })
+    .toMatchObject({ last: { id: body.id, verdict: "ok", copies: [{ name: "n1" }] } });
+  expect(await outcome("POST /cluster/verify", { runId: body.id })).toBe("200");
+  expect(await outcome("POST /cluster/members/n1/repair")).toBe("400 BAD_OPTION");
+});
+
 test.for([
   ["GET /nothing", undefined, 404, "openapi.json lists the routes"],
   ["PUT /databases", undefined, 405, "takes GET"],

@@ -1,4 +1,4 @@
-/** A verification outlasts a request over HTTP, so a POST answers when the run has begun, and the caller polls the GET. */
+/** A verification outlasts a request over HTTP, so a POST answers when the run has begun, and the caller polls. */
 import { json } from "../reply.ts";
 import { type Route } from "../route.ts";
 import {
@@ -9,6 +9,7 @@ import {
   TEXT,
   choice,
   described,
+  input,
   listOf,
   output,
 } from "../schema.ts";
@@ -69,11 +70,13 @@ export const VERIFY_ROUTES: readonly Route[] = [
     at: "POST /cluster/verify",
     summary: "Starts a verification of all copies, or joins the running one. It does not wait.",
     requests: ["verify"],
-    answers: { 202: REPORT },
+    body: input({}, { runId: described(TEXT, "Reports this run instead, if it is still known.") }),
+    answers: { 200: REPORT, 202: REPORT },
     isOfLeader: true,
     async run(call) {
-      const { report } = await call.execute({ type: "verify", runId: undefined, waitMs: 0 }, {});
-      return json(report, 202);
+      const { runId } = call.body<{ runId?: string }>();
+      const { report } = await call.execute({ type: "verify", runId, waitMs: 0 }, {});
+      return json(report, report.verdict === undefined ? 202 : 200);
     },
   },
   {
