@@ -96,7 +96,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has read damaged pages from its disk."
-          description: Check the disk. In a cluster, follow "Replace a node" in cluster.md. Restore a single server from its backup.
+          description: Check the disk. In a cluster, follow "Repair a node" in verify.md. Restore a single server from its backup.
       - alert: KvsSlowDisk
         expr: rate(kvs_storage_log_sync_seconds_total{log="raft"}[5m]) / rate(kvs_storage_log_syncs_total{log="raft"}[5m]) > 0.1
         for: 10m
@@ -104,6 +104,43 @@ groups:
         annotations:
           summary: A log sync on {{ $labels.instance }} takes more than 100 ms.
           description: Look for other users of the disk and for a limit on the volume's operations, or move the node to a faster disk.
+
+  - name: kvs-verification
+    rules:
+      - alert: KvsVerifyFailed
+        expr: max by (job) (kvs_verify_verdict{verdict="failed"}) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The last verification of {{ $labels.job }} found wrong data, or a repair failed.
+          description: Run kvsctl cluster verify --last, which names the node or the index and says what to do. See verify.md.
+      - alert: KvsVerifyIncomplete
+        expr: max by (job) (kvs_verify_verdict{verdict="incomplete"}) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The last verification of {{ $labels.job }} could not check everything.
+          description: Run kvsctl cluster verify --last, bring back or upgrade the nodes that were not compared, and verify again.
+      - alert: KvsVerifyOverdue
+        # Before the first verdict, the time counts from the start of the process. An interval of 0 turns the schedule off.
+        expr: min by (job) ((time() - (kvs_verify_last_timestamp_seconds > 0 or process_start_time_seconds)) / (kvs_verify_interval_seconds > 0)) > 2
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: No verification of {{ $labels.job }} has ended for two of its intervals.
+          description: Run kvsctl cluster verify --last, which shows how far a run is. See "The schedule" in verify.md.
+      - alert: KvsNodeQuarantined
+        expr: kvs_node_quarantined == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is quarantined, and serves no data."
+          description: Unless a repair is running, follow "Repair a node" in verify.md. Leave the node running, because it keeps its vote.
+      - alert: KvsNodeDamaged
+        expr: kvs_node_damaged == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found damage in its own store."
+          description: Check the disk. In a cluster, follow "Repair a node" in verify.md. Restore a single server from its backup.
 
   - name: kvs-operations
     rules:

@@ -46,6 +46,30 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
     ['kvs_storage_log_sync_seconds_total{log="raft"}', "0+20", "0+5"],
     ['kvs_storage_log_syncs_total{log="raft"}', "0+100", "0+100"],
   ],
+  KvsVerifyFailed: [
+    ['kvs_verify_verdict{verdict="failed"}', "1", "0"],
+    ['kvs_verify_verdict{verdict="incomplete"}', "0", "1"],
+  ],
+  KvsVerifyIncomplete: [
+    ['kvs_verify_verdict{verdict="incomplete"}', "1", "0"],
+    ['kvs_verify_verdict{verdict="ok"}', "0", "1"],
+  ],
+  KvsVerifyOverdue: [
+    ["kvs_verify_last_timestamp_seconds", "1", "1+60"],
+    ["kvs_verify_interval_seconds", "600", "600"],
+    ["process_start_time_seconds", "0+60", "0"],
+  ],
+  "KvsVerifyOverdue before the first verdict": [
+    ["kvs_verify_last_timestamp_seconds", "0", "0"],
+    ["kvs_verify_interval_seconds", "600", "600"],
+    ["process_start_time_seconds", "0", "5000"],
+  ],
+  "KvsVerifyOverdue with and without a schedule": [
+    ["kvs_verify_last_timestamp_seconds", "1", "1"],
+    ["kvs_verify_interval_seconds", "600", "0"],
+  ],
+  KvsNodeQuarantined: [["kvs_node_quarantined", "1", "0"]],
+  KvsNodeDamaged: [["kvs_node_damaged", "1", "0"]],
   KvsOverloaded: [['kvs_errors_total{code="OVERLOADED"}', "0+5", "7"]],
   KvsSlowRequests: [
     ['kvs_request_duration_seconds_bucket{request="put",le="0.5"}', "0+950", "0+995"],
@@ -74,6 +98,7 @@ let stopPrometheus = async (): Promise<void> => undefined;
 beforeAll(async () => {
   await cluster.start(3);
   await cluster.work("first");
+  await fetch(`http://127.0.0.1:${cluster.members[0]!.port}/v1/cluster/verify`, { method: "POST" });
   const jobs = { kvs: cluster.members, "kvs-standby": [cluster.standby!] };
   const config = write("prometheus.yaml", {
     global: { scrape_interval: "2s", evaluation_interval: "1s" },
@@ -179,10 +204,14 @@ test("promtool accepts the rules, and each alert says what to do", async () => {
   expect(described.map(({ name }) => name).toSorted()).toEqual(ALERTS.toSorted());
 });
 
-test.each(ALERTS)("%s fires during its fault, and is quiet in good health", (alert) => {
+/** A further case of an alert has words after the alert's name. */
+const TITLES = [...new Set([...ALERTS, ...Object.keys(CASES)])];
+
+test.each(TITLES)("%s fires during its fault, and is quiet in good health", (title) => {
+  const [alert] = title.split(" ");
   const testOf = (isFault: boolean): object => ({
     interval: "1m",
-    input_series: CASES[alert]!.map(([series, fault, health]) => {
+    input_series: CASES[title]!.map(([series, fault, health]) => {
       const [name, labels] = series.split(/[{}]/);
       const own = [labels, 'job="kvs"', series.includes("instance=") ? "" : 'instance="n1"'];
       const values = isFault ? fault : health;
