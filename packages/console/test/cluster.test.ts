@@ -90,6 +90,25 @@ test("a standby lacks no leader, and a read replica has a row with its lag", () 
   expect(rows.at(-1)).toMatchObject({ name: "r1", role: "read replica", lagMs: 40 });
 });
 
+test("the newest verdict is one warning, beside those of quarantined and damaged nodes", () => {
+  const failed = { verdict: "failed", ended_ms: 2, quarantined: false, damaged: false };
+  const nodeOf = (name: string, own: object): Partial<WatchedNode> => ({
+    status: statusOf(name, "n2"),
+    health: { ...HEALTHY, verify: { ...failed, ...own } },
+  });
+  const n1 = nodeOf("n1", { verdict: "ok", ended_ms: 1, damaged: true });
+
+  const view = viewOf(
+    watchedOf({ n1, n2: nodeOf("n2", {}), n3: nodeOf("n3", { quarantined: true }) }),
+  )!;
+
+  expect(view.warnings).toEqual([
+    "n1 has found damage in its store.",
+    "n3 is quarantined, and serves no data: kvsctl cluster repair n3",
+    "The last verification failed.",
+  ]);
+});
+
 function event(atMs: number, type: NodeEvent["type"], member: string): NodeEvent {
   return { atMs, type, member, term: 2 };
 }

@@ -26,7 +26,10 @@ function health(page: Page, text: string | RegExp): Promise<void> {
 }
 
 function rowOf(page: Page, name: string): Locator {
-  return page.getByRole("row").filter({ has: page.getByRole("cell", { name, exact: true }) });
+  return page
+    .getByRole("table", { name: "Nodes" })
+    .getByRole("row")
+    .filter({ has: page.getByRole("cell", { name, exact: true }) });
 }
 
 function event(page: Page, text: string | RegExp): Promise<void> {
@@ -114,6 +117,56 @@ test("a button hands leadership over, and the charts show each node's work", asy
   await checkLook(page, "cluster-charts");
 });
 
+test("a button on a follower's page verifies the cluster", async () => {
+  const [, serving] = await startNodes(true);
+  const page = await openConsole(`${serving.origin}/#/nodes`, { as: ADMIN });
+  await page.getByText("No verification has ended yet.").waitFor();
+
+  await page.getByRole("button", { name: "Verify now" }).click();
+
+  await page.getByText("All 3 copies agree.").waitFor();
+  expect(await page.getByRole("table", { name: "Copies" }).getByText("agrees").count()).toBe(3);
+  await checkLook(page, "cluster-verified");
+});
+
+test("a failed verdict shows its findings as text, beside the progress of the next run", async () => {
+  const server = await startServer();
+  const description = `document "<img src=x>${"long".repeat(20)}" of collection "people"`;
+  const sound = { kind: "voter", state: "agrees", rowsRead: 120_400, pagesRead: 9100 };
+  const difference = { kind: "altered", description };
+  const last = {
+    verdict: "failed",
+    isScheduled: true,
+    endedMs: Date.now() - 3 * 86_400_000,
+    copies: [
+      { ...sound, name: "n1", isLeader: true },
+      { ...sound, name: "n2", state: "differs", isQuarantined: true, difference },
+      { ...sound, name: "n3", state: "damaged", damagedPages: [7, 9], damagedPageCount: 2 },
+      { ...sound, name: "r1", kind: "read-replica", state: "not-compared", reason: "it is silent" },
+    ],
+    indexFindings: [{ database: "shop", collection: "people", index: "<b>", problem: "too short" }],
+    backup: { lastProofMs: Date.now() - 5 * 86_400_000 },
+    advice: ["Run: kvsctl cluster repair n2"],
+  };
+  const running = { progress: { phase: "pages", doneBytes: 1 << 20, estimatedBytes: 4 << 20 } };
+  const page = await openConsole(`${server.origin}/#/nodes`);
+
+  // No real run has all of these findings and stands still. kvsctl's tests make a real node differ.
+  await page.route("**/v1/cluster/verify*", (route) => route.fulfill({ json: { last, running } }));
+
+  await page.getByText(/run ended 3 days ago.*proved the backup 5 days ago/).waitFor();
+  const findings = page.getByRole("list", { name: "Findings" }).getByRole("listitem");
+  expect(await findings.allInnerTexts()).toEqual([
+    `n2: first difference: ${description} is altered`,
+    "n3: damaged pages: 7, 9",
+    "r1: it is silent",
+    "Index <b> of shop.people: too short",
+  ]);
+  expect(await page.getByRole("progressbar").getAttribute("value")).toBe("0.25");
+  await page.getByRole("row", { name: "n2 voter differs quarantined" }).scrollIntoViewIfNeeded();
+  await checkLook(page, "cluster-verify-failed");
+});
+
 test("a single server has no elections, and is told how to get a backup", async () => {
   const server = await startServer();
   const page = await openConsole(`${server.origin}/#/nodes`);
@@ -164,7 +217,7 @@ test("a user without the rights of a monitor sees the nodes, and is told which r
   const page = await openConsole(`${server.origin}/#/nodes`, { as });
 
   await health(page, "The server is running.");
-  for (const right of ["health", "metrics"])
+  for (const right of ["health", "metrics", "diagnostics"])
     await page.getByRole("alert").getByText(right).waitFor();
   await page.getByRole("link", { name: "Backups" }).click();
   await page.getByRole("alert").getByText("backups").waitFor();

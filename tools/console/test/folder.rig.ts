@@ -40,6 +40,9 @@ test("the link of kvsctl console opens every page for a program's folder, in one
   }
   // Users, roles, API keys and tenants.
   expect(alerts).toEqual(Array(4).fill(expect.stringContaining("keeps no accounts")));
+  await page.getByRole("link", { name: "Nodes" }).click();
+  await page.getByRole("button", { name: "Verify now" }).click();
+  await page.getByText("The only copy is sound.").waitFor();
   const other = await openConsole(link);
   await other.getByRole("heading", { name: "Open the link from your terminal" }).waitFor();
   await checkLook(other, "shell-link");

@@ -40,7 +40,7 @@ export interface NodeRow extends NodeLocation {
 
 type Headline = Pick<ClusterView, "level" | "headline">;
 
-/** What a check of health means when it warns or fails. The checks `survival` and `standby` have words of their own. */
+/** What a check of health means when it warns or fails. The checks `survival`, `standby` and `verify` have words of their own. */
 const CHECKS: Readonly<Record<string, string>> = {
   storage: "cannot write its files; see its log",
   memory: "uses far more memory than it was given",
@@ -62,7 +62,9 @@ export function viewOf({ nodes, servingName }: Watched): ClusterView | undefined
     ...(status.replicas ?? []).map((replica) => replicaRow(replica, nodes.get(replica.name))),
   ].toSorted((one, other) => placeOf(one).localeCompare(placeOf(other), "en", { numeric: true }));
   const isSingle = rows.length === 1 && status.isStandby !== true;
-  const warnings = [...rows.flatMap(warningsOf), ...adviceOn(status)].map(withStop);
+  const warnings = [...rows.flatMap(warningsOf), ...verifyWarnings(rows), ...adviceOn(status)].map(
+    withStop,
+  );
   const survival = survivalOf(status, rows);
   return { status, isSingle, rows, warnings, survival, ...headlineOf(status, rows, warnings) };
 }
@@ -151,6 +153,22 @@ function warningsOfHealth(name: string, health: Health): string[] {
     ...(cause === undefined ? [] : [`${name}: ${cause}`]),
     ...insecure.map((part) => `${name} is open to other machines: ${part}`),
   ];
+}
+
+/** Every node repeats the cluster's verdict, so only the newest is shown. */
+function verifyWarnings(rows: readonly NodeRow[]): string[] {
+  const known = rows.flatMap(({ name, health }) =>
+    health?.verify ? [{ name, ...health.verify }] : [],
+  );
+  const [newest] = known.toSorted((one, other) => (other.ended_ms ?? 0) - (one.ended_ms ?? 0));
+  const warnings = known.flatMap(({ name, quarantined, damaged }) => {
+    if (quarantined)
+      return `${name} is quarantined, and serves no data: kvsctl cluster repair ${name}`;
+    return damaged ? `${name} has found damage in its store` : [];
+  });
+  if (newest?.verdict === "failed") warnings.push("The last verification failed");
+  if (newest?.verdict === "incomplete") warnings.push("The last verification was incomplete");
+  return warnings;
 }
 
 function adviceOn(status: ClusterStatus): string[] {

@@ -32,6 +32,12 @@ export interface Health {
   readonly insecure?: readonly string[];
   readonly follower?: { readonly lag_seconds?: number; readonly cause?: string };
   readonly standby?: { readonly role: string; readonly state: string; readonly cause?: string };
+  readonly verify?: {
+    readonly verdict?: string;
+    readonly ended_ms?: number;
+    readonly quarantined: boolean;
+    readonly damaged: boolean;
+  };
 }
 
 /** What is known of one node. Times of samples and events are on the node's clock, and the others on the browser's. */

@@ -14,6 +14,7 @@ import { type ClusterView, type NodeRow, viewOf } from "./cluster-view.ts";
 import { type Watched, useCluster } from "./cluster-watch.ts";
 import { OtherConsoles, StaleNotice } from "./stale-notice.tsx";
 import { type TimelineEntry, textOf, timelineOf } from "./timeline.ts";
+import { Verification } from "./verification.tsx";
 
 const EVENTS_SHOWN = 12;
 
@@ -44,6 +45,7 @@ export function NodesPage(): VNode {
             rows={view.rows}
             keyOf={({ name }) => name}
           />
+          <Verification watched={watched} />
           <Events watched={watched} isSingle={view.isSingle} />
           {isTransferring && <TransferDialog view={view} onClose={() => setTransferring(false)} />}
         </>
@@ -117,6 +119,7 @@ function stateOf({ isUp, health }: NodeRow): [kind: NonNullable<BadgeProps["kind
   if (isUp === undefined) return ["plain", "unknown"];
   if (health === undefined) return isUp ? ["success", "answers"] : ["danger", "no answer"];
   if (!isUp) return ["danger", "cut off from the leader"];
+  if (health.verify?.quarantined === true) return ["danger", "quarantined"];
   const isLeaderless = health.status === "healthy" && health.replication_status === "broken";
   return isLeaderless ? ["warning", "no leader"] : [HEALTH_KINDS[health.status], health.status];
 }
@@ -180,7 +183,10 @@ function Events({ watched, isSingle }: { watched: Watched; isSingle: boolean }):
 function successorsOf({ status, rows }: ClusterView): string[] {
   if (status.leaderName === undefined) return [];
   const able = rows.filter(
-    ({ role, isUp }) => (role === "follower" || role === "voter") && isUp === true,
+    ({ role, isUp, health }) =>
+      (role === "follower" || role === "voter") &&
+      isUp === true &&
+      health?.verify?.quarantined !== true,
   );
   return able.map(({ name }) => name);
 }
