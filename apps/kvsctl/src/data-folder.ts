@@ -35,6 +35,8 @@ export interface FolderAccess {
   /** Whether the data of one node of several, a standby or a read replica will do, which may lack the newest writes. */
   readonly mayBeStale: boolean;
   readonly isWritable?: boolean | undefined;
+  /** Whether a single server's store is opened without its Raft log, whose replay would fail at a damaged page. */
+  readonly isStoreOnly?: boolean;
   /** As `Environment.slowQueryMs`. */
   readonly slowQueryMs?: number;
   /** What to do if a running server has the folder open. */
@@ -81,7 +83,8 @@ async function openOn(
   const encryption = encryptionOf(flags);
   if (encryption.encryption === undefined) await keysOf(environment, store.path, flags); // names the flags if it needs keys
   refuseStale(dataDir, stopped, access);
-  if (log !== undefined && memberCount === 1 && follower === undefined) {
+  const isSingleServer = log !== undefined && memberCount === 1 && follower === undefined;
+  if (isSingleServer && access.isStoreOnly !== true) {
     const node = await openAlone(environment, { ...flags, dataDir: path });
     const served = { databases: node, clusterControl: node, nodeId: node.name };
     return { open: (name) => node.open(name), close: () => node.close(), served };

@@ -16,6 +16,7 @@ import type { PreparedFlags } from "./commands/in-doubt.ts";
 import type { ScanFlags, WriteFlags } from "./commands/key-value.ts";
 import type { ClusterRecoverFlags } from "./commands/recover-cluster.ts";
 import type { SchemaFlags } from "./commands/schema.ts";
+import type { ClusterVerifyFlags } from "./commands/verify.ts";
 import {
   addCatalogCommands,
   addQueryCommands,
@@ -54,6 +55,7 @@ const load = {
   recoverCluster: () => import("./commands/recover-cluster.ts"),
   schema: () => import("./commands/schema.ts"),
   stats: () => import("./commands/stats.ts"),
+  verify: () => import("./commands/verify.ts"),
 };
 
 const DEFAULT_URL = "kvs://127.0.0.1:5000/default";
@@ -431,7 +433,9 @@ function addSchemaCommands(program: Command): void {
 }
 
 function addClusterCommands(program: Command): void {
-  const cluster = program.command("cluster").description("status and membership of the cluster");
+  const cluster = program
+    .command("cluster")
+    .description("status, membership, verification and repair of the cluster");
   cluster
     .command("status")
     .description("list the nodes with their roles, states and lag")
@@ -463,6 +467,20 @@ function addClusterCommands(program: Command): void {
     .description("remove a node from the cluster")
     .action(async (node: string, _flags, command: Command) =>
       (await load.cluster()).removeNode(invocationOf(command), node),
+    );
+  serverOrFolder(cluster.command("verify"))
+    .description("compare all copies, and check pages and indexes; exit code 0 if all is well")
+    .addOption(
+      new Option("--last", "print the last verdict, and start no run").conflicts("dataDir"),
+    )
+    .action(async (flags: ClusterVerifyFlags, command: Command) =>
+      (await load.verify()).verify(invocationOf(command), flags),
+    );
+  cluster
+    .command("repair <node>")
+    .description("replace a node's data by those of the majority, and verify again")
+    .action(async (node: string, _flags, command: Command) =>
+      (await load.verify()).repair(invocationOf(command), node),
     );
   offline(cluster.command("recover"))
     .description("make a stopped node a cluster of its own, after a majority was lost for good")
@@ -524,7 +542,7 @@ function addTransactionCommands(program: Command): void {
       (await load.inDoubt()).listInDoubt(invocationOf(command)),
     );
   for (const decision of ["commit", "rollback"] as const) {
-    preparedOptions(txn.command(`${decision} <id>`))
+    serverOrFolder(txn.command(`${decision} <id>`))
       .description(`decide one in place of its coordinator: ${decision}`)
       .action(async (globalId: string, flags: PreparedFlags, command: Command) => {
         const { decideInDoubt } = await load.inDoubt();
@@ -594,7 +612,7 @@ function addKeysCommands(program: Command): void {
 }
 
 /** Options of commands that ask a server, or open a stopped one's data. */
-function preparedOptions(command: Command): Command {
+function serverOrFolder(command: Command): Command {
   return keyOptions(
     command.option("--data-dir <folder>", "of a stopped server; default: ask the running one"),
   );

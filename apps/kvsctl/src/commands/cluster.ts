@@ -5,6 +5,7 @@ import {
   type ClusterMember,
   type ClusterStatus,
   type ReadReplicaStatus,
+  type VerifiedCopy,
   locationAdvice,
   locationText,
   memberAdvice,
@@ -22,15 +23,18 @@ const POLL_MS = 200;
 export function clusterStatus(invocation: Invocation): Promise<void> {
   const { output } = invocation;
   return withDatabase(invocation, async (database) => {
-    const status = await newestStatus(invocation, database);
+    const { status, quarantined } = await askNewest(invocation, database, async (node, known) => ({
+      status: known,
+      quarantined: await quarantinedNames(node, known),
+    }));
     if (output.isJson) {
-      return output.value(status);
+      return output.value({ ...status, ...(quarantined.length > 0 && { quarantined }) });
     }
     const hasLocations = status.members.some((member) => locationText(member) !== "");
     await output.table(
       ["node", "address", "role", "state", "log", "behind", ...(hasLocations ? ["location"] : [])],
       status.members.map((member) => [
-        ...rowOf(member, status),
+        ...rowOf(member, status, quarantined.includes(member.name)),
         ...(hasLocations ? [locationText(member)] : []),
       ]),
     );
@@ -46,7 +50,10 @@ export function clusterStatus(invocation: Invocation): Promise<void> {
     const prefers = preferredRegion === undefined ? "" : `, preferred region ${preferredRegion}`;
     await output.line(`${leads}, term ${term}${prefers}`);
     if (survival !== undefined) await output.line(survivalText(survival));
-    for (const advice of [...locationAdvice(status), ...memberAdvice(status)])
+    const repairs = quarantined.map(
+      (name) => `${name} is quarantined, and serves no data: kvsctl cluster repair ${name}`,
+    );
+    for (const advice of [...locationAdvice(status), ...memberAdvice(status), ...repairs])
       await output.say(advice);
     if (role === "leader") return undefined;
     return output.line(`(as ${nodeName} knows it; how far each is, only the leader knows)`);
@@ -58,22 +65,43 @@ function replicaRow(replica: ReadReplicaStatus): readonly string[] {
   return [name, address, locationText(replica), source, lagMs === undefined ? "" : `${lagMs} ms`];
 }
 
-/** What the leader knows, for only it knows how far the others are; else what the asked node knows. */
-async function newestStatus(
+/** The nodes that the newest verification has stopped. None are known without a leader, or without the right to ask. */
+async function quarantinedNames(node: ConnectedDatabase, status: ClusterStatus): Promise<string[]> {
+  if (status.role !== "leader") return [];
+  try {
+    const { running, last } = await node.cluster().verifyStatus();
+    const isRemoved = ({ name, kind }: VerifiedCopy): boolean =>
+      (kind === "voter" || kind === "learner") &&
+      status.members.every((each) => each.name !== name);
+    const copies = (running ?? last)?.copies ?? [];
+    return copies.filter((copy) => copy.isQuarantined && !isRemoved(copy)).map(({ name }) => name);
+  } catch (error) {
+    if (isKvsError(error)) return [];
+    throw error;
+  }
+}
+
+function newestStatus(invocation: Invocation, database: ConnectedDatabase): Promise<ClusterStatus> {
+  return askNewest(invocation, database, async (_node, status) => status);
+}
+
+/** Calls `ask` with the leader and its status, for only the leader knows how far the others are; else with the node of `database`. */
+async function askNewest<T>(
   invocation: Invocation,
   database: ConnectedDatabase,
-): Promise<ClusterStatus> {
+  ask: (node: ConnectedDatabase, status: ClusterStatus) => Promise<T>,
+): Promise<T> {
   const status = await database.cluster().getClusterStatus();
   const leader = status.members.find(({ isLeader }) => isLeader);
-  if (leader === undefined || status.role === "leader") return status;
+  if (leader === undefined || status.role === "leader") return ask(database, status);
   const { options, output } = invocation;
   const toLeader = { ...options, url: urlOfNode(options.url, leader.address), timeout: LEADER_MS };
   try {
-    return await withDatabase({ output, options: toLeader }, (other) =>
-      other.cluster().getClusterStatus(),
+    return await withDatabase({ output, options: toLeader }, async (other) =>
+      ask(other, await other.cluster().getClusterStatus()),
     );
   } catch (error) {
-    if (isKvsError(error)) return status; // it is gone, or other nodes reach it and we do not
+    if (isKvsError(error)) return ask(database, status); // it is gone, or other nodes reach it and we do not
     throw error;
   }
 }
@@ -140,7 +168,9 @@ export function removeNode(invocation: Invocation, name: string): Promise<void> 
       }
       await sleep(POLL_MS);
     }
-    const what = ids.length > 0 ? "member" : "read replica";
+    const isListed = before.replicas?.some((replica) => replica.name === name) === true;
+    const other = isListed ? "read replica" : "read replica or known standby node";
+    const what = ids.length > 0 ? "member" : other;
     if (output.isJson) await output.value({ removed: name });
     else await output.line(`${name} is no ${what} any more; stop it, and remove its data`);
   });
@@ -162,7 +192,11 @@ async function isGone(
   }
 }
 
-function rowOf(member: ClusterMember, { commitIndex }: ClusterStatus): readonly string[] {
+function rowOf(
+  member: ClusterMember,
+  { commitIndex }: ClusterStatus,
+  isQuarantined: boolean,
+): readonly string[] {
   const { name, address, role, isLeader, matchIndex, isActive } = member;
   const count = Math.max(0, commitIndex - (matchIndex ?? 0));
   // Of a silent node only the past is known: it may have lost its data since.
@@ -172,7 +206,7 @@ function rowOf(member: ClusterMember, { commitIndex }: ClusterStatus): readonly 
     name,
     address,
     isLeader ? "leader" : role,
-    stateOf(isActive),
+    isQuarantined && isActive === true ? "quarantined" : stateOf(isActive),
     String(matchIndex ?? ""),
     behind,
   ];

@@ -26,13 +26,14 @@ export const HEALTH_FIELDS: AllowedFields = [
   "status version node_id role cluster_size replication_status audit_lost_records insecure",
   {
     checks: [
-      "storage memory disk_space network certificate audit backup survival follower standby",
+      "storage memory disk_space network certificate audit backup survival follower standby verify",
     ],
     follower: ["state version source_version lag_seconds fork_version error"],
     backup: [
       "state held_bytes timeline lag_seconds full_backup_age_seconds proof_age_seconds error",
     ],
     standby: ["role state fork_version"],
+    verify: ["verdict ended_ms running quarantined damaged"],
     survival: SURVIVAL,
   },
 ];

@@ -45,7 +45,13 @@ const SCOPES: Readonly<Record<string, Scope>> = {
   collections: { grants: onCollections({ database: "app" }), covers: "collection" },
   "a database": { grants: [{ access: "read", database: "app" }], covers: "database" },
   "all databases": {
-    grants: [{ access: "read" }, { access: "admin", operations: ["copy", "dump", "follow"] }],
+    grants: [
+      { access: "read" },
+      {
+        access: "admin",
+        operations: ["copy", "dump", "follow", "verify", "diagnostics", "repairNode"],
+      },
+    ],
     covers: "server",
   },
   "collections of all databases": { grants: onCollections({}), covers: "collection" },

@@ -342,6 +342,28 @@ const COPIES: Readonly<Record<string, Way>> = {
   },
 };
 
+/** A report names the key in which copies differ. The one node of this world has none, and refuses a permitted repair. */
+const REPORTS: Readonly<Record<string, Way>> = {
+  "a verification": {
+    request: "verify",
+    place: "server",
+    native: (db) => execute(db, { type: "verify", runId: undefined, waitMs: 0 }).then(marked),
+    http: (http) => http.ask("POST /cluster/verify").then(marked),
+  },
+  "the last verdict": {
+    request: "verifyStatus",
+    place: "server",
+    native: (db) => execute(db, { type: "verifyStatus" }).then(marked),
+    http: (http) => http.ask("GET /cluster/verify").then(marked),
+  },
+  "a repair": {
+    request: "repairNode",
+    place: "server",
+    native: (db) => execute(db, { type: "repairNode", name: "n1" }).catch(permitted),
+    http: (http) => http.ask("POST /cluster/members/n1/repair").catch(permitted),
+  },
+};
+
 export const WAYS: Readonly<Record<string, Way>> = {
   ...KEYS,
   ...QUERIES,
@@ -349,6 +371,7 @@ export const WAYS: Readonly<Record<string, Way>> = {
   ...STREAMS,
   ...WRITES,
   ...COPIES,
+  ...REPORTS,
 };
 
 /** The requests whose answers have no stored key or document. The client's every-request.test.ts checks their rights. */
@@ -361,7 +384,7 @@ export const WITHOUT_DATA: readonly string[] = [
   "stats checkpoint compact operations killOperation connections top health history backups diagnostics",
   "slowQueries setSlowQueryThreshold slowQueryExample auditRecords",
   "takeBackup clusterStatus transferLeadership addNode joinCluster leaveCluster followHead",
-  "standbyStatus promote fence cancelPromotion discardDiverged",
+  "standbyStatus promote fence cancelPromotion discardDiverged verifyReport",
   "accounts changeAccounts tenants changeTenant moveTenant",
 ].flatMap((line) => line.split(" "));
 
@@ -373,6 +396,15 @@ function marked(): string {
 function duplicate(error: { readonly code: string }): unknown {
   if (!error.code.endsWith("DUPLICATE_KEY")) throw error;
   return JSON.stringify([error, (error as Partial<Error>).message]).replaceAll(`${MARK}2`, "");
+}
+
+function permitted(error: { readonly code: string }): string {
+  if (error.code !== "BAD_OPTION") throw error;
+  return MARK;
+}
+
+async function execute(db: Database, request: DataRequest): Promise<unknown> {
+  return (db as ExecutorDatabase).executor.execute(request, {});
 }
 
 function finding(collection: string, filter: object): Way {
