@@ -88,6 +88,7 @@ async function runOne(
       sandbox,
       mutants: request.mutants,
       historyFile: request.history,
+      minutes: request.minutes === undefined ? undefined : minutes,
       wantsMore: (done) =>
         done < rounds && (done === 0 || performance.now() - begin < minutes * MS_PER_MINUTE),
       progress: say,

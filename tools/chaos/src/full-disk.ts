@@ -25,9 +25,9 @@ export class FullDisk {
   }
 
   /** A file system in memory. @throws If the system refuses the mount. */
-  static create(sandbox: Sandbox, number: number): FullDisk {
-    const options = ["-t", "tmpfs", "-o", `size=${SIZE_BYTES}`, "tmpfs"];
-    return new FullDisk(sandbox.mount(`full-${number}`, ...options), SIZE_BYTES, BALLAST_BYTES);
+  static create(sandbox: Sandbox, number: number, sizeBytes: number = SIZE_BYTES): FullDisk {
+    const options = ["-t", "tmpfs", "-o", `size=${sizeBytes}`, "tmpfs"];
+    return new FullDisk(sandbox.mount(`full-${number}`, ...options), sizeBytes, BALLAST_BYTES);
   }
 
   /**

@@ -2,6 +2,7 @@ import { type Scenario } from "./scenario.ts";
 import { availability } from "./scenarios/availability.ts";
 import { cluster } from "./scenarios/cluster.ts";
 import { decoders } from "./scenarios/decoders.ts";
+import { everything } from "./scenarios/everything.ts";
 import { failedSync } from "./scenarios/failed-sync.ts";
 import { full } from "./scenarios/full.ts";
 import { gatewayMemoryScenarios } from "./scenarios/gateway-memory.ts";
@@ -27,6 +28,7 @@ export const scenarios: readonly Scenario[] = [
   cluster,
   regions,
   availability,
+  everything,
   imageOf("sources"),
   ...memoryScenarios("full"),
   ...gatewayMemoryScenarios("full"),

@@ -21,6 +21,8 @@ export interface ScenarioContext {
   readonly mutants: readonly string[];
   /** Where a scenario that records what clients did writes it, if that is wanted. */
   readonly historyFile?: string | undefined;
+  /** The time that the user has given to this scenario, for one that plans its stages. */
+  readonly minutes?: number | undefined;
   /** Whether another round is wanted, after so many. */
   readonly wantsMore: (roundsDone: number) => boolean;
   /** Tells the user how far the run is. */

@@ -13,6 +13,7 @@ import { ServerProcess, bundled } from "@kvs/server-app/testing";
 import { type Sandbox } from "../sandbox.ts";
 import { openWorld } from "./host-world.ts";
 import { LOOPBACK } from "./delaying-proxy.ts";
+import { verifyCopies } from "./verify-copies.ts";
 import { Wires } from "./wires.ts";
 
 export const NODES = ["n1", "n2", "n3"] as const;
@@ -225,6 +226,12 @@ export class Fleet {
       await wait(POLL_MS);
     }
     return false;
+  }
+
+  /** Lets the running cluster compare the copies of all its nodes. @returns What is wrong. */
+  async verify(): Promise<string[]> {
+    await using operator = await this.connect(this.worldOf(WITNESS), "witness", PATIENCE_MS);
+    return await verifyCopies(operator, [...NODES, ...this.replicas]);
   }
 
   /** Whether each read replica has just had a leader confirm that it lacks nothing. */

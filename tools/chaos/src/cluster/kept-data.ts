@@ -3,14 +3,7 @@ import { type Database } from "@kvs/protocol";
 import { Store } from "@kvs/txn";
 import { findStoppedNode } from "@kvs/server";
 import { findDifference, rowsOf } from "@kvs/simulator-tool";
-import {
-  type Fleet,
-  NODES,
-  type NodeName,
-  PATIENCE_MS,
-  type ReplicaName,
-  WITNESS,
-} from "./fleet.ts";
+import { type Fleet, NODES, PATIENCE_MS, WITNESS } from "./fleet.ts";
 
 /** Keys that clients remove: a request that was given up may still do so, late. */
 const REMOVED_KEYS = "gone-";
@@ -64,7 +57,7 @@ async function versionsOf({ kv }: Database): Promise<Map<string, number>> {
 
 /** What the store of a stopped node holds. */
 interface Replica {
-  readonly name: NodeName | ReplicaName;
+  readonly name: string;
   /** The timestamp of its newest write. */
   readonly newestTs: number;
   readonly rows: ReadonlyMap<string, number>;
@@ -88,7 +81,9 @@ export async function compareReplicas(fleet: Fleet): Promise<string[]> {
     // A leader would commit that a read replica has shut down.
     await Promise.all(fleet.replicas.map((name) => fleet.stop(name)));
     const names = [...NODES, ...fleet.replicas];
-    const replicas = await Promise.all(names.map((name) => readReplica(fleet, name)));
+    const replicas = await Promise.all(
+      names.map((name) => readReplica(name, fleet.folderOf(name))),
+    );
     const damage = replicas.flatMap((replica) => replica.damage);
     const ends = replicas.map(({ newestTs }) => newestTs);
     if (new Set(ends).size === 1) return [...damage, ...findDifferences(replicas)];
@@ -98,9 +93,9 @@ export async function compareReplicas(fleet: Fleet): Promise<string[]> {
   }
 }
 
-async function readReplica(fleet: Fleet, name: Replica["name"]): Promise<Replica> {
+export async function readReplica(name: string, folder: string): Promise<Replica> {
   const environment = createNodeEnvironment();
-  const { store: options } = await findStoppedNode(environment, fleet.folderOf(name));
+  const { store: options } = await findStoppedNode(environment, folder);
   await using store = await Store.open(environment, {
     ...options,
     memoryBytes: CHECK_MEMORY_BYTES,
@@ -109,7 +104,7 @@ async function readReplica(fleet: Fleet, name: Replica["name"]): Promise<Replica
   return { name, newestTs: store.publishedTs, rows: await rowsOf(store), damage };
 }
 
-function findDifferences([first, ...others]: readonly Replica[]): string[] {
+export function findDifferences([first, ...others]: readonly Replica[]): string[] {
   return others.flatMap(({ name, rows }) => {
     const key = findDifference(first!.rows, rows);
     return key === undefined ? [] : [`${first!.name} and ${name} differ in ${key}`];

@@ -28,7 +28,7 @@ const FAULT_MS_MAX = 2000;
 const CLIENTS_PER_HOST = 4;
 /** Mean pause of a client between two things it does. */
 const THINK_MS = 40;
-const KNOBS: ClientKnobs = {
+export const KNOBS: ClientKnobs = {
   registers: ["a", "b", "c", "d", "e", "f"].map((name) => `register-${name}`),
   readShare: 0.5,
   pauseMs: 5,
@@ -172,6 +172,6 @@ export class Round {
   }
 }
 
-function nowMicros(): number {
+export function nowMicros(): number {
   return Math.floor(performance.now() * 1000);
 }

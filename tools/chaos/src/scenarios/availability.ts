@@ -90,6 +90,7 @@ async function measure(fleet: Fleet, context: ScenarioContext): Promise<Tally> {
   } finally {
     await load.stop();
   }
+  if (tally.violations.length === 0) tally.violations.push(...(await fleet.verify()));
   const { requests = 0, "not in time": missed = 0 } = tally.counts;
   const share = 1 - missed / requests;
   const figure = `${(100 * share).toFixed(3)} % of the requests succeed within ${IN_TIME_MS} ms`;

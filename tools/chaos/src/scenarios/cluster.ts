@@ -68,6 +68,7 @@ export async function playRounds(
     });
   }
   if (tally.violations.length > 0) return;
-  tally.violations.push(...(await kept.findLost()), ...(await compareReplicas(fleet)));
+  tally.violations.push(...(await kept.findLost()), ...(await fleet.verify()));
+  tally.violations.push(...(await compareReplicas(fleet)));
   tally.violations.push(...fleet.violations);
 }

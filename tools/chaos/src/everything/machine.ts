@@ -1,0 +1,119 @@
+import { readFile, readdir, rm, statfs, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { type Ending, NODE_FLAGS, ServerProcess } from "@kvs/server-app/testing";
+import { LOOPBACK } from "../cluster/delaying-proxy.ts";
+import { FullDisk } from "../full-disk.ts";
+import { type Sandbox } from "../sandbox.ts";
+import { type Sample } from "./levels.ts";
+import type { PreloadSettings, Reading } from "./preload.ts";
+import { until } from "./until.ts";
+
+/** Room for the data twice, as a new copy needs it, and for the logs. */
+const DISK_BYTES: number = 512 << 20;
+const PRELOAD = new URL("./preload.ts", import.meta.url).href;
+
+/** A `kvs-server` of some release. */
+export interface Program {
+  readonly file: string;
+  readonly variables?: Readonly<Record<string, string | undefined>>;
+}
+
+interface MachineOptions {
+  readonly name: string;
+  readonly port: number;
+  readonly proxyPorts: PreloadSettings["proxyPorts"];
+  readonly program: Program;
+  readonly onViolation: (text: string) => void;
+}
+
+/** One server with a file system and a wall clock of its own. */
+export class Machine {
+  readonly name: string;
+  readonly address: string;
+  readonly disk: FullDisk;
+  readonly folder: string;
+  /** What the next start runs. */
+  program: Program;
+  readonly #sandbox: Sandbox;
+  readonly #options: MachineOptions;
+  readonly #settings: PreloadSettings;
+  #process: ServerProcess | undefined;
+
+  constructor(sandbox: Sandbox, options: MachineOptions) {
+    const { name, port, proxyPorts } = options;
+    this.name = name;
+    this.address = `${LOOPBACK}:${port}`;
+    this.disk = FullDisk.create(sandbox, port, DISK_BYTES);
+    this.folder = this.disk.path(name);
+    this.program = options.program;
+    this.#sandbox = sandbox;
+    this.#options = options;
+    const stem = join(sandbox.folder, name);
+    this.#settings = { proxyPorts, clockFile: `${stem}.clock`, readingFile: `${stem}.reading` };
+  }
+
+  async start(flags: readonly string[]): Promise<void> {
+    const { name, program } = this;
+    const logs = this.#sandbox.makeFolder(join("logs", name));
+    const server = await ServerProcess.start({
+      dataDir: this.folder,
+      program: [...NODE_FLAGS, "--expose-gc", "--import", PRELOAD, program.file],
+      variables: { ...program.variables, CHAOS_PRELOAD: JSON.stringify(this.#settings) },
+      flags: [
+        `--port=${this.#options.port}`,
+        `--node-id=${name}`,
+        `--node-address=${this.address}`,
+        `--log-dir=${logs}`,
+        // The preloaded file does not reach the sockets of another thread.
+        "--network-thread=off",
+        ...flags,
+      ],
+      spawned: (child) => void child.ended.then(this.#sandbox.later(() => child.signal("SIGKILL"))),
+    });
+    this.#process = server;
+    void server.ended.then((ending) => {
+      if (this.#process === server) this.#report("ended by itself", ending);
+    });
+  }
+
+  async stop(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    const server = this.#process!;
+    this.#process = undefined;
+    const ending = await server.stop(signal);
+    if (signal === "SIGTERM" && ending.exitCode !== 0) this.#report("did not stop cleanly", ending);
+  }
+
+  signal(signal: "SIGSTOP" | "SIGCONT"): void {
+    this.#process!.signal(signal);
+  }
+
+  /** Makes the wall clock of the running process wrong by so much. */
+  async setClock(offsetMs: number): Promise<Reading> {
+    const { clockFile, readingFile } = this.#settings;
+    await rm(readingFile, { force: true });
+    await writeFile(clockFile, String(offsetMs));
+    this.#process!.signal("SIGUSR2");
+    const text = await until(`${this.name} takes a signal`, () => readFile(readingFile, "utf8"));
+    return JSON.parse(text) as Reading;
+  }
+
+  /** What the server holds at the moment. Its clock is right afterwards. */
+  async sample(): Promise<Sample> {
+    const reading = await this.setClock(0);
+    const { blocks, bfree, bsize } = await statfs(this.folder);
+    const { length: descriptors } = await readdir(`/proc/${this.#process!.pid}/fd`);
+    return { ...reading, descriptors, diskBytes: (blocks - bfree) * bsize };
+  }
+
+  /** How many lines in the log of the running process match. */
+  countLogged(pattern: RegExp): number {
+    return this.#process!.log.filter((line) => pattern.test(JSON.stringify(line))).length;
+  }
+
+  #report(what: string, { exitCode, stderr, stdout }: Ending): void {
+    const lastLine = stdout.trimEnd().split("\n").at(-1);
+    this.#options.onViolation(
+      `${this.name} ${what}, with exit code ${exitCode}: ${stderr}${lastLine}`,
+    );
+  }
+}
