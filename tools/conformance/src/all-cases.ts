@@ -23,11 +23,14 @@ import { TRANSACTION_CASES } from "./cases/transaction-cases.ts";
 import { TRANSACTION_END_CASES } from "./cases/transaction-end-cases.ts";
 import { VALUE_CASES } from "./cases/value-cases.ts";
 import { VECTOR_CASES } from "./cases/vector-cases.ts";
+import { VERIFY_CASES } from "./cases/verify-cases.ts";
 import { WRITE_CASES } from "./cases/write-cases.ts";
 import { type ConformanceCase } from "./conformance-case.ts";
 
 /** The suite. */
 export const ALL_CASES: readonly ConformanceCase[] = [
+  // A verification reads the data of all earlier cases, and needs the node that a cluster loses halfway.
+  ...VERIFY_CASES,
   ...KEY_CASES,
   ...SCAN_CASES,
   ...VALUE_CASES,

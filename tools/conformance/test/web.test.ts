@@ -74,7 +74,7 @@ test("the file has at most 108,000 bytes after gzip, and needs nothing of Node.j
 describe("conformance", () => {
   // The file has classes of its own, so cases that compare the classes of values cannot run on it.
   const singles =
-    /^(?:a scan keeps|a value of 5 MB|distinct gives|the methods findOneAnd|indexes are created|what is prepared shows|stats tell|a checkpoint|getDocument tells)/;
+    /^(?:a scan keeps|a value of 5 MB|distinct gives|the methods findOneAnd|indexes are created|what is prepared shows|stats tell|a checkpoint|a verification|getDocument tells)/;
   testSubject({
     cases: [
       ...[KEY_CASES, SCHEMA_CASES, CATALOG_CASES, PLAN_CASES, AGGREGATE_CASES].flat(),
