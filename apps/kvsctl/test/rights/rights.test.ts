@@ -197,7 +197,7 @@ function cellsOf(protocol: keyof Callers): Cell[] {
 const FORBIDDEN = /^(?:FORBIDDEN|Unauthorized|UnknownError: .* needs read access)/;
 /** A server ends the connections of a void login, and throttles the logins that follow. */
 const LOGGED_OUT =
-  /^(?:UNAUTHENTICATED|RATE_LIMITED|CONNECTION_LOST|AuthenticationFailed|MongoNetworkError|MongoPoolClearedError):/;
+  /^(?:UNAUTHENTICATED|RATE_LIMITED|CONNECTION_LOST|AuthenticationFailed|MongoNetworkError|MongoPoolClearedError):|^Unauthorized: Command \w+ requires authentication/;
 
 /** One use of a way. */
 class Reading {
@@ -225,7 +225,7 @@ class Reading {
       const { codeName, code, name, message } = error as Record<string, string | undefined>;
       const text = `${codeName ?? code ?? name}: ${message}`;
       if (hasMark([message, { ...(error as object) }], mark)) return `shown by ${text}`;
-      return FORBIDDEN.test(text) ? "forbidden" : LOGGED_OUT.test(text) ? "logged out" : text;
+      return LOGGED_OUT.test(text) ? "logged out" : FORBIDDEN.test(text) ? "forbidden" : text;
     }
   }
 }
