@@ -7,6 +7,7 @@ import { serverError } from "../base/server-error.ts";
 import { DATA_GROUP, logKeys } from "./data-log.ts";
 import { drawClusterId } from "./identify.ts";
 import { NodeFile } from "./node-file.ts";
+import { StoreCondition } from "./store-condition.ts";
 
 export interface ClusterRecoveryOptions extends Pick<StoreOptions, "path" | "encryption"> {
   /** Reports what the node has, and changes nothing. */
@@ -35,7 +36,7 @@ export interface ClusterRecovery {
  * both halves would continue as the same cluster. Entries whose outcome was unknown become committed.
  *
  * @throws {KvsError} `SERVER_OTHER_NODE` unless the directory belongs to a node that holds data; `SERVER_DAMAGED_NODE`
- *   if entries of its log are damaged; as `WalLogStore.open`.
+ *   if it is quarantined, or entries of its log are damaged; as `WalLogStore.open`.
  */
 export async function recoverCluster(
   environment: Environment,
@@ -44,6 +45,7 @@ export async function recoverCluster(
   const { path, isDryRun } = options;
   const file = await NodeFile.find(environment, path);
   if (file?.identity === undefined || file.identity.isWitness) throw noData(path);
+  if ((await StoreCondition.open(environment, file)).isQuarantined) throw quarantined(path);
   const { nodeId } = file.identity;
   const members = membersOf(file, nodeId);
   if (file.site?.standby !== undefined) {
@@ -108,6 +110,13 @@ async function writeSoleVoter(log: WalGroupLog, nodeId: number): Promise<void> {
 function noData(path: string): Error {
   const message = `${path} is none of a node that holds data: there is nothing to recover a cluster from`;
   return serverError("SERVER_OTHER_NODE", message, { details: { path } });
+}
+
+function quarantined(path: string): Error {
+  const message =
+    `the node in ${path} is quarantined, so its data may be wrong; recover from another node, or restore a backup. ` +
+    "To use these data all the same, remove the file quarantine from that directory, and repeat the command";
+  return serverError("SERVER_DAMAGED_NODE", message, { details: { path } });
 }
 
 function damagedLog(path: string): Error {

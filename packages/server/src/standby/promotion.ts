@@ -42,7 +42,8 @@
  *     A later ballot may be bound by A's acceptance, and would drop those writes. So no node accepts before a majority
  *     is at the fork, which is what the trial finds out. After such a wait, a command goes on only if a caller is still
  *     there (promote-command.ts), and a forced command asks the primary again.
- * 11. A withdrawn node votes, but gives nobody its data. So the fork is the position of another node.
+ * 11. A withdrawn node votes, but gives nobody its data. So the fork is the position of another node. It drives no
+ *     command, because only the driving node is sure to have the fence.
  *
  * A forced promotion skips the fence if the primary does not answer. That primary takes writes until it sees the fork.
  */
@@ -270,6 +271,8 @@ function propose(
   if (promises.every(({ isWithdrawn }) => isWithdrawn)) return ALL_WITHDRAWN;
   const newest = chooseFork(promises, fenceTs);
   if (newest.timestamp === 0) return "the standby has no data yet; wait for its first copy";
+  if (newest.timestamp < (fenceTs ?? 0) && promises.some(({ isWithdrawn }) => isWithdrawn))
+    return "the primary is fenced, but no sound node has its last commits yet; repeat the command on a node that is neither quarantined nor damaged";
   const isCanceled = promises.some(({ role }) => role.site.standby!.canceledTs >= newest.timestamp);
   const isPlanned = newest.timestamp === fenceTs && !isCanceled;
   if (!isPlanned && !isForced) {

@@ -190,6 +190,7 @@ export class StandbySite implements SiteRole {
     if (this.#promotion !== undefined) return unfenced;
     await this.#acting.run(() => this.#acceptor.resume());
     if (up.every(({ isWithdrawn }) => isWithdrawn)) throw refused(ALL_WITHDRAWN);
+    if (follower.condition.isWithdrawn) throw refused(this.#askAnother(up));
     const blocked = blockedFork(up, members.length);
     if (blocked !== undefined) throw twoBranches(up, blocked);
     const fenceTs = await fencePrimary({
@@ -206,7 +207,16 @@ export class StandbySite implements SiteRole {
       if (this.#promotion === undefined) throw error; // otherwise another command has succeeded meanwhile
       return undefined;
     });
+    if (follower.condition.isWithdrawn && this.#promotion === undefined)
+      throw unfinished(this.#askAnother(up));
     return { ...unfenced, fenceTs };
+  }
+
+  /** Sends the caller of a withdrawn node to a sound one (rule 11). */
+  #askAnother([, ...peers]: readonly PeerState[]): string {
+    const sound = this.#recordsOf(peers.filter(({ isWithdrawn }) => !isWithdrawn))[0];
+    if (sound === undefined) return ALL_WITHDRAWN;
+    return `${this.#deps.follower.condition.whyWithdrawn}; send the command to ${sound.name} at ${sound.address}`;
   }
 
   /** As `FenceOrder.missing`. */
@@ -712,6 +722,12 @@ function twoBranches(up: readonly PeerState[], fork: Position): KvsError {
       .toSorted()
       .join(", "),
   );
+  if (diverged.every(({ isWithdrawn, position }) => isWithdrawn && leadsTo(fork, position!))) {
+    return refused(
+      `the quarantined or damaged data of ${names} are ahead of ${newest}, so no majority can begin with sound data. Start the nodes ` +
+        `that are down, or stop ${holders[0]!.name}, make it a standby of its own with kvsctl cluster recover, and start it. Then repeat the command`,
+    );
+  }
   const forkVersion = Math.min(...diverged.map(({ position }) => sharedVersion(position!, fork)));
   return refused(
     `the newest data, version ${fork.timestamp} on ${newest}, lack commits of ${names}. To promote the newest data without ` +

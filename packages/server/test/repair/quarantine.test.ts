@@ -2,7 +2,9 @@ import { CancelSource } from "@kvs/env";
 import { type ExecutorDatabase } from "@kvs/protocol";
 import { expect, test } from "vitest";
 import { NodeSource } from "../../src/follow/node-source.ts";
+import { type FollowerNode } from "../../src/nodes/follower-node.ts";
 import { roleOf } from "../../src/nodes/node-role.ts";
+import { recoverCluster } from "../../src/replication/recover-cluster.ts";
 import { withReplicas } from "../replicas/replica-world.ts";
 import { withNodes } from "../replication/cluster-world.ts";
 import { withSites } from "../standby/sites-world.ts";
@@ -150,7 +152,9 @@ test("a quarantined standby node names a peer to its clients, stays so in the pr
     await sites.sleep(1000);
     await expect(sites.keys("b1")).rejects.toMatchObject({ details: { leader: "b2:5000" } });
 
-    await sites.promote("b1");
+    await expect(sites.promote("b1", true)).rejects.toThrow("send the command to b2 at b2:5000");
+    expect(sites.status("a1")!.role).toBe("primary");
+    await sites.promote("b2");
 
     await sites.untilPrimary("b");
     expect(await sites.leader("b")).not.toBe("b1");
@@ -177,3 +181,68 @@ test("a standby whose only node is quarantined is not promoted, and leaves the p
     await expect(sites.promote("b1")).rejects.toThrow("quarantined");
     expect(sites.status("a1")!.role).toBe("primary");
   }));
+
+test.each(["fence", "ballot"])(
+  "a forced promotion loses nothing if its node is quarantined before the %s",
+  (moment) =>
+    withSites({ a: 1, b: 3 }, async (sites) => {
+      const [b1, b2, b3] = sites
+        .hosts("b")
+        .map((host) => (sites.node(host) as FollowerNode).follower);
+      await Promise.all([b2!.pause(), b3!.pause()]);
+      await sites.write("a");
+      const promoting = sites.promote("b1", true).then(() => "promoted", String);
+      while (sites.status("a1")!.role === "primary") await sites.sleep(1);
+      if (moment === "ballot") {
+        await sites.sleep(20);
+        await b1!.untilApplied(sites.status("a1")!.version, new CancelSource().signal);
+        while (b1!.status().state !== "paused") await sites.sleep(0.05);
+      }
+
+      await sites.node("b1")!.integrity.quarantine(REASON);
+
+      expect(await promoting).toContain(
+        moment === "fence" ? "send the command to b2" : "no sound node has",
+      );
+      for (const each of [b2!, b3!]) await each.resume();
+      await sites.promote("b2");
+      await sites.untilPrimary("b");
+      expect(await sites.keys(await sites.leader("b"))).toContain(sites.written.at(-1));
+    }),
+);
+
+test("a promotion that a quarantined node blocks names a way out", () =>
+  withSites({ a: 1, b: 3 }, async (sites) => {
+    await sites.node("b1")!.integrity.quarantine(REASON);
+    for (const host of ["b2", "b3"]) sites.kill(host);
+    await sites.write("a");
+    await sites.untilFollowing("b", "a");
+    sites.kill("a1");
+    await sites.restart("b2");
+
+    await expect(sites.promote("b2", true)).rejects.toThrow(/stop b2.*kvsctl cluster recover/);
+
+    sites.kill("b2");
+    let found: unknown;
+    sites.simulation.host("b2").restart(async (environment) => {
+      found = await recoverCluster(environment, { path: "data", isDryRun: false });
+    });
+    await sites.until(() => found !== undefined);
+    sites.kill("b2");
+    await sites.restart("b2");
+    expect(await sites.promote("b2", true)).toMatchObject({ isPlanned: false });
+  }));
+
+test.each([true, false])(
+  "no cluster is recovered from a quarantined node (dry run: %s)",
+  async (isDryRun) => {
+    const run = withNodes({}, async (world) => {
+      await world.leader();
+      await world.node("n1").integrity.quarantine(REASON);
+      world.kill("n1");
+      await world.recover("n1", isDryRun);
+    });
+
+    await expect(run).rejects.toThrow("remove the file quarantine");
+  },
+);
