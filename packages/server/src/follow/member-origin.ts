@@ -154,7 +154,10 @@ export class MemberOrigin implements StreamOrigin {
     const { roster, node, accounts } = this.#deps;
     const id = roster.idOf(name);
     const holdsData = id !== undefined && !node.configuration.witnesses.includes(id);
-    return (holdsData && secret === undefined) || permitsRepair(accounts.clusterRows, name, secret);
+    return (
+      (holdsData && secret === undefined) ||
+      permitsRepair(this.#deps.environment, accounts.clusterRows, name, secret)
+    );
   }
 
   async close(): Promise<void> {

@@ -365,7 +365,7 @@ export class StreamFollower {
       openReader: () => async (timestamp, bytes) => data.tail.after(timestamp, bytes),
       admits,
       admitsRepair: (name, secret) =>
-        this.file.isReadReplica && permitsRepair(this.clusterRows, name, secret),
+        this.file.isReadReplica && permitsRepair(this.#environment, this.clusterRows, name, secret),
     };
   }
 

@@ -36,7 +36,7 @@ import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { ReplicatedDatabase } from "../replication/replicated-database.ts";
 import { PEER_PATH } from "../replication/roster.ts";
 import { type SiteControl } from "../standby/site-control.ts";
-import { type History } from "../timelines/history.ts";
+import { type History, continues } from "../timelines/history.ts";
 import { amongNodes } from "../tls/node-network.ts";
 import { type Verifier } from "../verify/verifier.ts";
 import { type ClusterControl, type RaftFigures, type StorageFigures } from "./cluster-control.ts";
@@ -79,11 +79,11 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     this.integrity = new NodeIntegrity(deps.environment, () => this.name, {
       state: deps.state,
       usualSources: () => [],
-      // The only timeline that a cluster begins while it has several members is its first one.
+      // A stalled member may have missed the beginning of a timeline, even of the first one.
       isRelated: ({ history }) =>
         this.history.length === 0
           ? history.length <= 1
-          : history.at(-1)?.id === this.history.at(-1)!.id,
+          : continues({ history: this.history, timestamp: this.store.publishedTs }, history),
       whilePaused: async (body) => {
         if (deps.isWitness) throw protocolError("BAD_OPTION", "a witness has no data to repair");
         return deps.machine.whilePaused(body);

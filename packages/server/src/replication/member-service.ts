@@ -1,4 +1,4 @@
-import { type Environment } from "@kvs/env";
+import { type Environment, ignoreFailure } from "@kvs/env";
 import { type NetworkTransport, type NodeId, type RaftNode } from "@kvs/raft";
 import { askNode } from "../calls/ask-node.ts";
 import { type ClusterOptions, addressOf } from "./cluster-options.ts";
@@ -80,6 +80,7 @@ export function openMembers(deps: MemberServiceDependencies): MemberService {
   });
   const transfer = (to: NodeId | undefined): Promise<void> => replica.leadership.transfer(to);
   const handOver = (): Promise<void> => transfer(quorum.successor());
+  state.onDamagedSnapshot = () => void transfer(quorum.readySuccessor()).catch(ignoreFailure);
   const steady = new SteadyMembers(clock, node, quorum);
   const keeper = new MembershipReconciler({
     environment,

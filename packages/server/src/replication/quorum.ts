@@ -99,6 +99,15 @@ export class Quorum {
     return best.toSorted((a, b) => b.matchIndex - a.matchIndex)[0]?.id;
   }
 
+  /** The successor, unless it needs a snapshot first. If this node cannot make one, a transfer would only hold up writes. */
+  readySuccessor(): NodeId | undefined {
+    const { leading, log } = this.#node.core.state;
+    const successor = this.successor();
+    return leading?.others.find(
+      ({ id, matchIndex }) => id === successor && matchIndex >= log.baseIndex,
+    )?.id;
+  }
+
   /** Which losses the cluster survives; `undefined` unless this node leads a cluster with locations. */
   survival(): Survival | undefined {
     const { role, configuration } = this.#node;

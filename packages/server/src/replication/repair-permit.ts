@@ -1,3 +1,5 @@
+import { encodeUtf8 } from "@kvs/codec";
+import { type Environment, hashesOf } from "@kvs/env";
 import { type ClusterRows } from "./cluster-rows.ts";
 
 /** The row of the cluster's database that names the node under repair. Format: docs/formats/quarantine.md. */
@@ -16,11 +18,16 @@ interface RepairPermit {
  * @param secret `undefined` if a certificate has proven the name.
  */
 export function permitsRepair(
+  environment: Environment,
   rows: ClusterRows,
   name: string,
   secret: string | undefined,
 ): boolean {
   const permit = rows.get(REPAIR_KEY) as RepairPermit | undefined;
   if (permit?.node !== name) return false;
-  return secret === undefined || (secret.length >= SECRET_LENGTH_MIN && secret === permit.secret);
+  return (
+    secret === undefined ||
+    (secret.length >= SECRET_LENGTH_MIN &&
+      hashesOf(environment).areEqual(encodeUtf8(secret), encodeUtf8(permit.secret)))
+  );
 }

@@ -63,6 +63,8 @@ interface OpenedStore {
  */
 export class ReplicaState {
   readonly condition: StoreCondition;
+  /** Is called each time that damage has kept the node from making a snapshot. */
+  onDamagedSnapshot: (() => void) | undefined;
   readonly #deps: ReplicaStateDependencies;
   #store: Store;
   #retire: () => void;
@@ -149,6 +151,7 @@ export class ReplicaState {
       if (!this.condition.note(error)) throw error;
       const { code } = this.condition.damage!;
       await sleep(this.#deps.environment.clock, DAMAGE_RETRY_MS);
+      this.onDamagedSnapshot?.();
       const message = "this node's store is damaged, so another node must send the snapshot";
       throw new KvsError(code, message, { outcome: "none", retryable: true, cause: error });
     }

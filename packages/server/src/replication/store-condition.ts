@@ -21,26 +21,13 @@ import {
   withoutCode,
 } from "@kvs/env";
 import { type LeaderHint, notLeader, protocolError } from "@kvs/protocol";
-import { type Store, removeTree, replaceFile } from "@kvs/txn";
+import { type Store, isStoreDamage, removeTree, replaceFile } from "@kvs/txn";
 import { type NodeFile } from "./node-file.ts";
 
 const QUARANTINE_FILE = "quarantine";
 /** The reason is part of every refusal, so it is cut to this many characters. */
 const REASON_LENGTH_MAX = 300;
 const UNKNOWN_REASON = "the reason is not recorded";
-/** The errors that a copy from another node cures. */
-const DAMAGE_CODES: ReadonlySet<string> = new Set([
-  "BTREE_DAMAGED_OP",
-  "BTREE_DAMAGED_PAGE",
-  "BTREE_DAMAGED_VALUE",
-  "PAGER_CORRUPT_PAGE",
-  "PAGER_LOST_WRITE",
-  "PAGER_NOT_AUTHENTIC",
-  "PAGER_NO_HEADER",
-  "TXN_DAMAGED_CATALOG",
-  "TXN_DAMAGED_LOG",
-  "TXN_DAMAGED_STORE",
-]);
 
 export class StoreCondition {
   /** Whether the node is quarantined or stalled. It is a field because every request tests it. */
@@ -206,7 +193,12 @@ export class StoreCondition {
 function damageIn(error: unknown): KvsError | undefined {
   if (!isKvsError(error)) return undefined;
   if (error.code === "TXN_POISONED") return damageIn(error.cause);
-  return DAMAGE_CODES.has(error.code) ? error : undefined;
+  return isStoreDamage(error) && !mayPass(error) ? error : undefined;
+}
+
+/** Whether a read that has failed in this way may succeed the next time. */
+export function mayPass({ code }: KvsError): boolean {
+  return code === "DISK_IO" || code === "PAGER_KEY_UNKNOWN";
 }
 
 async function readReason({ disk }: Environment, path: string): Promise<string | undefined> {

@@ -6,10 +6,12 @@
  * 1. Each step has its own snapshot, and moves on only over parts in which all compared copies are equal. So no node keeps
  *    a snapshot between steps, and a new leader can go on at any of them.
  * 2. A copy differs once it has lost two votes in a row, which are at two versions.
- * 3. A vote is won by a majority of the undamaged voters, and by at least two copies.
+ * 3. A vote is won by a majority of the undamaged voters, and by at least two copies. Quarantined voters alone are no majority.
  * 4. Writes may remove a difference before it is named. The copy then keeps its `doubt`, and does not count as agreeing.
+ * 5. Anybody with the role `backup` can report as a standby, so positions come from a node of the cluster if one takes part.
  */
 import { type RowDifference } from "@kvs/protocol";
+import { KEY_BYTES_MAX } from "@kvs/txn";
 import {
   type Outcome,
   type Part,
@@ -22,6 +24,8 @@ import {
 const NARROWING = 32;
 /** Copies that are known to differ are asked again while the others are no majority. Each of their wrong rows costs a vote. */
 const VOTES_MAX = 32;
+/** Naming a row takes up to seven steps, but fast inserts just before that row can undo one narrowing after another. */
+const ODD_STEPS_MAX = 64;
 
 export interface CopyDigest {
   readonly copy: RunCopy;
@@ -58,39 +62,64 @@ export function compareRows(
   const firstOdd = parts.findIndex(({ hash }, at) =>
     digests.some(({ outcome }) => outcome.parts[at]?.hash !== hash),
   );
-  if (
-    !isMajority(
-      pass,
-      digests.map(({ copy }) => copy),
-    )
-  )
-    pass.lacksMajority = true;
-  advance(pass, digests, firstOdd === -1 ? parts : parts.slice(0, firstOdd));
+  const equalCount = firstOdd === -1 ? parts.length : firstOdd;
+  if (!isMajority(pass, copiesOf(digests))) pass.lacksMajority = true;
+  advance(pass, digests, parts.slice(0, equalCount));
   if (groups.length === 1) {
     pass.narrowBytes = undefined;
     for (const { copy } of digests) copy.doubt &&= "part";
     return isEnd || parts.length === 0;
   }
-  if (partBytes === 0) vote(pass, groups);
-  else {
-    for (const { copy } of groups.slice(1).flat()) copy.doubt = "part";
-    // With parts of one byte each row is a part, so the next row is the one that differs.
-    pass.narrowBytes = partBytes === 1 ? 0 : Math.ceil(partBytes / NARROWING);
-  }
+  const odd = castDoubt(pass, groups);
+  const oddParts = digests.flatMap(({ outcome }) => outcome.parts[equalCount] ?? []);
+  pass.oddStepCount = (pass.oddStepCount ?? 0) + 1;
+  if (pass.oddStepCount > ODD_STEPS_MAX) giveUp(pass, odd);
+  else if (partBytes === 0) vote(pass, groups);
+  else if (partBytes === 1 || oddParts.every(({ rowCount }) => rowCount === 1))
+    aimVote(pass, oddParts);
+  else pass.narrowBytes = Math.ceil(partBytes / NARROWING);
   return false;
+}
+
+/** @returns The copies that depart from the first group. */
+function castDoubt(pass: Pass, groups: readonly (readonly CopyDigest[])[]): RunCopy[] {
+  const odd = copiesOf(groups.slice(1).flat());
+  for (const copy of odd) {
+    copy.doubt ??= "part";
+    if (isMajority(pass, copiesOf(groups[0]!))) copy.isOutvoted = true;
+  }
+  return odd;
+}
+
+/**
+ * Moves the position close up to the first of these single rows. No copy had a row in the gap that this skips. Without
+ * the move, each vote would meet a row that has been inserted there since.
+ */
+function aimVote(pass: Pass, rows: readonly Part[]): void {
+  const { tree, key } = rows.map(({ last }) => last).reduce((a, b) => (isBefore(b, a) ? b : a));
+  const lastByte = Number.parseInt(key.slice(-2), 16);
+  const tail = lastByte > 0 ? `${(lastByte - 1).toString(16).padStart(2, "0")}ffffffff` : "";
+  const near = { tree, key: (key.slice(0, -2) + tail).slice(0, 2 * KEY_BYTES_MAX) };
+  if (key !== "" && (pass.after === undefined || isBefore(pass.after, near))) pass.after = near;
+  pass.narrowBytes = 0;
+}
+
+/** If the odd copies are already known to differ, the others needed them for a majority, and cannot go on without them. */
+function giveUp(pass: Pass, odd: readonly RunCopy[]): void {
+  const unjudged = odd.filter(({ state }) => state === undefined);
+  for (const copy of unjudged.length > 0 ? unjudged : soundCopies(pass)) {
+    copy.state = "not-compared";
+    copy.reason = "the copies differ, but writes kept the row from being named";
+  }
+  pass.oddStepCount = 0;
+  pass.narrowBytes = undefined;
 }
 
 function vote(pass: Pass, groups: readonly (readonly CopyDigest[])[]): void {
   const all = groups.flat();
   const mayDecide = pass.voteCount < VOTES_MAX + pass.copies.length;
   const winners = groups.find(
-    (group) =>
-      mayDecide &&
-      group.length > 1 &&
-      isMajority(
-        pass,
-        group.map(({ copy }) => copy),
-      ),
+    (group) => mayDecide && group.length > 1 && isMajority(pass, copiesOf(group)),
   );
   const losers = all.filter((each) => winners?.includes(each) !== true);
   if (losers.some(({ copy }) => copy.doubt !== "row")) {
@@ -105,12 +134,19 @@ function vote(pass: Pass, groups: readonly (readonly CopyDigest[])[]): void {
       : "the copies differ, and no majority agrees";
     loser.copy.difference = differenceOf(others[0]!, loser);
   }
-  for (const { copy } of all) copy.doubt = undefined;
+  clearDoubts(all, losers);
+  pass.oddStepCount = 0;
   pass.voteCount++;
   pass.narrowBytes = undefined;
   if (winners === undefined) pass.lacksMajority = true;
   else if (rowOf(winners[0]!) !== undefined) advance(pass, winners, winners[0]!.outcome.parts);
   else pass.after = rowOf(losers[0]!);
+}
+
+/** While wrong voters split the majority, right copies come into doubt too. Any other doubt outlasts the vote. */
+function clearDoubts(all: readonly CopyDigest[], losers: readonly CopyDigest[]): void {
+  const explainsSplit = votersAmong(copiesOf(losers)).length > 0;
+  for (const { copy } of all) copy.doubt &&= explainsSplit && !copy.isOutvoted ? undefined : "part";
 }
 
 function advance(pass: Pass, digests: readonly CopyDigest[], parts: readonly Part[]): void {
@@ -121,20 +157,30 @@ function advance(pass: Pass, digests: readonly CopyDigest[], parts: readonly Par
   }
 }
 
-/** The copies with equal digests, the largest group first. */
+/** The copies with equal digests, the group with the most voters first. Standby nodes are the last copies of a pass, and so of a group. */
 function groupsOf(digests: readonly CopyDigest[]): CopyDigest[][] {
   const groups = new Map<string, CopyDigest[]>();
   for (const digest of digests) {
     const hashes = digest.outcome.parts.map(({ hash }) => hash).join();
     groups.set(hashes, [...(groups.get(hashes) ?? []), digest]);
   }
-  return [...groups.values()].toSorted((a, b) => b.length - a.length);
+  const voters = (group: CopyDigest[]): number => votersAmong(copiesOf(group)).length;
+  const own = (group: CopyDigest[]): number =>
+    group.filter(({ copy }) => copy.kind !== "standby").length;
+  return [...groups.values()].toSorted(
+    (a, b) => voters(b) - voters(a) || own(b) - own(a) || b.length - a.length,
+  );
+}
+
+function copiesOf(digests: readonly CopyDigest[]): RunCopy[] {
+  return digests.map(({ copy }) => copy);
 }
 
 function isMajority({ copies }: Pass, some: readonly RunCopy[]): boolean {
   return (
+    votersAmong(some).some(({ isQuarantined }) => !isQuarantined) &&
     2 * votersAmong(some).length >
-    votersAmong(copies).filter(({ state }) => state !== "damaged").length
+      votersAmong(copies).filter(({ state }) => state !== "damaged").length
   );
 }
 

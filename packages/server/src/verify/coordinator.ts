@@ -21,7 +21,7 @@ import { type DatabaseEngine } from "@kvs/query/engine";
 import { type Ledger, type RowChanges } from "./ledger.ts";
 import { OpenStep } from "./open-step.ts";
 import { type Order, newPass, nextOrder, takeStep } from "./run-plan.ts";
-import { type ReportFacts, finalReport, runningReport } from "./run-report.ts";
+import { type ReportFacts, finalReport, runningReport, wrongLeadersIn } from "./run-report.ts";
 import { Schedule, type VerifySettings } from "./schedule.ts";
 import { type KnownCopy, type MemberRole, type VerifiedNode } from "./verified-node.ts";
 import {
@@ -140,7 +140,9 @@ export class Coordinator {
     const id = this.#known().find((each) => each.name === name && each.kind === "standby")?.id;
     if (id === undefined) return false;
     const stays = (site: Site): boolean => site.names.every((each) => copyId(each, site) !== id);
+    const gone = this.#sites.find((site) => !stays(site))!;
     await this.#changing.run(() => this.#commit({ verifySites: this.#sites.filter(stays) }));
+    for (const each of gone.names) this.#open?.forget(copyId(each, gone));
     return true;
   }
 
@@ -171,7 +173,7 @@ export class Coordinator {
         const repair = { id: repaired, secret: this.#draw(16) };
         await this.#begin({
           ...this.#newRun(false),
-          ...(run && { id: run.id, wrongLeaders: run.wrongLeaders }),
+          ...(run && { id: run.id, wrongLeaders: run.wrongLeaders, doubted: run.doubted }),
           repair,
         });
       } else if (run === undefined) await this.#begin(this.#newRun(false));
@@ -187,10 +189,8 @@ export class Coordinator {
 
   #newRun(isScheduled: boolean): Run {
     const { node, ledger } = this.#deps;
-    const pass = newPass(
-      this.#known(),
-      (this.#run?.pass ?? ledger.get("verifyLast"))?.copies ?? [],
-    );
+    const last = ledger.get("verifyLast");
+    const pass = newPass(this.#known(), (this.#run?.pass ?? last)?.copies ?? []);
     const startedMs = node.environment.clock.wallMs();
     return {
       id: this.#draw(8),
@@ -199,7 +199,7 @@ export class Coordinator {
       isHurried: !isScheduled,
       pass,
       repeatCount: 0,
-      wrongLeaders: [],
+      wrongLeaders: last ? wrongLeadersIn(last) : [],
     };
   }
 
@@ -276,6 +276,7 @@ export class Coordinator {
     const open = new OpenStep(
       step,
       Math.max(SILENCE_MS_MIN, this.#threshold("silenceMs", SILENCE_MS)),
+      copies.filter(({ kind }) => kind === "standby").map(({ id }) => id),
     );
     const isAlone = this.#isAlone;
     this.#open = open;
@@ -314,6 +315,13 @@ export class Coordinator {
       .filter(({ state }) => state !== "agrees")
       .map(({ name, state }) => `${name}: ${state}`)
       .join(", ");
+    for (const name of run.wrongLeaders)
+      this.#log("error", "a node led while its data were wrong", { run: run.id, nodes: name });
+    for (const name of run.doubted ?? [])
+      this.#log("warn", "a node differed in a row that could not be named", {
+        run: run.id,
+        nodes: name,
+      });
     const level = ({ ok: "info", incomplete: "warn", failed: "error" } as const)[verdict];
     this.#log(level, "a verification has ended", { run: run.id, verdict, nodes });
   }

@@ -9,6 +9,7 @@ import {
 } from "@kvs/env";
 import { checkSomeIndexes, describePosition } from "@kvs/query/engine";
 import { PAGE_BYTES, type Snapshot, type Store, digestRows, isStoreDamage } from "@kvs/txn";
+import { mayPass } from "../replication/store-condition.ts";
 import { type Action, LISTED_MAX, type Outcome, type Step, type Task } from "./verify-messages.ts";
 
 /** The share of the time in which a throttled job works. Its waits for the disk count as work, so it takes less of the processor. */
@@ -31,6 +32,7 @@ export class Job {
   readonly #environment: Environment;
   #resumedMs = 0;
   #owedMs = 0;
+  #hasRetried = false;
 
   constructor(environment: Environment, step: Step) {
     this.#environment = environment;
@@ -53,6 +55,10 @@ export class Job {
       return { type: "indexes", ...found, findings: found.findings.slice(0, LISTED_MAX) };
     } catch (error) {
       if (!isKvsError(error)) throw error;
+      if (mayPass(error) && !this.#hasRetried) {
+        this.#hasRetried = true;
+        return await this.read(task, store, snapshot);
+      }
       return {
         type: isStoreDamage(error) ? "damaged" : "missed",
         reason: `it cannot read its store (${error.code})`,

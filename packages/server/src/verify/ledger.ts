@@ -48,7 +48,7 @@ export class Ledger {
     }
   }
 
-  /** The value of a row, unless another cluster wrote it. The caller must not change it. */
+  /** The value of a row, unless it is from another cluster or timeline. The caller must not change it. */
   get<Key extends keyof VerifyRows>(key: Key): VerifyRows[Key] | undefined {
     const shared = this.#read(key, key, this.#node.accounts.clusterRows.get(key));
     const local = this.#read(key, `local ${key}`, this.#local.get(key));
@@ -119,11 +119,10 @@ export class Ledger {
       this.#decoded.set(slot, { text, row: readRow(key, text) });
     const { row } = this.#decoded.get(slot)!;
     const { role } = this.#node;
-    // A stream reader does not know the id of the cluster that it follows.
+    // A stream reader does not know the id of the cluster that it follows, and the same founders make the same id again.
     const isOwn =
-      role.type === "member"
-        ? row?.clusterId === role.clusterId
-        : row?.timelineCount === this.#timelineCount;
+      row?.timelineCount === this.#timelineCount &&
+      (role.type !== "member" || row.clusterId === role.clusterId);
     return isOwn ? row : undefined;
   }
 

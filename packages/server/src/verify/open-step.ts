@@ -8,6 +8,9 @@ import {
 
 /** How long a node may take to reach a step, and how long a repair may go without copying, as it does while the new store opens. */
 const PATIENCE_MS = 600_000;
+/** Anybody with the role `backup` can report progress for ever. So a standby gets this many times what the cluster needs, and an allowance. */
+export const STANDBY_FACTOR = 4;
+export const FORGOTTEN: Failure = { type: "failed", reason: "its standby was removed" };
 const SILENT: Failure = {
   type: "failed",
   reason: "it does not report: it is down, cut off, or of a release that cannot verify",
@@ -27,8 +30,12 @@ export class OpenStep {
   readonly #aliveMs = new Map<string, number>();
   #workedMs = 0;
   #ageMs = 0;
+  readonly #standbyIds: ReadonlySet<string>;
+  /** For how long the step has waited for nodes of the cluster itself. */
+  #clusterMs = 0;
 
-  constructor(step: Step, silenceMs: number) {
+  constructor(step: Step, silenceMs: number, standbyIds: readonly string[] = []) {
+    this.#standbyIds = new Set(standbyIds);
     this.step = step;
     this.#silenceMs = silenceMs;
   }
@@ -67,10 +74,19 @@ export class OpenStep {
   age(elapsedMs: number): void {
     if (!this.isCommitted) return;
     this.#ageMs += elapsedMs;
-    for (const id of this.step.copies) {
-      const isLate = this.#ageMs - (this.#aliveMs.get(id) ?? 0) > this.#silenceMs;
+    const { copies, task } = this.step;
+    if (copies.some((id) => !this.outcomes.has(id) && !this.#standbyIds.has(id)))
+      this.#clusterMs = this.#ageMs;
+    const isOverdue =
+      task.type !== "repair" && this.#ageMs > STANDBY_FACTOR * this.#clusterMs + PATIENCE_MS;
+    for (const id of copies) {
+      const isLate = isOverdue || this.#ageMs - (this.#aliveMs.get(id) ?? 0) > this.#silenceMs;
       if (isLate && !this.outcomes.has(id)) this.#settle(id, this.reports.has(id) ? STUCK : SILENT);
     }
+  }
+
+  forget(id: string): void {
+    if (this.awaits(id)) this.#settle(id, FORGOTTEN);
   }
 
   abandon(): void {

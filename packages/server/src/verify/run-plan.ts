@@ -11,7 +11,7 @@
 import { assert } from "@kvs/env";
 import { PAGE_BYTES } from "@kvs/txn";
 import { compareRows, comparedCopies, soundCopies, votersAmong } from "./compare-rows.ts";
-import { type OpenStep } from "./open-step.ts";
+import { FORGOTTEN, type OpenStep, STANDBY_FACTOR } from "./open-step.ts";
 import { type KnownCopy } from "./verified-node.ts";
 import {
   type Failure,
@@ -31,6 +31,12 @@ const REPEATS_MAX = 2;
 /** A throttled step is shorter, because its snapshot keeps old versions for as long as it lasts. */
 const THROTTLED_PARTS = 64;
 const SOURCES_MAX = 5;
+/** The allowance of steps that only standby nodes need, as for a longer page file. They cover at least 16 GiB. */
+const STANDBY_STEPS = 1024;
+const TOO_LONG: Failure = {
+  type: "failed",
+  reason: "it has far more to read than the primary's nodes; stop it, and verify its folder",
+};
 
 export interface Order {
   readonly task: Task;
@@ -56,10 +62,30 @@ export function newPass(
   return { copies, phase: "pages", doneBytes: 0, from: 0, voteCount: 0, indexFindings: [] };
 }
 
+/** A wrong read replica that is no longer listed may return with its data, so the finding is kept. */
+function nextPass(pass: Pass, known: readonly KnownCopy[]): Pass {
+  const next = newPass(known, pass.copies);
+  const kept = departedCopies(pass, known).filter(
+    (copy) => copy.kind === "read-replica" && isWrong(copy),
+  );
+  for (const copy of kept) copy.isAbsent = true;
+  return { ...next, copies: [...kept, ...next.copies] };
+}
+
+export function departedCopies({ copies }: Pass, known: readonly KnownCopy[]): RunCopy[] {
+  const ids = new Set(known.map(({ id }) => id));
+  return copies.filter(({ id }) => !ids.has(id));
+}
+
+export function isWrong({ state }: RunCopy): boolean {
+  return state !== undefined && state !== "not-compared";
+}
+
 /** Moves the run on to its next step. @returns `undefined` if the run is over. */
 export function nextOrder(run: Run, around: Surroundings): Order | undefined {
   const { pass } = run;
   const { known, leader } = around;
+  noteLeftOut(run, known);
   const wrong = pass.copies.filter(({ state }) => state === "differs");
   if (wrong.some(({ id }) => id === leader))
     run.wrongLeaders = [...new Set([...run.wrongLeaders, leader])];
@@ -76,7 +102,7 @@ export function nextOrder(run: Run, around: Surroundings): Order | undefined {
   const hasNewcomer = known.some(({ id }) => pass.copies.every((copy) => copy.id !== id));
   if ((pass.isSpoiled || hasNewcomer) && run.repeatCount < REPEATS_MAX) {
     run.repeatCount++;
-    run.pass = newPass(known, pass.copies);
+    run.pass = nextPass(pass, known);
     return nextOrder(run, around);
   }
   const repaired = isRepairDue(run) ? run.repair!.id : undefined;
@@ -84,6 +110,16 @@ export function nextOrder(run: Run, around: Surroundings): Order | undefined {
   if (cleared.length > 0 && !pass.lacksMajority)
     return { task: { type: "release" }, copies: cleared };
   return repaired === undefined ? undefined : repairOrder(run, around);
+}
+
+/** Drops the standbys that were removed, and remembers the copies that have left the pass while in doubt. */
+function noteLeftOut(run: Run, known: readonly KnownCopy[]): void {
+  const { pass } = run;
+  const departed = departedCopies(pass, known);
+  for (const copy of departed) if (copy.kind === "standby") dropOut(copy, FORGOTTEN);
+  for (const { name, state, doubt } of pass.copies)
+    if (doubt && state === "not-compared")
+      run.doubted = [...new Set([...(run.doubted ?? []), name])];
 }
 
 export function isRepairDue({ repair }: Run): boolean {
@@ -95,7 +131,7 @@ function readingOrder({ pass, isHurried }: Run, { leader, partBytes }: Surroundi
   const partCount = isHurried ? PARTS_MAX : THROTTLED_PARTS;
   const bytesMax = partCount * partBytes;
   if (phase === "rows") {
-    const partsMax = narrowBytes === 0 ? 1 : partCount;
+    const partsMax = narrowBytes === undefined ? partCount : narrowBytes === 0 ? 1 : PARTS_MAX;
     return {
       task: { type: "rows", after, partBytes: narrowBytes ?? partBytes, partsMax },
       copies: comparedCopies(pass),
@@ -189,7 +225,17 @@ export function takeStep(
   }
   if (isRepeated) return false;
   if (taken.length > 0) takeOutcomes(run, task, taken, known);
+  if (!isAction(task) && pass.phase === task.type) limitStandbys(pass, taken);
   return true;
+}
+
+/** Counts a step after which its phase goes on, and leaves out the standby nodes that alone have prolonged the pass too often. */
+function limitStandbys(pass: Pass, taken: readonly Taken[]): void {
+  const busy = taken.filter(({ outcome }) => outcome.type !== "pages" || !outcome.isEnd);
+  const left = pass.standbySteps ?? STANDBY_STEPS;
+  if (busy.some(({ copy }) => copy.kind !== "standby")) pass.standbySteps = left + STANDBY_FACTOR;
+  else if (left > 0) pass.standbySteps = left - 1;
+  else for (const { copy } of busy) dropOut(copy, TOO_LONG);
 }
 
 interface Taken<Type = Outcome["type"]> {
@@ -262,7 +308,7 @@ function takeOutcomes(
     else pass.from = outcome.next;
   } else if (outcome.type === "repair") {
     run.repair = { ...run.repair!, isDone: true, oldFilesPath: outcome.oldFilesPath };
-    run.pass = newPass(known, pass.copies);
+    run.pass = nextPass(pass, known);
   }
 }
 

@@ -2,7 +2,7 @@
 import { type VerifiedCopy, type VerifyReport } from "@kvs/protocol";
 import { indexAdvice } from "@kvs/query/engine";
 import { soundCopies, votersAmong } from "./compare-rows.ts";
-import { isRepairDue } from "./run-plan.ts";
+import { departedCopies, isRepairDue, isWrong } from "./run-plan.ts";
 import { type KnownCopy } from "./verified-node.ts";
 import { type Run, type RunCopy } from "./verify-messages.ts";
 
@@ -28,7 +28,7 @@ export interface ReportFacts {
 
 export function runningReport(run: Run, facts: ReportFacts): VerifyReport {
   const { id, isScheduled, startedMs, pass } = run;
-  const doneBytes = pass.doneBytes + (facts.stepBytes ?? 0);
+  const doneBytes = Math.min(pass.doneBytes + (facts.stepBytes ?? 0), Number.MAX_SAFE_INTEGER);
   const phase = pass.phase === "end" ? (isRepairDue(run) ? "repair" : "indexes") : pass.phase;
   return {
     id,
@@ -60,13 +60,17 @@ export function finalReport(
       return uncompared({ ...known, rowsRead: 0, pagesRead: 0 }, "it joined during the run");
     return isLone ? uncompared(copy, "no other copy could be compared with it") : copy;
   });
+  // An administrator has removed the other kinds of copies, but a read replica leaves the list by itself, and may return.
+  all.push(
+    ...departedCopies(pass, facts.known).filter(
+      (copy) => copy.kind === "read-replica" && (copy.store !== undefined || isWrong(copy)),
+    ),
+  );
   if ((facts.namesStandby || pass.feedsStandby) && all.every(({ kind }) => kind !== "standby"))
     all.push(UNKNOWN_STANDBY);
   const states = all.flatMap(({ state }) => state ?? []);
   const hasFailed =
-    states.some((state) => state !== "not-compared") ||
-    pass.indexFindings.length > 0 ||
-    repair?.failure !== undefined;
+    all.some(isWrong) || pass.indexFindings.length > 0 || repair?.failure !== undefined;
   const running = runningReport(run, facts);
   return {
     ...running,
@@ -120,21 +124,34 @@ function copyOf({ repair }: Run, copy: RunCopy, { leader }: ReportFacts): Verifi
   };
 }
 
-function adviceOn({ pass, repair, wrongLeaders }: Run, copies: readonly RunCopy[]): string[] {
-  const hasSource = votersAmong(pass.copies).some(
-    ({ state }) => state === undefined || state === "not-compared",
-  );
+function adviceOn(
+  { pass, repair, wrongLeaders, doubted = [] }: Run,
+  copies: readonly RunCopy[],
+): string[] {
+  const hasSource = votersAmong(pass.copies).some((copy) => !isWrong(copy) && !copy.isQuarantined);
   const advice = copies.flatMap((copy) => adviceOnCopy(copy, hasSource) ?? []);
   if (repair?.failure !== undefined) {
     const name = pass.copies.find(({ id }) => id === repair.id)?.name ?? "The node";
     advice.unshift(`${name} was not repaired: ${repair.failure}.`);
   }
-  for (const name of wrongLeaders) {
+  advice.push(...wrongLeaders.map(wrongLeaderAdvice));
+  for (const name of doubted) {
     advice.push(
-      `${name} led while its data were wrong. The writes that it evaluated are on every node, and a repair does not undo them. Check the data that depend on the row that differed.`,
+      `${name} differed from other copies in a row that could not be named, and may have served wrong data. Check its memory and disk, and verify again when there are fewer writes.`,
     );
   }
   return [...new Set([...advice, ...pass.indexFindings.map(indexAdvice)])];
+}
+
+function wrongLeaderAdvice(name: string): string {
+  return `${name} led while its data were wrong. The writes that it evaluated are on every node, and a repair does not undo them. Check the data that depend on the row that differed.`;
+}
+
+/** The wrong leaders of a report that do not agree yet. The next report replaces this one, so it repeats the warning. */
+export function wrongLeadersIn({ copies, advice }: VerifyReport): string[] {
+  return copies
+    .filter(({ name, state }) => state !== "agrees" && advice.includes(wrongLeaderAdvice(name)))
+    .map(({ name }) => name);
 }
 
 function adviceOnCopy(copy: RunCopy, hasSource: boolean): string | undefined {

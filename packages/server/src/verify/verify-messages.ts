@@ -154,6 +154,8 @@ export interface RunCopy {
   isAbsent?: true;
   /** It has departed from the others in a part, or at one version of a row, and the difference is not confirmed yet. */
   doubt?: "part" | "row" | undefined;
+  /** It has departed from a majority, so the fault of another copy cannot explain its doubt. */
+  isOutvoted?: true;
 }
 
 /** One pass over all copies. A repair has one before it and one after it. */
@@ -168,6 +170,10 @@ export interface Pass {
   /** The size of the parts while a difference is narrowed down; 0 for a vote on one row. */
   narrowBytes?: number | undefined;
   voteCount: number;
+  /** The steps that have shown a difference since the last one was settled. */
+  oddStepCount?: number;
+  /** How many more steps may be taken for standby nodes alone. */
+  standbySteps?: number;
   /** Whether some rows were seen by no majority of the voters. */
   lacksMajority?: true;
   /** Whether a copy has dropped out for a cause that another pass would not meet. */
@@ -185,6 +191,8 @@ export interface Run {
   repeatCount: number;
   /** The names of the nodes that led while they differed. */
   wrongLeaders: readonly string[];
+  /** The names of the copies that differed, in any pass, in a row that could not be named. */
+  doubted?: readonly string[] | undefined;
   repair?: {
     readonly id: string;
     readonly secret: string;
@@ -215,6 +223,8 @@ export interface Stamped<Value> {
 }
 
 const COUNT = z.int().check(z.nonnegative());
+/** The pages of a step, or the rows of a part. No node reports nearly so many, and their sums must stay a `COUNT`. */
+const SMALL_COUNT = COUNT.check(z.lte(2 ** 24));
 const TEXT = z.string().check(z.maxLength(16_384));
 const NAME = z.string().check(z.minLength(1), z.maxLength(300));
 const HEX = TEXT.check(z.regex(/^(?:[\da-f]{2})*$/));
@@ -231,7 +241,7 @@ const PLACE = z.object({
 const FINDINGS = z.array(z.object({ ...NAMES, problem: TEXT })).check(z.maxLength(LISTED_MAX));
 const PAGES = z.array(COUNT).check(z.maxLength(LISTED_MAX));
 const SITE = z.object({ id: COUNT, names: z.array(NAME).check(z.maxLength(100)) });
-const PART = z.object({ last: POSITION, rowCount: COUNT, bytes: COUNT, hash: HEX });
+const PART = z.object({ last: POSITION, rowCount: SMALL_COUNT, bytes: COUNT, hash: HEX });
 const STATE = z.enum(["agrees", "differs", "damaged", "not-compared", "undecided"]);
 const COPY = {
   name: TEXT,
@@ -269,8 +279,8 @@ const OUTCOME = z.union([
   z.object({
     type: z.literal("pages"),
     damaged: PAGES,
-    damagedCount: COUNT,
-    readCount: COUNT,
+    damagedCount: SMALL_COUNT,
+    readCount: SMALL_COUNT,
     isEnd: z.boolean(),
   }),
   z.object({
@@ -323,6 +333,7 @@ const PASS = z.object({
       isStalled: FLAG,
       isToldToStop: FLAG,
       isAbsent: FLAG,
+      isOutvoted: FLAG,
       doubt: z.optional(z.enum(["part", "row"])),
     }),
   ),
@@ -332,6 +343,8 @@ const PASS = z.object({
   after: z.optional(POSITION),
   narrowBytes: z.optional(COUNT),
   voteCount: COUNT,
+  oddStepCount: z.optional(COUNT),
+  standbySteps: z.optional(COUNT),
   lacksMajority: FLAG,
   isSpoiled: FLAG,
   feedsStandby: FLAG,
@@ -349,6 +362,7 @@ const ROWS = {
     pass: PASS,
     repeatCount: COUNT,
     wrongLeaders: z.array(NAME),
+    doubted: z.optional(z.array(TEXT)),
     repair: z.optional(
       z.object({
         id: TEXT,

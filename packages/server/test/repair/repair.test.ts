@@ -362,3 +362,25 @@ test.each(["b1", "b2"])("the standby node %s is repaired from its usual sources"
     expect(await entriesOf(sites.app(host))).toEqual(await entriesOf(sites.app("a1")));
   }),
 );
+
+test("a leader that is too damaged to make a snapshot hands over", () =>
+  withNodes({ raft: { snapshotEntries: 5, keptEntries: 1 } }, async (world) => {
+    const { leader, odd, other } = await prepare(world);
+    await rotAndRestart(world, other);
+    await world.node(leader).transferLeadership(other);
+    const { kv } = await world.app(await world.leader(leader));
+    const { lastIndex } = world.node(odd).raft.core;
+    world.kill(odd);
+    const { log } = world.node(other).raft.core.state;
+    await world.until(async () => (await kv.put("a", 1)) && log.baseIndex > lastIndex + 5);
+
+    await world.restart(odd);
+    await world.sleep(6000);
+
+    expect(world.node(other).integrity).toMatchObject({
+      isStalled: false,
+      damage: { code: "PAGER_CORRUPT_PAGE" },
+    });
+    expect(await world.leader()).toBe(leader);
+    expect(await (await world.app(odd)).kv.get("a")).toBe(1);
+  }));

@@ -1,4 +1,6 @@
-import { expect, test } from "vitest";
+import { KvsError } from "@kvs/env";
+import { expect, test, vi } from "vitest";
+import { type ReplicatedNode } from "../../src/nodes/replicated-node.ts";
 import { RIGHT, fill, prepare } from "../repair/repair-world.ts";
 import { rotPage } from "../repair/spoil.ts";
 import { fillUp } from "../replication/ballast.ts";
@@ -180,3 +182,52 @@ test("a standby that is down is not compared until it is forgotten", async () =>
     expect(summary(await verify(sites, { hosts }))).toEqual(["ok"]);
   });
 });
+
+test("a run stops waiting for a standby that is forgotten", () =>
+  withSites({ a: 1, b: 1 }, async (sites) => {
+    await sites.sleep(2000);
+    sites.kill("b1");
+    const running = verify(sites, { hosts: ["a1"] });
+    await sites.sleep(1000);
+
+    await sites.node("a1")!.leaveCluster("b1");
+
+    const { startedMs, endedMs } = await running;
+    expect(endedMs! - startedMs).toBeLessThan(5000);
+  }));
+
+test("after a switch is called off, the standby introduces itself again, and a stalled member is repaired", () =>
+  withSites({ a: 3, b: 1 }, async (sites) => {
+    const [hosts, leader] = [sites.hosts("a"), await sites.leader("a")];
+    const odd = hosts.find((host) => host !== leader)!;
+    const { kv } = await sites.app(leader);
+    await fill(kv);
+    await sites.sleep(2000);
+    await rotPage(sites.node(odd)!, sites.simulation.host(odd).storage, RIGHT);
+    sites.kill(odd);
+    await sites.restart(odd);
+    await kv.put("m", "new");
+    await sites.until(() => sites.node(odd)!.integrity.isStalled);
+    const { history, disks } = sites.status("b1")!;
+    await sites.site(leader).fence({ timeline: history.at(-1)!.id, disks: disks! });
+
+    await sites.site(leader).promote({ isForced: false, isBack: true });
+    await sites.sleep(4000);
+
+    expect
+      .soft((sites.node(leader) as ReplicatedNode).clusterRows.get("verifySites"))
+      .toContain('"timelineCount":2');
+    expect(summary(await verify(sites, { hosts, repair: odd }))).toEqual(["ok"]);
+  }));
+
+test("a failure of the disk counts as damage only if it comes again", () =>
+  withNodes({}, async (world) => {
+    const { odd } = await prepare(world);
+    const error = new KvsError("DISK_IO", "the read has failed", { outcome: "none" });
+    const scrub = vi.spyOn(world.node(odd).store, "scrub");
+
+    scrub.mockRejectedValueOnce(error);
+    expect(summary(await verify(world))).toEqual(["ok"]);
+    scrub.mockRejectedValue(error);
+    expect(summary(await verify(world))).toEqual(["failed", `${odd} damaged`]);
+  }));

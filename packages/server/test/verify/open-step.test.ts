@@ -39,3 +39,21 @@ test("a step waits for the copies that make progress, and takes no outcome of an
     "failed",
   ]);
 });
+
+test("a standby node that reports progress for ever gets four times the cluster's time, and ten minutes", () => {
+  const task = { type: "pages", from: 0, count: 1 } as const;
+  const open = new OpenStep({ id: "now", task, copies: ["n1", "s1"], bytesPerSecond: 0 }, 4000, [
+    "s1",
+  ]);
+  open.isCommitted = true;
+  let second = 0;
+
+  for (; open.awaits("s1") && second < 5000; second++) {
+    const report = { ...REPORT, stepId: "now", doneBytes: second };
+    open.take("n1", { ...report, isStalled: second === 700 });
+    open.take("s1", report);
+    open.age(1000);
+  }
+
+  expect(second).toBe(4 * 700 + 601);
+});
