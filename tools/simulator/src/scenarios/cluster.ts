@@ -8,6 +8,9 @@ import { ADDRESS_FAULT } from "./cluster/new-addresses.ts";
 import { ROLLING_FAULT } from "./cluster/rolling-restart.ts";
 import { FLOOD_FAULT } from "./disk-space.ts";
 
+/** One in so many seeds verifies its copies during the faults. */
+const SEEDS_PER_SCHEDULE = 5;
+
 /** Whole clusters of the real server, with the real client, under every fault that connections endure. */
 export const clusterScenario: Scenario = {
   name: "cluster",
@@ -40,5 +43,8 @@ export const clusterScenario: Scenario = {
     FLOOD_FAULT,
     FULL_FOLLOWERS_FAULT,
   ],
-  run: (seed, options) => new ClusterRun(seed, options).run(),
+  run: (seed, options) =>
+    new ClusterRun(seed, options, {
+      verifies: seed % SEEDS_PER_SCHEDULE === SEEDS_PER_SCHEDULE - 1,
+    }).run(),
 };

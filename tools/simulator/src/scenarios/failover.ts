@@ -85,6 +85,7 @@ class FailoverRun {
       }
       await cluster.untilCaughtUp(cluster.names);
     }
+    await cluster.verify();
   }
 
   /** @returns How long writes stood still. */

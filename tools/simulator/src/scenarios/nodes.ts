@@ -4,6 +4,7 @@
  *   join       all but the three founders at once; the log is short, so each needs a snapshot
  *   partition  half of the nodes lose the others: once with a voter that follows, once with the leader
  *   upgrade    each node restarts with a newer program; then a feature is turned on that needs all of them
+ *   verify     the product compares all copies, as it does again at the end
  *   loss       one node after the other dies for good, until three are left; then the dead ones are removed
  */
 import { newestFormat } from "@kvs/codec";
@@ -91,6 +92,7 @@ class NodesRun {
     await this.#phase("partition", () => this.#partition());
     await this.#phase("upgrade", () => this.#upgrade());
     await this.#compareReplicas();
+    await this.#phase("verify", () => cluster.verify());
     await this.#phase("loss", () => this.#loseOneByOne());
     await this.#removeLost(database);
     this.#isBusy = false;
@@ -100,6 +102,7 @@ class NodesRun {
       for (const lack of await workload.audit(client)) cluster.notes.broke("all is there", lack);
     }
     await this.#compareReplicas();
+    await cluster.verify();
   }
 
   /** Writes until the leader's log does not begin with the first entry any more. */

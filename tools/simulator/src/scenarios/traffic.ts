@@ -77,6 +77,7 @@ class TrafficRun {
         await this.#load(`${name}.${rate}`, rate, read);
       }
     }
+    await cluster.verify();
   }
 
   /** Makes so many requests a second, whether or not earlier ones are answered. */

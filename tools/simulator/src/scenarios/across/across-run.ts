@@ -14,6 +14,7 @@ import { openDatabase } from "@kvs/query/engine";
 import { NodeSource, ReplicatedNode, Server } from "@kvs/server";
 import { Simulation, drawFaultPlan, startNemesis } from "@kvs/sim";
 import { type SeedOptions, type SeedResult } from "../../scenario.ts";
+import { verifyCopies } from "../cluster/verify-copies.ts";
 import { withQuickDisk } from "../shared-folder.ts";
 import { AcrossBooks, type Group, shuffled } from "./across-books.ts";
 import { decisionCount, intercepted } from "./intercepted.ts";
@@ -93,6 +94,7 @@ export class AcrossRun {
     this.#books.expect(this.#blows.length === 0, "without faults, transactions make no progress");
     await simulation.run({ untilMs: this.#nowMs + STALL_MS + 1000 });
     await this.#check();
+    await this.#verify();
     const { hash, simulatedSeconds, faults, probes, buggifySites } = simulation.result();
     const fired = Object.entries(buggifySites).map(
       ([site, { firedCount }]) => [site, firedCount] as const,
@@ -238,6 +240,17 @@ export class AcrossRun {
     }
     books.expect(hasEnded, "an embedded store stays in doubt, although it can reach the home");
     if (hasEnded) books.judge();
+  }
+
+  async #verify(): Promise<void> {
+    const books = this.#books;
+    const broke = (promise: string, facts: string): void =>
+      books.expect(false, `${promise}: ${facts}`);
+    const hasEnded = await this.#runOn(PROGRAMS[0]!, async (_stores, environment) => {
+      for (const names of Object.values(this.#clusters))
+        await verifyCopies(environment, { broke }, { addresses: names, names });
+    });
+    books.expect(hasEnded, "a verification does not end");
   }
 
   /** Runs a body in a new process of a program, and says whether it has ended. */

@@ -9,6 +9,8 @@ export interface ClusterExtension {
   readonly workloads: readonly Workload[];
   /** True if votes move between the nodes. No node then stays down in the phase of liveness, since it may be needed. */
   readonly movesVotes?: boolean;
+  /** The names of the read replicas. */
+  readonly followers?: readonly string[];
   /** Called once, after the cluster's hosts were added and before any of them runs. */
   begin(fleet: ClusterFleet, driver: RunDriver): void;
   /** The options with which a process opens its node. */
@@ -21,7 +23,7 @@ export interface ClusterExtension {
   prepare?(): Promise<void>;
   /** Starts the faults that last as long as the phase of safety. */
   startTroubles(): Trouble[];
-  /** Runs last, when the cluster is healthy and has passed its own audits. */
+  /** Runs when the cluster is healthy and has passed its own audits. It must leave the cluster healthy, for the last verification. */
   audit(): Promise<void>;
 }
 

@@ -78,6 +78,10 @@ export class ClusterFleet {
     return this.#ports.get(name) ?? FIRST_PORT;
   }
 
+  addressesOf(names: readonly string[]): string[] {
+    return names.map((name) => `${name}:${this.portOf(name)}`);
+  }
+
   /** A node gets another address: all that start later are told. */
   move(name: string): void {
     this.#ports.set(name, this.portOf(name) + 1);

@@ -1,11 +1,12 @@
 /**
- * One seed: a cluster of real servers, with real clients, through five phases.
+ * One seed: a cluster of real servers, with real clients, through six phases.
  *
  *   warm-up   everybody meets in peace
  *   safety    anything may be down or broken; nothing wrong may happen
  *   liveness  a majority is healed, the rest stays dead or cut off: clients are served in time
  *   quiesce   all are healed, and clients rest: all replicas come to the same state
  *   audit     all is read and compared; then power fails everywhere, and from the disks alone again
+ *   verify    the product compares all copies itself
  */
 import { createRandom, pick, type Random, shuffle } from "@kvs/env";
 import { type RaftEvent } from "@kvs/raft";
@@ -123,6 +124,7 @@ export class ClusterRun {
     ];
     for (const phase of phases) if (!this.driver.isBroken) await phase();
     if (!this.driver.isBroken) await (this.#extension?.audit() ?? this.#answers.check());
+    await this.#verify();
     return this.driver.result(this.#history, this.#options, this.#trace);
   }
 
@@ -219,6 +221,15 @@ export class ClusterRun {
     const isGiven = await this.driver.until(() => this.#isMemoryFree(), SILENCE_MS);
     if (!isGiven) notes.broke("who has ended holds no memory", this.#describeMemory());
     await this.#requireAgreement();
+    if (fleet.deps.knobs.verifies !== true) return;
+    await this.#verify(); // ends the last scheduled run
+    await this.#requireAgreement();
+  }
+
+  #verify(): Promise<void> {
+    const { nodes } = this.fleet.deps.knobs;
+    const names = [...nodes, ...(this.#extension?.followers ?? [])];
+    return this.driver.verify({ addresses: this.fleet.addressesOf(nodes), names });
   }
 
   #isMemoryFree(): boolean {

@@ -5,6 +5,7 @@ import { auditRepeatedly, drawHistoryMs, withSmallThresholds } from "../model/sm
 import { runWorkers } from "./worker.ts";
 import { OTHER_DATABASE } from "./cluster-client.ts";
 import { type ClusterFleet } from "./cluster-fleet.ts";
+import { NO_FALSE_ALARM, watchRuns } from "./verify-copies.ts";
 
 export const DATABASE = "app";
 
@@ -66,6 +67,7 @@ export async function runNode(
     limits: { transactionTimeoutMsMax: TRANSACTION_TIMEOUT_MS },
   });
   fleet.opened(name, node);
+  if (knobs.verifies === true) keepVerifying(fleet, node);
   if (knobs.hasIndexes) void auditIndexes(node.store, fleet.deps.notes, true); // what recovery has left
   if (knobs.focus === "search") {
     const isBusy = (): boolean => fleet.isBusy && fleet.nodes.get(name) === node;
@@ -82,6 +84,21 @@ export async function runNode(
   await server.close();
   await node.close();
   fleet.closed(name);
+}
+
+/** The schedule ends with the clients' work, because the audits need a cluster that commits nothing. */
+function keepVerifying(fleet: ClusterFleet, node: ReplicatedNode): void {
+  const { notes } = fleet.deps;
+  node.verifier.settings = {
+    ...node.verifier.settings,
+    get intervalMs() {
+      return fleet.isBusy ? 1 : 0;
+    },
+  };
+  watchRuns(node, {
+    onAlarm: (alarm, facts) => notes.broke(NO_FALSE_ALARM, `${alarm}: ${facts}`),
+    onVerdict: (verdict) => notes.probe(`verdict-${verdict}`),
+  });
 }
 
 function withMemory(fleet: ClusterFleet, name: string, environment: Environment): Environment {

@@ -4,6 +4,7 @@ import { type SeedOptions, type SeedResult } from "../../scenario.ts";
 import { type RaftJudge } from "../raft/raft-judge.ts";
 import { type ClusterHistory } from "./cluster-history.ts";
 import { type ClusterNotes } from "./cluster-notes.ts";
+import { COPIES_AGREE, type Copies, VERDICT_MS, verifyCopies } from "./verify-copies.ts";
 
 const AUDITOR = "auditor";
 const POLL_MS = 100;
@@ -42,6 +43,16 @@ export class RunDriver {
       isDone = true;
     });
     return this.until(() => isDone, withinMs);
+  }
+
+  /** The product must find that these copies agree. */
+  async verify(copies: Copies): Promise<void> {
+    if (this.isBroken) return;
+    const isDone = await this.perform(
+      (environment) => verifyCopies(environment, this.#notes, copies),
+      VERDICT_MS,
+    );
+    if (!isDone) this.#notes.broke(COPIES_AGREE, `no verdict within ${VERDICT_MS} ms`);
   }
 
   async forMs(forMs: number): Promise<void> {

@@ -79,6 +79,10 @@ class RegionsRun implements ClusterExtension {
     this.#locations = locationsOf(LAYOUTS[knobs.layout]);
   }
 
+  get followers(): readonly string[] {
+    return this.#replicas.names;
+  }
+
   begin(fleet: ClusterFleet, driver: RunDriver): void {
     const { simulation, notes, history, knobs } = fleet.deps;
     this.#fleet = fleet;
@@ -184,6 +188,7 @@ class RegionsRun implements ClusterExtension {
       () => this.#requireEqualReplicas(),
       () => this.#meterLinks(),
       () => this.#loseRegion(),
+      () => this.#catchUp(),
     ];
     for (const name of [...this.#fleet.deps.knobs.clientHosts, "reader"])
       this.#fleet.host(name).kill();
@@ -336,11 +341,12 @@ class RegionsRun implements ClusterExtension {
       ),
       ["auditor"],
     );
-    simulation.network.cutRegion(lost);
+    const cut = simulation.network.cutRegion(lost);
     const isServed = await this.#driver.perform(async (environment) => {
       const database = await connect(this.#fleet, environment);
       await untilAnswered(environment.clock, () => database.kv.put("alive", lost));
     }, FAILOVER_MS);
+    cut.heal();
     if (isServed) this.#probe(`served-without-${lost}`);
     else notes.broke("the cluster survives a region", `nobody is served without ${lost}`);
   }

@@ -31,6 +31,7 @@ import { ClusterNotes } from "../cluster/cluster-notes.ts";
 import { DATABASE } from "../cluster/node-process.ts";
 import { findDifference, rowsOf } from "../cluster/replica-rows.ts";
 import { RunDriver } from "../cluster/run-driver.ts";
+import { knowsStandby } from "../cluster/verify-copies.ts";
 import { drawReadOptions, JournalReads } from "../cluster/workloads/journal-reads.ts";
 import { Journal, receiptOf } from "../cluster/workloads/journal.ts";
 import { createWorkloads } from "../cluster/workloads/workloads.ts";
@@ -138,6 +139,7 @@ export class StandbyRun {
       ]),
       () => this.#audit(),
       () => this.#auditTarget(),
+      () => this.#verify(),
     ];
     for (const phase of phases) if (!this.#driver.isBroken) await phase();
     return this.#driver.result(this.#fleet.deps.history, this.#options, this.#trace);
@@ -483,6 +485,17 @@ export class StandbyRun {
       },
     });
     await this.#waitFor("a restore ends", () => restorer.isIdle);
+  }
+
+  async #verify(): Promise<void> {
+    const hosts = this.#sites.hosts(this.#primary);
+    await this.#waitFor("the standby introduces itself", () =>
+      hosts
+        .map((name) => this.#sites.node(name))
+        .every((node) => node instanceof ReplicatedNode && knowsStandby(node)),
+    );
+    const addresses = this.#fleet.addressesOf(hosts);
+    await this.#driver.verify({ addresses, names: this.#fleet.deps.knobs.nodes });
   }
 
   async #waitFor(promise: string, isReached: () => boolean, withinMs = STEP_MS): Promise<void> {
