@@ -260,6 +260,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   ),
   "cluster.get": "linearizable reads",
   "cluster.put": "writes that are durable on two of three nodes",
+  "cluster.put-verifying": "durable writes during a scheduled verification at its default rate",
   ...prefixed(
     "failover.",
     {

@@ -155,6 +155,7 @@ test("the rows that others ask for by name are there", () => {
       "cluster.get.512@etcd",
       "cluster.put.64@etcd",
       "cluster.put.512@etcd",
+      "cluster.put-verifying.64@plain",
       "failover.kill.p50-ms",
       "failover.kill.p99-ms",
       "failover.pause.p50-ms",

@@ -20,9 +20,16 @@ export class KvsCluster {
   readonly #folder: string;
   readonly #places: readonly Place[];
   readonly #relays: Relays | undefined;
+  readonly #settings: readonly string[];
   readonly #servers = new Map<string, KvsServer>();
 
-  private constructor(folder: string, places: readonly Place[], relays: Relays | undefined) {
+  private constructor(
+    folder: string,
+    places: readonly Place[],
+    relays: Relays | undefined,
+    settings: readonly string[],
+  ) {
+    this.#settings = settings;
     this.#folder = folder;
     this.#places = places;
     this.#relays = relays;
@@ -33,8 +40,13 @@ export class KvsCluster {
    *
    * @param hasRelays Whether nodes and clients reach a node through a relay in this process, which can
    *   swallow what is sent.
+   * @param settings Further flags of each node.
    */
-  static async start(folder: string, hasRelays = false): Promise<KvsCluster> {
+  static async start(
+    folder: string,
+    hasRelays = false,
+    settings: readonly string[] = [],
+  ): Promise<KvsCluster> {
     const ports = await keptPorts(folder, hasRelays ? 2 * NAMES.length : NAMES.length);
     const [reached, listening] = [ports.slice(0, NAMES.length), ports.slice(-NAMES.length)];
     const relays = hasRelays ? await Relays.open(reached, listening) : undefined;
@@ -43,7 +55,7 @@ export class KvsCluster {
       port: reached[at]!,
       listeningPort: listening[at]!,
     }));
-    const cluster = new KvsCluster(folder, places, relays);
+    const cluster = new KvsCluster(folder, places, relays, settings);
     await Promise.all(NAMES.map((name) => cluster.startNode(name)));
     return cluster;
   }
@@ -62,7 +74,10 @@ export class KvsCluster {
     const nodes = this.#places.map((each) => `${each.name}=127.0.0.1:${each.port}`).join();
     const { listeningPort } = this.#places.find((each) => each.name === name)!;
     const place = ["--port", String(listeningPort), "--cluster-nodes", nodes, "--node-name", name];
-    this.#servers.set(name, await KvsServer.start(join(this.#folder, name), ...place));
+    this.#servers.set(
+      name,
+      await KvsServer.start(join(this.#folder, name), ...place, ...this.#settings),
+    );
   }
 
   /** Nothing reaches a node any more, nor anybody from it, and nobody is told. Needs relays. */
@@ -74,6 +89,15 @@ export class KvsCluster {
   /** Everybody reaches everybody again. */
   mend(): void {
     this.#relays!.mend();
+  }
+
+  /** Lets all nodes stand still until `resume`. */
+  pause(): void {
+    for (const server of this.#servers.values()) server.pause();
+  }
+
+  resume(): void {
+    for (const server of this.#servers.values()) server.resume();
   }
 
   /** Stops all in good order. */

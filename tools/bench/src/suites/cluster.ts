@@ -1,4 +1,5 @@
 import { keyValueLoad } from "../measures/key-value-load.ts";
+import { putVerifying } from "../measures/put-verifying.ts";
 import { type KeyLoad, openEtcd, openKvsCluster } from "../servers/key-values.ts";
 import { type Measure, type Suite } from "../suite.ts";
 
@@ -13,6 +14,7 @@ export const clusterSuite: Suite = {
     load("get", 512, 100_000),
     load("put", 64, 20_000),
     load("put", 512, 50_000),
+    putVerifying(),
   ],
 };
 
