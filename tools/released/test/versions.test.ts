@@ -24,6 +24,7 @@ import {
   test,
   vi,
 } from "vitest";
+import { repeats } from "../../../vitest.config.ts";
 import { bundleProgram } from "../src/bundle-program.ts";
 import { type DatabaseContent, fill, readContent } from "../src/content.ts";
 import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "../src/features.ts";
@@ -329,6 +330,29 @@ function testClientsAndData({ format }: Release): void {
   });
 }
 
+const ALL_AGREE = { n1: "agrees", n2: "agrees", n3: "agrees" };
+
+/**
+ * The verdict of a verification, and the state of each copy.
+ *
+ * @param leader A node of today's program. It is made the leader again whenever a released node refuses the request.
+ */
+async function verify(nodes: RunningNodes, leader?: string): Promise<object> {
+  await using database = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+  const { verdict, copies } = await vi.waitFor(
+    async () => {
+      if (leader !== undefined && (await nodes.whenWhole()) !== leader)
+        await database.cluster().transferLeadership(leader);
+      await using client = await connect(leader === undefined ? nodes.url : nodes.urlOf(leader), {
+        timeoutMs: PATIENCE_MS,
+      });
+      return await client.verify();
+    },
+    { timeout: PATIENCE_MS },
+  );
+  return { verdict, ...Object.fromEntries(copies.map(({ name, state }) => [name, state])) };
+}
+
 function testClusters({ format }: Release): void {
   test("a running cluster is upgraded node by node, and lacks nothing", async () => {
     await using nodes = await RunningNodes.start(folder, ["n1", "n2", "n3"], releasedServer);
@@ -355,6 +379,7 @@ function testClusters({ format }: Release): void {
     await exchange(first!, undefined, true);
     await exchange(second!);
     await exchange(leader); // leadership goes to a node of today's program
+    expect(await verify(nodes)).toEqual({ verdict: "ok", ...ALL_AGREE });
     await exchange(first!, releasedServer); // and there is a way back
     if (format > 1) {
       // Today's leader does all that the release does, in a cluster whose format cannot rise beyond the release's.
@@ -363,6 +388,14 @@ function testClusters({ format }: Release): void {
     }
 
     await Promise.all(writers.map((writer) => writer.stop()));
+    // The leader waits 15 seconds for the released node, so the usual run does this for one release.
+    if (RELEASES.slice(-repeats(1)).some((each) => each.format === format)) {
+      const found = await verify(nodes, second);
+      expect(found).toEqual({ verdict: "incomplete", ...ALL_AGREE, [first!]: "not-compared" });
+      await using client = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+      await vi.waitFor(() => client.cluster().transferLeadership(first), { timeout: PATIENCE_MS });
+      await client.kv.put("led by the released node", 1);
+    }
     await nodes.whenWhole();
     for (const name of nodes.names) {
       await using database = await connect(nodes.urlOf(name), {
