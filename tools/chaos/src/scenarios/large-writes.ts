@@ -1,4 +1,5 @@
-/** Writes through the gateway that are many times as large as the memory of their server. They run only when named. */
+/** Work on data that are many times as large as the memory of their server. These scenarios run only when named. */
+import { randomBytes } from "node:crypto";
 import { type Document, Long, UUID } from "bson";
 import { type Scenario } from "../scenario.ts";
 import { WireClient, messageOf } from "../wire-client.ts";
@@ -9,6 +10,10 @@ const PAGE_BYTES = 100_000;
 /** Drivers cut a list of inserts at 16 MB. */
 const PAGES_PER_INSERT = 160;
 const LISTS_PER_INSERT = 25;
+/** Together 5 GB. */
+const VERIFIED_COUNT = 250_000;
+const VERIFIED_BYTES = 20_000;
+const VERIFIED_PER_INSERT = 200;
 const HOUR_MS = 3_600_000;
 
 const LOADS: readonly Load[] = [
@@ -51,6 +56,27 @@ const LOADS: readonly Load[] = [
       for (let count = 0; count < 100; count += LISTS_PER_INSERT)
         await driver.write({ insert: "lists" }, lists);
       await driver.expectCount("lists", { numbers: 49_999 }, 100);
+    },
+  },
+  {
+    name: "large-verify",
+    description: "a verification of 5 GB of documents with an index",
+    limitMs: HOUR_MS,
+    run: async (server) => {
+      const client = await server.client();
+      const files = client.collection<object, number>("files");
+      await files.createIndex({ folder: 1 });
+      const content = new Uint8Array(randomBytes(VERIFIED_BYTES)); // compression does not shorten it
+      for (let from = 0; from < VERIFIED_COUNT; from += VERIFIED_PER_INSERT) {
+        const ids = Array.from({ length: VERIFIED_PER_INSERT }, (_, at) => from + at);
+        await server.all([
+          files.insertMany(ids.map((_id) => ({ _id, folder: _id % 97, content }))),
+        ]);
+      }
+      const { verdict, copies } = await client.verify();
+      // Each document has a row of its own, and one in the index.
+      if (verdict !== "ok" || copies[0]!.rowsRead < 2 * VERIFIED_COUNT)
+        server.violation(`the verdict is ${verdict}: ${JSON.stringify(copies)}`);
     },
   },
 ];
