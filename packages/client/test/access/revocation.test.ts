@@ -242,7 +242,11 @@ test.for(seeds(2))("rights are revoked while leaders change and nodes fail, seed
     const readers = THREE.flatMap((name) => [read(name, GET), read(name, GET_STALE)]);
     const faults = [
       async (leader: string) => world.simulation.after(400, world.isolate(leader)),
-      (leader: string) => world.restart(leader),
+      (leader: string) => {
+        // A wire sends no pings, so it would wait for ever on a connection that is half-open.
+        world.simulation.network.resetConnections("client", leader);
+        return world.restart(leader);
+      },
       async () => void (await codeOf(root.cluster().transferLeadership())),
     ];
 
