@@ -95,7 +95,10 @@ export class StandbyRun {
       onHostFailure: (host, error) => this.#fleet.onFailure(host, error),
       ...(wantsTrace && { onTrace: note }),
     });
-    const notes = new ClusterNotes(simulation, ({ code }) => code === "SESSION_EXPIRED"); // its answer was lost across a promotion
+    const notes = new ClusterNotes(
+      simulation,
+      ({ code, outcome }) => code === "SESSION_EXPIRED" && outcome !== "none", // its answer was lost across a promotion
+    );
     const history = new ClusterHistory(() => simulation.nowMicros);
     const judges: RaftJudge[] = [];
     const nodes = SITES.flatMap((site) => hostsOf(knobs, site));
