@@ -1,5 +1,6 @@
 import { sleep } from "@kvs/env";
-import { expect, test } from "vitest";
+import { Transactions } from "@kvs/txn";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { checkIndexes } from "../../src/engine/check-indexes.ts";
 import { newStorage } from "../fixture.ts";
 import { type Opened, type Things, withThings } from "../indexes/fixture.ts";
@@ -17,27 +18,58 @@ async function withUncachedSeries(body: (opened: Opened) => Promise<void>): Prom
   await withThings(storage, body);
 }
 
-// A drop keeps the space only of a collection whose ids are texts, and only then does the type of a space change.
-test.each<[string, (things: Things) => Promise<unknown>]>([
+const WRITES: [string, (things: Things) => Promise<unknown>][] = [
   ["an insert", (things) => things.insert({ _id: "b", at })],
   ["an upsert", (things) => things.updateOne({ _id: "b" }, { $set: { at } }, { upsert: true })],
-])("%s that waits while its collection becomes a time series appends a point", (_name, write) =>
-  withThings(newStorage(), async ({ database, things, store, environment }) => {
-    await things.insert({ _id: "a" });
-    const holder = await database.begin({ mode: "pessimistic" });
-    await holder.collection<{ _id: string }>("things").insert({ _id: "b" });
-    const writing = write(things);
-    await sleep(environment.clock, 10);
+];
+
+/** Begins a write of the document `b`, whose lock a transaction holds. */
+async function behindLock(
+  { database, things, environment }: Opened,
+  write: (things: Things) => Promise<unknown>,
+) {
+  await things.insert({ _id: "a" });
+  const holder = await database.begin({ mode: "pessimistic" });
+  await holder.collection<{ _id: string }>("things").insert({ _id: "b" });
+  const writing = write(things);
+  await sleep(environment.clock, 10);
+  return { holder, writing };
+}
+
+test.each(WRITES)("%s that waits for a lock creates its dropped collection again", (_name, write) =>
+  withThings(newStorage(), async (opened) => {
+    const { things, store } = opened;
+    const { holder, writing } = await behindLock(opened, write);
 
     await things.drop();
-    await database.createCollection("things", { timeseries });
-    expect(await things.count()).toBe(0);
     await holder.rollback();
     await writing;
 
     expect(await things.find().toArray()).toEqual([{ _id: "b", at }]);
     expect(await checkIndexes(store)).toEqual([]);
   }),
+);
+
+// A drop keeps the space only of a collection whose ids are texts, and only then does the type of a space change.
+test.each(WRITES)(
+  "%s that waits while its collection becomes a time series appends a point",
+  (_name, write) =>
+    withThings(newStorage(), async (opened) => {
+      const { database, things, store } = opened;
+      // A drop ends the waits for locks. This wait stands for one that it cannot end, as for a page.
+      const ending = vi.spyOn(Transactions.prototype, "failWaitsIn").mockReturnValue();
+      onTestFinished(() => ending.mockRestore());
+      const { holder, writing } = await behindLock(opened, write);
+
+      await things.drop();
+      await database.createCollection("things", { timeseries });
+      expect(await things.count()).toBe(0);
+      await holder.rollback();
+      await writing;
+
+      expect(await things.find().toArray()).toEqual([{ _id: "b", at }]);
+      expect(await checkIndexes(store)).toEqual([]);
+    }),
 );
 
 test("a drop of the database goes on while one of its collections becomes a time series", () =>
