@@ -138,12 +138,10 @@ export class VerifyRun {
       (number) =>
         database.kv.put(`${EXPIRING.key}-${number}`, number, { ttlMs: 1 + random.below(500) }),
       (number) =>
-        database
-          .collection("visits")
-          .insertOne({
-            _id: `${EXPIRING.document}-${number}`,
-            due: new Date(environment.clock.wallMs()),
-          }),
+        database.collection("visits").insertOne({
+          _id: `${EXPIRING.document}-${number}`,
+          due: new Date(environment.clock.wallMs()),
+        }),
       (number) =>
         database
           .collection("things")
