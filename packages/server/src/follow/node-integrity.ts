@@ -96,17 +96,6 @@ export class NodeIntegrity {
     return this.#node.state.condition.damage;
   }
 
-  /** Calls `listener` soon after `damage` is set, until the returned function is called. */
-  onDamage(listener: (damage: KvsError) => void): () => void {
-    let known = this.damage;
-    return this.#node.state.condition.onChange(() => {
-      const { damage } = this;
-      if (damage !== undefined && damage !== known)
-        this.#environment.clock.defer(() => listener(damage));
-      known = damage;
-    });
-  }
-
   /**
    * Stops serving data within this call. It resolves when that is durable, or the disk has refused it for now.
    *

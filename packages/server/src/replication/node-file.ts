@@ -1,8 +1,9 @@
 import { FIRST_FORMAT, FOLLOWERS, crc32, decodeUtf8, encodeUtf8, newestFormat } from "@kvs/codec";
-import { type Environment, KvsError, Mutex, assert, isKvsError, readFullyAt } from "@kvs/env";
+import { type Environment, KvsError, Mutex, assert, isKvsError } from "@kvs/env";
 import { type Founder, type NodeRecord } from "@kvs/protocol";
 import { type StoreOptions, makeDirectory, replaceFile } from "@kvs/txn";
 import * as z from "zod/mini";
+import { readSmallFile } from "../base/read-small-file.ts";
 import { serverError } from "../base/server-error.ts";
 import { type NextRole, type SiteRecord } from "../timelines/site-record.ts";
 import { NEXT_ROLE, SITE_RECORD } from "../timelines/site-schemas.ts";
@@ -423,15 +424,8 @@ function checksumOf(text: string): string {
 }
 
 async function read({ disk, hooks }: Environment, path: string): Promise<Content | undefined> {
-  if ((await disk.stat(path)) === undefined) return undefined;
-  const file = await disk.open(path, { readOnly: true });
-  try {
-    const bytes = new Uint8Array(Math.min(await file.size(), BYTES_MAX));
-    await readFullyAt(file, bytes, 0);
-    return parse(bytes, path, newestFormat(hooks));
-  } finally {
-    await file.close();
-  }
+  const bytes = await readSmallFile(disk, path, BYTES_MAX);
+  return bytes && parse(bytes, path, newestFormat(hooks));
 }
 
 function parse(bytes: Uint8Array, path: string, newest: number): Content {

@@ -74,10 +74,9 @@ export class StoreCondition {
     return protocolError("NOT_LEADER", message, { details: notLeader(leader).details });
   }
 
-  /** Calls `listener` synchronously after each change, until the returned function is called. */
-  onChange(listener: () => void): () => void {
+  /** Calls `listener` synchronously after each change. */
+  onChange(listener: () => void): void {
     this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
   }
 
   /** @throws {KvsError} `BAD_OPTION` on a single server. */

@@ -31,6 +31,7 @@ import {
   type Site,
   copyId,
   isAction,
+  listsSite,
 } from "./verify-messages.ts";
 import { type Worker } from "./worker.ts";
 
@@ -327,9 +328,7 @@ export class Coordinator {
   }
 
   async #introduce(site: Site): Promise<void> {
-    const isKnown = (): boolean =>
-      this.#sites.some(({ id, names }) => id === site.id && names.join() === site.names.join());
-    if (isKnown()) return;
+    if (listsSite(this.#sites, site)) return;
     await this.#changing.run(async () => {
       const others = this.#sites.filter(({ id }) => id !== site.id);
       if (others.length >= SITES_MAX)
@@ -337,7 +336,7 @@ export class Coordinator {
           "BAD_OPTION",
           `the primary knows ${SITES_MAX} standbys; forget one with: kvsctl cluster remove`,
         );
-      if (!isKnown()) await this.#commit({ verifySites: [...others, site] });
+      if (!listsSite(this.#sites, site)) await this.#commit({ verifySites: [...others, site] });
     });
   }
 

@@ -1,6 +1,7 @@
-import { ignoreFailure, readFullyAt } from "@kvs/env";
+import { ignoreFailure } from "@kvs/env";
 import { type DatabaseEngine } from "@kvs/query/engine";
 import { replaceFile } from "@kvs/txn";
+import { readSmallFile } from "../base/read-small-file.ts";
 import { CLUSTER_DATABASE } from "../replication/membership-store.ts";
 import { REPAIR_KEY } from "../replication/repair-permit.ts";
 import { withoutNames } from "./run-report.ts";
@@ -36,16 +37,9 @@ export class Ledger {
 
   /** Reads the file of a single server. @throws {KvsError} errors of the disk. */
   async load(): Promise<void> {
-    const { disk } = this.#node.environment;
-    const path = this.#node.file.pathOf(FILE);
-    if ((await disk.stat(path)) === undefined) return;
-    const file = await disk.open(path, { readOnly: true });
-    try {
-      const bytes = new Uint8Array(FILE_BYTES_MAX);
-      this.#local = readRowFile(bytes.subarray(0, await readFullyAt(file, bytes, 0)));
-    } finally {
-      await file.close();
-    }
+    const { environment, file } = this.#node;
+    const bytes = await readSmallFile(environment.disk, file.pathOf(FILE), FILE_BYTES_MAX);
+    if (bytes !== undefined) this.#local = readRowFile(bytes);
   }
 
   /** The value of a row, unless it is from another cluster or timeline. The caller must not change it. */

@@ -99,6 +99,11 @@ export interface Site {
   readonly names: readonly string[];
 }
 
+/** Whether the leader's list has this standby, with its present nodes. */
+export function listsSite(sites: readonly Site[], site: Site): boolean {
+  return sites.some(({ id, names }) => id === site.id && names.join() === site.names.join());
+}
+
 /** What a node tells the leader. */
 export interface NodeReport {
   readonly name: string;

@@ -22,6 +22,7 @@ import {
   type Step,
   copyId,
   isAction,
+  listsSite,
 } from "./verify-messages.ts";
 
 const REPORT_MS = 1000;
@@ -113,8 +114,7 @@ export class Worker extends ManyFields {
   get #isUnknown(): boolean {
     const site = this.#site;
     if (site === undefined || this.#node.history().length === 0) return false;
-    const known = this.#ledger.get("verifySites")?.find(({ id }) => id === site.id);
-    return known?.names.join() !== site.names.join();
+    return !listsSite(this.#ledger.get("verifySites") ?? [], site);
   }
 
   #look(): void {
@@ -243,12 +243,12 @@ export class Worker extends ManyFields {
 
   #describe(): NodeReport {
     const [node, job] = [this.#node, this.#job];
-    const { integrity, state, file } = node;
+    const { integrity, file } = node;
     return {
       name: node.name(),
       site: this.#site,
       timeline: node.history().at(-1)?.id,
-      store: `${file.identity?.nodeId ?? 0}-${/state-(\d+)$/.exec(state.path)?.[1] ?? 0}`,
+      store: `${file.identity?.nodeId ?? 0}-${file.stateNumber}`,
       isQuarantined: integrity.isQuarantined,
       isStalled: integrity.isStalled,
       damage: integrity.damage?.code,

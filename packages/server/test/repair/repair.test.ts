@@ -1,4 +1,4 @@
-import { CancelSource, type KeyProvider, type KvsError, hashesOf } from "@kvs/env";
+import { CancelSource, type KeyProvider, hashesOf } from "@kvs/env";
 import { scramVerifier } from "@kvs/protocol";
 import { openDatabase } from "@kvs/query/engine";
 import { describe, expect, test, vi } from "vitest";
@@ -259,14 +259,13 @@ describe("a damaged page", () => {
         const { odd } = await prepare(world);
         await rotAndRestart(world, odd);
         const { integrity, store } = world.node(odd);
-        const told: KvsError[] = [];
-        integrity.onDamage((damage) => told.push(damage));
+        expect(integrity.damage).toBeUndefined();
         const { kv } = await world.app(odd);
 
         await expect(way === "read" ? kv.get("m") : store.compact()).rejects.toThrow("damaged");
 
-        await world.until(() => told.length > 0);
-        expect(told).toMatchObject([{ code: "PAGER_CORRUPT_PAGE" }]);
+        await world.until(() => integrity.damage !== undefined);
+        expect(integrity.damage).toMatchObject({ code: "PAGER_CORRUPT_PAGE" });
         expect(await kv.get("b0")).toBeDefined();
       });
     },

@@ -6,12 +6,11 @@ import {
   type Entry,
   MUTATION_DELETE,
   type Mutation,
+  PAGE_BYTES,
   type Store,
   encodeBatch,
   storePaths,
 } from "@kvs/txn";
-
-const PAGE_BYTES = 4096;
 
 export type RowFault = "drop" | "add" | "alter";
 
