@@ -45,6 +45,8 @@ const MISSES_MAX = 3;
 const PAUSE_MS = 1000;
 /** Anybody with the role `backup` can introduce a standby, so their number has a bound. */
 const SITES_MAX = 8;
+/** How long a run waits for a standby that has never reported. It allows for one report that times out. */
+const INTRODUCTION_MS = 5000;
 
 export interface CoordinatorDependencies {
   readonly node: VerifiedNode;
@@ -67,6 +69,8 @@ export class Coordinator {
   #failure: { readonly error: KvsError; readonly untilMs: number } | undefined;
   /** The callers of this run may not have fetched its verdict when the next run ends. */
   #previous: VerifyReport | undefined;
+  /** The run that has waited for an unknown standby, or still does, and what ends that wait. */
+  #introduction: { readonly run: Run; readonly end: () => void } | undefined;
   #sweptMs = Infinity;
   #isClosed = false;
 
@@ -158,6 +162,7 @@ export class Coordinator {
   close(): Promise<void> | undefined {
     this.#isClosed = true;
     this.#open?.abandon();
+    this.#introduction?.end();
     return this.#isAlone ? this.#working : undefined;
   }
 
@@ -228,6 +233,7 @@ export class Coordinator {
     await this.#changing.run(() => this.#keepSchedule());
     const partBytes = this.#threshold("partBytes", PART_BYTES);
     for (let missCount = 0; ;) {
+      await this.#awaitIntroduction();
       const run = await this.#changing.run(() => this.#advance(partBytes));
       if (run === undefined) return;
       const open = this.#open!;
@@ -237,6 +243,21 @@ export class Coordinator {
       if (run === this.#run)
         missCount = takeStep(run, open, this.#known(), missCount < MISSES_MAX) ? 0 : missCount + 1;
     }
+  }
+
+  /** A short run could end before a new standby's first report, as after a switch of sites. */
+  async #awaitIntroduction(): Promise<void> {
+    const run = this.#run;
+    if (run === undefined || run === this.#introduction?.run) return;
+    if (this.#isClosed || hasStandby(run.pass.copies) || !this.#hasUnknownStandby(run)) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#introduction = { run, end: resolve };
+    await within(this.#deps.node.environment.clock, INTRODUCTION_MS, promise);
+  }
+
+  #hasUnknownStandby({ pass }: Run): boolean {
+    const isExpected = pass.feedsStandby === true || this.#deps.role.namesStandby();
+    return isExpected && !hasStandby(this.#known());
   }
 
   async #keepSchedule(): Promise<void> {
@@ -294,13 +315,13 @@ export class Coordinator {
   }
 
   async #finish(run: Run): Promise<void> {
-    const { node, role, ledger } = this.#deps;
+    const { node, ledger } = this.#deps;
     const endedMs = node.environment.clock.wallMs();
     const report = finalReport(run, {
       ...this.#facts(),
       endedMs,
       known: this.#known(),
-      namesStandby: role.namesStandby(),
+      hasUnknownStandby: this.#hasUnknownStandby(run),
     });
     this.#previous = ledger.get("verifyLast");
     await this.#save({
@@ -338,6 +359,7 @@ export class Coordinator {
         );
       if (!listsSite(this.#sites, site)) await this.#commit({ verifySites: [...others, site] });
     });
+    this.#introduction?.end();
   }
 
   get #sites(): readonly Site[] {
@@ -407,4 +429,8 @@ export class Coordinator {
   ): void {
     this.#deps.node.environment.trace.event(level, "server.verify", message, fields);
   }
+}
+
+function hasStandby(copies: readonly KnownCopy[]): boolean {
+  return copies.some(({ kind }) => kind === "standby");
 }

@@ -49,7 +49,7 @@ export function finalReport(
   facts: ReportFacts & {
     readonly endedMs: number;
     readonly known: readonly KnownCopy[];
-    readonly namesStandby: boolean;
+    readonly hasUnknownStandby: boolean;
   },
 ): VerifyReport {
   const { pass, repair } = run;
@@ -66,8 +66,7 @@ export function finalReport(
       (copy) => copy.kind === "read-replica" && (copy.store !== undefined || isWrong(copy)),
     ),
   );
-  if ((facts.namesStandby || pass.feedsStandby) && all.every(({ kind }) => kind !== "standby"))
-    all.push(UNKNOWN_STANDBY);
+  if (facts.hasUnknownStandby) all.push(UNKNOWN_STANDBY);
   const states = all.flatMap(({ state }) => state ?? []);
   const hasFailed =
     all.some(isWrong) || pass.indexFindings.length > 0 || repair?.failure !== undefined;

@@ -6,6 +6,7 @@
  *    A step that arrives in another way, inside a copy or from the disk at a start, is reported as missed.
  * 2. A node has one job. It ends with the next step, when the leader no longer waits for it, or when no leader answers.
  * 3. A sound node outside a run sends nothing.
+ * 4. A primary knows a standby only from its reports, so a standby node reports as soon as it has data that do not list it.
  */
 import { ManyFields, ignoreFailure, isKvsError, withoutCode, yieldTurn } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
@@ -117,8 +118,13 @@ export class Worker extends ManyFields {
     return !listsSite(this.#ledger.get("verifySites") ?? [], site);
   }
 
+  #introduce(): void {
+    if (this.#isUnknown) this.#reportNow();
+  }
+
   #look(): void {
     const step = this.#ledger.get("verifyStep");
+    if (this.#site !== undefined) this.#node.environment.clock.defer(() => this.#introduce());
     if (step?.id === this.#seenStepId) return;
     this.#seenStepId = step?.id;
     if (step?.id === this.#job?.step.id) return;

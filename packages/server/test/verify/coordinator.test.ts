@@ -183,6 +183,16 @@ test("a standby that is down is not compared until it is forgotten", async () =>
   });
 });
 
+test("a run right after a switch waits for the new standby to introduce itself", () =>
+  withSites({ a: 1, b: 1 }, async (sites) => {
+    await sites.promote("b1");
+
+    const report = await verify(sites, { hosts: ["b1"] });
+
+    expect(summary(report)).toEqual(["ok"]);
+    expect(report.copies.map(({ name }) => name)).toEqual(["b1", "a1"]);
+  }));
+
 test("a run stops waiting for a standby that is forgotten", () =>
   withSites({ a: 1, b: 1 }, async (sites) => {
     await sites.sleep(2000);

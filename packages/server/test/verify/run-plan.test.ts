@@ -51,7 +51,7 @@ class Copies {
       const around = { known: this.known, leader: "n1", partBytes: 512 };
       const order = nextOrder(run, around);
       if (!order)
-        return finalReport(run, { ...around, dataBytes: 0, endedMs: 0, namesStandby: false });
+        return finalReport(run, { ...around, dataBytes: 0, endedMs: 0, hasUnknownStandby: false });
       const { task } = order;
       const copies = order.copies.map(({ id }) => id);
       const open = new OpenStep({ id: "step", task, copies, bytesPerSecond: 0 }, 1);

@@ -69,15 +69,6 @@ export function verifyRow<Key extends keyof VerifyRows>(
     : undefined;
 }
 
-/** Whether a standby has introduced itself to this node's cluster. A promoted cluster ignores the row of its ancestor. */
-export function knowsStandby(node: ReplicatedNode): boolean {
-  const text = node.clusterRows.get("verifySites");
-  return (
-    typeof text === "string" &&
-    (JSON.parse(text) as { clusterId: number }).clusterId === node.status().clusterId
-  );
-}
-
 export const ALARMS = [
   "digests differ",
   "a step has a finding",

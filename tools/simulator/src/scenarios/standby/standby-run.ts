@@ -31,7 +31,6 @@ import { ClusterNotes } from "../cluster/cluster-notes.ts";
 import { DATABASE } from "../cluster/node-process.ts";
 import { findDifference, rowsOf } from "../cluster/replica-rows.ts";
 import { RunDriver } from "../cluster/run-driver.ts";
-import { knowsStandby } from "../cluster/verify-copies.ts";
 import { drawReadOptions, JournalReads } from "../cluster/workloads/journal-reads.ts";
 import { Journal, receiptOf } from "../cluster/workloads/journal.ts";
 import { createWorkloads } from "../cluster/workloads/workloads.ts";
@@ -492,11 +491,6 @@ export class StandbyRun {
 
   async #verify(): Promise<void> {
     const hosts = this.#sites.hosts(this.#primary);
-    await this.#waitFor("the standby introduces itself", () =>
-      hosts
-        .map((name) => this.#sites.node(name))
-        .every((node) => node instanceof ReplicatedNode && knowsStandby(node)),
-    );
     const addresses = this.#fleet.addressesOf(hosts);
     await this.#driver.verify({ addresses, names: this.#fleet.deps.knobs.nodes });
   }
