@@ -9,6 +9,9 @@ export interface Sample {
 /** Two for each quarter of the stretch, so that a median can pass over one peak. */
 export const SAMPLES_MIN = 8;
 
+/** A server allocates buffers during its first minutes, so a shorter stretch cannot tell them from a leak. */
+export const JUDGED_MS_MIN = 600_000;
+
 /** By how much a figure may rise without a leak: code is still compiled, and files and the heap grow in steps. */
 const ALLOWANCES: Sample = {
   liveBytes: 8 << 20,
@@ -17,9 +20,6 @@ const ALLOWANCES: Sample = {
   diskBytes: 16 << 20,
 };
 
-/** A buffer that is allocated once may be so many times the allowance. */
-const STEP_FACTOR = 3;
-
 interface Level {
   readonly hasLevelled: boolean;
   readonly text: string;
@@ -27,8 +27,7 @@ interface Level {
 
 /**
  * Judges each figure of a server that has run under a steady load, by its medians in the last three quarters of the samples.
- * Caches fill in the first quarter. A figure has not levelled if it rises twice, and in all by more than its allowance, or if it
- * rises by more than one step can explain.
+ * Caches fill in the first quarter. A figure has not levelled if its last median exceeds an earlier one by more than its allowance.
  */
 export function judgeLevels(samples: readonly Sample[]): Level[] {
   const { length } = samples;
@@ -39,14 +38,12 @@ export function judgeLevels(samples: readonly Sample[]): Level[] {
       median(values.slice((at * length) >> 2, ((at + 1) * length) >> 2)),
     );
     const [second, third, last] = medians as [number, number, number];
-    const allowance = ALLOWANCES[figure];
-    const risesTwice = Math.min(third - second, last - third) > allowance / 4;
     const rise = last - Math.min(second, third);
     const text =
       figure === "descriptors"
         ? `descriptors ${medians.join(" → ")}`
         : `${figure.replace("Bytes", "")} ${medians.map((bytes) => (bytes / 2 ** 20).toFixed(1)).join(" → ")} MiB`;
-    return { hasLevelled: rise <= allowance * (risesTwice ? 1 : STEP_FACTOR), text };
+    return { hasLevelled: rise <= ALLOWANCES[figure], text };
   });
 }
 

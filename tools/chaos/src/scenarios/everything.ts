@@ -9,7 +9,7 @@
  * The load comes in rounds. Each has its own databases, model and history, which are judged at its end and then forgotten.
  */
 import { randomBytes } from "node:crypto";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
@@ -22,7 +22,7 @@ import { HistoryFile } from "../cluster/history-file.ts";
 import { findDifferences, readReplica } from "../cluster/kept-data.ts";
 import { verifyCopies } from "../cluster/verify-copies.ts";
 import { FAULTS, type Fault, rollingUpgrade } from "../everything/faults.ts";
-import { SAMPLES_MIN, type Sample, judgeLevels } from "../everything/levels.ts";
+import { JUDGED_MS_MIN, SAMPLES_MIN, type Sample, judgeLevels } from "../everything/levels.ts";
 import { Load } from "../everything/load.ts";
 import { type Machine, type Program } from "../everything/machine.ts";
 import { PROMOTIONS } from "../everything/promotions.ts";
@@ -160,16 +160,24 @@ class Run {
     }
     await this.#fillBuffers();
     const samples: Sample[][] = [];
-    const endMs = performance.now() + this.#lengthMs / 3;
+    const calmMs = this.#lengthMs / 3;
+    const endMs = performance.now() + calmMs;
     while (samples.length < SAMPLES_MIN || performance.now() < endMs) {
       await this.#playRound();
       samples.push(await Promise.all(machines.map((machine) => machine.sample())));
     }
+    const isJudged = calmMs >= JUDGED_MS_MIN;
+    if (!isJudged) this.#say("the run is too short to judge these levels");
+    writeFileSync(
+      join(this.#context.sandbox.makeFolder("logs"), "samples.json"),
+      JSON.stringify(samples),
+    );
     for (const [at, { name }] of machines.entries()) {
       const levels = judgeLevels(samples.map((row) => row[at]!));
       this.#say(`${name}: ${levels.map(({ text }) => text).join(", ")}`);
       for (const { hasLevelled, text } of levels)
-        if (!hasLevelled) this.#tally.violations.push(`${name} has not levelled: ${text}`);
+        if (isJudged && !hasLevelled)
+          this.#tally.violations.push(`${name} has not levelled: ${text}`);
     }
   }
 
