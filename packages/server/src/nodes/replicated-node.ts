@@ -260,6 +260,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
     const record = founding.record;
     const survival = members.quorum.survival();
     const isPreferable = roster.location.region !== undefined;
+    const isUnsound = node.isWithdrawn || this.integrity.damage !== undefined;
     const timelineStart = this.history.at(-1)?.forkTs;
     return {
       ...roster.status(node),
@@ -267,7 +268,7 @@ export class ReplicatedNode implements DatabaseProvider, ClusterControl, AsyncDi
       ...(record !== undefined && { founding: record }),
       ...(survival !== undefined && { survival }),
       ...(isPreferable &&
-        (this.#isRetiring || diskSpace.isStillFull || node.isWithdrawn) && {
+        (this.#isRetiring || diskSpace.isStillFull || isUnsound) && {
           declinesLeadership: true,
         }),
       ...(timelineStart !== undefined && { timelineStart }),

@@ -18,7 +18,7 @@ export interface LeaderPlacementDependencies {
  *
  * 1. Every leader reads the preferred region from the same member list, and a leader inside that region stays. So
  *    leadership does not circle.
- * 2. A voter with a full disk declines, because it would only hand leadership on, or refuse writes.
+ * 2. A voter with a full disk or a damaged store declines, because it would only hand leadership on, or refuse writes.
  * 3. If leadership comes back anyway, the next attempt with that voter waits twice as long.
  *
  * @throws {KvsError} as `Leadership.transfer`.

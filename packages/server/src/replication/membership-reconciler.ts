@@ -298,11 +298,12 @@ export class MembershipReconciler {
     };
   }
 
-  /** Returns false if the learner that is to be promoted has not caught up. */
+  /** Returns false if the learner that is to be promoted has not caught up, or serves no data. */
   async #tryChange(
     promoted: MemberEntry | undefined,
     others: readonly MembershipOperation[],
   ): Promise<boolean> {
+    if (promoted !== undefined && this.#deps.quorum.isWithdrawn(promoted.id)) return false;
     const operations = [...others];
     if (promoted !== undefined) operations.unshift({ type: "add-voter", node: promoted.id });
     try {

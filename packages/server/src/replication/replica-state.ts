@@ -63,9 +63,15 @@ interface OpenedStore {
  */
 export class ReplicaState {
   readonly condition: StoreCondition;
-  /** Is called each time that damage has kept the node from making a snapshot. */
+  /**
+   * Is called when damage has kept the node from making a snapshot for the first, second, fourth, eighth time and so on.
+   * Two damaged voters would otherwise hand leadership to each other after every attempt.
+   */
   onDamagedSnapshot: (() => void) | undefined;
+  /** The bytes of all copies that `replace` has read so far. */
+  restoredBytes = 0;
   readonly #deps: ReplicaStateDependencies;
+  #damagedSnapshotCount = 0;
   #store: Store;
   #retire: () => void;
   #timelinesNote: TimelinesNote | undefined;
@@ -151,7 +157,7 @@ export class ReplicaState {
       if (!this.condition.note(error)) throw error;
       const { code } = this.condition.damage!;
       await sleep(this.#deps.environment.clock, DAMAGE_RETRY_MS);
-      this.onDamagedSnapshot?.();
+      if (Number.isInteger(Math.log2(++this.#damagedSnapshotCount))) this.onDamagedSnapshot?.();
       const message = "this node's store is damaged, so another node must send the snapshot";
       throw new KvsError(code, message, { outcome: "none", retryable: true, cause: error });
     }
@@ -180,7 +186,7 @@ export class ReplicaState {
     const { timelinesNote = this.#timelinesNote } = options;
     const name = file.nextStateName();
     await this.removeUnfinished();
-    await restoreCopy(environment, snapshot, file.pathOf(name));
+    await restoreCopy(environment, this.#counted(snapshot), file.pathOf(name));
     if (timelinesNote) await writeTimelinesFile(environment, file.pathOf(name), timelinesNote);
     const { store, useCopy, retire } = await openStore(
       this.#deps,
@@ -212,6 +218,7 @@ export class ReplicaState {
       await oldStore.close().catch((error: unknown) => this.#warnOfOldStore(error));
     }
     this.condition.forgetDamage();
+    this.#damagedSnapshotCount = 0;
     assert(file.statePath !== oldPath, "the store that node.json names is never removed");
     const old = { path: oldPath, dataBytes: store.stats().dataBytes };
     const keeping =
@@ -219,6 +226,13 @@ export class ReplicaState {
     const evidencePath = await keeping?.catch((error: unknown) => this.#warnOfOldStore(error));
     await removeStore(environment, oldPath).catch((error: unknown) => this.#warnOfOldStore(error));
     return evidencePath;
+  }
+
+  async *#counted(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+    for await (const chunk of chunks) {
+      this.restoredBytes += chunk.length;
+      yield chunk;
+    }
   }
 
   /** Removes what a failed `replace` has left, which could keep the disk full. @throws {KvsError} errors of the disk. */

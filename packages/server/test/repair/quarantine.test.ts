@@ -246,3 +246,19 @@ test.each([true, false])(
     await expect(run).rejects.toThrow("remove the file quarantine");
   },
 );
+
+test("a quarantined learner gets a silent voter's vote only after its release", () =>
+  withReplicas({ spares: ["n4"] }, async (world) => {
+    const { leader, odd } = await prepare(world);
+    await world.join("n4", { token: await world.token(), seeds: [leader] });
+    const role = (): string => world.node(leader).status().members.at(-1)!.role;
+    await world.sleep(2000);
+    await world.node("n4").integrity.quarantine(REASON);
+
+    world.kill(odd);
+    await world.sleep(20_000);
+
+    expect(role()).toBe("learner");
+    await world.node("n4").integrity.release();
+    await world.until(() => role() === "voter");
+  }));

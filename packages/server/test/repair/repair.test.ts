@@ -383,3 +383,36 @@ test("a leader that is too damaged to make a snapshot hands over", () =>
     expect(await world.leader()).toBe(leader);
     expect(await (await world.app(odd)).kv.get("a")).toBe(1);
   }));
+
+test("a damaged voter declines to lead for its region", () =>
+  withNodes(
+    { locations: { n1: { region: "a" }, n2: { region: "b" }, n3: { region: "c" } } },
+    async (world) => {
+      const { odd } = await prepare(world);
+      await rotAndRestart(world, odd);
+
+      await expect((await world.app(odd)).kv.get("m", LOCAL)).rejects.toThrow("PAGER_CORRUPT_PAGE");
+      await world.until(() => world.node(odd).integrity.damage !== undefined);
+
+      expect(world.node(odd).status().declinesLeadership).toBe(true);
+    },
+  ));
+
+test("a node whose snapshots keep failing hands over ever more rarely", () =>
+  withNodes({ raft: { snapshotEntries: 5, keptEntries: 1 } }, async (world) => {
+    const { leader, odd, other } = await prepare(world);
+    for (const name of [other, leader]) await rotAndRestart(world, name);
+    const { lastIndex } = world.node(odd).raft.core;
+    world.kill(odd);
+    const { kv } = await world.app(await world.leader());
+    const isCut = (name: string): boolean =>
+      world.node(name).raft.core.state.log.baseIndex > lastIndex + 5;
+    await world.until(async () => (await kv.put("a", 1)) && isCut(leader) && isCut(other));
+    await world.restart(odd);
+    await world.sleep(60_000);
+    const { term } = world.node(leader).raft.core;
+
+    await world.sleep(60_000);
+
+    expect(world.node(leader).raft.core.term - term).toBeLessThanOrEqual(3);
+  }));
