@@ -25,7 +25,7 @@ export function memberVerifier(parts: MemberParts): Verifier {
     name: () => roster.name,
     history: () => timelines.history,
     isLagging: () => !replica.isFresh({ minVersion: 0, maxStalenessMs: LAGGING_MS }),
-    copiedBytes: () => 0,
+    copiedBytes: () => (node.core.state.incoming?.receivedBytes ?? 0) + parts.state.restoredBytes,
     feedsStandby: () => feed.feedsStandby,
     role: {
       type: "member",

@@ -255,7 +255,13 @@ async function openStandby(
       peerNames.includes(peer) && (secret === undefined || secret === secretOf(file)),
     ...(onFailure && { onFailure }),
   });
-  const site = new StandbySite({ ...deps, file, follower: node.follower, members });
+  const site = new StandbySite({
+    ...deps,
+    file,
+    follower: node.follower,
+    members,
+    wrongNode: () => node.verifier!.wrongStandbyNode(),
+  });
   node.site = site;
   return { node, site };
 }

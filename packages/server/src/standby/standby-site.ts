@@ -65,6 +65,8 @@ export interface StandbyParts {
   readonly follower: StreamFollower;
   /** All nodes of the standby, at the addresses that the settings give. */
   readonly members: readonly NodeRecord[];
+  /** As `Verifier.wrongStandbyNode`. */
+  readonly wrongNode: () => string | undefined;
 }
 
 export class StandbySite implements SiteRole {
@@ -191,6 +193,11 @@ export class StandbySite implements SiteRole {
     await this.#acting.run(() => this.#acceptor.resume());
     if (up.every(({ isWithdrawn }) => isWithdrawn)) throw refused(ALL_WITHDRAWN);
     if (follower.condition.isWithdrawn) throw refused(this.#askAnother(up));
+    const wrong = this.#deps.wrongNode();
+    if (wrong !== undefined && !isForced)
+      throw refused(
+        `the data of ${wrong} differ from the primary's; send "kvsctl cluster repair ${wrong}" to the primary, or promote the wrong data with --force`,
+      );
     const blocked = blockedFork(up, members.length);
     if (blocked !== undefined) throw twoBranches(up, blocked);
     const fenceTs = await fencePrimary({

@@ -81,12 +81,13 @@ export function compareRows(
   return false;
 }
 
-/** @returns The copies that depart from the first group. */
+/** @returns The copies that depart from the majority, or all if there is none. */
 function castDoubt(pass: Pass, groups: readonly (readonly CopyDigest[])[]): RunCopy[] {
-  const odd = copiesOf(groups.slice(1).flat());
+  const hasMajority = isMajority(pass, copiesOf(groups[0]!));
+  const odd = copiesOf(groups.slice(hasMajority ? 1 : 0).flat());
   for (const copy of odd) {
     copy.doubt ??= "part";
-    if (isMajority(pass, copiesOf(groups[0]!))) copy.isOutvoted = true;
+    if (hasMajority) copy.isOutvoted = true;
   }
   return odd;
 }

@@ -32,6 +32,7 @@ import {
   copyId,
   isAction,
   listsSite,
+  reportedNames,
 } from "./verify-messages.ts";
 import { type Worker } from "./worker.ts";
 
@@ -45,6 +46,7 @@ const MISSES_MAX = 3;
 const PAUSE_MS = 1000;
 /** Anybody with the role `backup` can introduce a standby, so their number has a bound. */
 const SITES_MAX = 8;
+const STANDBY_NODES_MAX = 100;
 /** How long a run waits for a standby that has never reported. It allows for one report that times out. */
 const INTRODUCTION_MS = 5000;
 
@@ -352,10 +354,11 @@ export class Coordinator {
     if (listsSite(this.#sites, site)) return;
     await this.#changing.run(async () => {
       const others = this.#sites.filter(({ id }) => id !== site.id);
-      if (others.length >= SITES_MAX)
+      const nodeCount = [site, ...others].flatMap(({ names }) => names).length;
+      if (others.length >= SITES_MAX || nodeCount > STANDBY_NODES_MAX)
         throw protocolError(
           "BAD_OPTION",
-          `the primary knows ${SITES_MAX} standbys; forget one with: kvsctl cluster remove`,
+          `a primary verifies at most ${SITES_MAX} standbys with ${STANDBY_NODES_MAX} nodes in all; forget one with: kvsctl cluster remove`,
         );
       if (!listsSite(this.#sites, site)) await this.#commit({ verifySites: [...others, site] });
     });
@@ -375,7 +378,7 @@ export class Coordinator {
     for (const site of this.#sites) {
       for (const own of new Set(site.names)) {
         const id = copyId(own, site);
-        const name = [own, `standby.${own}`, `standby-${site.id}.${own}`].find(isFree) ?? id;
+        const name = reportedNames(own, site).find(isFree) ?? id;
         known.set(name, { id, name, kind: "standby" });
       }
     }

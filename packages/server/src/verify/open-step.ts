@@ -16,6 +16,9 @@ const SILENT: Failure = {
   reason: "it does not report: it is down, cut off, or of a release that cannot verify",
 };
 const STUCK: Failure = { type: "failed", reason: "it lags too far behind, or makes no progress" };
+const TOO_LARGE: Failure = { type: "failed", reason: "its report is larger than the step allows" };
+/** The texts of outcomes are stored with the run, which must fit into one row with those of all standby nodes. */
+const STANDBY_TEXTS_MAX = 32_768;
 
 /** A step whose reports the leader is collecting. Every copy gets exactly one outcome. */
 export class OpenStep {
@@ -67,7 +70,7 @@ export class OpenStep {
     } else if (report.stepId !== this.step.id || report.outcome === undefined) {
       if (this.#notesProgress(report, before)) this.#aliveMs.set(id, this.#ageMs);
     } else if ("reason" in report.outcome || report.outcome.type === task.type)
-      this.#settle(id, report.outcome);
+      this.#settle(id, this.#isTooLarge(id, report.outcome) ? TOO_LARGE : report.outcome);
   }
 
   /** Lets time pass, and gives up on the copies that show no progress. */
@@ -91,6 +94,17 @@ export class OpenStep {
 
   abandon(): void {
     this.#ended.resolve();
+  }
+
+  /** A part beyond the ordered ones would move the run past rows that no other copy has read. */
+  #isTooLarge(id: string, outcome: Outcome): boolean {
+    const { task } = this.step;
+    if (task.type === "rows" && outcome.type === "rows" && outcome.parts.length > task.partsMax)
+      return true;
+    return (
+      this.#standbyIds.has(id) &&
+      JSON.stringify({ ...outcome, parts: undefined }).length > STANDBY_TEXTS_MAX
+    );
   }
 
   #notesProgress(report: NodeReport, before: NodeReport | undefined): boolean {

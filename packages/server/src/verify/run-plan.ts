@@ -72,6 +72,13 @@ function nextPass(pass: Pass, known: readonly KnownCopy[]): Pass {
   return { ...next, copies: [...kept, ...next.copies] };
 }
 
+/** A finding is kept, because its row may be overwritten, or its node may be down, when the next pass gets there. */
+function repeatedPass(pass: Pass, known: readonly KnownCopy[]): Pass {
+  const next = nextPass(pass, known);
+  const wrong = new Map(pass.copies.filter(isWrong).map((copy) => [copy.id, copy]));
+  return { ...next, copies: next.copies.map((copy) => wrong.get(copy.id) ?? copy) };
+}
+
 export function departedCopies({ copies }: Pass, known: readonly KnownCopy[]): RunCopy[] {
   const ids = new Set(known.map(({ id }) => id));
   return copies.filter(({ id }) => !ids.has(id));
@@ -102,7 +109,7 @@ export function nextOrder(run: Run, around: Surroundings): Order | undefined {
   const hasNewcomer = known.some(({ id }) => pass.copies.every((copy) => copy.id !== id));
   if ((pass.isSpoiled || hasNewcomer) && run.repeatCount < REPEATS_MAX) {
     run.repeatCount++;
-    run.pass = nextPass(pass, known);
+    run.pass = repeatedPass(pass, known);
     return nextOrder(run, around);
   }
   const repaired = isRepairDue(run) ? run.repair!.id : undefined;

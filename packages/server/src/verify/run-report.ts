@@ -127,8 +127,8 @@ function adviceOn(
   { pass, repair, wrongLeaders, doubted = [] }: Run,
   copies: readonly RunCopy[],
 ): string[] {
-  const hasSource = votersAmong(pass.copies).some((copy) => !isWrong(copy) && !copy.isQuarantined);
-  const advice = copies.flatMap((copy) => adviceOnCopy(copy, hasSource) ?? []);
+  const voters = votersAmong(pass.copies);
+  const advice = copies.flatMap((copy) => adviceOnCopy(copy, voters) ?? []);
   if (repair?.failure !== undefined) {
     const name = pass.copies.find(({ id }) => id === repair.id)?.name ?? "The node";
     advice.unshift(`${name} was not repaired: ${repair.failure}.`);
@@ -153,18 +153,22 @@ export function wrongLeadersIn({ copies, advice }: VerifyReport): string[] {
     .map(({ name }) => name);
 }
 
-function adviceOnCopy(copy: RunCopy, hasSource: boolean): string | undefined {
+function adviceOnCopy(copy: RunCopy, voters: readonly RunCopy[]): string | undefined {
   const { name, kind, state } = copy;
   if (state === undefined) return undefined;
   if (copy === UNKNOWN_STANDBY)
     return "Start or upgrade the standby, and verify again. If it is gone for good, start the primary's nodes without --standby-of.";
-  if (state === "undecided")
-    return "No majority agrees, so no node can be repaired. Bring back the voters that were not compared. Otherwise read the named row on each node, and replace the wrong nodes (kvsctl cluster remove, kvsctl cluster add), or restore a backup.";
+  if (state === "undecided") {
+    const read = voters.some((voter) => voter.state === "not-compared")
+      ? "Bring back the voters that were not compared. Otherwise read"
+      : "Read";
+    return `No majority agrees, so no node can be repaired. ${read} the named row on each node, and replace the wrong nodes (kvsctl cluster remove, kvsctl cluster add), or restore a backup.`;
+  }
   if (state === "not-compared") {
     if (!copy.isAbsent) return "Verify again when all nodes are at work.";
     return `Start or upgrade ${name}, and verify again. If ${kind === "standby" ? "its whole standby" : "it"} is gone for good, run: kvsctl cluster remove ${name}`;
   }
-  if (!hasSource)
+  if (voters.every((voter) => isWrong(voter) || voter.isQuarantined))
     return "No voter has a copy that is known to be sound. Check the disks, and restore a backup with kvsctl restore, or promote a sound standby.";
   if (state === "damaged")
     return `Check the disk of ${name}, and run: kvsctl cluster repair ${name}`;

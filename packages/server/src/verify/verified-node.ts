@@ -25,7 +25,7 @@ export interface VerifiedNode {
   history(): History;
   /** Whether the node lags by seconds, so that a step may be on its way to it. */
   isLagging(): boolean;
-  /** The bytes of the copy that the node is taking, or 0. */
+  /** Changes while the node receives or installs a copy. */
   copiedBytes(): number;
   feedsStandby(): boolean;
 }

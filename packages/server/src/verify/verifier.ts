@@ -32,6 +32,7 @@ import {
   encodeJson,
   readLeaderReply,
   readNodeReport,
+  reportedNames,
 } from "./verify-messages.ts";
 import { Worker } from "./worker.ts";
 
@@ -80,6 +81,19 @@ export class Verifier {
       (this.#leading()?.running ??
         runningReport(run, { leader, dataBytes: state.store.stats().dataBytes }));
     return { ...(running && { running }), ...(last && { last }) };
+  }
+
+  /** A node of this standby that differed in the last run and still serves, because only a minority is quarantined. */
+  wrongStandbyNode(): string | undefined {
+    const { role } = this.#node;
+    if (role.type !== "standby") return undefined;
+    const names = new Set(role.site.names.flatMap((name) => reportedNames(name, role.site)));
+    return this.#ledger
+      .get("verifyLast")
+      ?.copies.find(
+        ({ name, kind, state, isQuarantined }) =>
+          kind === "standby" && state === "differs" && !isQuarantined && names.has(name),
+      )?.name;
   }
 
   /** @throws {KvsError} `NOT_LEADER`; `BAD_OPTION` on a standby; as any write. */

@@ -138,6 +138,11 @@ export function copyId(name: string, site: Site | undefined): string {
   return site === undefined ? name : `${site.id}/${name}`;
 }
 
+/** A report calls a standby node by the first of these names that no other node has. */
+export function reportedNames(name: string, site: Site): string[] {
+  return [name, `standby.${name}`, `standby-${site.id}.${name}`];
+}
+
 /** What a run knows of one copy. A copy without a `state` has agreed in every step so far. */
 export interface RunCopy {
   readonly id: string;

@@ -241,3 +241,32 @@ test("a failure of the disk counts as damage only if it comes again", () =>
     scrub.mockRejectedValue(error);
     expect(summary(await verify(world))).toEqual(["failed", `${odd} damaged`]);
   }));
+
+test("a run waits for a member that receives a slow snapshot", () =>
+  withNodes(
+    { thresholds: { "verify.silenceMs": 4000 }, raft: { snapshotEntries: 50, keptEntries: 20 } },
+    async (world) => {
+      const { leader, odd, kv } = await prepare(world);
+      await kv.put("large", world.environment.random.fill(new Uint8Array(10 << 20)));
+      await world.sleep(500);
+      const { lastIndex } = world.node(odd).raft.core;
+      world.kill(odd);
+      const { log } = world.node(leader).raft.core.state;
+      await world.until(async () => (await kv.put("a", 1)) && log.baseIndex > lastIndex + 5);
+      world.simulation.network.override(leader, odd, { bandwidthBytesPerSecond: 1_500_000 });
+      await world.restart(odd);
+
+      expect(summary(await verify(world))).toEqual(["ok"]);
+      expect(world.node(odd).statePath).not.toBe("data");
+    },
+  ));
+
+test("a switch of sites during a run ends that run, and the new primary verifies", () =>
+  withSites({ a: 1, b: 1 }, async (sites) => {
+    const { id } = (await sites.node("a1")!.verifier!.verify(START)).report;
+
+    await sites.promote("b1");
+
+    await expect(verify(sites, { hosts: ["a1"], runId: id })).rejects.toThrow(/standby|fenced/);
+    expect(summary(await verify(sites, { hosts: ["b1"], runId: id }))).toEqual(["ok"]);
+  }));

@@ -186,3 +186,35 @@ test.each([[["n1"]], [["n1", "n2", "n3"]]])(
     });
   },
 );
+
+test("a standby with a wrong node that still serves is promoted only by force", () =>
+  withSites({ a: 2, b: 2 }, async (sites) => {
+    const { kv } = await sites.app(await sites.leader("a"));
+    await fill(kv);
+    await sites.untilFollowing("b", "a");
+    for (const host of sites.hosts("b"))
+      await spoilRow(sites.node(host)!, "alter", RIGHT, () => kv.put("a", 1));
+    const report = await verify(sites, { hosts: sites.hosts("a") });
+    expect(summary(report)).toEqual(["failed", "b1 differs quarantined", "b2 differs"]);
+    await sites.untilFollowing("b", "a");
+
+    await expect(sites.promote("b2")).rejects.toThrow("kvsctl cluster repair b2");
+
+    expect(sites.status("a1")!.role).toBe("primary");
+    await sites.promote("b2", true);
+  }));
+
+test("a witness is no copy, and does not decide between two", () =>
+  withReplicas(
+    { names: ["n1", "n2"], spares: ["n3"], membership: { replicationFactor: 2 } },
+    async (world) => {
+      await world.join("n3", { token: await world.token(), seeds: ["n1", "n2"] });
+      await world.until(() => world.node("n3").status().role === "witness");
+      await put(world, "m", RIGHT);
+      expect(await verify(world)).toMatchObject({ verdict: "ok", copies: { length: 2 } });
+
+      await spoilRow(world.node("n2"), "alter", RIGHT, () => put(world));
+
+      expect(summary(await verify(world))).toEqual(["failed", "n1 undecided", "n2 undecided"]);
+    },
+  ));

@@ -57,3 +57,17 @@ test("a standby node that reports progress for ever gets four times the cluster'
 
   expect(second).toBe(4 * 700 + 601);
 });
+
+const PART = { last: { tree: 1, key: "ff" }, rowCount: 1, bytes: 1, hash: "00" };
+
+test.each([
+  { type: "rows", parts: [PART, PART], isEnd: false },
+  { type: "failed", reason: "\0".repeat(16_384) },
+] as const)("a standby node's outcome $type is refused if it is too large", (outcome) => {
+  const task = { type: "rows", partBytes: 1, partsMax: 1 } as const;
+  const open = new OpenStep({ id: "now", task, copies: ["s1"], bytesPerSecond: 0 }, 4000, ["s1"]);
+
+  open.take("s1", { ...REPORT, stepId: "now", outcome });
+
+  expect(JSON.stringify(open.outcomes.get("s1")).slice(0, 100)).toMatch(/failed.*larger than/);
+});

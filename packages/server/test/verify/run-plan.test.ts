@@ -192,3 +192,40 @@ test.each([false, true])(
     expect(summary(report)).toEqual(["failed", "r1 differs quarantined"]);
   },
 );
+
+test.each(["overwritten", "down"])("a named difference outlasts another pass (%s)", (event) => {
+  const copies = new Copies();
+  copies.wrong.set("n3", "90");
+
+  const report = copies.verify(({ type }) => {
+    if (type !== "quarantine") return;
+    copies.known = new Copies("r1").known;
+    if (event === "overwritten") copies.wrong.clear();
+    else copies.answer = (name) => (name === "n3" ? { type: "failed", reason: "down" } : undefined);
+  });
+
+  expect(summary(report)).toEqual(["failed", "n3 differs quarantined"]);
+  expect(report.copies[2]!.difference).toMatchObject({ kind: "altered" });
+});
+
+test("an overwritten difference between two voters casts doubt on both", () => {
+  const copies = new Copies();
+  copies.known.pop();
+  copies.wrong.set("n1", "90");
+
+  const { advice } = copies.verify(({ type }) => void (type === "rows" && copies.wrong.clear()));
+
+  expect(advice.map((sentence) => sentence.slice(0, 11))).toEqual(["n1 differed", "n2 differed"]);
+});
+
+test.each([true, false])("only an absent voter is asked for (one is absent: %s)", (isAbsent) => {
+  const copies = new Copies();
+  if (!isAbsent) copies.known.pop();
+  copies.wrong.set("n1", "90");
+  copies.answer = (name) => (name === "n3" ? { type: "failed", reason: "down" } : undefined);
+
+  const { advice } = copies.verify();
+
+  expect(advice[0]).toContain("No majority");
+  expect(advice[0]!.includes("Bring back")).toBe(isAbsent);
+});

@@ -86,3 +86,17 @@ test("only a node reports as a member, and only an administrator sees keys", asy
     await expect(stranger.ask({ type: "verifyStatus" })).rejects.toThrow("FORBIDDEN");
   });
 });
+
+test("the standbys of a primary have at most a hundred nodes together", () =>
+  withNodes({}, async (world) => {
+    const source = new NodeSource(world.environment, { address: `${await world.leader()}:5000` });
+    const introduce = (id: number, length: number): Promise<unknown> => {
+      const site = { id, names: Array.from({ length }, (_, at) => `s${at}`) };
+      const message = encodeJson({ ...REPORT, name: "s0", site });
+      return source.ask({ type: "verifyReport", node: undefined, message });
+    };
+    await introduce(1, 99);
+
+    await expect(introduce(2, 2)).rejects.toThrow("at most 8 standbys with 100 nodes");
+    await introduce(2, 1);
+  }));
