@@ -33,7 +33,10 @@ function addSwitchCommands(standby: Command, { invocationOf }: Shared): void {
     .description(
       "fence the primary and make this standby the primary; lift the fence of a fenced one",
     )
-    .option("--force", "go on if the primary cannot be fenced; writes that only it has are lost")
+    .option(
+      "--force",
+      "go on if the primary cannot be fenced, or a node is known to differ; writes that only the primary has are lost",
+    )
     .option("--primary <url>", "fence this primary first, for a standby of a backup target")
     .action(async (flags: PromoteFlags, command: Command) =>
       (await import("./commands/standby.ts")).promote(invocationOf(command), flags),

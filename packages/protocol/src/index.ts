@@ -574,13 +574,14 @@ export {
 } from "./requests/live-requests.ts";
 export { TAIL_WAIT_MS } from "./requests/query-requests.ts";
 export type { IndexUsage } from "./requests/operation-requests.ts";
-export type {
-  IndexFinding,
-  RowDifference,
-  RowPlace,
-  VerifiedCopy,
-  VerifyProgress,
-  VerifyReport,
-  VerifyStatus,
+export {
+  type IndexFinding,
+  type RowDifference,
+  type RowPlace,
+  type VerifiedCopy,
+  type VerifyProgress,
+  type VerifyReport,
+  type VerifyStatus,
+  findingsOfCopy,
 } from "./data/verification.ts";
 export { type VerifyOptions, runVerification } from "./api/run-verification.ts";

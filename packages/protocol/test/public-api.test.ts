@@ -137,6 +137,7 @@ test("the package exports these names", () => {
       "encodeModifyAnswer",
       "encodeWatch",
       "executorAt",
+      "findingsOfCopy",
       "freshnessOf",
       "givenId",
       "givenMembers",

@@ -158,7 +158,7 @@ test("a failed verdict shows its findings as text, beside the progress of the ne
   const findings = page.getByRole("list", { name: "Findings" }).getByRole("listitem");
   expect(await findings.allInnerTexts()).toEqual([
     `n2: first difference: ${description} is altered`,
-    "n3: damaged pages: 7, 9",
+    "n3: 2 damaged pages: 7, 9",
     "r1: it is silent",
     "Index <b> of shop.people: too short",
   ]);

@@ -1,11 +1,12 @@
 /** `cluster verify` and `cluster repair`. A run belongs to the server, and these commands only wait for its report. */
 import { isoOf } from "@kvs/codec";
-import type {
-  IndexFinding,
-  VerifiedCopy,
-  VerifyOptions,
-  VerifyProgress,
-  VerifyReport,
+import {
+  type IndexFinding,
+  type VerifiedCopy,
+  type VerifyOptions,
+  type VerifyProgress,
+  type VerifyReport,
+  findingsOfCopy,
 } from "@kvs/protocol";
 import {
   CommandFailure,
@@ -14,7 +15,7 @@ import {
   type Invocation,
   withDatabase,
 } from "../invocation.ts";
-import { type Output, counted, harmless } from "../output.ts";
+import { type Output, harmless } from "../output.ts";
 import { duration, sizeOf } from "../units.ts";
 import { Progress } from "./backups.ts";
 
@@ -23,8 +24,6 @@ export interface ClusterVerifyFlags extends Partial<FolderFlags> {
 }
 
 const SEE_LAST = "see its progress and verdict with: kvsctl cluster verify --last";
-/** More page numbers would hide the other findings. `--json` has all that the report lists. */
-const PAGES_SHOWN = 10;
 
 const PHASES: Readonly<Record<VerifyProgress["phase"], string>> = {
   repair: "copying the data",
@@ -125,7 +124,7 @@ export async function printReport(
   const { copies, indexFindings, backup, startedMs, endedMs = nowMs } = report;
   const when = (ms: number): string => `${isoOf(ms)} (${duration(Math.max(0, nowMs - ms))} ago)`;
   await output.table(["copy", "role", "state", "rows", "pages"], copies.map(rowOf));
-  const lines = [...copies.flatMap(findingsOf), ...indexFindings.map(indexText)];
+  const lines = [...copies.flatMap(findingsOfCopy), ...indexFindings.map(indexText)];
   if (backup !== undefined) {
     lines.push(
       backup.lastProofMs === undefined
@@ -147,20 +146,6 @@ function rowOf(copy: VerifiedCopy): readonly unknown[] {
   const role = copy.isLeader ? "leader" : copy.kind.replace("-", " ");
   const state = `${copy.state.replace("-", " ")}${copy.isQuarantined ? ", quarantined" : ""}`;
   return [copy.name, role, state, copy.rowsRead, copy.pagesRead];
-}
-
-function findingsOf(copy: VerifiedCopy): string[] {
-  const { name, reason, difference, damagedPages, damagedPageCount, oldFilesPath } = copy;
-  const findings = reason === undefined ? [] : [reason];
-  if (difference !== undefined)
-    findings.push(`first difference: ${difference.description} is ${difference.kind}`);
-  if (damagedPageCount > 0) {
-    const shown = damagedPages.slice(0, PAGES_SHOWN);
-    const more = damagedPageCount > shown.length ? ", …" : "";
-    findings.push(`${counted(damagedPageCount, "damaged page")}: ${shown.join(", ")}${more}`);
-  }
-  if (oldFilesPath !== undefined) findings.push(`its old files are kept in ${oldFilesPath}`);
-  return findings.map((finding) => `${name}: ${finding}`);
 }
 
 function indexText({ index, collection, database, problem }: IndexFinding): string {

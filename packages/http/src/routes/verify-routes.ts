@@ -37,7 +37,7 @@ const COPY = output(
     pagesRead: COUNT,
     isQuarantined: FLAG,
   },
-  { reason: TEXT, difference: DIFFERENCE, oldFilesPath: TEXT },
+  { reason: TEXT, difference: DIFFERENCE, hasLedWhileWrong: FLAG, oldFilesPath: TEXT },
 );
 
 const REPORT: Schema = {

@@ -45,6 +45,8 @@ export interface VerifiedCopy {
   readonly pagesRead: number;
   /** Whether the node has stopped serving reads and copies. */
   readonly isQuarantined: boolean;
+  /** Present if the node led while its data were wrong, so that the writes which it evaluated may be wrong on every node. */
+  readonly hasLedWhileWrong?: true;
   /** The folder on that node in which a repair has kept the old files. */
   readonly oldFilesPath?: string;
 }
@@ -78,4 +80,23 @@ export interface VerifyStatus {
   readonly running?: VerifyReport;
   /** The run that ended last. */
   readonly last?: VerifyReport;
+}
+
+/** More page numbers would hide the other findings. */
+const PAGES_SHOWN = 10;
+
+/** What a run has found of a copy, as lines for people. They may contain users' keys. */
+export function findingsOfCopy(copy: VerifiedCopy): string[] {
+  const { name, reason, difference, damagedPages, damagedPageCount, oldFilesPath } = copy;
+  const findings = reason === undefined ? [] : [reason];
+  if (difference !== undefined)
+    findings.push(`first difference: ${difference.description} is ${difference.kind}`);
+  if (damagedPageCount > 0) {
+    const shown = damagedPages.slice(0, PAGES_SHOWN);
+    const more = damagedPageCount > shown.length ? ", …" : "";
+    const noun = damagedPageCount === 1 ? "page" : "pages";
+    findings.push(`${damagedPageCount} damaged ${noun}: ${shown.join(", ")}${more}`);
+  }
+  if (oldFilesPath !== undefined) findings.push(`its old files are kept in ${oldFilesPath}`);
+  return findings.map((finding) => `${name}: ${finding}`);
 }

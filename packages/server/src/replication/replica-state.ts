@@ -21,6 +21,8 @@ const SNAPSHOT_BYTES_PER_SECOND: number = 2 ** 40;
 const KEYS_RETRY_MS = 2000;
 /** The pause after a snapshot has met a damaged page. Each attempt reads the store up to that page again. */
 const DAMAGE_RETRY_MS = 2000;
+/** The most attempts between two calls of `onDamagedSnapshot`, so that a successor that comes late waits about a minute. */
+const DAMAGE_ATTEMPTS_MAX = 32;
 
 export interface ReplicaStateDependencies {
   readonly environment: Environment;
@@ -157,7 +159,9 @@ export class ReplicaState {
       if (!this.condition.note(error)) throw error;
       const { code } = this.condition.damage!;
       await sleep(this.#deps.environment.clock, DAMAGE_RETRY_MS);
-      if (Number.isInteger(Math.log2(++this.#damagedSnapshotCount))) this.onDamagedSnapshot?.();
+      const count = ++this.#damagedSnapshotCount;
+      if (count % DAMAGE_ATTEMPTS_MAX === 0 || Number.isInteger(Math.log2(count)))
+        this.onDamagedSnapshot?.();
       const message = "this node's store is damaged, so another node must send the snapshot";
       throw new KvsError(code, message, { outcome: "none", retryable: true, cause: error });
     }

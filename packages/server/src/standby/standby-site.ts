@@ -196,7 +196,7 @@ export class StandbySite implements SiteRole {
     const wrong = this.#deps.wrongNode();
     if (wrong !== undefined && !isForced)
       throw refused(
-        `the data of ${wrong} differ from the primary's; send "kvsctl cluster repair ${wrong}" to the primary, or promote the wrong data with --force`,
+        `the data of ${wrong} differ from the primary's; send "kvsctl cluster repair ${wrong}" to the primary. --force promotes the wrong data, and also accepts the loss of commits that the standby lacks`,
       );
     const blocked = blockedFork(up, members.length);
     if (blocked !== undefined) throw twoBranches(up, blocked);

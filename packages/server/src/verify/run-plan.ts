@@ -72,11 +72,17 @@ function nextPass(pass: Pass, known: readonly KnownCopy[]): Pass {
   return { ...next, copies: [...kept, ...next.copies] };
 }
 
-/** A finding is kept, because its row may be overwritten, or its node may be down, when the next pass gets there. */
+/**
+ * A finding is kept, because its row may be overwritten, or its node may be down, when the next pass gets there. Undecided
+ * copies begin in doubt, because that pass may have the voter that settles the question.
+ */
 function repeatedPass(pass: Pass, known: readonly KnownCopy[]): Pass {
   const next = nextPass(pass, known);
-  const wrong = new Map(pass.copies.filter(isWrong).map((copy) => [copy.id, copy]));
-  return { ...next, copies: next.copies.map((copy) => wrong.get(copy.id) ?? copy) };
+  for (const { isAbsent: _isAbsent, store: _store, ...found } of pass.copies.filter(isWrong)) {
+    const copy = next.copies.find(({ id }) => id === found.id);
+    if (copy) Object.assign(copy, found.state === "undecided" ? { doubt: "part" } : found);
+  }
+  return next;
 }
 
 export function departedCopies({ copies }: Pass, known: readonly KnownCopy[]): RunCopy[] {

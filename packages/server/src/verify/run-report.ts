@@ -104,7 +104,11 @@ function uncompared(copy: RunCopy, reason: string): RunCopy {
   return copy.state === undefined ? { ...copy, state: "not-compared", reason } : copy;
 }
 
-function copyOf({ repair }: Run, copy: RunCopy, { leader }: ReportFacts): VerifiedCopy {
+function copyOf(
+  { repair, wrongLeaders }: Run,
+  copy: RunCopy,
+  { leader }: ReportFacts,
+): VerifiedCopy {
   const { id, name, kind, state = "agrees", reason, difference, rowsRead, pagesRead } = copy;
   const oldFilesPath = repair?.id === id ? repair.oldFilesPath : undefined;
   return {
@@ -119,6 +123,7 @@ function copyOf({ repair }: Run, copy: RunCopy, { leader }: ReportFacts): Verifi
     rowsRead,
     pagesRead,
     isQuarantined: copy.isQuarantined === true,
+    ...(wrongLeaders.includes(name) && { hasLedWhileWrong: true }),
     ...(oldFilesPath !== undefined && { oldFilesPath }),
   };
 }
@@ -147,9 +152,9 @@ function wrongLeaderAdvice(name: string): string {
 }
 
 /** The wrong leaders of a report that do not agree yet. The next report replaces this one, so it repeats the warning. */
-export function wrongLeadersIn({ copies, advice }: VerifyReport): string[] {
+export function wrongLeadersIn({ copies }: VerifyReport): string[] {
   return copies
-    .filter(({ name, state }) => state !== "agrees" && advice.includes(wrongLeaderAdvice(name)))
+    .filter(({ state, hasLedWhileWrong }) => state !== "agrees" && hasLedWhileWrong)
     .map(({ name }) => name);
 }
 

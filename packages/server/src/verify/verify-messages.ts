@@ -393,6 +393,7 @@ const ROWS = {
         ...COPY,
         state: STATE,
         isLeader: z.boolean(),
+        hasLedWhileWrong: FLAG,
         isQuarantined: z.boolean(),
         damagedPages: PAGES,
         damagedPageCount: COUNT,

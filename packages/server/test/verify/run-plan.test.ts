@@ -229,3 +229,23 @@ test.each([true, false])("only an absent voter is asked for (one is absent: %s)"
   expect(advice[0]).toContain("No majority");
   expect(advice[0]!.includes("Bring back")).toBe(isAbsent);
 });
+
+test.each(["pages", "quarantine"])(
+  "another pass uses a voter that was down at the step %s",
+  (missed) => {
+    const copies = new Copies();
+    copies.wrong.set("n2", "90");
+    const down = missed === "pages" ? "n3" : "n2";
+    copies.answer = (name, { type }) =>
+      name === down && type === missed ? { type: "failed", reason: "down" } : undefined;
+
+    const report = copies.verify(({ type }) => {
+      if (type !== missed) return;
+      copies.known = new Copies("r1").known;
+      copies.answer = () => undefined;
+    });
+
+    expect(summary(report)).toEqual(["failed", "n2 differs quarantined"]);
+    expect(report.advice).toHaveLength(1);
+  },
+);

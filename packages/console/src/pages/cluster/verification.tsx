@@ -1,9 +1,10 @@
-import type {
-  IndexFinding,
-  VerifiedCopy,
-  VerifyProgress,
-  VerifyReport,
-  VerifyStatus,
+import {
+  type IndexFinding,
+  type VerifiedCopy,
+  type VerifyProgress,
+  type VerifyReport,
+  type VerifyStatus,
+  findingsOfCopy,
 } from "@kvs/protocol";
 import { type VNode } from "preact";
 import { useRef } from "preact/hooks";
@@ -20,8 +21,6 @@ import { type Watched } from "./cluster-watch.ts";
 
 const PATH = "/cluster/verify";
 const POLL_MS = 2000;
-/** More page numbers would hide the other findings. */
-const PAGES_SHOWN = 10;
 
 const PHASES: Readonly<Record<VerifyProgress["phase"], string>> = {
   repair: "Copying the data for a repair",
@@ -98,7 +97,7 @@ function Verdict({ report, nowMs }: { report: VerifyReport; nowMs: number }): VN
   const { verdict = "incomplete", endedMs = nowMs, backup, copies, indexFindings } = report;
   const ago = (ms: number): string =>
     `${formatDuration(1000 * Math.max(1, Math.round((nowMs - ms) / 1000)))} ago`;
-  const findings = [...copies.flatMap(findingsOf), ...indexFindings.map(indexText)];
+  const findings = [...copies.flatMap(findingsOfCopy), ...indexFindings.map(indexText)];
   const lists = { Findings: findings, Advice: report.advice };
   return (
     <div class={`card cluster-summary ${VERDICT_LEVELS[verdict]}`}>
@@ -130,21 +129,6 @@ function headlineOf({ verdict, copies }: VerifyReport): string {
   if (verdict !== "ok")
     return "Incomplete: nothing wrong was found, but not everything was checked.";
   return copies.length === 1 ? "The only copy is sound." : `All ${copies.length} copies agree.`;
-}
-
-function findingsOf(copy: VerifiedCopy): string[] {
-  const { name, reason, difference, damagedPages, damagedPageCount, oldFilesPath } = copy;
-  const findings = reason === undefined ? [] : [reason];
-  if (difference !== undefined)
-    findings.push(`first difference: ${difference.description} is ${difference.kind}`);
-  if (damagedPageCount > 0) {
-    const shown = damagedPages.slice(0, PAGES_SHOWN);
-    const more = damagedPageCount - shown.length;
-    const rest = more > 0 ? ` and ${formatCount(more)} more` : "";
-    findings.push(`damaged pages: ${shown.join(", ")}${rest}`);
-  }
-  if (oldFilesPath !== undefined) findings.push(`its old files are kept in ${oldFilesPath}`);
-  return findings.map((finding) => `${name}: ${finding}`);
 }
 
 function indexText({ database = "?", collection = "?", index, problem }: IndexFinding): string {
