@@ -59,7 +59,7 @@ export type FieldValue = DocumentValue | typeof EMPTY_ARRAY | undefined;
 /** Appends the key of one field, by rule 1. */
 export function writeFieldKey(
   writer: ByteWriter,
-  index: IndexLayout,
+  index: Pick<IndexLayout, "fields" | "collation">,
   field: number,
   value: FieldValue,
 ): void {

@@ -34,6 +34,8 @@ import {
   type ResultOrder,
   comparePlaces,
   hasArrayInTies,
+  hasCutId,
+  mayHaveCutTies,
   orderOf,
 } from "./result-order.ts";
 import { type Decoding, withMembers } from "../../language/stored-members.ts";
@@ -144,7 +146,7 @@ export class LiveResult {
   async append(document: RowDocument): Promise<void> {
     const place = this.#order && (await this.#placeOf(document, this.#order));
     const last = this.#held.at(-1);
-    // The plan reads in an order that `orderOf` does not foresee, as among keys that the index has cut.
+    // The plan reads in an order that `orderOf` does not foresee.
     if (
       place === undefined ||
       (last !== undefined && comparePlaces(last, place, this.#order!) >= 0)
@@ -229,10 +231,11 @@ export class LiveResult {
 
   async #placeOf(document: RowDocument, order: ResultOrder): Promise<Place | undefined> {
     const { key, stored } = document;
+    if (hasCutId(key, order)) return undefined;
     const sequence = order.isByInsertion ? document.sequence : 0;
     if (this.#names.count === 0) return { sortKey: NO_KEY, tieKey: NO_KEY, sequence, key };
     return withMembers(stored, this.#names, this.#decoding, (members) => {
-      if (hasArrayInTies(members, order)) return undefined;
+      if (hasArrayInTies(members, order) || mayHaveCutTies(members, order)) return undefined;
       const tieKey = order.ties.length === 0 ? NO_KEY : sortKeyOf(members, order.ties);
       const sorting = sortKeySoon(members, order.sort, this.#execution);
       return andThen(sorting, (sortKey) => ({ sortKey, tieKey, sequence, key }));

@@ -3,7 +3,9 @@
  * reads them: by the remaining fields of the index, and then by `_id` or by insertion, forwards or backwards. A live query
  * takes that order from the plan of its latest run, so that it places a new document where a fresh query would.
  */
-import { type AnyDocument, type DocumentValue } from "@kvs/codec";
+import { type AnyDocument, ByteWriter, type DocumentValue } from "@kvs/codec";
+import { follow } from "../../indexes/index-keys.ts";
+import { FIELDS_BYTES_MAX, ID_BYTES_MAX, writeFieldKey } from "../../indexes/index-rows.ts";
 import { ORDER_FIELDS } from "../../indexes/natural/order-index.ts";
 import { readMember } from "../../language/document-path.ts";
 import { isArray, isObject } from "../../language/filter/value-kind.ts";
@@ -20,6 +22,8 @@ export interface ResultOrder {
   /** Whether the order of insertion decides next. Otherwise the `_id` does. */
   readonly isByInsertion: boolean;
   readonly isReverse: boolean;
+  /** Present if the entries of an index give the order of ties. */
+  readonly entriesOf?: IndexPlan;
 }
 
 /** What decides where a document stands. */
@@ -52,11 +56,13 @@ export function orderOf(
   const hasNoTies = sort.some(({ path, collation }) => path.text === "_id" && !collation);
   if (hasNoTies) return byId;
   const plan = plans[0]!;
+  const { isReverse } = plan;
   if (plans.length > 1)
-    return mergesTiesById(plans, sort) ? { ...byId, isReverse: plan.isReverse } : undefined;
+    return mergesTiesById(plans, sort) ? { ...byId, isReverse, entriesOf: plan } : undefined;
   const isByInsertion = plan.index.fields === ORDER_FIELDS;
-  const ties = isByInsertion || isIdIndex(plan.index) ? [] : tieFieldsOf(plan, sort);
-  return ties && { sort, ties, isByInsertion, isReverse: plan.isReverse };
+  if (isByInsertion || isIdIndex(plan.index)) return { ...byId, isByInsertion, isReverse };
+  const ties = tieFieldsOf(plan, sort);
+  return ties && { ...byId, ties, isReverse, entriesOf: plan };
 }
 
 function mergesTiesById(plans: Plans, sort: SortSpec): boolean {
@@ -81,10 +87,15 @@ function tieFieldsOf(plan: IndexPlan, sort: SortSpec): SortSpec | undefined {
 
 /** Whether a field of the index does not tell documents with equal sort keys apart. */
 function isEqualAmongTies(plan: IndexPlan, field: number, sort: SortSpec): boolean {
-  const bounds = plan.bounds[field]!;
-  if (field < plan.mergedFields || (bounds.length === 1 && bounds[0]!.isPoint)) return true;
+  if (isFixed(plan, field)) return true;
   const { text } = plan.index.fields[field]!.path;
   return plan.isSorted && sort.some(({ path }) => path.text === text);
+}
+
+/** Whether a field of the index has one value within each range that the plan reads and merges. */
+function isFixed(plan: IndexPlan, field: number): boolean {
+  const bounds = plan.bounds[field]!;
+  return field < plan.mergedFields || (bounds.length === 1 && bounds[0]!.isPoint);
 }
 
 /** An array has an index entry for each element, and which of them a plan meets first depends on its bounds. */
@@ -97,6 +108,27 @@ export function hasArrayInTies(document: AnyDocument, { ties }: ResultOrder): bo
     }
     return false;
   });
+}
+
+/** An index cuts a long `_id`, and orders such entries by a digest. @param key As `Place.key`. */
+export function hasCutId(key: string, { entriesOf }: ResultOrder): boolean {
+  return entriesOf !== undefined && key.length > ID_BYTES_MAX;
+}
+
+/** As `hasCutId`, for the fields of an entry. The document needs only the members that the order reads. */
+export function mayHaveCutTies(document: AnyDocument, { ties, entriesOf }: ResultOrder): boolean {
+  if (entriesOf === undefined || ties.length === 0) return false;
+  const { index, bounds } = entriesOf;
+  const writer = new ByteWriter({ initialBytes: 64 });
+  let fixedBytes = 0;
+  for (const [at, { path }] of index.fields.entries()) {
+    const { value } = follow(document, path.names, 0);
+    if (isFixed(entriesOf, at))
+      fixedBytes += Math.max(0, ...bounds[at]!.map(({ from }) => from.length));
+    else if (isArray(value)) return true;
+    else writeFieldKey(writer, index, at, value);
+  }
+  return fixedBytes + writer.position > FIELDS_BYTES_MAX;
 }
 
 /** Negative if `left` comes first. Only two places of one document can be equal. */

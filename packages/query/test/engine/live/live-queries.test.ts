@@ -319,3 +319,22 @@ test("a reader that waits when the engine closes gets an empty answer, and then 
     expect((await polled).steps).toEqual([]);
     await expect(reader.poll()).rejects.toMatchObject({ code: "TXN_CLOSED" });
   }));
+
+const LONG = "x".repeat(800);
+
+test.each([
+  ["_id", {}, (n: number) => ({ _id: `${LONG}${n}`, a: 1, b: 1 })],
+  ["field", {}, (n: number) => ({ _id: n, a: 1, b: `${LONG}${n}` })],
+  ["field that the filter fixes", { a: LONG }, (n: number) => ({ _id: n, a: LONG, b: n })],
+])("ties keep the order of an index that cuts a long %s", (_, filter, documentOf) =>
+  withWorld(async ({ c, follow }) => {
+    await c.createIndex({ a: 1, b: 1 });
+    const query = { filter, hint: "a_1_b_1" };
+    const reader = await follow(query);
+
+    for (let n = 0; n < 8; n++) await c.insertOne(documentOf(n));
+    await reader.catchUp();
+
+    expect(reader.documents).toEqual((await follow({ ...query, limit: 8 })).documents);
+  }),
+);
