@@ -27,6 +27,7 @@ export class IndexCaches {
 /** In tenths. */
 const PARTS = {
   vectors: 4,
+  /** Large stored shapes share this room. */
   searchPages: 2,
   pendingDocuments: 2,
   packedPoints: 1,

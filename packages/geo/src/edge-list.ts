@@ -26,6 +26,11 @@ export class EdgeList {
   #numbers: number[] = [];
   readonly #kept: (Edge | undefined)[] = [];
 
+  /** The edges for which it has room. That exceeds `count` if vertices were repeated. */
+  get capacity(): number {
+    return this.#numbers.length / EDGE_NUMBERS;
+  }
+
   /** Spares an empty list the copies with which it would grow to so many edges. */
   expect(count: number): void {
     if (this.count === 0) this.#numbers = roomFor(count * EDGE_NUMBERS);

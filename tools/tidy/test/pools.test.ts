@@ -225,6 +225,11 @@ const SHARED: readonly SharedPool[] = [
     tests: ["search/test/postings/page-cache.test.ts do not push out"],
   },
   {
+    what: "the cache of large stored shapes",
+    at: ["query/src/indexes/shape-cache.ts FairCache"],
+    tests: ["query/test/indexes/shape-cache.test.ts do not push out"],
+  },
+  {
     what: "the cache of vectors",
     at: ["vector/src/block-cache.ts FairCache"],
     tests: ["vector/test/block-cache.test.ts the blocks of one owner stay"],

@@ -10,12 +10,12 @@ import {
   decodeObjectInto,
   isShortDocument,
 } from "@kvs/codec";
-import { KvsError, ManyFields, assert, throwIfCanceled } from "@kvs/env";
+import { KvsError, ManyFields, type Soon, assert, throwIfCanceled } from "@kvs/env";
 import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs/protocol";
 import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { planForSource } from "../indexes/series/sorted-meta.ts";
 import { PAUSE_WORK } from "../language/element-stack.ts";
-import { isChangedByPlain } from "../language/filter/filter-node.ts";
+import { type FilterNode, isChangedByPlain } from "../language/filter/filter-node.ts";
 import { geoTestsAt } from "../language/filter/geo-test.ts";
 import { AT_ONCE_WORK_MAX, SlicedFilter, costOf } from "../language/filter/sliced-filter.ts";
 import { NO_COLLECTION } from "../plans/describe-plan.ts";
@@ -29,6 +29,7 @@ import { withMembers } from "../language/stored-members.ts";
 import { type DocumentSource } from "../plans/collection-view.ts";
 import { type QueryPlan, isPlan, planOf } from "../plans/query-plan.ts";
 import { withScores } from "../language/sort/sort-spec.ts";
+import { type FilterPart, ShapeCondition } from "./shape-condition.ts";
 
 /** A document that matches, with what was decoded of it on the way. */
 export interface Match {
@@ -59,6 +60,7 @@ export class QueryExecution extends ManyFields implements Turns {
   #releaseFilter: (() => void) | undefined;
   #explains = false;
   #sliced: SlicedFilter | undefined;
+  #onShape: ShapeCondition | undefined;
   /** True once a caller has passed in documents to test. Unlike those that a search finds, no index has validated their shapes. */
   #isGivenDocuments = false;
   #isCanceled = false;
@@ -455,31 +457,50 @@ export class QueryExecution extends ManyFields implements Turns {
    * that was taken to read it is given back after a few turns.
    */
   async #testLong(document: StoredDocument): Promise<Match | undefined> {
-    const { memory } = this.#source.sortSpace;
+    const { memory, decoding } = this.#source.sortSpace;
     const bytes = DOCUMENT_COPIES * document.data.length;
     memory.charge(bytes);
-    const { names, sort, decoding } = this.plan;
-    const means = { turns: this, decoding: this.#source.sortSpace.decoding };
-    const test = async (members: AnyDocument): Promise<Match | undefined> => {
-      if (!(await this.#matches(members, bytesOf(document)))) return undefined;
-      const key = this.#isSorting ? await sortKeyInTurns(members, sort, this) : undefined;
-      return { document, members: {}, isWhole: false, key };
-    };
     try {
-      return await withMembers(document, decoding === "whole" ? "all" : names, means, test);
+      const condition = this.#shapeCondition();
+      const shape = condition && (await condition.largeShapeIn(document.data, this));
+      if (condition === undefined || shape === undefined)
+        return await this.#testMembers(document, this.plan);
+      const { before, after } = condition.others;
+      if (!(await this.#testMembers(document, before))) return undefined;
+      if (!(await condition.holds(shape, { turns: this, decoding }))) return undefined;
+      return await this.#testMembers(document, after);
     } finally {
       memory.give(bytes);
     }
   }
 
-  #matches(members: AnyDocument, bytes: number): boolean | Promise<boolean> {
+  #shapeCondition(): ShapeCondition | undefined {
+    if (this.#isGivenDocuments || this.#search === undefined) return undefined;
+    return (this.#onShape ??= ShapeCondition.of(this.plan, this.#search));
+  }
+
+  #testMembers(
+    document: StoredDocument,
+    { filter, sort, names }: FilterPart,
+  ): Soon<Match | undefined> {
+    const { decoding } = this.plan;
+    const means = { turns: this, decoding: this.#source.sortSpace.decoding };
+    return withMembers(document, decoding === "whole" ? "all" : names, means, async (members) => {
+      if (!(await this.#matches(filter, members, bytesOf(document)))) return undefined;
+      const key = this.#isSorting ? await sortKeyInTurns(members, sort, this) : undefined;
+      return { document, members: {}, isWhole: false, key };
+    });
+  }
+
+  /** @param part The filter of the plan, or some of its conditions. */
+  #matches(part: FilterNode, members: AnyDocument, bytes: number): Soon<boolean> {
     const { filter, matches, testCost, collation, scope } = this.plan;
-    if (bytes * testCost <= AT_ONCE_WORK_MAX) return matches(members);
+    if (part === filter && bytes * testCost <= AT_ONCE_WORK_MAX) return matches(members);
     if (this.#sliced === undefined) {
       const paths = this.#isGivenDocuments ? [] : (this.#search?.validShapePaths ?? []);
       this.#sliced = new SlicedFilter(this, collation, scope, geoTestsAt(paths, filter));
     }
-    return this.#sliced.matches(filter, members, bytes);
+    return this.#sliced.matches(part, members, bytes);
   }
 
   /**

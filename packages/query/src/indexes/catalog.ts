@@ -28,6 +28,7 @@ import { kindOf } from "./index-kinds.ts";
 import { IndexReads } from "./index-reads.ts";
 import { type OrderIndex, Sequences, isOrderDefinition } from "./natural/order-index.ts";
 import { capOf } from "./natural/order-options.ts";
+import { ShapeCache } from "./shape-cache.ts";
 import { Backlogs } from "./packed/backlog.ts";
 import type { PackedIndex } from "./packed/packed-view.ts";
 import type { Shared } from "./packed/packing.ts";
@@ -187,6 +188,7 @@ export class Catalogs {
   readonly backlogs: Backlogs;
   readonly sequences: Sequences;
   readonly recentlyPacked: RecentlyPacked = new RecentlyPacked();
+  readonly shapes: ShapeCache = new ShapeCache();
   readonly #rows: RowStore;
   readonly #databaseOf: DatabaseOf;
   #cacheUser: number | undefined;

@@ -62,12 +62,21 @@ export async function haveSameMembers(
     if (!(await ofRight.findInTurns(turns))) return false;
     const own = left.subarray(ofLeft.memberFrom, ofLeft.to);
     const other = right.subarray(ofRight.memberFrom, ofRight.to);
-    if (own.length !== other.length) return false;
-    for (let at = 0; at < own.length; at += SLICE_BYTES) {
-      const to = at + SLICE_BYTES;
-      if (compareBytes(own.subarray(at, to), other.subarray(at, to)) !== 0) return false;
-      await turns.wait();
-    }
+    if (!(await haveSameBytes(own, other, turns))) return false;
   }
   return !(await ofRight.findInTurns(turns));
+}
+
+export async function haveSameBytes(
+  left: Uint8Array,
+  right: Uint8Array,
+  turns: Turns,
+): Promise<boolean> {
+  if (left.length !== right.length) return false;
+  for (let at = 0; at < left.length; at += SLICE_BYTES) {
+    const to = at + SLICE_BYTES;
+    if (compareBytes(left.subarray(at, to), right.subarray(at, to)) !== 0) return false;
+    await turns.wait();
+  }
+  return true;
 }

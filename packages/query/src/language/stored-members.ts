@@ -64,7 +64,8 @@ async function withMembersInTurns<T>(
   if (decoding === undefined) return body();
   if (names === "all") return decoding.run(await decodedSizeInTurns(data, turns), body);
   let bytes = 0;
-  for (const walk = new MemberWalk(data, names); await walk.findInTurns(turns);)
+  const walk = new MemberWalk(data, names);
+  for (let left = names.count; left > 0 && (await walk.findInTurns(turns)); left--)
     bytes += await decodedSizeInTurns(data.subarray(walk.from, walk.to), turns);
   return decoding.run(bytes, body);
 }

@@ -101,6 +101,11 @@ export class DocumentSearch implements ObservedQuery {
     return this.#path?.plans;
   }
 
+  /** `undefined` for a read by `_id`, and where there is no collection. */
+  get view(): CollectionView | undefined {
+    return this.#view;
+  }
+
   /** The paths at which an index has validated the shapes of all documents that it gives. */
   get validShapePaths(): string[] {
     return (this.#indexes ?? []).flatMap(({ state, partial, shapePaths = [] }) =>

@@ -163,7 +163,8 @@ export function narrowed(plan: QueryPlan, further: QueryPlan): QueryPlan {
   };
 }
 
-function namesOf(filter: FilterNode, sort: SortSpec): MemberNames {
+/** The members that a filter and a sort read. */
+export function namesOf(filter: FilterNode, sort: SortSpec): MemberNames {
   const names = new Set(sort.map(({ path }) => path.names[0]!));
   const nested = new Set(sort.flatMap(({ path }) => path.names.slice(1)));
   addNames(filter, names, nested);

@@ -42,6 +42,11 @@ export function readPairsFirstIn(part: FilterNode | ValueTest, readsPairsFirst: 
   else if (part.type === "geo") preparedRegionOf(part).readsPairsFirst = readsPairsFirst;
 }
 
+/** The rule that `readPairsFirstIn` has set. */
+export function readsPairsFirstOf(test: GeoTest): boolean {
+  return preparedRegionOf(test).readsPairsFirst;
+}
+
 /** As `readShapeInSlices`. @param readsPairsFirst The rule of older indexes: indexes/geo/pairs-first.ts. */
 export function* readStoredShape(
   value: DocumentValue | undefined,
@@ -98,7 +103,7 @@ export function* geoHolds(
   value: DocumentValue | undefined,
   isValid: boolean,
 ): Sliced<boolean> {
-  const shape = yield* readStoredShape(value, true, preparedRegionOf(test).readsPairsFirst);
+  const shape = yield* readStoredShape(value, true, readsPairsFirstOf(test));
   if (typeof shape === "string") return false;
   if (!(yield* relatesInSlices(shape, test.relation, regionOf(test)))) return false;
   return isValid || !hasPolygon(shape) || typeof (yield* readShapeInSlices(value)) !== "string";

@@ -1,6 +1,6 @@
 import { type DocumentValue } from "@kvs/codec";
 import { TurnBudget } from "@kvs/env";
-import { WorkLimit } from "@kvs/geo";
+import { type Figure, WorkLimit, readShape } from "@kvs/geo";
 import { afterEach, expect, test, vi } from "vitest";
 import { newStorage } from "../../fixture.ts";
 import { withThings } from "../fixture.ts";
@@ -49,6 +49,51 @@ test("a border that an index has validated is not validated for a query", () =>
 
       expect(all).toBeLessThan(VERTICES);
     }
+  }));
+
+test("an indexed border is read for the first question only", () =>
+  withThings(newStorage(), async ({ things }) => {
+    await things.createIndex({ "land.area": "2dsphere" });
+    await things.insert({ _id: "round", land: { area: border() } });
+    const figure = Object.getPrototypeOf(readShape(border(), true)) as Figure;
+    const prepare = vi.spyOn(figure, "prepare");
+
+    for (const visits of [1, 2, 3]) {
+      await things.updateOne({ _id: "round" }, { $set: { visits } });
+      expect(await things.count({ "land.area": AT_CENTER, visits })).toBe(1);
+    }
+
+    expect(prepare).toHaveBeenCalledTimes(1);
+    await things.insert({ _id: "listed", land: [{ area: point(9, 9) }, { area: border(2) }] });
+    expect(await things.count({ "land.area": AT_CENTER })).toBe(2);
+  }));
+
+test("kept borders answer as those without an index, beside other conditions, a sort and a transaction", () =>
+  withThings(newStorage(), async ({ database, things }) => {
+    const areas = [border(1), border(2), border(3), point(1.5, 0), border(4)];
+    await things.createIndex({ area: "2dsphere" });
+    await things.insertMany(areas.map((area, n) => ({ _id: `${n}`, n, area, plain: area })));
+    const beside = { $geoIntersects: { $geometry: point(1.5, 0) } };
+    const options = { sort: { n: -1 }, hint: { $natural: 1 } };
+
+    for (const path of ["plain", "area", "area"]) {
+      const cases = [
+        [{ [path]: beside }, "4321"],
+        [{ [path]: beside, n: { $lt: 4 }, [`${path}.type`]: "Polygon" }, "21"],
+        [{ n: { $gt: 1 }, [path]: beside }, "432"],
+        [{ [path]: beside, $expr: { $eq: [{ $divide: [4, "$n"] }, 1] } }, "4"],
+        [{ [path]: { $geoWithin: { $centerSphere: [[0, 0], 0.04] } } }, "310"],
+        [{ $or: [{ [path]: beside, n: 1 }, { n: 0 }] }, "10"],
+      ] as const;
+      for (const [filter, ids] of cases)
+        expect((await idsOf(things, filter, options)).join(""), JSON.stringify(filter)).toBe(ids);
+    }
+    await database.transaction(async (tx) => {
+      await tx.collection("things").updateOne({ _id: "1" }, { $set: { area: border(1.4) } });
+      expect(await tx.collection("things").count({ area: beside })).toBe(3);
+      expect(await things.count({ area: beside })).toBe(4);
+    });
+    expect(await things.count({ area: beside })).toBe(3);
   }));
 
 test("an invalid border does not match where no index has seen it", () =>
