@@ -7,6 +7,7 @@ import { connect } from "@kvs/client";
 import type { VerifiedCopy, VerifyReport } from "@kvs/protocol";
 import { type Ending, ServerProcess, freePorts } from "@kvs/server-app/testing";
 import { PAGE_BYTES } from "@kvs/txn";
+import { MongoClient } from "mongodb";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { printReport } from "../src/commands/verify.ts";
 import { Output } from "../src/output.ts";
@@ -73,10 +74,10 @@ function ended(exitCode: number, text: string, stream = "stdout"): object {
 }
 
 test("verify names the node whose document differs, all agree after its repair, and Ctrl-C ends a wait", async () => {
-  const ports = await freePorts(3);
+  const [gatewayPort, ...ports] = await freePorts(4);
   const flags = ["--cluster-nodes", ports.map((port, at) => `n${at}=127.0.0.1:${port}`).join()];
-  const startNode = (at: number): Promise<ServerProcess> =>
-    start(`n${at}`, "--port", String(ports[at]), ...flags);
+  const startNode = (at: number, ...more: string[]): Promise<ServerProcess> =>
+    start(`n${at}`, "--port", String(ports[at]), ...flags, ...more);
   const [asked, , odd] = await Promise.all([startNode(0), startNode(1), startNode(2)]);
   const path = "v1/databases/default/collections/people/documents?pageSize=200&consistency=local";
   const readOdd = async (): Promise<string> =>
@@ -85,8 +86,14 @@ test("verify names the node whose document differs, all agree after its repair, 
   await expect.poll(readOdd, PATIENTLY).toContain(VALUE);
   await odd.stop();
   spoil("n2", "fits");
-  const restarted = await startNode(2);
+  const restarted = await startNode(2, `--mongodb-port=${gatewayPort}`);
   await expect.poll(readOdd, PATIENTLY).toContain("# private value");
+  const driver = new MongoClient(
+    `mongodb://127.0.0.1:${gatewayPort}/default?directConnection=true&readPreference=nearest`,
+  );
+  onTestFinished(() => driver.close());
+  const driverRead = (): Promise<unknown> => driver.db().collection("people").distinct("text");
+  await expect.poll(driverRead, PATIENTLY).toContain("# private value");
 
   const failed = await cluster(asked, "verify");
 
@@ -96,6 +103,7 @@ test("verify names the node whose document differs, all agree after its repair, 
   expect(failed.stdout).not.toContain("private");
   const status = async (): Promise<string> => (await cluster(asked, "status")).stdout;
   await expect.poll(status, PATIENTLY).toMatch(/│ n2 .* quarantined /);
+  await expect(driverRead()).rejects.toMatchObject({ codeName: "NotWritablePrimary" });
   expect(await cluster(asked, "verify", "--last")).toMatchObject(ended(1, "verdict: failed"));
 
   const repaired = await cluster(asked, "repair", "n2");
@@ -104,6 +112,7 @@ test("verify names the node whose document differs, all agree after its repair, 
   expect(await cluster(asked, "verify")).toMatchObject(ended(0, "all 3 copies agree"));
   await expect.poll(readOdd, PATIENTLY).toContain(VALUE);
   await expect.poll(status, PATIENTLY).not.toContain("quarantined");
+  await expect.poll(driverRead, PATIENTLY).toContain(VALUE);
 
   // The next run waits for the silent node.
   await restarted.stop("SIGKILL");
