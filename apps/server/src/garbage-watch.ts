@@ -127,7 +127,7 @@ export class WatchedBudget extends MemoryBudget {
       this.#mostHeapBytes = Math.max(this.#mostHeapBytes, usage.heapTotal);
       if (this.#groupBytes - usage.rss > freeBytesMax) return;
       if (this.#hasSparePages(usage)) {
-        if (this.#collectAll("pages", usage)) this.onExhausted?.();
+        if (this.#isExhausted(this.#collectAll("pages", usage))) this.onExhausted?.();
       } else if (this.#isDue(usage)) this.#collect(usage);
     } catch {
       // A process without a free file descriptor cannot read its usage. The next look may.
@@ -155,15 +155,15 @@ export class WatchedBudget extends MemoryBudget {
    */
   #collectOld(before: Usage): void {
     const wasExhausted = this.#wasExhausted;
-    this.#wasExhausted = this.#collectAll("all", before);
+    const peak = this.#collectAll("all", before);
+    this.#wasExhausted = this.#isExhausted(peak);
     if (!this.#wasExhausted) return;
-    const peak = this.#process.usage();
     const isSerious = wasExhausted || this.#isExhausted(peak, CRITICAL_BYTES);
-    if (this.#collectAll("pages", peak) || isSerious) this.onExhausted?.();
+    if (this.#isExhausted(this.#collectAll("pages", peak)) || isSerious) this.onExhausted?.();
   }
 
-  /** @returns Whether the memory is exhausted afterwards. */
-  #collectAll(among: "all" | "pages", before: Usage): boolean {
+  /** @returns The usage afterwards. */
+  #collectAll(among: "all" | "pages", before: Usage): Usage {
     this.#process.collect(among);
     const after = this.#process.usage();
     const { rss, arrayBuffers, heapUsed, heapTotal } = after;
@@ -174,7 +174,7 @@ export class WatchedBudget extends MemoryBudget {
     this.#leastBytes = arrayBuffers;
     this.#leastHeapBytes = heapUsed;
     this.#leastResidentBytes = rss;
-    return this.#isExhausted(after);
+    return after;
   }
 
   /**
