@@ -13,7 +13,7 @@ import { type RowStore } from "../rows/row-store.ts";
 
 /** How often expired documents are looked for at most. */
 export const EXPIRY_MS = 1000;
-/** After so many ticks all sleepers are woken. Those of dropped collections and indexes do not return, and so are forgotten. */
+/** After so many ticks all sleepers are woken. Those of dropped indexes do not return, and so are forgotten. */
 const TICKS_MAX = 3600;
 
 interface Sleeper {
@@ -58,6 +58,11 @@ export class ExpirySchedule {
     this.#ticks.wake(EXPIRY_MS);
     // A commit that a full disk has left in doubt was heard of already, and becomes visible without a word.
     this.#advance(sleeper, transactions.isInDoubt ? -Infinity : await findDueMs());
+  }
+
+  /** Frees the sleeper of a collection that is gone. */
+  forget(space: number): void {
+    this.#sleepers.delete(space);
   }
 
   stop(): Promise<void> {

@@ -310,7 +310,10 @@ export class IndexService {
           this.#keepPacked(catalog);
         }
         const delayMs = await builder.step();
-        if (builder.isGone && this.#tasks.delete(space)) this.#catalogs.forget(space);
+        if (builder.isGone && this.#tasks.delete(space)) {
+          this.#catalogs.forget(space);
+          this.#expiry.forget(space);
+        }
         return delayMs;
       });
       this.#tasks.set(space, task);

@@ -1,5 +1,6 @@
 import { sleep } from "@kvs/env";
 import { expect, test, vi } from "vitest";
+import { ExpirySchedule } from "../../src/engine/expiry-schedule.ts";
 import { newStorage } from "../fixture.ts";
 import { type Opened, withThings } from "../indexes/fixture.ts";
 
@@ -111,3 +112,19 @@ test("a document expires whose insert a full disk has left in doubt", () =>
 
     expect([await countAfter(opened, 20_000), await countAfter(opened, MINUTE_MS)]).toEqual([2, 1]);
   }));
+
+test.each(KINDS)("%s that is dropped no longer keeps the schedule awake", (_, { create }) =>
+  withThings(newStorage(), async (opened) => {
+    const { things, environment } = opened;
+    await create(opened, 6000);
+    await things.insert(inMs(opened, 0));
+    await sleep(environment.clock, 15_000);
+    await things.drop();
+    await sleep(environment.clock, 15_000);
+    using looks = vi.spyOn(ExpirySchedule.prototype, "nowMs");
+
+    await sleep(environment.clock, 5000);
+
+    expect(looks).not.toHaveBeenCalled();
+  }),
+);

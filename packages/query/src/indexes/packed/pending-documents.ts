@@ -58,8 +58,10 @@ const IDLE_MS = 30_000;
 /** On a server they are also dropped when requests wait for memory, or when this part of it is in use. The cache looks so often. */
 const TIGHT_PART = 3 / 4;
 const LOOK_MS = 100;
-/** What a pending id, a row or a set takes beside derived forms. */
+/** What a pending id or a row takes beside derived forms. */
 const OVERHEAD_BYTES = 256;
+/** What an empty set takes, with its maps and its entry in the cache. */
+const EMPTY_SET_BYTES = 2048;
 /** Ids or rows between two looks at the clock, where nothing is derived. */
 const SLICE_IDS = 256;
 
@@ -229,11 +231,13 @@ export class PendingCache {
       set.recount(requests);
     };
     noteCached(true);
+    // The room outlives engines and moments of the past. An entry that referred to `this` would keep all of one, uncounted.
+    const indexes = this.#indexes;
     const evict = (): void => {
       noteCached(false);
       cached[slot] = undefined;
       const isEmpty = cached.own === undefined && cached.committed === undefined;
-      if (isEmpty && this.#indexes.get(space) === cached) this.#indexes.delete(space);
+      if (isEmpty && indexes.get(space) === cached) indexes.delete(space);
     };
     cached[slot] = set;
     this.#indexes.set(space, cached);
@@ -296,7 +300,7 @@ class PendingSet implements PendingDocuments<unknown> {
   /** The names of the ids of each row, by the name of the row's key. */
   readonly rows = new Map<string, readonly string[]>();
   readonly ids = new Map<string, PendingId>();
-  bytes = OVERHEAD_BYTES;
+  bytes = EMPTY_SET_BYTES;
   /** The moment at which a query last found it. */
   seenAt: Timestamp | string | undefined;
   /** Where it is cached, or was. */

@@ -1,8 +1,10 @@
+import { queryObjects } from "node:v8";
 import { type Environment, IndexCaches, MemoryBudget, sleep } from "@kvs/env";
 import { InstantWorld } from "@kvs/sim";
 import { expect, test } from "vitest";
 import { type DatabaseEngine } from "../../../src/engine/database-engine.ts";
 import { openEngine } from "../../../src/engine/open-database.ts";
+import { PendingCache } from "../../../src/indexes/packed/pending-documents.ts";
 import { newStorage } from "../../fixture.ts";
 import { type Things } from "../fixture.ts";
 import { search, tagged } from "./fixture.ts";
@@ -43,7 +45,7 @@ test("a large set stays in the cache, as memory of requests, until a request wai
 
 test("the sets of one database do not push out those of another", () =>
   new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (given) => {
-    const engine = await engineWith(given, { indexCaches: new IndexCaches(20_000) });
+    const engine = await engineWith(given, { indexCaches: new IndexCaches(60_000) });
     const derivedBy = async (things: Things): Promise<number> => {
       const before = probe.derived;
       await search(things, "small");
@@ -55,6 +57,23 @@ test("the sets of one database do not push out those of another", () =>
     for (const things of all) expect(await derivedBy(things)).toBe(1);
 
     expect([await derivedBy(all[0]!), await derivedBy(all[1]!)]).toEqual([0, 1]);
+  }));
+
+test("a cached set does not keep its moment of the past in memory", () =>
+  new InstantWorld(newStorage(), { answers: "in-turn" }).run(async (environment) => {
+    const { engine } = await openEngine(environment, { path: "data", historyMs: 60_000 });
+    const database = engine.database("default");
+    await database.collection("things").createIndex({ tag: 1 });
+    const searchMoments = async (): Promise<number> => {
+      for (let left = 12; left > 0; left--) {
+        const { version } = await database.kv.put("moment", left);
+        await search(database.at(version).collection("things"), "small");
+      }
+      return queryObjects(PendingCache, { format: "count" });
+    };
+    const before = await searchMoments();
+
+    expect(await searchMoments()).toBeLessThan(before + 6);
   }));
 
 async function engineWith(
