@@ -31,19 +31,24 @@ export function rankOf(value: unknown): number {
   return Array.isArray(value) ? ARRAY : OBJECT;
 }
 
-/** The order of a sort. The model's strings have only ASCII, for which a caseless collation is the order of lower case. */
+/** The order of a sort. */
 export function compare(left: unknown, right: unknown, isCaseless = false): number {
   const rank = rankOf(left);
   if (rank !== rankOf(right) || rank === NULL) return rank - rankOf(right);
   if (rank === STRING) {
     const [one, other] = isCaseless
-      ? [(left as string).toLowerCase(), (right as string).toLowerCase()]
+      ? [caselessKey(left as string), caselessKey(right as string)]
       : [left as string, right as string];
     return Number(one > other) - Number(one < other);
   }
   if (rank === ARRAY) return compareLists(left as unknown[], right as unknown[], isCaseless);
   if (rank === OBJECT) return compareLists(membersOf(left), membersOf(right), isCaseless);
   return (numberOf(left) ?? Number(left)) - (numberOf(right) ?? Number(right));
+}
+
+/** The model's strings have only ASCII. A caseless collation orders them by lower case, with `_` between a space and all else. */
+function caselessKey(text: string): string {
+  return text.toLowerCase().replaceAll("_", "!");
 }
 
 function membersOf(object: unknown): unknown[] {
