@@ -348,9 +348,6 @@ export class SlicedDecoder {
     if (shape === Shape.MAP || shape === Shape.ARRAY) {
       const count = this.#decoder.length();
       const isArray = shape === Shape.ARRAY;
-      // V8 gives an array room for 17 elements at its first `push`, which nearly triples the memory of a list of coordinates.
-      if (isArray && count === 2 && areTwoScalarsAt(this.#bytes, this.#decoder.position))
-        return this.#add(name, [this.#decoder.value(), this.#decoder.value()]);
       const value = isArray ? this.#newArray(count) : this.#newObject(count);
       this.#open.push({ value, isArray, left: count, name, offset });
     } else if (shape === Shape.STRING && readLength(this.#bytes, offset) > TEXT_SLICE_BYTES) {
@@ -414,14 +411,6 @@ export class SlicedDecoder {
     this.#readNames = undefined;
     this.#open.length = 0;
   }
-}
-
-function areTwoScalarsAt(bytes: Uint8Array, offset: number): boolean {
-  const first = bytes[offset]!;
-  return (
-    SHAPE_OF[first] === Shape.SCALAR &&
-    SHAPE_OF[bytes[offset + 1 + WIDTH_OF[first]!]!] === Shape.SCALAR
-  );
 }
 
 /** Collects the members of a `ListedObject`. */

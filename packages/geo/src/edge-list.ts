@@ -13,8 +13,6 @@ export interface Path {
 const EDGE_NUMBERS = 11;
 /** So many edges are kept as objects once they were asked for. A small region is tested against many documents. */
 const KEPT_EDGES_MAX = 256;
-/** Setting the length of an array is a slow call, which pays only for a long list. */
-const LONG_NUMBERS_MIN = 1024;
 const NO_NORMAL: Vector = { x: 0, y: 0, z: 0 };
 
 /**
@@ -111,11 +109,7 @@ export class EdgeList {
 
 /** A list that is to be filled with so many numbers. A `Float64Array` would make small shapes half as fast. */
 export function roomFor(length: number): number[] {
-  if (length < LONG_NUMBERS_MIN) return new Array<number>(length); // oxlint-disable-line unicorn/no-new-array -- the argument is a length
-  // V8 would make a list of integers, and copy it when the first fraction is stored.
-  const numbers = [NaN];
-  numbers.length = length;
-  return numbers;
+  return new Array<number>(length); // oxlint-disable-line unicorn/no-new-array -- the argument is a length
 }
 
 /** The direction of (b + a) × (b − a). That equals 2(a × b), but keeps its precision for points that are very close. */
