@@ -36,12 +36,13 @@ export class ShapeCondition {
     this.#view = view;
   }
 
-  /** The first such condition of a query, if it has one. */
+  /** The first such condition of a query, if it has one and does not decode whole documents anyway. */
   static of(
     plan: QueryPlan,
     { view, validShapePaths }: DocumentSearch,
   ): ShapeCondition | undefined {
-    if (view === undefined || validShapePaths.length === 0) return undefined;
+    if (view === undefined || plan.decoding === "whole" || validShapePaths.length === 0)
+      return undefined;
     const conditions = conditionsOf(plan.filter);
     for (const [at, node] of conditions.entries()) {
       if (node.type !== "field" || node.test.type !== "geo" || !validShapePaths.includes(node.path))
