@@ -159,12 +159,13 @@ class Run {
       await this.#sites.start(machine);
     }
     await this.#fillBuffers();
+    const leader = await this.#sites.findLeader();
     const samples: Sample[][] = [];
     const calmMs = this.#lengthMs / 3;
     const endMs = performance.now() + calmMs;
     while (samples.length < SAMPLES_MIN || performance.now() < endMs) {
       await this.#playRound();
-      samples.push(await Promise.all(machines.map((machine) => machine.sample())));
+      samples.push(await this.#sampleAll(leader));
     }
     const isJudged = calmMs >= JUDGED_MS_MIN;
     if (!isJudged) this.#say("the run is too short to judge these levels");
@@ -179,6 +180,23 @@ class Run {
         if (isJudged && !hasLevelled)
           this.#tally.violations.push(`${name} has not levelled: ${text}`);
     }
+  }
+
+  /**
+   * The collections of a sample can outlast the election timeout, above all if five servers make them at once. A node that
+   * begins to lead compiles about 15 MiB of code, which would look like a leak, so the same node leads in every round.
+   */
+  async #sampleAll(leader: Machine): Promise<Sample[]> {
+    const sites = this.#sites;
+    const samples: Sample[] = [];
+    for (const machine of sites.machines) samples.push(await machine.sample());
+    await until(`${leader.name} leads again`, async () => {
+      if ((await sites.findLeader()) === leader) return true;
+      await using operator = await sites.connect();
+      await operator.cluster().transferLeadership(leader.name);
+      return false;
+    });
+    return samples;
   }
 
   /** The light load would fill the change log and the followers' buffers so slowly that they would look like leaks. */
