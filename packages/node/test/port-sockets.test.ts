@@ -30,9 +30,13 @@ test("a caller that opens more sockets than a port has loses its oldest, and oth
   const waiting = ask(await socketTo(port), GET.replace("/", "/slow"));
   await asked.promise;
 
-  const [oldest] = await socketsTo(port, 1100, "GET / HTTP/1.1\r\n");
+  const [oldest] = await socketsTo(port, 1, "GET / HTTP/1.1\r\n");
+  // A full port drops new sockets while 64 others await their admission. An answer shows that those before it are admitted.
+  for (let count = 0; count < 1100; count += 20) {
+    await socketsTo(port, 20, "GET / HTTP/1.1\r\n");
+    expect(await ask(await socketTo(port))).toBe("HTTP/1.1 200 OK");
+  }
 
-  expect(await ask(await socketTo(port))).toBe("HTTP/1.1 200 OK");
   expect(await ask(oldest!, "")).toBe("closed");
   slow.resolve();
   expect(await waiting).toBe("HTTP/1.1 200 OK");
