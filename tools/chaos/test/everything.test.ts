@@ -35,9 +35,9 @@ describe("the levels of a server", () => {
     expect(risingOf("descriptors", (round) => (round === 59 ? 500 : 0))).toEqual([]);
   });
 
-  test("one small step is no leak, but a large one is", () => {
-    expect(risingOf("liveBytes", (round) => (round < 45 ? 0 : 10 * MIB))).toEqual([]);
-    expect(risingOf("liveBytes", (round) => (round < 45 ? 0 : 30 * MIB))).toHaveLength(1);
+  test("a step within the allowance is no leak, but a larger one is", () => {
+    expect(risingOf("liveBytes", (round) => (round < 45 ? 0 : 8 * MIB))).toEqual([]);
+    expect(risingOf("liveBytes", (round) => (round < 45 ? 0 : 9 * MIB))).toHaveLength(1);
   });
 
   test("too few samples are no success", () => {
