@@ -33,9 +33,8 @@ import {
   type Place,
   type ResultOrder,
   comparePlaces,
-  hasArrayInTies,
   hasCutId,
-  mayHaveCutTies,
+  hasUnorderedTies,
   orderOf,
 } from "./result-order.ts";
 import { type Decoding, withMembers } from "../../language/stored-members.ts";
@@ -235,7 +234,7 @@ export class LiveResult {
     const sequence = order.isByInsertion ? document.sequence : 0;
     if (this.#names.count === 0) return { sortKey: NO_KEY, tieKey: NO_KEY, sequence, key };
     return withMembers(stored, this.#names, this.#decoding, (members) => {
-      if (hasArrayInTies(members, order) || mayHaveCutTies(members, order)) return undefined;
+      if (hasUnorderedTies(members, order)) return undefined;
       const tieKey = order.ties.length === 0 ? NO_KEY : sortKeyOf(members, order.ties);
       const sorting = sortKeySoon(members, order.sort, this.#execution);
       return andThen(sorting, (sortKey) => ({ sortKey, tieKey, sequence, key }));

@@ -3,12 +3,11 @@
  * reads them: by the remaining fields of the index, and then by `_id` or by insertion, forwards or backwards. A live query
  * takes that order from the plan of its latest run, so that it places a new document where a fresh query would.
  */
-import { type AnyDocument, ByteWriter, type DocumentValue } from "@kvs/codec";
+import { type AnyDocument, ByteWriter } from "@kvs/codec";
 import { follow } from "../../indexes/index-keys.ts";
 import { FIELDS_BYTES_MAX, ID_BYTES_MAX, writeFieldKey } from "../../indexes/index-rows.ts";
 import { ORDER_FIELDS } from "../../indexes/natural/order-index.ts";
-import { readMember } from "../../language/document-path.ts";
-import { isArray, isObject } from "../../language/filter/value-kind.ts";
+import { isArray } from "../../language/filter/value-kind.ts";
 import { type SortKey, compareSortKeys } from "../../language/sort/sort-key.ts";
 import { type SortField, type SortSpec } from "../../language/sort/sort-spec.ts";
 import { type IndexPlan, type Plans, isIdIndex } from "../../plans/index-plan.ts";
@@ -98,25 +97,18 @@ function isFixed(plan: IndexPlan, field: number): boolean {
   return field < plan.mergedFields || (bounds.length === 1 && bounds[0]!.isPoint);
 }
 
-/** An array has an index entry for each element, and which of them a plan meets first depends on its bounds. */
-export function hasArrayInTies(document: AnyDocument, { ties }: ResultOrder): boolean {
-  return ties.some(({ path }) => {
-    let value: DocumentValue | undefined = document;
-    for (const name of path.names) {
-      value = isObject(value) ? readMember(value, name) : undefined;
-      if (isArray(value)) return true;
-    }
-    return false;
-  });
-}
-
 /** An index cuts a long `_id`, and orders such entries by a digest. @param key As `Place.key`. */
 export function hasCutId(key: string, { entriesOf }: ResultOrder): boolean {
   return entriesOf !== undefined && key.length > ID_BYTES_MAX;
 }
 
-/** As `hasCutId`, for the fields of an entry. The document needs only the members that the order reads. */
-export function mayHaveCutTies(document: AnyDocument, { ties, entriesOf }: ResultOrder): boolean {
+/**
+ * Whether the fields of a document may not tell its place among ties. An index cuts long fields as it cuts a long `_id`. An
+ * array has an entry for each element, and which of them a plan meets first depends on its bounds.
+ *
+ * @param document It needs only the members that the order reads.
+ */
+export function hasUnorderedTies(document: AnyDocument, { ties, entriesOf }: ResultOrder): boolean {
   if (entriesOf === undefined || ties.length === 0) return false;
   const { index, bounds } = entriesOf;
   const writer = new ByteWriter({ initialBytes: 64 });
