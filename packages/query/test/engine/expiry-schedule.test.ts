@@ -113,7 +113,7 @@ test("a document expires whose insert a full disk has left in doubt", () =>
     expect([await countAfter(opened, 20_000), await countAfter(opened, MINUTE_MS)]).toEqual([2, 1]);
   }));
 
-test.each(KINDS)("%s that is dropped no longer keeps the schedule awake", (_, { create }) =>
+test.each(KINDS)("%s that is dropped does not keep the schedule awake", (_, { create }) =>
   withThings(newStorage(), async (opened) => {
     const { things, environment } = opened;
     await create(opened, 6000);
