@@ -45,6 +45,7 @@ export {
   type TypedCollection,
   type Update,
 } from "./api/typed-collection.ts";
+export { type DatabaseDefinition, defineDatabase } from "./api/definition.ts";
 export {
   type JsonSchema,
   REPORTED_VIOLATIONS_MAX,

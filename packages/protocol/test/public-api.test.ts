@@ -127,6 +127,7 @@ test("the package exports these names", () => {
       "decodeQueryInTurns",
       "decodeQuerySoon",
       "decodeRules",
+      "defineDatabase",
       "deliverDecisions",
       "describeBounds",
       "describeGiven",

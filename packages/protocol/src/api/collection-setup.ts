@@ -60,7 +60,7 @@ export function openCollection<T extends object, Id>(
   );
 }
 
-function rulesOf(options: CollectionOptions<object>): Encoded | undefined {
+export function rulesOf(options: CollectionOptions<object>): Encoded | undefined {
   const { schema, onSchemaChange } = options;
   if (onSchemaChange !== undefined && typeof onSchemaChange !== "function") {
     throw badArgument(
@@ -76,7 +76,7 @@ function rulesOf(options: CollectionOptions<object>): Encoded | undefined {
   return undefined;
 }
 
-function indexesOf({ indexes = [] }: CollectionOptions<object>): IndexDefinition[] {
+export function indexesOf({ indexes = [] }: CollectionOptions<object>): IndexDefinition[] {
   if (!Array.isArray(indexes) || indexes.some((index) => index?.key === undefined)) {
     throw badArgument("indexes", "indexes is a list such as [{key: {email: 1}, unique: true}]");
   }

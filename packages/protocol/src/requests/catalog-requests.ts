@@ -8,7 +8,7 @@ import {
 } from "@kvs/codec";
 import { type AnswerFormat, FLAG, TEXT } from "./answer-formats.ts";
 import { Encoded } from "../data/encoded.ts";
-import { KnownOptions } from "../base/known-options.ts";
+import { KnownOptions, type OptionNames } from "../base/known-options.ts";
 import { QUERY_DEPTH_MAX } from "../base/limits.ts";
 import { checkMember } from "./query-document.ts";
 import type { CollationOptions } from "../data/query-spelling.ts";
@@ -175,11 +175,15 @@ const LIMITS = { size: true, max: true, timeseries: true, expireAfterSeconds: tr
 const LAYOUT = { insertionOrder: true, capped: true, ...LIMITS } as const;
 const VIEW = { viewOn: true, pipeline: true } as const;
 
-const CREATE_OPTIONS: KnownOptions<CreateCollectionOptions> = new KnownOptions("createCollection", {
+export const CREATE_OPTION_NAMES: OptionNames<CreateCollectionOptions> = {
   ...VALIDATOR,
   ...LAYOUT,
   collation: true,
-});
+};
+const CREATE_OPTIONS: KnownOptions<CreateCollectionOptions> = new KnownOptions(
+  "createCollection",
+  CREATE_OPTION_NAMES,
+);
 const CHANGE_OPTIONS: KnownOptions<CollectionChanges> = new KnownOptions("changeCollection", {
   ...VALIDATOR,
   ...LIMITS,

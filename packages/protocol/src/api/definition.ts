@@ -1,0 +1,138 @@
+/** The definition of a database: plain data, from which `db.with` takes its types and `migrate` what it stores. */
+import { isKvsError, KvsError, quote, withoutCode } from "@kvs/env";
+import { badArgument, describeGiven } from "../base/arguments.ts";
+import { KnownOptions } from "../base/known-options.ts";
+import { checkCollectionName } from "../base/names.ts";
+import type { Encoded } from "../data/encoded.ts";
+import { type StandardSchema, isStandardSchema } from "../data/standard-schema.ts";
+import { CREATE_OPTION_NAMES, type CreateCollectionOptions } from "../requests/catalog-requests.ts";
+import type { IndexDefinition } from "../requests/index-options.ts";
+import type { ValidationOptions } from "../requests/schema-rules.ts";
+import { indexesOf, rulesOf } from "./collection-setup.ts";
+import type { CollectionOptions } from "./collection.ts";
+import type { Migration } from "./migration.ts";
+
+/** Describes the collections, queues and migrations of an application. It changes no database. */
+export function defineDatabase<const Definition extends DatabaseDefinition>(
+  definition: Definition,
+): Definition {
+  checkDefinition(definition);
+  return definition;
+}
+
+export interface DatabaseDefinition {
+  readonly collections: Readonly<Record<string, CollectionDefinition>>;
+  /** Default: a queue may have any name and any data. */
+  readonly queues?: Readonly<Record<string, QueueDefinition>>;
+  /** In the order in which they run. */
+  readonly migrations?: readonly Migration[];
+}
+
+/** The level and the action apply to both the schema and the validator. */
+export interface CollectionDefinition
+  extends
+    Omit<CreateCollectionOptions, keyof ValidationOptions>,
+    ValidationOptions,
+    Pick<CollectionOptions<object>, "indexes"> {
+  /** A Standard Schema, such as one of zod. A JSON Schema gives no types and no defaults. */
+  readonly schema?: object;
+}
+
+export interface QueueDefinition {
+  /** Parses the data of a job when it is added. */
+  readonly schema: StandardSchema;
+}
+
+/** What a definition demands of one collection, in the forms that requests take. */
+export interface CollectionDeclaration {
+  readonly name: string;
+  /** The schema with its level and action, as `encodeRules` gives them. */
+  readonly rules: Encoded | undefined;
+  readonly indexes: readonly IndexDefinition[];
+  /** For `createCollection`. */
+  readonly options: CreateCollectionOptions;
+}
+
+/** The collections of a definition, sorted by name. @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_NAME`, `CODEC_…`. */
+export function declarationsOf(definition: DatabaseDefinition): CollectionDeclaration[] {
+  checkDefinition(definition);
+  return Object.keys(definition.collections)
+    .toSorted()
+    .map((name) =>
+      within(`collection ${quote(name)}`, () => {
+        const given = definition.collections[name]!;
+        const { schema, indexes: _indexes, ...options } = given;
+        const { validationLevel: _level, validationAction: _action, ...layout } = options;
+        const hasValidator = options.validator !== undefined;
+        return {
+          name,
+          rules: schema === undefined && hasValidator ? undefined : rulesOf(given),
+          indexes: indexesOf(given),
+          options: hasValidator ? options : layout,
+        };
+      }),
+    );
+}
+
+const DEFINITION: KnownOptions<DatabaseDefinition> = new KnownOptions("a definition", {
+  collections: true,
+  queues: true,
+  migrations: true,
+});
+const COLLECTION: KnownOptions<CollectionDefinition> = new KnownOptions("it", {
+  schema: true,
+  indexes: true,
+  ...CREATE_OPTION_NAMES,
+});
+const QUEUE: KnownOptions<QueueDefinition> = new KnownOptions("it", { schema: true });
+
+/**
+ * Checks the shape of the collections and queues. It derives no JSON Schema, which would slow the start of every page, and it
+ * leaves the migrations to `migrate`.
+ *
+ * @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_NAME`.
+ */
+export function checkDefinition(definition: DatabaseDefinition): void {
+  const { collections, queues = {} } = DEFINITION.read(definition);
+  checkEach("collection", collections, (given, name) => {
+    checkCollectionName(name);
+    indexesOf(COLLECTION.read(given));
+  });
+  checkEach("queue", queues, (given) => {
+    if (!isStandardSchema(QUEUE.read(given).schema))
+      throw badArgument("schema", "its schema must be a Standard Schema, such as one of zod");
+  });
+}
+
+function checkEach<T>(
+  kind: string,
+  byName: Readonly<Record<string, T>>,
+  check: (given: T, name: string) => void,
+): void {
+  if (!isRecord(byName)) {
+    const message = `${kind}s is an object such as {orders: {schema: Order}}, not ${describeGiven(byName)}`;
+    throw badArgument(`${kind}s`, message);
+  }
+  for (const [name, given] of Object.entries(byName)) {
+    within(`${kind} ${quote(name)}`, () => {
+      if (!isRecord(given) || isStandardSchema(given))
+        throw badArgument(`${kind}s`, "write its options as {schema: …}");
+      check(given, name);
+    });
+  }
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Adds to an error which part of the definition it is about. */
+function within<R>(part: string, work: () => R): R {
+  try {
+    return work();
+  } catch (error) {
+    if (!isKvsError(error)) throw error;
+    const message = `${part} of the definition: ${withoutCode(error)}`;
+    throw new KvsError(error.code, message, { outcome: "none", details: error.details });
+  }
+}
