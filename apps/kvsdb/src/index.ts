@@ -298,6 +298,8 @@ export {
   type KeyRangeOptions,
   type KeyScan,
   type KeyValue,
+  type Lease,
+  type LeaseOptions,
   type LiveChange,
   type LiveOptions,
   type LiveResult,

@@ -91,6 +91,8 @@ export type {
   KeyRangeOptions,
   KeyScan,
   KeyValue,
+  Lease,
+  LeaseOptions,
   LiveChange,
   LiveOptions,
   LiveResult,

@@ -563,6 +563,7 @@ export {
   readTraceNote,
   withTraceNote,
 } from "./wire/trace-note.ts";
+export type { Lease, LeaseOptions } from "./api/lease.ts";
 export { type LiveChange, type LiveOptions, type LiveResult } from "./api/live-query.ts";
 export {
   LIVE_WAIT_MS,

@@ -11,6 +11,7 @@ import { INDEX_CASES } from "./cases/index-cases.ts";
 import { INPUT_CASES } from "./cases/input-cases.ts";
 import { KEY_CASES } from "./cases/key-cases.ts";
 import { KIND_CASES } from "./cases/kind-cases.ts";
+import { LEASE_CASES } from "./cases/lease-cases.ts";
 import { LIVE_CASES } from "./cases/live-cases.ts";
 import { PLAN_CASES } from "./cases/plan-cases.ts";
 import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
@@ -56,5 +57,6 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...HERMITAGE_CASES,
   ...CHANGE_CASES,
   ...LIVE_CASES,
+  ...LEASE_CASES,
   ...HISTORY_CASES,
 ];

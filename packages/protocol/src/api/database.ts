@@ -24,6 +24,8 @@ import {
 import { openCollection } from "./collection-setup.ts";
 import type { Collection } from "./collection.ts";
 import { type CompactionResult, compactStore } from "../requests/store-requests.ts";
+import type { HolderContext } from "./holding.ts";
+import { type Lease, type LeaseOptions, Leases } from "./lease.ts";
 import type { LiveReaders } from "./live-query.ts";
 import type { HasCollections } from "./typed-collection.ts";
 import { type DatabaseExecutor, type Executor, PLAIN } from "../executors/executor.ts";
@@ -127,6 +129,19 @@ export interface Database extends AsyncDisposable, HasCollections {
    */
   transaction<R>(body: (tx: Transaction) => Promise<R>, options?: RetryOptions): Promise<R>;
   /**
+   * Waits until nobody else holds the lease of this name, and acquires it: docs/leases.md.
+   *
+   * ```ts
+   * await using lease = await db.lease("billing", { ttlMs: 10_000 });
+   * await lease.transaction(bill);
+   * ```
+   *
+   * @throws {KvsError} `BAD_OPTION`, `FORBIDDEN`; the signal's reason.
+   */
+  lease(name: string, options?: LeaseOptions): Promise<Lease>;
+  /** As `lease`, but gives `undefined` if a living holder has it. If the holder seems dead, this waits until that is certain. */
+  tryLease(name: string, options?: LeaseOptions): Promise<Lease | undefined>;
+  /**
    * Commits a prepared transaction of any session and any database of the store. Repeating the call gives the same
    * answer.
    *
@@ -162,7 +177,7 @@ export interface Database extends AsyncDisposable, HasCollections {
   stats(): Promise<DatabaseStats>;
   /** Copies of the store that holds this database, including its other databases. */
   backup(): Backups;
-  /** Waits for pending requests, then closes files and connections. A second call does nothing. */
+  /** Gives up its leases and jobs, waits for pending requests, then closes files and connections. A second call does nothing. */
   close(): Promise<void>;
 }
 
@@ -194,6 +209,8 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   readonly #deps: ExecutorDatabaseDependencies;
   readonly #readers: LiveReaders;
   readonly #calls: Executor;
+  #holders: HolderContext | undefined;
+  #leases: Leases | undefined;
 
   static {
     adviseOnMisnamedCalls(this.prototype, "db");
@@ -298,6 +315,27 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     return new ExecutorTransaction(await this.executor.begin(options));
   }
 
+  lease(name: string, options?: LeaseOptions): Promise<Lease> {
+    this.#leases ??= new Leases(this.#holderContext());
+    return this.#leases.acquire(name, options, true) as Promise<Lease>;
+  }
+
+  tryLease(name: string, options?: LeaseOptions): Promise<Lease | undefined> {
+    this.#leases ??= new Leases(this.#holderContext());
+    return this.#leases.acquire(name, options, false);
+  }
+
+  #holderContext(): HolderContext {
+    const { clock, random } = this.#deps;
+    return (this.#holders ??= {
+      clock,
+      random,
+      database: this,
+      closers: new Set(),
+      isClosed: false,
+    });
+  }
+
   async commitPrepared(globalId: string): Promise<{ readonly version: number }> {
     checkGlobalId(globalId);
     const request = { type: "decidePrepared", globalId, isCommit: true } as const;
@@ -358,7 +396,10 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   close(): Promise<void> {
-    return this.#deps.close();
+    const holders = this.#holderContext();
+    holders.isClosed = true;
+    if (holders.closers.size === 0) return this.#deps.close();
+    return Promise.all([...holders.closers].map((close) => close())).then(() => this.#deps.close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -39,3 +39,9 @@ export function checkCollectionName(name: string): void {
   const message = `${describeValue(name)} is no name of a collection; use 1 to 255 bytes without "$" and control characters`;
   throw protocolError("QUERY_BAD_NAME", message);
 }
+
+/** The error for a user's collection that has the name of one of KVS's own. */
+export function foreignCollection(name: string): Error {
+  const message = `KVS needs the collection ${describeValue(name)} for itself, but it holds other documents; rename it`;
+  return protocolError("COLLECTION_EXISTS", message);
+}

@@ -89,6 +89,7 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `CHANGES_OFF`: the change log is turned off; an administrator turns it on with `setChangeRetention`.
  * - `TXN_IN_DOUBT`: a database of `transactionAcross` has not answered. With the outcome `applied`, the transaction is
  *   committed, and that database applies it later. With `unknown`, read the data before you repeat it.
+ * - `LEASE_LOST`: the lease or the job has expired, was given up, or has another holder. Nothing was written; stop its work.
  * - `BAD_OPTION`: an argument or option is invalid; the message says what to write.
  */
 export type ProtocolErrorCode =
@@ -146,6 +147,7 @@ export type ProtocolErrorCode =
   | "MOMENT_IN_FUTURE"
   | "CHANGES_OFF"
   | "TXN_IN_DOUBT"
+  | "LEASE_LOST"
   | "BAD_OPTION";
 
 const RETRYABLE: ReadonlySet<ProtocolErrorCode> = new Set([
