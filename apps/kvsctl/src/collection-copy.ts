@@ -136,17 +136,23 @@ export async function copyIndex(
   await target.collection(collection).createIndex(key, { ...simple, ...own });
 }
 
-/** Gives a full copy its validator, schema, cap and retention. */
+/** Gives a full copy its validator, schema, declaration, cap and retention. */
 export async function copyRules(
   target: Database,
   collection: string,
-  { options, schema }: Described,
+  { options, schema, declared }: Described,
 ): Promise<void> {
   const { validator, validationLevel, validationAction, size, max, expireAfterSeconds } = options;
   const rules = { validator, validationLevel, validationAction, size, max, expireAfterSeconds };
   if (Object.values(rules).some((each) => each !== undefined))
     await target.changeCollection(collection, rules as CollectionChanges);
-  if (schema === undefined) return;
-  const request = { type: "setSchema", collection, rules: new Encoded(schema) } as const;
-  await executorOf(target).execute(request, {});
+  const fields = { collection, rules: schema && new Encoded(schema) };
+  if (declared !== undefined) {
+    const encoded = encodeCatalogOptions({ validator, validationLevel, validationAction });
+    await executorOf(target).execute(
+      { type: "declare", ...fields, declared, validator: encoded },
+      {},
+    );
+  } else if (schema !== undefined)
+    await executorOf(target).execute({ type: "setSchema", ...fields }, {});
 }

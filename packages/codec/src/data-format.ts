@@ -91,6 +91,8 @@ export const LISTED_OPTIONS: Feature = {
   name: "options of collections that are only listed",
   format: 20,
 };
+/** An older program would let any client replace the schema of such a collection. */
+export const DECLARATIONS: Feature = { name: "declared collections", format: 21 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -119,6 +121,7 @@ const FEATURES: readonly Feature[] = [
   SERIES_DIRECTORIES,
   GEOJSON_FIRST,
   LISTED_OPTIONS,
+  DECLARATIONS,
 ];
 
 /** The newest format that this program knows. */

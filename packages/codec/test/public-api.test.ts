@@ -16,6 +16,7 @@ test("the package exports these names", () => {
       "COMMIT_STREAM",
       "DATABASE_NAMES",
       "DATE_MAX_MS",
+      "DECLARATIONS",
       "DOCUMENT_DEPTH_MAX",
       "DOCUMENT_MAX_BYTES",
       "Decimal128",

@@ -47,6 +47,7 @@ export {
 } from "./api/typed-collection.ts";
 export { type DatabaseDefinition, defineDatabase } from "./api/definition.ts";
 export {
+  type Declaration,
   type JsonSchema,
   REPORTED_VIOLATIONS_MAX,
   type ReportedViolation,

@@ -112,6 +112,13 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
     "": [{ collection, rules: encoded }, true],
     "that removes it": [{ collection, rules: undefined }, false],
   },
+  declare: {
+    "": [{ collection, declared: { revision: 2 }, rules: encoded, validator: encoded }, true],
+    "that lifts it": [
+      { collection, declared: undefined, rules: undefined, validator: undefined },
+      false,
+    ],
+  },
   schema: { "": [{ collection }] },
   checkSchema: { "": [{ collection, rules: encoded, from: undefined }] },
   createCollection: {

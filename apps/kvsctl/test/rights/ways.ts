@@ -378,7 +378,7 @@ export const WAYS: Readonly<Record<string, Way>> = {
 export const WITHOUT_DATA: readonly string[] = [
   "put delete batch remove explain startChanges changeRetention setChangeRetention",
   "createIndex replaceIndex awaitIndex dropIndex indexes indexUsage setSchema schema validate",
-  "createCollection collections renameCollection changeCollection drop dropDatabase databases",
+  "declare createCollection collections renameCollection changeCollection drop dropDatabase databases",
   "savepoint rollbackTo prepare commit rollback inDoubt decidePrepared",
   "enlist recordDecision askDecision applyDecision forgetDecision listDecisions",
   "stats checkpoint compact operations killOperation connections top health history backups diagnostics",

@@ -91,6 +91,12 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   dropIndex: [{ collection, name: "a_1" }, "collection", "admin dropIndex"],
   indexes: [{ collection }, "collection", "read indexes"],
   setSchema: [{ collection, rules: undefined }, "collection", "admin setSchema"],
+  declare: [
+    { collection, declared: undefined, rules: undefined, validator: undefined },
+    "collection",
+    "admin setSchema",
+    "admin changeCollection",
+  ],
   schema: [{ collection }, "collection", "write schema"],
   checkSchema: [{ collection, rules, from: undefined }, "collection", "read checkSchema"],
   createCollection: [{ collection, options: undefined }, "collection", "write insert"],

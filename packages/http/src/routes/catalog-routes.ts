@@ -55,7 +55,10 @@ const DESCRIPTION: Schema = {
   title: "Collection",
   ...output(
     { name: TEXT, id: COUNT, options: OBJECT },
-    { sizes: output({ documentCount: COUNT, documentBytes: COUNT, indexBytes: OBJECT }) },
+    {
+      declared: OBJECT,
+      sizes: output({ documentCount: COUNT, documentBytes: COUNT, indexBytes: OBJECT }),
+    },
   ),
 };
 const SIZES: Fields = {

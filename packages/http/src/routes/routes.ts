@@ -41,6 +41,7 @@ export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   fetch: "fetchEnvelope gives the same document with its version",
   watchAll: "it gives MongoDB's events, to MongoDB's drivers",
   replaceIndex: "it serves updateSearchIndex of MongoDB's port",
+  declare: "migrate sends it",
   copy: "kvsctl backup checks the copy as it saves it",
   validate: "it may take longer than a request over HTTP; MongoDB's port has it",
   diagnostics: "kvsctl diagnose collects it from all nodes",

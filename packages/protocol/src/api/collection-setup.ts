@@ -38,8 +38,8 @@ export function openCollection<T extends object, Id>(
       rules !== undefined &&
       (stored === undefined || compareBytes(stored.data, rules.bytes) !== 0)
     ) {
-      await executor.execute({ type: "setSchema", collection, rules }, PLAIN);
-      isReportDue = onSchemaChange !== undefined;
+      const hasChanged = await executor.execute({ type: "setSchema", collection, rules }, PLAIN);
+      isReportDue = hasChanged && onSchemaChange !== undefined;
     }
     if (isReportDue) {
       const report = await checkAgainst<string>(executor, collection, rules!);

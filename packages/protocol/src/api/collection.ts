@@ -106,7 +106,7 @@ export interface DocumentEnvelope<T, Id = string> {
 
 /** What a handle makes sure of, once, before its first call. A failure reaches that call, and the next one tries again. */
 export interface CollectionOptions<_T extends object, Id = string> extends ValidationOptions {
-  /** A zod schema or a JSON Schema, which replaces the stored one if it differs. Default: the collection keeps what it has. */
+  /** A zod schema or a JSON Schema, which replaces the stored one unless that is declared. Default: the collection keeps what it has. */
   readonly schema?: JsonSchema;
   /** Is called if this handle has changed the schema. Without it, the stored documents are not checked. */
   readonly onSchemaChange?: (report: SchemaReport<Id>) => void;
@@ -314,8 +314,8 @@ export interface Collection<T extends object, Id = string> {
   /**
    * Makes every later write keep a zod schema or a JSON Schema, and then reports the stored documents that break it. They stay as they are.
    *
-   * @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_BAD_REGEX`, `QUERY_TOO_LARGE`, `CLUSTER_VERSION`; `BAD_OPTION`, also
-   *   within a transaction.
+   * @throws {KvsError} `QUERY_BAD_OPERAND`, `QUERY_BAD_REGEX`, `QUERY_TOO_LARGE`, `CLUSTER_VERSION`, `COLLECTION_DECLARED`;
+   *   `BAD_OPTION`, also within a transaction.
    */
   setSchema(schema: JsonSchema, options?: ValidationOptions): Promise<SchemaReport<Id>>;
   /** The schema as the database enforces it; `undefined` if there is none. */
@@ -674,7 +674,10 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
   async setSchema(schema: JsonSchema, options?: ValidationOptions): Promise<SchemaReport<Id>> {
     this.#refuseTransaction("a schema is not set");
     const rules = encodeRules(schema, VALIDATION_OPTIONS.read(options));
-    await this.#executor.execute({ type: "setSchema", collection: this.name, rules }, PLAIN);
+    await this.#executor.execute(
+      { type: "setSchema", collection: this.name, rules, isExplicit: true },
+      PLAIN,
+    );
     return checkAgainst<Id>(this.#executor, this.name, rules).catch((error: unknown) => {
       throw withOutcome(error, "applied", "the schema is set, and its report failed");
     });

@@ -71,6 +71,8 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `COLLECTION_NOT_FOUND`: the database has no collection of this name; `collections()` lists them.
  * - `COLLECTION_IS_VIEW`: this is a read-only view, which only MongoDB's drivers can read; use its collection.
  * - `COLLECTION_EXISTS`: there is a collection of this name, or one with other options; drop it or choose another name.
+ * - `COLLECTION_DECLARED`: `migrate` has declared the collection's schema and validator; change them in the newest definition,
+ *   and add a migration.
  * - `COLLECTION_MOVED` (retryable): the collection was repeatedly renamed or dropped during the request; retry.
  * - `DUPLICATE_ID`: the collection has a document with this `_id`; nothing was inserted.
  * - `VERSION_MISMATCH`: the current version differs from `ifVersion`, and nothing happened; read the value again.
@@ -90,6 +92,9 @@ import { type KvsErrorOptions, KvsError } from "@kvs/env";
  * - `TXN_IN_DOUBT`: a database of `transactionAcross` has not answered. With the outcome `applied`, the transaction is
  *   committed, and that database applies it later. With `unknown`, read the data before you repeat it.
  * - `LEASE_LOST`: the lease or the job has expired, was given up, or has another holder. Nothing was written; stop its work.
+ * - `MIGRATION_FAILED`: a migration has thrown, or a collection cannot get its schema or indexes; `cause` has the error. What
+ *   was committed stays, and the next `migrate` resumes there.
+ * - `MIGRATION_MISMATCH`: the definition does not fit the migrations that the database has recorded; the message says how.
  * - `BAD_OPTION`: an argument or option is invalid; the message says what to write.
  */
 export type ProtocolErrorCode =
@@ -135,6 +140,7 @@ export type ProtocolErrorCode =
   | "COLLECTION_NOT_FOUND"
   | "COLLECTION_IS_VIEW"
   | "COLLECTION_EXISTS"
+  | "COLLECTION_DECLARED"
   | "COLLECTION_MOVED"
   | "DUPLICATE_ID"
   | "VERSION_MISMATCH"
@@ -148,6 +154,8 @@ export type ProtocolErrorCode =
   | "CHANGES_OFF"
   | "TXN_IN_DOUBT"
   | "LEASE_LOST"
+  | "MIGRATION_FAILED"
+  | "MIGRATION_MISMATCH"
   | "BAD_OPTION";
 
 const RETRYABLE: ReadonlySet<ProtocolErrorCode> = new Set([

@@ -14,7 +14,7 @@ import { checkMember } from "./query-document.ts";
 import type { CollationOptions } from "../data/query-spelling.ts";
 import { readValue, writeTextIfAny } from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
-import type { ValidationOptions } from "./schema-rules.ts";
+import type { Declaration, ValidationOptions } from "./schema-rules.ts";
 import { SHOWS_DOCUMENTS, WITHOUT_ROLES } from "./targets.ts";
 
 /** A filter that documents must match, and how strictly. */
@@ -106,6 +106,8 @@ export interface CollectionDescription {
   /** Those that were set. The collation lacks what is its default. */
   readonly options: Omit<CreateCollectionOptions, "collation"> &
     GatewayCollectionOptions & { readonly collation?: object };
+  /** Present if `migrate` has declared it. */
+  readonly declared?: Declaration;
   /** Present if the request asked for sizes, unless the caller may not learn them. */
   readonly sizes?: CollectionSizes | undefined;
 }
@@ -190,12 +192,13 @@ const CHANGE_OPTIONS: KnownOptions<CollectionChanges> = new KnownOptions("change
   index: true,
 });
 
-/** What the requests `createCollection` and `changeCollection` take. */
+/** What the requests `createCollection`, `changeCollection` and `declare` take. */
 export const CATALOG_OPTIONS: {
   readonly create: KnownOptions<CreateCollectionOptions & GatewayCollectionOptions>;
   readonly change: KnownOptions<
     CollectionChanges & ViewOptions & Pick<ListedOptions, "changeStreamPreAndPostImages">
   >;
+  readonly declare: KnownOptions<ValidatorOptions>;
 } = {
   create: new KnownOptions("createCollection", {
     ...VALIDATOR,
@@ -215,6 +218,7 @@ export const CATALOG_OPTIONS: {
     index: true,
     changeStreamPreAndPostImages: true,
   }),
+  declare: new KnownOptions("declare", VALIDATOR),
 };
 
 export const RENAME_OPTIONS: KnownOptions<RenameOptions> = new KnownOptions("renameCollection", {

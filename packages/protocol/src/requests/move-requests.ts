@@ -5,6 +5,7 @@ import type { ScramVerifier } from "../security/scram.ts";
 import { documentAnswer } from "./operation-requests.ts";
 import { writeTextIfAny } from "./request-fields.ts";
 import type { RequestRows } from "./request-row.ts";
+import type { Declaration } from "./schema-rules.ts";
 
 export type MoveRequest = DumpRequest | { readonly type: "moveTenant"; readonly step: MoveStep };
 
@@ -43,6 +44,7 @@ export interface DumpedCollection {
   readonly isBuilding: boolean;
   /** Encoded `SchemaRules`. */
   readonly schema?: Uint8Array;
+  readonly declared?: Declaration;
 }
 
 /** One step of a move or a restore. The server's tenant-moves.ts explains them. */

@@ -3,13 +3,31 @@ import { DOCUMENT, FLAG } from "./answer-formats.ts";
 import { Encoded, type FoundDocument } from "../data/encoded.ts";
 import { readValue } from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
-import { SCHEMA_CHECK, type SchemaCheck } from "./schema-rules.ts";
+import { type Declaration, SCHEMA_CHECK, type SchemaCheck } from "./schema-rules.ts";
 
 export type SchemaRequest =
   // `rules` are encoded `SchemaRules`; `undefined` removes them.
-  | { readonly type: "setSchema"; readonly collection: string; readonly rules: Encoded | undefined }
+  | {
+      readonly type: "setSchema";
+      readonly collection: string;
+      readonly rules: Encoded | undefined;
+      /** True if the program has called `setSchema` itself. A declared collection then refuses the schema, and otherwise ignores it. */
+      readonly isExplicit?: boolean | undefined;
+    }
+  | DeclareRequest
   | { readonly type: "schema"; readonly collection: string }
   | CheckSchemaRequest;
+
+/** Sets the schema, the validator and the revision of a collection in one commit. A lower revision is refused. */
+interface DeclareRequest {
+  readonly type: "declare";
+  readonly collection: string;
+  /** `undefined` lifts the declaration, and leaves the schema and the validator as they are. */
+  readonly declared: Declaration | undefined;
+  readonly rules: Encoded | undefined;
+  /** Encoded `ValidatorOptions`. */
+  readonly validator: Encoded | undefined;
+}
 
 export interface CheckSchemaRequest {
   readonly type: "checkSchema";
@@ -22,12 +40,18 @@ export interface CheckSchemaRequest {
 export interface SchemaAnswers {
   /** Whether something differed. */
   readonly setSchema: boolean;
+  readonly declare: boolean;
   /** `SchemaRules`. */
   readonly schema: FoundDocument | undefined;
   readonly checkSchema: SchemaCheck;
 }
 
-export const SCHEMA_ROWS: RequestRows<{ setSchema: 65; schema: 66; checkSchema: 69 }> = {
+export const SCHEMA_ROWS: RequestRows<{
+  setSchema: 65;
+  declare: 117;
+  schema: 66;
+  checkSchema: 69;
+}> = {
   setSchema: {
     code: 65,
     forTenants: "belowQuota",
@@ -41,14 +65,62 @@ export const SCHEMA_ROWS: RequestRows<{ setSchema: 65; schema: 66; checkSchema: 
       result: unlessChanged,
     },
     onRepeat: REPEAT_AS_CHANGED,
-    fields: 2,
-    write(frame, { collection, rules }) {
+    fields: 3,
+    write(frame, { collection, rules, isExplicit }) {
       frame.text(collection);
       frame.bytesIfAny(rules?.bytes);
+      frame.bool(isExplicit === true);
     },
     read(reader) {
       const [collection, bytes] = [reader.text(), reader.bytesIfAny()];
-      return { type: "setSchema", collection, rules: bytes && new Encoded(bytes) };
+      return {
+        type: "setSchema",
+        collection,
+        rules: bytes && new Encoded(bytes),
+        isExplicit: reader.boolIfAny(),
+      };
+    },
+    answer: FLAG,
+  },
+  declare: {
+    code: 117,
+    forTenants: "belowQuota",
+    isWrite: true,
+    access: "admin",
+    scope: "database",
+    targets: [
+      { scope: "collection", operation: "setSchema" },
+      { scope: "collection", operation: "changeCollection", checkedBy: ["roles"] },
+    ],
+    audit: {
+      facts: ({ declared }) => ({
+        revision: declared?.revision,
+        removes: declared === undefined || undefined,
+      }),
+      values: ({ rules, validator }) => ({ rules, validator }),
+      result: unlessChanged,
+    },
+    onRepeat: REPEAT_AS_CHANGED,
+    fields: 5,
+    write(frame, { collection, declared, rules, validator }) {
+      frame.text(collection);
+      frame.uintIfAny(declared?.revision);
+      frame.bool(declared?.isMigrating === true);
+      frame.bytesIfAny(rules?.bytes);
+      frame.bytesIfAny(validator?.bytes);
+    },
+    read(reader) {
+      const [collection, revision, isMigrating] = [
+        reader.text(),
+        reader.uintIfAny(),
+        reader.bool(),
+      ];
+      const [rules, validator] = [reader.bytesIfAny(), reader.bytesIfAny()].map(
+        (bytes) => bytes && new Encoded(bytes),
+      );
+      const declared =
+        revision === undefined ? undefined : { revision, ...(isMigrating && { isMigrating }) };
+      return { type: "declare", collection, declared, rules, validator };
     },
     answer: FLAG,
   },

@@ -30,6 +30,14 @@ export interface SchemaRules extends Required<ValidationOptions> {
   readonly schema: JsonSchema;
 }
 
+/** Marks a collection whose schema and validator only `migrate` changes: docs/migrations.md. */
+export interface Declaration {
+  /** The number of migrations in the definition that has declared it. */
+  readonly revision: number;
+  /** Present until these migrations are complete. Meanwhile the level `strict` acts as `moderate`. */
+  readonly isMigrating?: true;
+}
+
 /** The documents that break a schema. */
 export interface SchemaReport<Id = string> {
   readonly checkedCount: number;

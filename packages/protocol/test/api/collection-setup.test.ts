@@ -19,7 +19,10 @@ function failingOnce(
       seen.push(request.type);
       if (isFirst && request.type === failing)
         throw new KvsError("CONNECTION_LOST", "it broke", { outcome });
-      if (request.type === "setSchema") stored = { data: request.rules!.bytes };
+      if (request.type === "setSchema") {
+        stored = { data: request.rules!.bytes };
+        return true as never;
+      }
       const answers: Record<string, unknown> = { schema: stored, checkSchema: CHECKED, count: 1 };
       return answers[request.type] as never;
     },

@@ -52,6 +52,7 @@ test("all that changes data is a write", () => {
     "change-collection",
     "drop-database",
     "set-change-retention",
+    "declare",
     "replace-index",
   ]);
 });

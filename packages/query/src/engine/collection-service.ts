@@ -1,6 +1,7 @@
 import {
   COLLECTIONS,
   COLLECTION_UUIDS,
+  DECLARATIONS,
   GEO_INDEXES,
   type DocumentObject,
   type DocumentValue,
@@ -42,7 +43,8 @@ import {
   withoutListedOptions,
 } from "./listed-options.ts";
 import { withChangedIndex } from "./index-service.ts";
-import { checkValidator, validatesPlaces } from "../indexes/collection-schema.ts";
+import { collectionDeclared, withoutSchemas } from "./schema-requests.ts";
+import { CollectionSchema, checkValidator, validatesPlaces } from "../indexes/collection-schema.ts";
 import { mutationsFor } from "../execution/mutations-for.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { rowRange } from "../rows/rows.ts";
@@ -100,7 +102,7 @@ interface Removal {
 }
 
 /**
- * Creates, changes, renames, replaces and drops the collections of one database.
+ * Creates, changes, declares, renames, replaces and drops the collections of one database.
  *
  * 1. Documents and indexes belong to a space, and only the list of spaces has names. So a rename writes two rows.
  * 2. A drop takes the name from its space and marks the catalog. `IndexBuilder` frees the rows afterwards.
@@ -205,11 +207,50 @@ export class CollectionService {
     const decide = ([found]: readonly Found[]): Outcome[] => {
       if (!found!.exists) throw this.#notFound(collection);
       const entry = changed(found!.entry, changes);
+      if (entry.declared && compareValues(validatorOf(entry), validatorOf(found!.entry)) !== 0)
+        throw collectionDeclared(collection, entry.declared);
       return compareValues(entry as never, changed(found!.entry, {}) as never) === 0
         ? []
         : [{ entry }];
     };
     return whileMoved(() => this.#rewrite([collection], decide, origin));
+  }
+
+  /** No lease fences a catalog. The revision does: a process that wakes from a pause cannot undo its successor's declaration. */
+  async declare(
+    { collection, declared, rules, validator }: RequestOf<"declare">,
+    origin: Origin,
+  ): Promise<boolean> {
+    checkCollectionName(collection);
+    if (declared === undefined)
+      return whileMoved(() => this.#rewrite([collection], undeclared, origin));
+    const asked = validator === undefined ? {} : decodeOptions(validator, CATALOG_OPTIONS.declare);
+    checkValidator(asked);
+    if (rules !== undefined) CollectionSchema.of(rules.bytes);
+    await this.#rows.enable(DECLARATIONS);
+    const decide = ([found]: readonly Found[]): Outcome[] => {
+      if (!found!.exists) throw collectionMoved(collection);
+      if (found!.listed.isView === true) throw isView(collection);
+      const { schema: _schema, declared: before, ...rest } = found!.entry;
+      if (rules !== undefined && rest.windowMs !== undefined) throw withoutSchemas();
+      if (before !== undefined && before.revision > declared.revision)
+        throw collectionDeclared(collection, before);
+      if (before?.revision === declared.revision && declared.isMigrating && !before.isMigrating)
+        return [];
+      const {
+        validator: _filter,
+        validationLevel: _level,
+        validationAction: _action,
+        ...layout
+      } = rest.options ?? {};
+      const options = storedOptions({ ...layout, ...asked });
+      const entry = { ...rest, options, ...(rules && { schema: rules.bytes }), declared };
+      return compareValues(entry as never, found!.entry as never) === 0 ? [] : [{ entry }];
+    };
+    return whileMoved(async () => {
+      await this.#spaces.ensure(this.#database, "collection", collection);
+      return this.#rewrite([collection], decide, origin);
+    });
   }
 
   async rename(
@@ -498,6 +539,16 @@ function rulesOf(entry: CatalogEntry): DocumentValue {
   const { schema = null, options = {}, windowMs = null, hasDirectory = false } = entry;
   const indexes = livingIndexes(entry).map(({ definition, state }) => [definition, state]);
   return [schema, options, windowMs, hasDirectory, indexes] as DocumentValue;
+}
+
+function validatorOf({ options = {} }: CatalogEntry): DocumentValue {
+  const { validator = null, validationLevel = "strict", validationAction = "error" } = options;
+  return [validator, validationLevel, validationAction] as DocumentValue;
+}
+
+function undeclared([found]: readonly Found[]): Outcome[] {
+  const { declared, ...entry } = found!.entry;
+  return declared === undefined ? [] : [{ entry }];
 }
 
 function detached({ listed, entry }: Found): Outcome {

@@ -76,6 +76,7 @@ type OwnRequests =
   | "awaitIndex"
   | "dropIndex"
   | "setSchema"
+  | "declare"
   | "createCollection"
   | "changeCollection"
   | "renameCollection"
@@ -197,6 +198,10 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     context: RequestContext,
   ): Promise<boolean> {
     return this.#collections.change(request, context);
+  }
+
+  declare(request: RequestOf<"declare">, context: RequestContext): Promise<boolean> {
+    return this.#collections.declare(request, context);
   }
 
   renameCollection(

@@ -1,11 +1,14 @@
 /** The requests that set and read the schema of a collection, and that check its documents against one. */
 import { SCHEMAS, compareBytes } from "@kvs/codec";
+import { quote } from "@kvs/env";
 import {
   type Answers,
+  type Declaration,
   REPORTED_VIOLATIONS_MAX,
   type RequestContext,
   type RequestOf,
   checkCollectionName,
+  protocolError,
 } from "@kvs/protocol";
 import { type DocumentSource } from "../plans/collection-view.ts";
 import { idOf } from "../rows/document-id.ts";
@@ -24,8 +27,11 @@ export const PART_DOCUMENTS = 10_000;
 /**
  * Sets or removes a schema. When this resolves, every write that was checked against the old one is applied.
  *
+ * A handle of an older program sends its schema before its first call. A declared collection ignores that schema, because an
+ * error would fail every read of the program.
+ *
  * @returns Whether something differed; nothing is written otherwise.
- * @throws {KvsError} as `CollectionSchema` and `Catalogs.change`; `CLUSTER_VERSION`.
+ * @throws {KvsError} as `CollectionSchema` and `Catalogs.change`; `CLUSTER_VERSION`, `COLLECTION_DECLARED`.
  */
 export async function setSchema(
   {
@@ -33,7 +39,7 @@ export async function setSchema(
     rows,
     spaces,
   }: { readonly database: string; readonly rows: RowAccess; readonly spaces: SpaceList },
-  { collection, rules }: RequestOf<"setSchema">,
+  { collection, rules, isExplicit }: RequestOf<"setSchema">,
   { write }: RequestContext,
 ): Promise<boolean> {
   checkCollectionName(collection);
@@ -49,17 +55,35 @@ export async function setSchema(
     if (space === undefined) return false;
     const change = ({ schema, ...rest }: CatalogEntry): CatalogEntry | undefined => {
       spaces.requireNamed(space, collection);
-      if (wanted === undefined) return schema && rest;
-      if (rest.windowMs !== undefined) throw withoutSchemas();
-      return schema !== undefined && compareBytes(schema, wanted) === 0
-        ? undefined
-        : { ...rest, schema: wanted };
+      if (wanted !== undefined && rest.windowMs !== undefined) throw withoutSchemas();
+      if (schema && wanted ? compareBytes(schema, wanted) === 0 : schema === wanted)
+        return undefined;
+      if (rest.declared === undefined) return { ...rest, ...(wanted && { schema: wanted }) };
+      if (wanted === undefined || isExplicit === true)
+        throw collectionDeclared(collection, rest.declared);
+      const fields = { database, collection, revision: rest.declared.revision };
+      spaces.catalogs.trace.event(
+        "info",
+        "query.schema",
+        "a declared collection ignores a client's schema",
+        fields,
+      );
+      return undefined;
     };
     return spaces.catalogs.change(space, change, write);
   });
 }
 
-function withoutSchemas(): Error {
+export function collectionDeclared(collection: string, { revision }: Declaration): Error {
+  const message =
+    `a definition of revision ${revision} has declared the schema and validator of ${quote(collection)}; ` +
+    "change them in the newest definition and add a migration, or run kvsctl migrations undeclare";
+  return protocolError("COLLECTION_DECLARED", message, {
+    details: { collection, revision, mongoCode: 20 },
+  });
+}
+
+export function withoutSchemas(): Error {
   return seriesError(
     "a time series cannot have a schema; check its points before they are inserted",
     72,

@@ -8,6 +8,7 @@ import {
 import { type ErrorDetails, KvsError, ManyFields, type Soon, type Trace, sleep } from "@kvs/env";
 import {
   type CreateCollectionOptions,
+  type Declaration,
   type GatewayCollectionOptions,
   type IndexDescription,
   type IndexState,
@@ -46,6 +47,8 @@ export interface CatalogEntry {
   /** Encoded `SchemaRules`. */
   readonly schema?: Uint8Array;
   readonly options?: CreateCollectionOptions & GatewayCollectionOptions;
+  /** With the feature `DECLARATIONS`. Only the request `declare` then changes the schema and the validator. */
+  readonly declared?: Declaration;
   /** Of a time series: the length of its windows, which stays when its options change. */
   readonly windowMs?: number;
   /** Of a time series that was created with the feature `SERIES_DIRECTORIES`. */
@@ -142,10 +145,10 @@ export class Catalog extends ManyFields {
 
   /** Its schema and its validator. They are compiled at the first write: queries do not need them. */
   get rules(): readonly CollectionSchema[] {
-    const { schema, options } = this.entry;
+    const { schema, options, declared } = this.entry;
     return (this.#rules ??= [
-      schema && CollectionSchema.of(schema),
-      options && CollectionSchema.ofValidator(options),
+      schema && CollectionSchema.of(schema, declared?.isMigrating),
+      options && CollectionSchema.ofValidator(options, declared?.isMigrating),
     ].filter((each) => each !== undefined));
   }
 }

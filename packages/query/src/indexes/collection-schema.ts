@@ -55,19 +55,24 @@ export class CollectionSchema {
   }
 
   /** @param encoded `SchemaRules`. @throws {KvsError} as `decodeRules` and `compileSchema`. */
-  static of(encoded: Uint8Array): CollectionSchema {
+  static of(encoded: Uint8Array, isMigrating = false): CollectionSchema {
     const rules = decodeRules(encoded);
     const compiled = compileSchema(rules.schema, "schema", { allowsId: true });
-    return new CollectionSchema(rules, (document, _bytes, { budget }) =>
-      compiled.inTurns(document, budget),
+    return new CollectionSchema(
+      isMigrating ? moderate(rules) : rules,
+      (document, _bytes, { budget }) => compiled.inTurns(document, budget),
     );
   }
 
   /** `undefined` if the options demand nothing. */
-  static ofValidator(options: CreateCollectionOptions): CollectionSchema | undefined {
+  static ofValidator(
+    options: CreateCollectionOptions,
+    isMigrating = false,
+  ): CollectionSchema | undefined {
     if (options.validator === undefined || options.validationLevel === "off") return undefined;
     const validator = new Validator(options.validator, parseCollation(options.collation));
-    return new CollectionSchema(options, (...given) => validator.check(...given), validator);
+    const rules = isMigrating ? moderate(options) : options;
+    return new CollectionSchema(rules, (...given) => validator.check(...given), validator);
   }
 
   /**
@@ -130,6 +135,11 @@ export class CollectionSchema {
       details: { rule, schemaPath, mongoCode: 121, ...info },
     });
   }
+}
+
+/** A running application must be able to update the documents that a migration has not reached yet. */
+function moderate(rules: ValidatorOptions): ValidatorOptions {
+  return { ...rules, validationLevel: "moderate" };
 }
 
 function testStored<T>(document: StoredDocument, deps: CheckDependencies, test: Test<T>): Soon<T> {

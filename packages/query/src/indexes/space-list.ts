@@ -323,8 +323,8 @@ export class SpaceList {
     const all: CollectionDescription[] = [];
     const add = async (name: string, listed: Listed): Promise<void> => {
       if (!(await this.exists(listed, view))) return;
-      const { options = {} } = await this.catalogs.entryIn(view, listed.space!);
-      all.push({ name, id: listed.space!, options });
+      const { options = {}, declared } = await this.catalogs.entryIn(view, listed.space!);
+      all.push({ name, id: listed.space!, options, ...(declared && { declared }) });
     };
     try {
       if (only !== undefined) {

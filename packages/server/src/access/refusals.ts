@@ -89,12 +89,13 @@ function mayAskFor(rights: Rights, collection: string): boolean {
 
 function shownCollection(
   rights: Rights,
-  { name, id, options, sizes }: CollectionDescription,
+  { name, id, options, declared, sizes }: CollectionDescription,
 ): CollectionDescription {
   return {
     name,
     id,
     options: rights.allows("schema", name) ? options : {},
+    ...(declared !== undefined && { declared }),
     ...(sizes !== undefined && rights.knowsSizeOf(name) && { sizes }),
   };
 }
