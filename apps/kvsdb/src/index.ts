@@ -82,6 +82,17 @@ export async function connect(url: string, options?: ClientOptions): Promise<Con
   return process.versions["bun"] === undefined ? connecting : connecting.catch(adviseOnBun);
 }
 
+/**
+ * Describes the collections, queues and migrations of an application. `db.with` takes its types, and `migrate` stores it.
+ *
+ * @example
+ * ```ts
+ * const app = defineDatabase({ collections: { orders: { schema: Order, indexes: [{ key: { number: 1 } }] } } });
+ * await handle.with(app).collection("orders").insert({ number: 1 });
+ * ```
+ */
+export const defineDatabase: typeof Protocol.defineDatabase = (definition) => definition as never;
+
 /** The `node:http` of Bun 1.3 takes the answer that opens a WebSocket for a refusal. */
 function adviseOnBun(error: unknown): never {
   if (!(error instanceof KvsError) || error.details["reported"] !== "NET_REJECTED") throw error;
@@ -103,7 +114,7 @@ function adviseOnBun(error: unknown): never {
  * });
  * ```
  */
-export async function transactionAcross<const Databases extends readonly Protocol.Database[], R>(
+export async function transactionAcross<const Databases extends readonly Protocol.AnyDatabase[], R>(
   databases: Databases,
   body: (transactions: Protocol.TransactionsOf<Databases>) => Promise<R>,
   options?: Protocol.AcrossOptions,
@@ -116,7 +127,7 @@ export async function transactionAcross<const Databases extends readonly Protoco
  * an embedded participant starts, with all databases that its transactions span. It is safe at any time.
  */
 export async function resolveAcross(
-  databases: readonly Protocol.Database[],
+  databases: readonly Protocol.AnyDatabase[],
 ): Promise<Protocol.AcrossResolution> {
   return (await loadProtocol()).resolveAcross(databases);
 }
@@ -320,6 +331,13 @@ export {
   type TransactionOptions,
   type TransactionsOf,
   type TypedCollection,
+  type ChangeOf,
+  type DefinedCollection,
+  type DocumentOf,
+  type TypedDatabase,
+  type TypedPast,
+  type TypedTransaction,
+  type DatabaseDefinition,
   type Update,
   type UpdateOptions,
   type ValueEntry,

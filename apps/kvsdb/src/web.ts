@@ -17,6 +17,7 @@ export { type ClientEvent, type CredentialOptions } from "@kvs/client";
 export { type ErrorDetails, KvsError, type Outcome } from "@kvs/env";
 export { type KvsErrorCode } from "./error-code.ts";
 export { isKvsError } from "./is-kvs-error.ts";
+export { defineDatabase } from "@kvs/protocol";
 export type {
   CompactionResult,
   IndexFinding,
@@ -112,6 +113,13 @@ export type {
   Transaction,
   TransactionOptions,
   TypedCollection,
+  ChangeOf,
+  DefinedCollection,
+  DocumentOf,
+  TypedDatabase,
+  TypedPast,
+  TypedTransaction,
+  DatabaseDefinition,
   Update,
   UpdateOptions,
   ValueEntry,

@@ -46,6 +46,14 @@ export {
   type Update,
 } from "./api/typed-collection.ts";
 export { type DatabaseDefinition, defineDatabase } from "./api/definition.ts";
+export type {
+  ChangeOf,
+  DefinedCollection,
+  DocumentOf,
+  TypedDatabase,
+  TypedPast,
+  TypedTransaction,
+} from "./api/typed-database.ts";
 export {
   type Declaration,
   type JsonSchema,
@@ -92,7 +100,7 @@ export {
 } from "./api/write-options.ts";
 export { CallerStackExecutor, rejectWithCallerStack } from "./api/caller-stack.ts";
 export type { Cursor } from "./api/cursor.ts";
-export { type Backups, type Database, ExecutorDatabase } from "./api/database.ts";
+export { type Backups, type AnyDatabase, type Database, ExecutorDatabase } from "./api/database.ts";
 export type { DatabaseStats, TransactionFigures, HistoryStatus } from "./data/database-stats.ts";
 export { type ItemWriter, NOTHING, NUMBER } from "./requests/answer-formats.ts";
 export {

@@ -3,6 +3,7 @@ import { CATALOG_CASES } from "./cases/catalog-cases.ts";
 import { CHANGE_CASES } from "./cases/change-cases.ts";
 import { COLLECTION_CASES } from "./cases/collection-cases.ts";
 import { DATABASE_CASES } from "./cases/database-cases.ts";
+import { DEFINITION_CASES } from "./cases/definition-cases.ts";
 import { FIND_CASES } from "./cases/find-cases.ts";
 import { FIRST_CALL_CASES } from "./cases/first-call-cases.ts";
 import { GEO_CASES } from "./cases/geo-cases.ts";
@@ -40,6 +41,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...WRITE_CASES,
   ...INDEX_CASES,
   ...SCHEMA_CASES,
+  ...DEFINITION_CASES,
   ...CATALOG_CASES,
   ...PLAN_CASES,
   ...AGGREGATE_CASES,

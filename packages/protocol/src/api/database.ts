@@ -49,6 +49,9 @@ import {
 import { ExecutorTransaction, type Transaction } from "./transaction.ts";
 import { type VerifyOptions, runVerification } from "./run-verification.ts";
 import type { VerifyReport } from "../data/verification.ts";
+import type { DatabaseDefinition } from "./definition.ts";
+import type { TypedDatabase } from "./typed-database.ts";
+import { withDefinition } from "./with-definition.ts";
 import type { Users } from "./users.ts";
 import { checkFlag } from "./write-options.ts";
 import type { DatabaseStats } from "../data/database-stats.ts";
@@ -67,6 +70,20 @@ export interface Database extends AsyncDisposable, HasCollections {
   /** 1 to 64 characters: letters, digits, `_`, `-`. Made by the first write. */
   readonly name: string;
   readonly kv: KeyValue;
+  /**
+   * The same database with the names and types of a definition, whose schemas parse what is inserted: docs/typescript.md. It
+   * sends nothing; `migrate` stores the definition. Closing either handle closes both.
+   *
+   * ```ts
+   * const db = handle.with(defineDatabase({ collections: { orders: { schema: Order } } }));
+   * ```
+   *
+   * @throws {KvsError} `BAD_OPTION`, `QUERY_BAD_NAME`.
+   */
+  with<App extends DatabaseDefinition, Handle = Database>(
+    this: Handle,
+    definition: App,
+  ): TypedDatabase<App, Handle>;
   /**
    * Creates an empty collection. Only one with options needs this: any other is made by its first write.
    *
@@ -181,6 +198,11 @@ export interface Database extends AsyncDisposable, HasCollections {
   close(): Promise<void>;
 }
 
+/** A `Database` or a `TypedDatabase`. */
+export interface AnyDatabase extends Pick<Database, "name" | "kv" | "with"> {
+  transaction(body: (tx: unknown) => Promise<unknown>): Promise<unknown>;
+}
+
 /** Copies of a store while it is used. */
 export interface Backups {
   /**
@@ -233,6 +255,13 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   /** The overloads of `HasCollections` differ only in their types. */
   collection<T extends object, Id = string>(name: string, options?: object): Collection<T, Id> {
     return openCollection(this.executor, name, options, this.#readers);
+  }
+
+  with<App extends DatabaseDefinition, Handle>(
+    this: Handle,
+    definition: App,
+  ): TypedDatabase<App, Handle> {
+    return withDefinition(this as Database, definition) as unknown as TypedDatabase<App, Handle>;
   }
 
   async createCollection(collection: string, given?: CreateCollectionOptions): Promise<boolean> {

@@ -11,19 +11,54 @@ import type { ValidationOptions } from "../requests/schema-rules.ts";
 import { indexesOf, rulesOf } from "./collection-setup.ts";
 import type { CollectionOptions } from "./collection.ts";
 import type { Migration } from "./migration.ts";
+import type { Found, InferredIndex, Inferring } from "./typed-collection.ts";
 
-/** Describes the collections, queues and migrations of an application. It changes no database. */
-export function defineDatabase<const Definition extends DatabaseDefinition>(
-  definition: Definition,
-): Definition {
-  checkDefinition(definition);
-  return definition;
+/**
+ * Describes the collections, queues and migrations of an application: docs/typescript.md. It returns its argument, which
+ * `db.with` and `migrate` check. So `kvsdb` can export it without loading the database.
+ */
+export function defineDatabase<
+  const Collections extends AnyCollections,
+  Queues extends AnyQueues = AnyQueues,
+>(
+  definition: Omit<DatabaseDefinition<AnyCollections, Queues>, "collections"> & {
+    readonly collections: Inferring<
+      Collections,
+      {
+        readonly [Name in keyof Collections]: CheckedCollection<
+          SchemaOutput<Collections[Name]>,
+          KeysOf<Collections[Name]>
+        >;
+      }
+    >;
+  },
+): NoInfer<DatabaseDefinition<Collections, Queues>> {
+  return definition as DatabaseDefinition<Collections, Queues>;
 }
 
-export interface DatabaseDefinition {
-  readonly collections: Readonly<Record<string, CollectionDefinition>>;
+type AnyCollections = Readonly<Record<string, CollectionDefinition>>;
+type AnyQueues = Readonly<Record<string, QueueDefinition>>;
+
+interface CheckedCollection<T, Key> extends Omit<CollectionDefinition, "indexes"> {
+  readonly indexes?: readonly InferredIndex<Found<T>, Key>[];
+}
+
+type KeysOf<Given> = Given extends { readonly indexes: readonly { readonly key: infer Key }[] }
+  ? Key
+  : string;
+
+/** The stored documents of a `CollectionDefinition`. Without a Standard Schema they may have any fields. */
+export type SchemaOutput<Given> = Given extends {
+  readonly schema: StandardSchema<infer T extends object>;
+}
+  ? T
+  : Record<string, unknown>;
+
+/** What `defineDatabase` returns. */
+export interface DatabaseDefinition<Collections = AnyCollections, Queues = AnyQueues> {
+  readonly collections: Collections;
   /** Default: a queue may have any name and any data. */
-  readonly queues?: Readonly<Record<string, QueueDefinition>>;
+  readonly queues?: Queues;
   /** In the order in which they run. */
   readonly migrations?: readonly Migration[];
 }
@@ -97,6 +132,11 @@ export function checkDefinition(definition: DatabaseDefinition): void {
   checkEach("collection", collections, (given, name) => {
     checkCollectionName(name);
     indexesOf(COLLECTION.read(given));
+    if (!isStandardSchema(given.schema) && Object.values(given.schema ?? {}).some(isStandardSchema))
+      throw badArgument(
+        "schema",
+        "its schema is an object of schemas; write z.object({ … }) around them",
+      );
   });
   checkEach("queue", queues, (given) => {
     if (!isStandardSchema(QUEUE.read(given).schema))

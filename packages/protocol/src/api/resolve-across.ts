@@ -7,7 +7,7 @@
  */
 import { type KvsError, isKvsError, withoutCode } from "@kvs/env";
 import { badArgument, describeGiven } from "../base/arguments.ts";
-import type { Database, ExecutorDatabase } from "./database.ts";
+import type { AnyDatabase, ExecutorDatabase } from "./database.ts";
 import { PLAIN } from "../executors/executor.ts";
 import {
   type AcrossDecision,
@@ -43,7 +43,7 @@ export interface AcrossResolution {
  *
  * @throws {KvsError} `BAD_OPTION`; errors of a database that cannot list its transactions.
  */
-export async function resolveAcross(databases: readonly Database[]): Promise<AcrossResolution> {
+export async function resolveAcross(databases: readonly AnyDatabase[]): Promise<AcrossResolution> {
   const parties = checkDatabases("resolveAcross", databases).map(partyOf);
   const resolutions: AcrossResolution[] = [];
   for (const party of parties) {

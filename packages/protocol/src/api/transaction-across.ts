@@ -33,7 +33,7 @@ import {
   withoutCode,
 } from "@kvs/env";
 import { badArgument, describeGiven } from "../base/arguments.ts";
-import type { Database, ExecutorDatabase } from "./database.ts";
+import type { AnyDatabase, Database, ExecutorDatabase } from "./database.ts";
 import { type Executor, PLAIN } from "../executors/executor.ts";
 import { PassedTransaction } from "../executors/passed-transaction.ts";
 import { protocolError } from "../base/protocol-error.ts";
@@ -55,6 +55,7 @@ import {
 } from "./resolve-across.ts";
 import { runTransaction } from "./run-transaction.ts";
 import type { ExecutorTransaction, Transaction } from "./transaction.ts";
+import { transactionAsOf } from "./with-definition.ts";
 import type { Isolation, RetryOptions, TransactionOptions } from "../data/transaction-options.ts";
 
 /** How long the client tries to learn a decision, and to deliver it. Several elections fit in. */
@@ -66,8 +67,10 @@ const BLOCKED_MS = 1000;
 const LATER_MS = 5000;
 
 /** A transaction for each of some databases. */
-export type TransactionsOf<Databases extends readonly Database[]> = {
-  -readonly [Index in keyof Databases]: Transaction;
+export type TransactionsOf<Databases extends readonly AnyDatabase[]> = {
+  -readonly [Index in keyof Databases]: Parameters<
+    Parameters<Databases[Index]["transaction"]>[0]
+  >[0];
 };
 
 /** The options of `transaction`, which apply in each database. */
@@ -80,7 +83,7 @@ export type AcrossOptions = Omit<RetryOptions, "readOnly">;
  * @throws {KvsError} as `Database.transaction`; `TXN_IN_DOUBT`; `CLUSTER_VERSION` and `PROTOCOL_UNKNOWN_CODE` for a node
  *   that is too old.
  */
-export async function transactionAcross<const Databases extends readonly Database[], R>(
+export async function transactionAcross<const Databases extends readonly AnyDatabase[], R>(
   databases: Databases,
   body: (transactions: TransactionsOf<Databases>) => Promise<R>,
   options?: AcrossOptions,
@@ -88,7 +91,7 @@ export async function transactionAcross<const Databases extends readonly Databas
   const all = checkDatabases("transactionAcross", databases);
   checkArguments(all, body, options);
   const run = (transactions: Transaction[]): Promise<R> =>
-    body(transactions as TransactionsOf<Databases>);
+    body(transactions.map((tx, at) => transactionAsOf(all[at]!, tx)) as TransactionsOf<Databases>);
   const { clock, random } = all[0]!.environment;
   let lookedMs = clock.monotonicMs();
   let previous: Attempt | undefined;

@@ -59,21 +59,29 @@ type FilterStep = "" | `.${number}`;
 type UpdateStep = `.${number}` | ".$" | `.$[${string}]`;
 
 type Fields<T, Step extends string> = {
-  [Field in MembersOf<T, "", Step, Depth> as Field[0]]: Field[1];
+  [Field in MembersOf<T, "", Step, Depth> as Field["at"]]: Field["value"];
 };
 
-type FieldAt<V, At extends string, Step extends string, Left> = [At, V] | Within<V, At, Step, Left>;
+/** Not a tuple: the compiler would instantiate all methods of arrays for each one. */
+interface Pair<At, V> {
+  readonly at: At;
+  readonly value: V;
+}
+
+type FieldAt<V, At extends string, Step extends string, Left> =
+  | Pair<At, V>
+  | Within<V, At, Step, Left>;
 
 /** The pairs of path and type within a value. */
 type Within<V, At extends string, Step extends string, Left> = unknown extends V
-  ? [`${At}.${string}`, unknown]
+  ? Pair<`${At}.${string}`, unknown>
   : V extends Scalar
     ? never
     : Left extends [1, ...infer Less]
       ? V extends readonly (infer Element)[]
         ? ElementsOf<Element, At, Step, Left, Less>
         : MembersOf<V, `${At}.`, Step, Less>
-      : [`${At}.${string}`, unknown];
+      : Pair<`${At}.${string}`, unknown>;
 
 type ElementsOf<
   Element,
@@ -84,7 +92,7 @@ type ElementsOf<
   Each extends string = Step,
 > = Each extends ""
   ? Within<Exclude<Element, readonly unknown[]>, At, Step, Left>
-  : | [`${At}${Each}`, Each extends `.$[${string}]` ? Leaf<Element> : Element]
+  : | Pair<`${At}${Each}`, Each extends `.$[${string}]` ? Leaf<Element> : Element>
     | Within<Element, `${At}${Each}`, Step, Element extends readonly unknown[] ? Less : Left>;
 
 /** A path with `${string}` also matches the paths below it, so it can only tell the type of a value without any. */
@@ -93,7 +101,7 @@ type Leaf<V> = [V] extends [Scalar] ? V : unknown;
 type MembersOf<T, Prefix extends string, Step extends string, Left> = T extends unknown
   ? | { [Name in NameOf<T>]: FieldAt<T[Name], `${Prefix}${Name}`, Step, Left> }[NameOf<T>]
     | (string extends keyof T
-        ? [`${Prefix}${string}`, Prefix extends "" ? unknown : Leaf<T[string & keyof T]>]
+        ? Pair<`${Prefix}${string}`, Prefix extends "" ? unknown : Leaf<T[string & keyof T]>>
         : never)
   : never;
 
@@ -116,10 +124,21 @@ type Comparable<V> = V extends bigint
 /** What a field is compared with: a value, one element of its array, null for a missing one. */
 type Operand<V> = Comparable<Exclude<V | ElementOf<V>, undefined>> | null;
 
-type IfAny<V, Kind, Then> = unknown extends V
+/** No value of a program has this type. It stands in place of `never`, so that the compiler's error says what is wrong. */
+interface Mistake<Message> {
+  readonly "~mistake": Message;
+}
+
+/**
+ * A parameter from whose argument the compiler infers `Given`, and which it then checks against `Wanted`. A constraint would
+ * not do, since it allows unknown members.
+ */
+export type Inferring<Given, Wanted> = [Given] extends [never] ? Given : NoInfer<Wanted>;
+
+type IfAny<V, Kind, Then, Else = never> = unknown extends V
   ? Then
   : [Extract<V, Kind>] extends [never]
-    ? never
+    ? Else
     : Then;
 
 type Matcher<V> = Operand<V> | IfAny<V | ElementOf<V>, string, RegExp>;
@@ -163,24 +182,24 @@ type ElementFilter<Element> = Element extends Scalar | readonly unknown[]
   ? FieldOperators<Element>
   : Filter<Element>;
 
-type Conditions<Table> = { readonly [At in keyof Table]?: Condition<Table[At]> };
+type Conditions<Table> = { [At in keyof Table]?: Condition<Table[At]> };
 
 interface FilterOperators<T> {
-  readonly $and?: readonly Filter<T>[];
-  readonly $or?: readonly Filter<T>[];
-  readonly $nor?: readonly Filter<T>[];
-  readonly $expr?: unknown;
-  readonly $jsonSchema?: object;
-  readonly $text?: {
+  $and?: readonly Filter<T>[];
+  $or?: readonly Filter<T>[];
+  $nor?: readonly Filter<T>[];
+  $expr?: unknown;
+  $jsonSchema?: object;
+  $text?: {
     readonly $search: string;
     readonly $language?: string;
     readonly $caseSensitive?: boolean;
     readonly $diacriticSensitive?: boolean;
   };
-  readonly $comment?: unknown;
+  $comment?: unknown;
 }
 
-/** A filter for documents of this type. */
+/** A filter for documents of this type. It is not read-only, so that a program can build it in steps. */
 export type Filter<T> = Conditions<Fields<T, FilterStep>> & FilterOperators<T>;
 
 type Numeric = number | bigint | { readonly _bsontype: "Long" | "Double" | "Decimal128" };
@@ -198,7 +217,11 @@ interface PushOptions {
 type Values<Table> = { readonly [At in keyof Table]?: Exclude<Table[At], undefined> };
 
 /** The paths that can hold a value of this kind, each with the same operand. */
-type Where<Table, Kind, Given> = { readonly [At in keyof Table]?: IfAny<Table[At], Kind, Given> };
+type Where<Table, Kind, Given> = {
+  readonly [At in keyof Table]?: IfAny<Table[At], Kind, Given, Unfit<At>>;
+};
+
+type Unfit<At> = Mistake<`this operator does not apply to the field ${At & string}`>;
 
 type Elements<V> = unknown extends V ? unknown : ElementOf<V>;
 
@@ -237,6 +260,26 @@ interface UpdateOperators<Table> {
 /** Update operators for documents of this type, or a pipeline. */
 export type Update<T> = UpdateOperators<Fields<T, UpdateStep>> | readonly object[];
 
+/** As `Update`, but `$unset` refuses a required field. `Update` was released without that check. */
+export type StrictUpdate<T> = StrictOperators<T, Fields<T, UpdateStep>> | readonly object[];
+
+interface StrictOperators<T, Table> extends Omit<UpdateOperators<Table>, "$unset"> {
+  readonly $unset?: {
+    readonly [At in keyof Table]?: IsRequired<T, At> extends true
+      ? Mistake<`the field ${At & string} is required`>
+      : "" | 1 | true;
+  };
+}
+
+/** Whether every alternative of a type demands the last name of a path. A path through an array counts as optional. */
+type IsRequired<T, At> = At extends `${infer Name extends keyof T & string}.${infer Rest}`
+  ? IsRequired<NonNullable<T[Name]>, Rest>
+  : At extends keyof T
+    ? Whole extends Pick<T, At>
+      ? false
+      : true
+    : false;
+
 type ByPath<T, Value> = { readonly [At in Path<T>]?: Value };
 
 /** The fields of a sort or an index: one path, an object, or pairs. */
@@ -256,6 +299,36 @@ type IndexKey<T> = Ordered<Path<T> | WildcardPath<T>, IndexOrder>;
 export interface IndexOf<T> extends IndexOptions {
   readonly key: IndexKey<T>;
 }
+
+/**
+ * `IndexOf` for indexes that the compiler has inferred. If their keys are objects of plain paths, it spares the table of all
+ * paths, which a definition would otherwise build for each of its collections.
+ */
+export type InferredIndex<T, Key> = [NotPlain<T, NamesIn<Key>>] extends [never]
+  ? PlainIndex<keyof T | NamesIn<Key>>
+  : IndexOf<T>;
+
+interface PlainIndex<Paths extends PropertyKey> extends IndexOptions {
+  readonly key: { readonly [At in Paths]?: IndexOrder };
+}
+
+/** A key that is no object gives a symbol, which is no path. */
+type NamesIn<Key> = Key extends string | readonly unknown[] ? symbol : keyof Key;
+
+/** `never` if these paths lead through objects and their arrays to fields. */
+type NotPlain<V, At> = At extends `${infer Name extends keyof V & string}.${infer Rest}`
+  ? NotPlain<Entered<V[Name]>, Rest>
+  : Exclude<At, keyof V>;
+
+type Entered<V> = V extends null | undefined
+  ? never
+  : V extends Scalar
+    ? Whole
+    : V extends readonly (infer Element)[]
+      ? Element extends Scalar | readonly unknown[]
+        ? Whole
+        : Element
+      : V;
 
 /** An inferred type may have more members than its constraint, so the unknown ones are ruled out by name. */
 type WithKnownPaths<Indexes, D, Index = unknown> = {
@@ -291,16 +364,18 @@ export type IndexName<Index> = Index extends { readonly name: infer Name extends
 type Flag = 0 | 1 | boolean;
 
 /** A name that is no path must be computed. */
-type Projection<T, Given> = Given &
+export type Projection<T, Given> = Given &
   (Given extends readonly unknown[] ? readonly Path<T>[] : Flags<T, Given>);
 
 type Flags<T, Given> = ByPath<T, unknown> & {
   readonly [At in keyof Given]: At extends Path<T> | `${Path<T>}.$`
     ? Flag | string | object
-    : string | object;
+    : Given[At] extends Flag
+      ? Mistake<`the schema has no field ${At & string}`>
+      : string | object;
 };
 
-type NamesWith<Given, Value> = {
+export type NamesWith<Given, Value> = {
   [At in keyof Given]: Given[At] extends Value ? At : never;
 }[keyof Given] &
   string;
@@ -362,7 +437,7 @@ export type IdOf<T> = T extends unknown
   : never;
 
 /** A document as reads give it. */
-type Found<T, Id> = T extends { readonly _id: unknown } ? T : Stored<T, Id>;
+export type Found<T, Id = IdOf<T>> = T extends { readonly _id: unknown } ? T : Stored<T, Id>;
 
 /** Options with typed members in place of the loose ones. */
 type Typed<Options, D, Index> = Omit<Options, "sort" | "hint" | "projection" | "filter"> &
@@ -384,10 +459,10 @@ type Matching<Options, D, Index> = Typed<Omit<Options, "atomic" | "bypassValidat
   readonly filter: Filter<D>;
 };
 
-type TypedOperation<T, D, Index> =
-  | { readonly insertOne: { readonly document: T } }
-  | { readonly updateOne: Matching<UpdateOneOptions, D, Index> & { readonly update: Update<D> } }
-  | { readonly updateMany: Matching<UpdateManyOptions, D, Index> & { readonly update: Update<D> } }
+export type TypedOperation<T, D, Index, Change, Inserted = T> =
+  | { readonly insertOne: { readonly document: Inserted } }
+  | { readonly updateOne: Matching<UpdateOneOptions, D, Index> & { readonly update: Change } }
+  | { readonly updateMany: Matching<UpdateManyOptions, D, Index> & { readonly update: Change } }
   | { readonly replaceOne: Matching<ReplaceOneOptions, D, Index> & { readonly replacement: T } }
   | { readonly deleteOne: Matching<DeleteOneOptions, D, Index> }
   | { readonly deleteMany: Matching<DeleteManyOptions, D, Index> };
@@ -415,16 +490,18 @@ type TypedMethod =
  *
  * @typeParam Index The names that `hint` takes.
  * @typeParam D A document with its `_id`; leave it out.
+ * @typeParam Change What the updates take; leave it out.
  */
 export interface TypedCollection<
   T extends object,
   Id = IdOf<T>,
   Index extends string = string,
   D = Found<T, Id>,
+  Change = Update<D>,
 > extends Omit<Collection<T, Id>, TypedMethod> {
   update(
     id: Id,
-    replacement: Written<T, Id> | Update<D>,
+    replacement: Written<T, Id> | Change,
     options?: Parameters<Collection<T, Id>["update"]>[2],
   ): Promise<boolean>;
   find<const Given = Whole>(
@@ -461,12 +538,12 @@ export interface TypedCollection<
   watch(filter?: Filter<D>, options?: WatchOptions): ChangeFeed<DocumentChange<T, Id>>;
   updateOne(
     filter: Filter<D>,
-    update: Update<D>,
+    update: Change,
     options?: Typed<UpdateOneOptions, D, Index>,
   ): Promise<UpdateResult<Id>>;
   updateMany(
     filter: Filter<D>,
-    update: Update<D>,
+    update: Change,
     options?: Typed<UpdateManyOptions, D, Index>,
   ): Promise<UpdateResult<Id>>;
   replaceOne(
@@ -481,7 +558,7 @@ export interface TypedCollection<
   ): Promise<DeleteResult>;
   findOneAndUpdate<const Given = Whole>(
     filter: Filter<D>,
-    update: Update<D>,
+    update: Change,
     options?: Typed<UpdateOneOptions & ReturnOptions, D, Index> & Projecting<D, Given>,
   ): Promise<Projected<D, Given> | undefined>;
   findOneAndReplace<const Given = Whole>(
@@ -495,7 +572,7 @@ export interface TypedCollection<
       Projecting<D, Given>,
   ): Promise<Projected<D, Given> | undefined>;
   bulkWrite(
-    operations: readonly TypedOperation<Written<T, Id>, D, Index>[],
+    operations: readonly TypedOperation<Written<T, Id>, D, Index, Change>[],
     options?: BulkOptions,
   ): Promise<BulkResult<Id>>;
   createIndex(fields: IndexKey<D>, options?: IndexOptions): Promise<string>;

@@ -1,6 +1,7 @@
 /**
  * The JSON Schema for a schema of zod, through the interface Standard JSON Schema that zod 4 implements. So the
  * program's own copy of zod does the work. Its options `unrepresentable` and `override` add what JSON lacks.
+ * Valibot has similar options, and other libraries are called without any.
  */
 import { badArgument } from "../base/arguments.ts";
 
@@ -11,6 +12,13 @@ export interface StandardSchema<T = unknown> {
     readonly types?: { readonly output: T } | undefined;
   };
 }
+
+/** What a schema takes, before its defaults and transforms. */
+export type InputOf<Schema> = Schema extends {
+  readonly "~standard": { readonly types?: { readonly input: infer T } | undefined };
+}
+  ? T
+  : unknown;
 
 type Keywords = Record<string, unknown>;
 
@@ -57,7 +65,9 @@ export function deriveSchema({ "~standard": standard }: StandardSchema): Keyword
   const { jsonSchema } = standard as Converter;
   if (jsonSchema === undefined) {
     const message =
-      'this schema cannot describe itself as JSON Schema; use the package "zod" in version 4, not "zod/mini", or give a JSON Schema';
+      standard.vendor === "valibot"
+        ? 'this schema cannot describe itself as JSON Schema; wrap it in toStandardJsonSchema of "@valibot/to-json-schema"'
+        : 'this schema cannot describe itself as JSON Schema; use the package "zod" in version 4, not "zod/mini", or give a JSON Schema';
     throw badArgument("schema", message);
   }
   const placed: Keywords[] = [];
@@ -70,13 +80,15 @@ export function deriveSchema({ "~standard": standard }: StandardSchema): Keyword
       if (kind === "default" || kind === "catch") return {}; // only the value that they fill in is lost
       const keywords = keywordsOf(zodSchema);
       if (keywords !== undefined) return { [PLACE]: placed.push(keywords) - 1 };
-      throw new TypeError(
-        `the type ${kind} at /${path.join("/")} cannot be checked; use another there, or z.unknown()`,
-      );
+      const advice =
+        kind === "transform"
+          ? "state its result, as in .transform(…).pipe(z.number())"
+          : "use another there, or z.unknown()";
+      throw new TypeError(`the type ${kind} at /${path.join("/")} cannot be checked; ${advice}`);
     },
   };
   try {
-    const libraryOptions = standard.vendor === "zod" ? zodOptions : undefined;
+    const libraryOptions = { zod: zodOptions, valibot: VALIBOT_OPTIONS }[standard.vendor];
     return fillPlaces(
       jsonSchema.output({ target: "draft-2020-12", libraryOptions }),
       placed,
@@ -88,6 +100,21 @@ export function deriveSchema({ "~standard": standard }: StandardSchema): Keyword
     );
   }
 }
+
+/** Valibot's converter refuses these types and actions. `undefined` leaves the decision to it. */
+const VALIBOT_OPTIONS = {
+  overrideSchema: ({ valibotSchema }: { valibotSchema: { type: string } }): Keywords | undefined =>
+    ({ date: { bsonType: "date" }, bigint: { bsonType: "long" } })[valibotSchema.type],
+  overrideAction(context: {
+    valibotAction: { type: string };
+    jsonSchema: Keywords;
+  }): Keywords | undefined {
+    const { type } = context.valibotAction;
+    // The checks before such an action need not hold for the text after it.
+    if (/^(?:trim|to_(?:lower|upper)_case|normalize)/u.test(type)) return { type: "string" };
+    return /^(?:\w*check|brand|readonly)$/u.test(type) ? context.jsonSchema : undefined;
+  },
+};
 
 function fillPlaces(value: unknown, placed: readonly Keywords[]): unknown {
   if (Array.isArray(value)) return value.map((each) => fillPlaces(each, placed));

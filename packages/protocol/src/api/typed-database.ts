@@ -1,0 +1,157 @@
+/**
+ * The types of `db.with(definition)`. with-definition.ts has what they do at run time.
+ *
+ * The type of a collection is computed from its name when a program asks for it, so the compiler's work grows with the
+ * collections that are used.
+ */
+import type { InputOf, StandardSchema } from "../data/standard-schema.ts";
+import type { Isolation, RetryOptions, TransactionOptions } from "../data/transaction-options.ts";
+import type { AggregateCursor } from "./aggregate-cursor.ts";
+import type { ChangeFeed, DatabaseChange, DocumentChange, WatchOptions } from "./change-feed.ts";
+import type { AggregateOptions, Written } from "./collection.ts";
+import type { Database } from "./database.ts";
+import type { DatabaseDefinition, SchemaOutput } from "./definition.ts";
+import type { Lease, LeaseOptions } from "./lease.ts";
+import type { PastDatabase } from "./past-database.ts";
+import type { Transaction } from "./transaction.ts";
+import type {
+  Found,
+  IdOf,
+  IndexName,
+  Inferring,
+  StrictUpdate,
+  TypedCollection,
+  TypedOperation,
+} from "./typed-collection.ts";
+import type { CheckedPipeline, PipelineResult, StatedPipeline } from "./typed-pipeline.ts";
+import type { BulkOptions, BulkResult, BypassOptions } from "./write-options.ts";
+
+/**
+ * A database with the names and types of a definition: docs/typescript.md.
+ *
+ * @typeParam Handle The kind of database, such as `ConnectedDatabase`. Its other members stay as they are.
+ */
+export type TypedDatabase<App extends DatabaseDefinition, Handle = Database> = TypedCalls<App> &
+  Omit<Handle, keyof TypedCalls<DatabaseDefinition>>;
+
+interface TypedCalls<App extends DatabaseDefinition> {
+  /** A collection of the definition. Its schema parses each inserted document. */
+  collection<Name extends keyof App["collections"] & string>(name: Name): CollectionOf<App, Name>;
+  /** As `Database.begin`. */
+  begin(options?: Isolation | TransactionOptions): Promise<TypedTransaction<App>>;
+  /** As `Database.transaction`: the body must be safe to repeat. */
+  transaction<R>(
+    body: (tx: TypedTransaction<App>) => Promise<R>,
+    options?: RetryOptions,
+  ): Promise<R>;
+  /** As `Database.at`. Documents from before a migration may differ from their type. */
+  at(moment: Date | number): TypedPast<App>;
+  /** The commits that change keys, or collections of the definition. */
+  watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<ChangeOf<App>>;
+  lease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>>>;
+  tryLease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>> | undefined>;
+}
+
+/** A transaction of a `TypedDatabase`. */
+export interface TypedTransaction<App extends DatabaseDefinition> extends Omit<
+  Transaction,
+  "collection"
+> {
+  collection<Name extends keyof App["collections"] & string>(name: Name): CollectionOf<App, Name>;
+}
+
+/** A `TypedDatabase` as it was at one moment. */
+export interface TypedPast<App extends DatabaseDefinition> extends Omit<
+  PastDatabase,
+  "collection"
+> {
+  collection<Name extends keyof App["collections"] & string>(
+    name: Name,
+  ): Omit<CollectionOf<App, Name>, NotInPast>;
+}
+
+type NotInPast =
+  | `${"insert" | "update" | "replace" | "delete" | "drop" | "findOneAnd"}${string}`
+  | ("bulkWrite" | "createIndex" | "setSchema" | "watch");
+
+/** A document of a collection as reads give it, such as `DocumentOf<typeof app, "orders">`. */
+export type DocumentOf<
+  App extends DatabaseDefinition,
+  Name extends keyof App["collections"] & string,
+> = Found<SchemaOutput<App["collections"][Name]>>;
+
+type CollectionOf<
+  App extends DatabaseDefinition,
+  Name extends keyof App["collections"],
+> = App["collections"][Name] extends infer Given
+  ? DefinedCollection<SchemaOutput<Given>, SchemaInput<Given>, IndexNames<Given>>
+  : never;
+
+type SchemaInput<Given> = Given extends { readonly schema: infer Schema extends StandardSchema }
+  ? InputOf<Schema>
+  : object;
+
+type IndexNames<Given> = Given extends { readonly indexes: readonly (infer Index)[] }
+  ? IndexName<Index>
+  : string;
+
+type OwnMethod = "insert" | "insertOne" | "insertMany" | "bulkWrite" | "aggregate";
+
+/**
+ * A collection of a definition. Inserts take the input of its schema, and all other calls the output, which is what is stored.
+ *
+ * @typeParam Index The names that `hint` takes.
+ */
+export interface DefinedCollection<
+  T extends object,
+  Input = T,
+  Index extends string = string,
+> extends Omit<TypedCollection<T, IdOf<T>, Index, Found<T>, StrictUpdate<Found<T>>>, OwnMethod> {
+  /** As `Collection.insert`, after the schema has applied its defaults and transforms. */
+  insert(document: Written<Input, IdOf<T>>): Promise<IdOf<T>>;
+  insertOne(
+    document: Written<Input, IdOf<T>>,
+    options?: BypassOptions,
+  ): Promise<{ readonly insertedId: IdOf<T> }>;
+  insertMany(
+    documents: readonly Written<Input, IdOf<T>>[],
+    options?: BulkOptions,
+  ): Promise<IdOf<T>[]>;
+  bulkWrite(
+    operations: readonly TypedOperation<
+      Written<T, IdOf<T>>,
+      Found<T>,
+      Index,
+      StrictUpdate<Found<T>>,
+      Written<Input, IdOf<T>>
+    >[],
+    options?: BulkOptions,
+  ): Promise<BulkResult<IdOf<T>>>;
+  /**
+   * As `Collection.aggregate`. Types follow `$match`, `$sort`, `$skip`, `$limit`, `$sample`, `$project` and `$count`.
+   *
+   * @typeParam R The type of the results after other stages, which nothing checks.
+   */
+  aggregate<R = never, const Stages = unknown>(
+    pipeline: Inferring<
+      Stages,
+      unknown extends Stages ? StatedPipeline<Found<T>> : CheckedPipeline<Found<T>, Stages>
+    >,
+    options?: AggregateOptions,
+  ): AggregateCursor<NoInfer<[R] extends [never] ? PipelineResult<Found<T>, Stages> : R>>;
+}
+
+/** A change in the feed of a `TypedDatabase`. Test its `collection` to learn the type of its documents. */
+export type ChangeOf<App extends DatabaseDefinition> =
+  | {
+      [Name in keyof App["collections"] & string]: ChangeIn<
+        Name,
+        SchemaOutput<App["collections"][Name]>
+      >;
+    }[keyof App["collections"] & string]
+  | Extract<DatabaseChange, { readonly type: "rename" }>
+  | (Exclude<DatabaseChange, { readonly collection: string }> & {
+      readonly collection?: undefined;
+    });
+
+type ChangeIn<Name, T> = DocumentChange<T, IdOf<T>> & { readonly collection: Name };

@@ -1,0 +1,162 @@
+/**
+ * What `db.with(definition)` does at run time: it lays the parsing of new documents and jobs over a handle.
+ *
+ * 1. The handle itself is unchanged, and nothing is sent. Only `migrate` stores a definition.
+ * 2. A value is parsed once. An overlay calls the plain object under it, whose methods never see the overlay. Replacements
+ *    are not parsed, since a document that was read has been transformed already.
+ * 3. Parsing is synchronous, so writes keep the order of their calls.
+ */
+import { quote } from "@kvs/env";
+import { isStandardSchema } from "../data/standard-schema.ts";
+import type { ChangeFeed, DatabaseChange } from "./change-feed.ts";
+import type { Collection } from "./collection.ts";
+import type { Database } from "./database.ts";
+import { type DatabaseDefinition, checkDefinition } from "./definition.ts";
+import { listOf } from "./document-input.ts";
+import type { Lease } from "./lease.ts";
+import { SchemaParser } from "./schema-parser.ts";
+import type { Transaction } from "./transaction.ts";
+import type { HasCollections } from "./typed-collection.ts";
+import type { BulkOperation, BypassOptions } from "./write-options.ts";
+
+/** Implements `Database.with`, whose signature has the types. */
+export function withDefinition(database: Database, definition: DatabaseDefinition): Database {
+  checkDefinition(definition);
+  const overlays = new Overlays(definition);
+  return overlay<Database & Overlaid>(database, {
+    collection: overlays.collectionsOf(database),
+    begin: async (options) => overlays.transaction(await database.begin(options)),
+    transaction: (body, options) => database.transaction(overlays.body(body), options),
+    watch: (options) => overlays.feed(database.watch(options)),
+    lease: async (name, options) => overlays.lease(await database.lease(name, options)),
+    async tryLease(name, options) {
+      const lease = await database.tryLease(name, options);
+      return lease && overlays.lease(lease);
+    },
+    "~overlays": overlays,
+  });
+}
+
+/** A plain transaction as this database would hand it out, for callers that make their own. */
+export function transactionAsOf(database: Database & Overlaid, tx: Transaction): Transaction {
+  return database["~overlays"]?.transaction(tx) ?? tx;
+}
+
+interface Overlaid {
+  /** It has a name in place of a symbol, since a bundler may give each route its own copy of this package. */
+  readonly "~overlays"?: Overlays;
+}
+
+/** Makes the overlays of one definition. */
+class Overlays {
+  readonly #collections: DatabaseDefinition["collections"];
+  readonly #documentParsers: ReadonlyMap<string, SchemaParser>;
+
+  constructor({ collections }: DatabaseDefinition) {
+    this.#collections = collections;
+    this.#documentParsers = parsersOf("collection", collections);
+  }
+
+  collectionsOf(source: HasCollections): HasCollections["collection"] {
+    const open = (name: string, options?: never): Collection<object> => {
+      const [plain, parser] = [source.collection(name, options), this.#documentParsers.get(name)];
+      if (parser === undefined) return plain;
+      return parsingCollection(plain, parser, this.#collections[name]!.validationAction === "warn");
+    };
+    return open as HasCollections["collection"];
+  }
+
+  transaction(tx: Transaction): Transaction {
+    return overlay(tx, { collection: this.collectionsOf(tx) });
+  }
+
+  body<R>(body: (tx: Transaction) => R): (tx: Transaction) => R {
+    return withArgument(body, (tx) => this.transaction(tx));
+  }
+
+  lease(lease: Lease): Lease {
+    return overlay(lease, {
+      transaction: (body, options) => lease.transaction(this.body(body), options),
+    });
+  }
+
+  /** Leaves out the collections that the definition lacks, since the type of the feed does not have them. */
+  feed(feed: ChangeFeed<DatabaseChange>): ChangeFeed<DatabaseChange> {
+    const isDefined = (change: DatabaseChange): boolean =>
+      !("collection" in change) ||
+      Object.hasOwn(this.#collections, change.collection) ||
+      (change.type === "rename" && Object.hasOwn(this.#collections, change.to));
+    return overlay(feed, {
+      async *[Symbol.asyncIterator]() {
+        for await (const commit of feed) {
+          const changes = commit.changes.filter(isDefined);
+          if (changes.length > 0) yield { ...commit, changes };
+        }
+      },
+    });
+  }
+}
+
+function parsersOf(
+  kind: string,
+  byName: Readonly<Record<string, { readonly schema?: object }>>,
+): Map<string, SchemaParser> {
+  const parsers = new Map<string, SchemaParser>();
+  for (const [name, { schema }] of Object.entries(byName)) {
+    if (isStandardSchema(schema))
+      parsers.set(name, new SchemaParser(schema, `${kind} ${quote(name)}`));
+  }
+  return parsers;
+}
+
+/** Its methods are `async`, so that a refusal by the schema is a rejection, like one by the database. */
+function parsingCollection(
+  plain: Collection<object>,
+  parser: SchemaParser,
+  onlyWarns: boolean,
+): Collection<object> {
+  const parse = (document: unknown, options?: BypassOptions, index?: number): object =>
+    parser.parseDocument(document, {
+      index,
+      isLenient: onlyWarns || options?.bypassValidation === true,
+    });
+  return overlay(plain, {
+    insert: async (document, ...rest) => await plain.insert(parse(document), ...rest),
+    insertOne: async (document, options) =>
+      await plain.insertOne(parse(document, options), options),
+    async insertMany(list, options) {
+      const documents = listOf("insertMany", list).map((each, at) => parse(each, options, at));
+      return await plain.insertMany(documents, options);
+    },
+    async bulkWrite(list, options) {
+      const operations = listOf("bulkWrite", list).map((each, at): BulkOperation<object> => {
+        const insertOne = (each as { insertOne?: { document?: object } } | undefined)?.insertOne;
+        if (insertOne?.document === undefined) return each;
+        return {
+          ...each,
+          insertOne: { ...insertOne, document: parse(insertOne.document, options, at) },
+        };
+      });
+      return await plain.bulkWrite(operations, options);
+    },
+  });
+}
+
+/** The callback with another argument. What is no function stays as it is, for the plain call to refuse. */
+function withArgument<A, R>(
+  callback: (argument: A) => R,
+  change: (argument: A) => A,
+): (argument: A) => R {
+  return typeof callback === "function" ? (argument) => callback(change(argument)) : callback;
+}
+
+/** An object with some members replaced. The other methods are bound to the object, since they use its private fields. */
+function overlay<T extends object>(plain: T, members: NoInfer<Partial<T>>): T {
+  return new Proxy(plain, {
+    get(_, name): unknown {
+      if (Object.hasOwn(members, name)) return members[name as keyof T];
+      const value: unknown = plain[name as keyof T];
+      return typeof value === "function" && name !== "constructor" ? value.bind(plain) : value;
+    },
+  });
+}

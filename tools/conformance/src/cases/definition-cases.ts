@@ -1,0 +1,99 @@
+import assert from "node:assert/strict";
+import { defineDatabase } from "@kvs/protocol";
+import * as z from "zod";
+import { type ConformanceCase } from "../conformance-case.ts";
+import { expectError } from "../expect-error.ts";
+
+/** A transform whose result shows how often it has run. */
+const doubled = z
+  .number()
+  .transform((n) => 2 * n)
+  .pipe(z.number());
+const Order = z.strictObject({ n: doubled, state: z.string().default("new") });
+const app = defineDatabase({
+  collections: { orders: { schema: Order, indexes: [{ key: { n: 1 } }] }, notes: {} },
+  queues: { mail: { schema: Order } },
+});
+const PARSED = { n: 2, state: "new" };
+
+export const DEFINITION_CASES: readonly ConformanceCase[] = [
+  {
+    name: "every insert of a typed handle applies defaults and transforms once, also within transactions",
+    async run(database) {
+      const db = database.with(app);
+      const insertFive = async (source: Pick<typeof db, "collection">): Promise<void> => {
+        const [orders, document] = [source.collection("orders"), Object.freeze({ n: 1 })];
+        await orders.insert(document);
+        await orders.insertOne(document);
+        await orders.insertMany([document]);
+        await orders.insertMany([document], { ordered: false });
+        await orders.bulkWrite([{ insertOne: { document } }]);
+      };
+
+      await insertFive(db);
+      await insertFive(db.with(app));
+      await db.transaction(insertFive);
+      await using tx = await db.begin();
+      await insertFive(tx);
+      await tx.commit();
+      await using lease = await db.lease("one");
+      await lease.transaction(insertFive);
+      await using tried = await db.tryLease("other");
+      await tried!.transaction(insertFive);
+
+      assert.equal(await db.collection("orders").count(PARSED), 30);
+    },
+  },
+  {
+    name: "a typed handle keeps a given _id, parses no replacement, and stores no schema or index",
+    async run(database) {
+      const orders = database.with(app).collection("orders");
+
+      assert.equal(await orders.insert({ _id: "a", n: 1 }), "a");
+      await orders.update("a", (await orders.get("a"))!);
+      await orders.bulkWrite([{ replaceOne: { filter: { _id: "a" }, replacement: PARSED } }]);
+      await database.collection("orders").insert({ _id: "b", n: 1 });
+
+      assert.deepEqual(await orders.find().toArray(), [
+        { _id: "a", ...PARSED },
+        { _id: "b", n: 1 },
+      ]);
+      assert.equal(await orders.schema(), undefined);
+      assert.equal((await orders.indexes()).length, 1);
+    },
+  },
+  {
+    name: "a typed handle writes nothing of a list in which its schema refuses a document",
+    async run(database) {
+      const orders = database.with(app).collection("orders");
+
+      const { message, details } = await expectError("SCHEMA_VIOLATION", () =>
+        orders.insertMany([{ n: 1 }, { n: "2" as never }], { ordered: false }),
+      );
+
+      assert.match(message, /collection "orders" refuses the item at index 1: n: .*number/u);
+      assert.deepEqual([details["path"], details["index"]], ["n", 1]);
+      assert.equal(await orders.count(), 0);
+    },
+  },
+  {
+    name: "the feed of a typed handle has the keys and the collections of its definition, and no others",
+    async run(database) {
+      const db = database.with(app);
+      await using feed = db.watch();
+      await feed.token();
+
+      await database.collection("others").insert({ n: 1 });
+      await db.kv.put("key", 1);
+      await database.renameCollection("others", "notes");
+      await db.collection("orders").insert({ n: 1 });
+
+      const seen: string[] = [];
+      for await (const { changes } of feed) {
+        seen.push(changes.map(({ type }) => type).join());
+        if (changes[0]?.collection === "orders") break;
+      }
+      assert.deepEqual(seen, ["put", "rename", "insert"]);
+    },
+  },
+];

@@ -1,0 +1,158 @@
+/** Definitions with real schema libraries. What must hold on every kind of database is in definition-cases.ts. */
+import { type DatabaseDefinition, defineDatabase, transactionAcross } from "@kvs/protocol";
+import { open } from "@kvs/query";
+import { toStandardJsonSchema } from "@valibot/to-json-schema";
+import * as v from "valibot";
+import { expect, onTestFinished, test, vi } from "vitest";
+import * as z from "zod";
+
+const Counted = z.object({ n: z.int().default(1) });
+
+async function opened<App extends DatabaseDefinition>(app: App) {
+  const handle = await open(":memory:");
+  onTestFinished(() => handle.close());
+  return handle.with(app);
+}
+
+async function thingsOf(schema: object) {
+  return (await opened(defineDatabase({ collections: { things: { schema } } }))).collection(
+    "things",
+  );
+}
+
+test("a schema of Valibot gives types, defaults and transforms, and the database enforces it", async () => {
+  const schema = toStandardJsonSchema(
+    v.strictObject({
+      name: v.pipe(
+        v.string(),
+        v.minLength(4),
+        v.trim(),
+        v.check((name) => name !== "root"),
+      ),
+      age: v.pipe(v.string(), v.transform(Number), v.number(), v.minValue(0)),
+      joined: v.optional(v.date(), () => new Date(5)),
+      visits: v.optional(v.bigint(), 2n ** 60n),
+    }),
+  );
+  const users = (await opened(defineDatabase({ collections: { users: { schema } } }))).collection(
+    "users",
+  );
+  await users.setSchema(schema);
+
+  await users.insert({ _id: "a", name: " Ada ", age: "36" });
+
+  expect(await users.findOne({ age: 36 })).toEqual({
+    _id: "a",
+    name: "Ada",
+    age: 36,
+    joined: new Date(5),
+    visits: 2n ** 60n,
+  });
+  await expect(users.insert({ name: "root", age: "1" })).rejects.toThrow(
+    /SCHEMA_VIOLATION.* name: /u,
+  );
+  await expect(users.update("a", { $inc: { age: -40 } })).rejects.toThrow("must be at least 0");
+  // @ts-expect-error -- a date
+  await expect(users.update("a", { $set: { joined: 5 } })).rejects.toThrow("SCHEMA_VIOLATION");
+});
+
+const Named = z.object({ _id: z.string().toLowerCase().default("first") });
+
+test.each([
+  ["an object", Named],
+  ["a union", z.union([z.strictObject({ n: z.int() }), Named])],
+  [
+    "a reference",
+    toStandardJsonSchema(
+      v.lazy(() => v.object({ _id: v.optional(v.pipe(v.string(), v.toLowerCase()), "first") })),
+    ),
+  ],
+])("a schema parses the _id that it names in %s", async (_, schema) => {
+  const things = await thingsOf(schema);
+
+  expect(await things.insertMany([{}, { _id: "A" }, new Map([["_id", "B"]])])).toEqual([
+    "first",
+    "a",
+    "b",
+  ]);
+  await expect(things.insert({ _id: 5 })).rejects.toThrow("SCHEMA_VIOLATION");
+});
+
+test.each([
+  ["is asynchronous", Counted.refine(async () => true)],
+  ["has thrown", Counted.refine(() => JSON.parse("{"))],
+  [".pipe(", z.object({ n: z.string().transform(Number) })],
+  ["toStandardJsonSchema", v.object({})],
+])("an insert refuses a schema that it cannot use, with the words %s", async (words, schema) => {
+  const things = await thingsOf(schema);
+
+  await expect(things.insert({})).rejects.toThrow(words);
+  expect(await things.count()).toBe(0);
+});
+
+test("bypassValidation and the action warn store a refused document as it is, and parse the others", async () => {
+  const collections = {
+    strict: { schema: Counted },
+    lax: { schema: Counted, validationAction: "warn" },
+  } as const;
+  const db = await opened(defineDatabase({ collections }));
+
+  await db.collection("strict").insertMany([{}, { n: 1.5 }], { bypassValidation: true });
+  await db.collection("lax").insertMany([{}, { n: 1.5 }]);
+
+  expect(await db.collection("strict").distinct("n")).toEqual([1, 1.5]);
+  expect(await db.collection("lax").distinct("n")).toEqual([1, 1.5]);
+});
+
+test("transactionAcross parses for the typed handles among its databases", async () => {
+  await using plain = await open(":memory:");
+  const app = defineDatabase({ collections: { things: { schema: Counted } } });
+
+  await transactionAcross(
+    [plain.with(app), plain, await opened(app)],
+    async ([one, same, other]) => {
+      await one.collection("things").insert({ _id: "a" });
+      await same.collection("things").insert({ _id: "b" });
+      await other.collection("things").insert({});
+      expect(await other.collection("things").count({ n: 1 })).toBe(1);
+    },
+  );
+
+  expect(await plain.collection("things").find().toArray()).toEqual([
+    { _id: "a", n: 1 },
+    { _id: "b" },
+  ]);
+});
+
+test("a program's tests can spy on the methods of a typed collection", async () => {
+  const things = await thingsOf(Counted);
+  const spies = [vi.spyOn(things, "insert"), vi.spyOn(things, "count")];
+
+  await things.insert({});
+
+  expect(await things.count({ n: 1 })).toBe(1);
+  expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
+});
+
+test("wrong arguments of a typed handle get the errors of a plain one", async () => {
+  const db = await opened(defineDatabase({ collections: { things: { schema: Counted } } }));
+  const things = db.collection("things");
+
+  await expect(things.insert(Promise.resolve({}) as never)).rejects.toThrow("await it first");
+  await expect(things.insertMany({} as never)).rejects.toThrow("takes a list");
+  await expect(things.bulkWrite([null as never])).rejects.toThrow("an operation of bulkWrite is");
+  await expect(db.transaction({} as never)).rejects.toThrow("takes a function first");
+});
+
+test.each([
+  [undefined, "collections is an object such as"],
+  [{ colections: {} }, "did you mean collections?"],
+  [{ collections: { a: Counted } }, 'collection "a" of the definition: write its options as'],
+  [{ collections: { a: { shema: Counted } } }, "did you mean schema?"],
+  [{ collections: { a: { schema: Counted.shape } } }, "z.object"],
+  [{ collections: { a: { indexes: [{ n: 1 }] } } }, "indexes is a list such as"],
+  [{ collections: { a$: {} } }, "QUERY_BAD_NAME"],
+  [{ collections: {}, queues: { mail: {} } }, 'queue "mail" of the definition: its schema'],
+])("a wrong definition is refused with its cause: %#", async (definition, words) => {
+  await expect(opened(definition as never)).rejects.toThrow(words);
+});
