@@ -15,6 +15,7 @@ import { readExamples } from "../src/api-page.ts";
 import { AGGREGATE_CASES } from "../src/cases/aggregate-cases.ts";
 import { CATALOG_CASES } from "../src/cases/catalog-cases.ts";
 import { CHANGE_CASES } from "../src/cases/change-cases.ts";
+import { DEFINITION_CASES } from "../src/cases/definition-cases.ts";
 import { HISTORY_CASES } from "../src/cases/history-cases.ts";
 import { INPUT_CASES } from "../src/cases/input-cases.ts";
 import { KEY_CASES } from "../src/cases/key-cases.ts";
@@ -79,6 +80,7 @@ describe("conformance", () => {
     cases: [
       ...[KEY_CASES, SCHEMA_CASES, CATALOG_CASES, PLAN_CASES, AGGREGATE_CASES].flat(),
       ...[INPUT_CASES, TRANSACTION_CASES, CHANGE_CASES, SEARCH_CASES, VECTOR_CASES].flat(),
+      ...DEFINITION_CASES,
       ...KIND_CASES,
       ...LIVE_CASES,
       ...HISTORY_CASES,

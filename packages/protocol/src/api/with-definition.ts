@@ -156,7 +156,9 @@ function overlay<T extends object>(plain: T, members: NoInfer<Partial<T>>): T {
     get(_, name): unknown {
       if (Object.hasOwn(members, name)) return members[name as keyof T];
       const value: unknown = plain[name as keyof T];
-      return typeof value === "function" && name !== "constructor" ? value.bind(plain) : value;
+      if (typeof value !== "function" || name === "constructor") return value;
+      // `await using` in Node.js 24 refuses a function that `bind` has made.
+      return (...given: unknown[]): unknown => value.apply(plain, given);
     },
   });
 }
