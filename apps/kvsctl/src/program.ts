@@ -220,6 +220,8 @@ function addDocumentCommands(program: Command): void {
   readingAt(program.command("find <collection> [query]"))
     .description('find documents: {"filter":{…},"sort":{…}, …}')
     .option("--limit <n>", "print at most this many results", count)
+    .option("--page", "print the first page, and the token of the next")
+    .option("--after <token>", "print the page that this token leads to")
     .option("--live", "go on printing how the result changes")
     .option("--tail", "of a capped collection: go on printing new documents")
     .addOption(extendedJson("print"))

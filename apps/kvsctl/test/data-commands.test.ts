@@ -65,6 +65,18 @@ describe("queries", () => {
     });
   });
 
+  test("find prints a page with the token of the next", async () => {
+    const find = ["find", "people", '{"sort":{"born":-1}}', "--limit", "2"];
+    const [first] = (await values(...find, "--page")) as [{ documents: unknown; next: string }];
+
+    expect(first.documents).toEqual(PEOPLE.slice(1));
+    expect(await values(...find, "--after", first.next)).toEqual([
+      { documents: [PEOPLE[0]], next: null },
+    ]);
+    expect(await failure(...find, "--after", "null")).toContain("after is not a token");
+    expect(await failure(...find, "--page", "--live")).toContain("have no pages");
+  });
+
   test("a pipeline is a word, a file or standard input", async () => {
     const file = write("cities.json", `\uFEFF${BY_CITY}\r\n`);
 

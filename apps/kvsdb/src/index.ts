@@ -280,6 +280,7 @@ export {
   type TimeSeriesOptions,
   type Consistency,
   type Cursor,
+  type Page,
   type Database,
   type DatabaseStats,
   type DocumentCondition,

@@ -63,6 +63,7 @@ export type {
   TimeSeriesOptions,
   Consistency,
   Cursor,
+  Page,
   Database,
   DatabaseStats,
   DocumentCondition,

@@ -189,7 +189,7 @@ export class Cursors {
 }
 
 /** One step may be all of a query, such as a sort. It ends at the deadline of its request, soon after which the network hangs up. */
-async function nextInTime<T>(
+export async function nextInTime<T>(
   batches: Batches<T>,
   deadline: CancelSignal,
   itemsMax: number,

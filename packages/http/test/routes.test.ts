@@ -71,6 +71,32 @@ describe("keys", () => {
   });
 });
 
+describe("pages by token", () => {
+  const POSTS = "/databases/paging/collections/posts";
+
+  beforeAll(async () => {
+    for (const id of ["a", "b", "c"])
+      await ask(`PUT ${POSTS}/documents/${id}`, { pad: "x".repeat(600_000) });
+  });
+
+  test("a page ends after about a megabyte, and its token works more than once", async () => {
+    const first = await read(`GET ${POSTS}/documents?after=`);
+    const last = { items: [{ _id: "c" }], cursor: null, next: null };
+
+    expect(first.items).toMatchObject([{ _id: "a" }, { _id: "b" }]);
+    expect(await read(`GET ${POSTS}/documents?after=${first.next}`)).toMatchObject(last);
+    expect(await read(`POST ${POSTS}/find`, { after: first.next, projection: { _id: 1 } })).toEqual(
+      last,
+    );
+  });
+
+  test("limit is the size of a page, and a wrong token or a pageSize is refused", async () => {
+    expect((await read(`GET ${POSTS}/documents?limit=1&after`)).items).toHaveLength(1);
+    expect(await outcome(`GET ${POSTS}/documents?after=null`)).toBe("400 BAD_OPTION");
+    expect(await outcome(`GET ${POSTS}/documents?after=&pageSize=1`)).toBe("400 HTTP_BAD_REQUEST");
+  });
+});
+
 describe("documents", () => {
   const PEOPLE = "/databases/documents/collections/people";
 

@@ -99,7 +99,7 @@ export {
   checkFlag,
 } from "./api/write-options.ts";
 export { CallerStackExecutor, rejectWithCallerStack } from "./api/caller-stack.ts";
-export type { Cursor } from "./api/cursor.ts";
+export type { Cursor, Page } from "./api/cursor.ts";
 export { type Backups, type AnyDatabase, type Database, ExecutorDatabase } from "./api/database.ts";
 export type { DatabaseStats, TransactionFigures, HistoryStatus } from "./data/database-stats.ts";
 export { type ItemWriter, NOTHING, NUMBER } from "./requests/answer-formats.ts";

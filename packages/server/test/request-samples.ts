@@ -77,6 +77,7 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
     ],
     "that finds no difference": [{ collection, query, since: undefined, waitMs: 0 }, { steps: [] }],
   },
+  page: { "": [{ collection, query, bytesMax: 0 }] },
   tail: { "": [{ collection, query, id: 0, after: 0, waitMs: 0 }] },
   distinct: { "": [{ collection, query, field: "a" }] },
   modify: {

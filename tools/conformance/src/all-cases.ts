@@ -15,6 +15,7 @@ import { KIND_CASES } from "./cases/kind-cases.ts";
 import { LEASE_CASES } from "./cases/lease-cases.ts";
 import { LIVE_CASES } from "./cases/live-cases.ts";
 import { PLAN_CASES } from "./cases/plan-cases.ts";
+import { PAGING_CASES } from "./cases/paging-cases.ts";
 import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
 import { SCHEMA_CASES } from "./cases/schema-cases.ts";
@@ -54,6 +55,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...DATABASE_CASES,
   ...TRANSACTION_CASES,
   ...TRANSACTION_END_CASES,
+  ...PAGING_CASES,
   ...PREDICATE_CASES,
   ...PREPARED_CASES,
   ...HERMITAGE_CASES,

@@ -218,9 +218,11 @@ function testRefusalsOfFirstRelease(): void {
       { collation: { locale: "en" }, sort: "_id" },
       { filter: { _id: { $ne: new ObjectId("0".repeat(24)) } } },
       { projection: { copy: "$_id" } },
+      { after: "" },
     ]) {
       await expect(things.find(query).toArray()).rejects.toMatchObject({ outcome: "none" });
     }
+    await expect(things.find().page()).rejects.toMatchObject({ code: "PROTOCOL_UNKNOWN_CODE" });
 
     const found = await things.find({ sort: ["_id", "desc"], limit: 0 }).toArray();
     expect(found).toEqual([{ _id: "a" }, { _id: "B" }]);

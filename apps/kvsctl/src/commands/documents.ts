@@ -25,6 +25,8 @@ const TERMINAL_DOCUMENTS = 50;
 
 export interface FindFlags extends JsonFlags {
   readonly limit?: number;
+  readonly page?: boolean;
+  readonly after?: string;
   readonly live?: boolean;
   readonly tail?: boolean;
 }
@@ -39,6 +41,8 @@ export function find(
   requireName(collection);
   const { output } = invocation;
   const given = queryOf(parseObject(query, 'a query such as {"filter":{"age":{"$gt":30}}}'));
+  if (flags.page === true || (flags.after ?? given.after) !== undefined)
+    return page(invocation, collection, given, flags);
   if (flags.tail === true) return tail(invocation, collection, given, flags);
   const wanted = flags.limit ?? given.limit; // the flags hold those of all commands, too
   const isShort = isTable(output, flags) && wanted === undefined;
@@ -55,6 +59,35 @@ export function find(
       await printLive(output, found.live(), { ...flags, more });
     } else if (!(await printDocuments(output, found, { ...flags, more })))
       await noteIfMissing(database, collection);
+  });
+}
+
+/** A terminal gets a table with the token below it. A program gets one value with both. */
+function page(
+  invocation: Invocation,
+  collection: string,
+  given: FindQuery,
+  flags: FindFlags,
+): Promise<void> {
+  if (flags.live === true || flags.tail === true)
+    throw new CommandFailure("--live and --tail have no pages; leave --page and --after out");
+  const { output } = invocation;
+  const query = {
+    ...given,
+    limit: flags.limit ?? given.limit ?? 0,
+    after: flags.after ?? given.after,
+  };
+  return withSource(invocation, async (database) => {
+    const exact = flags.extendedJson !== undefined;
+    const { documents, next = null } = await database
+      .collection(collection)
+      .find(query, { exact })
+      .page();
+    if (isTable(output, flags)) {
+      await printDocuments(output, documents, { ...flags, more: undefined });
+      if (next !== null) await output.line(`next page: --after ${next}`);
+    } else await output.value({ documents, next }, flags.extendedJson);
+    if (documents.length === 0) await noteIfMissing(database, collection);
   });
 }
 
@@ -166,7 +199,7 @@ export function plainMembers(value: DocumentValue): DocumentValue {
 }
 
 export const QUERY_MEMBERS: readonly string[] =
-  "filter sort skip limit projection collation let hint maxTimeMS comment".split(" ");
+  "filter sort skip limit projection collation let hint maxTimeMS comment after".split(" ");
 
 function checkMembers(query: object): void {
   for (const name of Object.keys(query)) {

@@ -106,10 +106,11 @@ export async function explain(
 
 function queryOrFilter(given: AnyDocument): FindQuery {
   const names = entriesOf(given).map(([name]) => name);
-  // A comment is a usual field of documents, and alone it makes no query worth explaining.
+  // `comment` and `after` are usual fields of documents, and alone they make no query worth explaining.
   const isQuery =
     names.includes("filter") ||
-    (names.every((name) => QUERY_MEMBERS.includes(name)) && names.join() !== "comment");
+    (names.every((name) => QUERY_MEMBERS.includes(name)) &&
+      !["comment", "after"].includes(names.join()));
   return isQuery ? queryOf(given) : { filter: given };
 }
 

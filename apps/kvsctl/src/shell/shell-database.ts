@@ -165,6 +165,7 @@ function isQuery(given: Options, others?: ReadonlySet<string>): boolean {
   return Object.entries(given).every(([name, value]) => {
     if (others?.has(name) === true) return value !== 0 && value !== 1;
     if (!FIND_QUERY.has(name)) return false;
+    if (name === "after") return value === undefined || typeof value === "string";
     if (name === "comment")
       return others === undefined ? !isCondition(value) : value !== 0 && value !== 1;
     return !(name === "limit" || name === "skip") || !isCondition(value);

@@ -102,6 +102,11 @@ const QUERIES: Readonly<Record<string, Way>> = {
     request: "aggregate",
     mongodb: (client) => getMores(client, { find: "shown", batchSize: 1 }),
   },
+  "a page by token": {
+    request: "page",
+    native: (db) => cursor(db, { type: "page", collection: "secret", query: {}, bytesMax: 0 }),
+    http: (http) => http.ask(`POST ${SECRET}/find`, { after: "" }),
+  },
   "a count": {
     request: "count",
     native: (db) => db.collection("secret").count().then(marked),

@@ -63,6 +63,7 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   count: [{ collection, query }, "collection", "read count"],
   explain: [{ collection, query }, "collection", "read explain"],
   live: [{ collection, query, since: undefined, waitMs: 0 }, "collection", "read find"],
+  page: [{ collection, query, bytesMax: 0 }, "collection", "read find"],
   tail: [{ collection, query, id: 0, after: 0, waitMs: 0 }, "collection", "read find"],
   distinct: [{ collection, query, field: "a" }, "collection", "read distinct"],
   modify: [

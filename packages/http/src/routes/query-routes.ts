@@ -3,8 +3,10 @@ import {
   type AggregateRequest,
   type Aggregation,
   CURSOR_BATCH_BYTES,
+  CURSOR_BATCH_MAX,
   Encoded,
   type FindQuery,
+  type FoundDocument,
   OpenBatches,
   QUERY_LIMITS,
   type QueryFields,
@@ -13,7 +15,7 @@ import {
   queryDocument,
 } from "@kvs/protocol";
 import type { Call } from "../call.ts";
-import { PAGE_SIZE, cursorGone, exactDocument, pageOf } from "../cursors.ts";
+import { PAGE_SIZE, cursorGone, exactDocument, nextInTime, pageOf } from "../cursors.ts";
 import { badRequest } from "../errors.ts";
 import { LiveEvents } from "../live-events.ts";
 import { Data, NO_CONTENT, type Reply, json } from "../reply.ts";
@@ -59,9 +61,23 @@ export const MATCHING: Fields = {
   comment: VALUE,
 };
 const RANGE: Fields = { filter: FILTER, sort: SORT, projection: OBJECT, skip: COUNT, limit: COUNT };
-const QUERY: Fields = { ...RANGE, ...MATCHING };
+const AFTER: Fields = {
+  after: described(
+    TEXT,
+    "Pages by tokens: empty for the first page, and then the next of the page before.",
+  ),
+};
+const QUERY: Fields = { ...RANGE, ...AFTER, ...MATCHING };
 const PIPELINE: Fields = { pipeline: described(listOf(OBJECT), "Stages in MongoDB's syntax.") };
-const DOCUMENTS: Schema = { title: "DocumentPage", ...pageOf(DOCUMENT) };
+const DOCUMENTS: Schema = {
+  title: "DocumentPage",
+  ...output(pageOf(DOCUMENT).properties!, {
+    next: described(
+      { type: ["string", "null"] },
+      "Answers a query with after: the token of the next page, or null after the last.",
+    ),
+  }),
+};
 export const INDEX_ADVICE: Fields = {
   suggestedIndex: described(OBJECT, "The key of an index that would help."),
   furtherIndexes: described(listOf(OBJECT), "Those that the other branches of an $or need."),
@@ -102,8 +118,8 @@ export const QUERY_ROUTES: readonly Route[] = [
     name: "listDocuments",
     at: `GET ${COLLECTION}/documents`,
     summary: "Finds documents by a query in the URL.",
-    requests: ["find"],
-    query: { ...RANGE, ...PAGE_SIZE },
+    requests: ["find", "page"],
+    query: { ...RANGE, ...AFTER, ...PAGE_SIZE },
     answers: { 200: DOCUMENTS },
     run: (call) => find(call, call.asked.query),
   },
@@ -111,7 +127,7 @@ export const QUERY_ROUTES: readonly Route[] = [
     name: "find",
     at: `POST ${COLLECTION}/find`,
     summary: "Finds documents by a query in the body.",
-    requests: ["find"],
+    requests: ["find", "page"],
     body: input({}, { ...QUERY, ...PAGE_SIZE }),
     answers: { 200: DOCUMENTS },
     run: (call) => find(call, call.body()),
@@ -259,7 +275,31 @@ export const QUERY_ROUTES: readonly Route[] = [
 ];
 
 function find(call: Call, members: Members): Promise<Reply> {
+  if (members["after"] !== undefined) return pageByToken(call, members);
   return documents(call, { type: "find", ...queryOf(call, members) });
+}
+
+/** Unlike a cursor, a token holds nothing on this node, so the whole page is one answer. */
+async function pageByToken(call: Call, members: Members): Promise<Reply> {
+  if (members["pageSize"] !== undefined)
+    throw badRequest("with after, limit is the size of a page; leave pageSize out");
+  const limit = Math.min((members["limit"] ?? 0) as number, CURSOR_BATCH_MAX);
+  const fields = { ...queryOf(call, { ...members, limit }), bytesMax: CURSOR_BATCH_BYTES };
+  const batches = new OpenBatches(call.execute({ type: "page", ...fields }, {}));
+  const { signal } = call.asked.exchange;
+  const found: FoundDocument[] = [];
+  try {
+    for (let isEnd = false; !isEnd;) {
+      const batch = await nextInTime(batches, signal, CURSOR_BATCH_MAX, CURSOR_BATCH_BYTES);
+      found.push(...batch.items);
+      isEnd = batch.isEnd;
+    }
+  } finally {
+    await batches.close();
+  }
+  const { next = null } = objectOf(found.pop()!);
+  const items = found.map((each) => new Data(exactDocument(each), call.form));
+  return json({ items, cursor: null, next });
 }
 
 function documents(

@@ -37,6 +37,18 @@ import type { Projected } from "./typed-collection.ts";
 export interface Cursor<T> extends AsyncIterable<T> {
   toArray(): Promise<T[]>;
   first(): Promise<T | undefined>;
+  /**
+   * Gives the first `limit` results (default: 100) that follow `after`, and the token for the next page. Pages neither lose
+   * nor repeat an unchanged document. The database keeps nothing between them.
+   *
+   * @example
+   * ```ts
+   * const { documents, next } = await posts.find({ sort: { at: -1 }, limit: 20, after }).page();
+   * ```
+   * @throws {KvsError} `BAD_OPTION` for a token that is damaged or belongs to another collection, sort or collation, and
+   *   for `skip`, `$near` and a time series; `PROTOCOL_UNKNOWN_CODE` from a server that is older than this call.
+   */
+  page(): Promise<Page<T>>;
   /** The number of results, after skip and limit. */
   count(): Promise<number>;
   /**
@@ -105,6 +117,13 @@ export interface Cursor<T> extends AsyncIterable<T> {
   comment(comment: unknown): this;
 }
 
+/** What `Cursor.page` gives. */
+export interface Page<T> {
+  readonly documents: T[];
+  /** The `after` of the next page, which needs no escaping in a URL. `undefined` on the last page. */
+  readonly next: string | undefined;
+}
+
 /** How often a read restarts on another node while its caller has seen no results. */
 const RESTARTS_MAX = 5;
 /** The errors of a lost cursor. Older servers answer `SHUTTING_DOWN` instead of letting cursors finish. */
@@ -162,6 +181,21 @@ export class ExecutorCursor<T> implements Cursor<T> {
     const isEnough = Number.isSafeInteger(limit);
     const query = isEnough ? { ...this.#query, limit: 1 } : this.#query;
     return (await readFirst(this.#find(query))) as T | undefined;
+  }
+
+  async page(): Promise<Page<T>> {
+    this.#use();
+    const request = {
+      type: "page",
+      collection: this.#collection,
+      query: this.#query,
+      bytesMax: 0,
+    } as const;
+    const documents = await readAll(
+      () => new OpenBatches(this.#executor.execute(request, this.#context)),
+    );
+    const { next } = documents.pop()!;
+    return { documents, next } as Page<T>;
   }
 
   async count(callback?: unknown): Promise<number> {

@@ -581,7 +581,7 @@ export interface TypedCollection<
 /** A `Cursor` whose methods take only the paths and indexes that the collection has. */
 interface TypedCursor<Result, D, Index> extends Pick<
   Cursor<Result>,
-  "toArray" | "first" | "count" | "explain" | "tail" | "live" | typeof Symbol.asyncIterator
+  "toArray" | "first" | "page" | "count" | "explain" | "tail" | "live" | typeof Symbol.asyncIterator
 > {
   filter(filter: Filter<D>): this;
   sort(sort: SortOf<D>): this;

@@ -8,6 +8,8 @@ export interface FindQuery {
   /** Accepts a JavaScript `RegExp` wherever MongoDB accepts a regular expression. */
   readonly filter?: object;
   readonly sort?: Sort;
+  /** The `next` of a page: only the results behind that page are found. "" stands for the beginning. */
+  readonly after?: string | undefined;
   readonly skip?: number;
   /** 0 is no limit, and -5 is 5. */
   readonly limit?: number;
@@ -37,6 +39,7 @@ export const FIND_QUERY: KnownOptions<FindQuery> = new KnownOptions(
     hint: true,
     maxTimeMS: true,
     comment: true,
+    after: true,
   },
   (name) => `conditions belong in the filter: find({filter: {${name.slice(0, 40)}: …}})`,
 );

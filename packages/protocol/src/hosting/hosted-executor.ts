@@ -283,7 +283,10 @@ function documentsOf(hosted: Content): RequestMethods<DocumentType> {
 }
 
 function queryOf(query: FindQuery | Encoded): FindQuery {
-  return query instanceof Encoded ? decodeQuery(query.bytes) : query;
+  const decoded = query instanceof Encoded ? decodeQuery(query.bytes) : query;
+  // The `find` of a program may ignore the token, and give the first results again.
+  if (decoded.after !== undefined) throw unsupported("page");
+  return decoded;
 }
 
 type DatabaseType = "inDoubt" | "decidePrepared" | "stats" | "checkpoint" | "copy";

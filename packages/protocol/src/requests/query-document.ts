@@ -43,18 +43,20 @@ export const QUERY_LIMITS: DocumentLimits = {
  *   `[path within the filter, source, flags]`.
  * - Sort and limit are spelt as that server knows them.
  * - That server ignores the member `collation`. So the filter then stands within `{ $collation: … }`, which it refuses.
+ * - A server without paging ignores the member `after`. So all of that then stands within `{ $after: … }`.
  *
  * @throws {KvsError} `BAD_OPTION` for an unknown member. `QUERY_BAD_OPERAND` for what is `undefined` in a
  *   filter, sort or projection: a document leaves it out, and the query would find more than was asked for.
  *   `QUERY_TOO_DEEP`, also for a cycle; `QUERY_TOO_LARGE`.
  */
 export function queryDocument(query: FindQuery): DocumentObject {
-  const { filter, sort, skip, limit, projection, collation, hint, maxTimeMS, comment } =
+  const { filter, sort, skip, limit, projection, collation, hint, maxTimeMS, comment, after } =
     FIND_QUERY.read(query);
   const expressions: DocumentValue[] = [];
   const sent = new QueryWalk("filter", expressions).without(filter);
+  const collated = collation === undefined ? sent : { $collation: sent ?? {} };
   const plain: DocumentObject = {
-    filter: collation === undefined ? sent : { $collation: sent ?? {} },
+    filter: after === undefined ? collated : { $after: collated ?? {} },
     sort: spellSort(new QueryWalk("sort").without(sort)),
     skip,
     limit: plainLimit(limit),
@@ -64,6 +66,7 @@ export function queryDocument(query: FindQuery): DocumentObject {
     hint: hint === undefined ? hint : new QueryWalk("hint").without(hint),
     maxTimeMS,
     comment: comment as DocumentValue | undefined,
+    after,
   };
   return expressions.length === 0 ? plain : { ...plain, expressions };
 }
@@ -91,22 +94,26 @@ function spellSort(sort: DocumentValue | undefined): DocumentValue | undefined {
  * @throws {KvsError} `BAD_OPTION` if an expression is invalid, or has no place in the filter.
  */
 export function readQueryDocument(document: DocumentObject): FindQuery {
-  const { collation, expressions } = document;
+  const { after, collation, expressions } = document;
   const holder = { filter: document["filter"] };
-  if (collation !== undefined) {
-    if (
-      !isDocument(holder.filter) ||
-      entriesOf(holder.filter).some(([name]) => name !== "$collation")
-    ) {
-      throw protocolError(
-        "BAD_OPTION",
-        "the filter of a query with a collation stands within $collation",
-      );
-    }
-    holder.filter = memberOf(holder.filter, "$collation");
-  }
+  if (after !== undefined) holder.filter = unwrapped(holder.filter, "$after", "after");
+  if (collation !== undefined)
+    holder.filter = unwrapped(holder.filter, "$collation", "a collation");
   if (expressions !== undefined) placeExpressions(holder, expressions);
   return withOptions(holder.filter === undefined ? {} : holder, document);
+}
+
+function unwrapped(
+  filter: DocumentValue | undefined,
+  wrapper: string,
+  option: string,
+): DocumentValue | undefined {
+  if (isDocument(filter) && entriesOf(filter).every(([name]) => name === wrapper))
+    return memberOf(filter, wrapper);
+  throw protocolError(
+    "BAD_OPTION",
+    `the filter of a query with ${option} stands within ${wrapper}`,
+  );
 }
 
 /** One line for each option: a loop over lists of names and values takes a twentieth of an indexed query's time. */
@@ -121,6 +128,7 @@ function withOptions(query: Record<string, unknown>, document: DocumentObject): 
   if (hint !== undefined) query["hint"] = hint;
   if (maxTimeMS !== undefined) query["maxTimeMS"] = toPlain(maxTimeMS);
   if (comment !== undefined) query["comment"] = comment;
+  if (document["after"] !== undefined) query["after"] = document["after"];
   return query;
 }
 

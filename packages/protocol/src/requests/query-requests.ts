@@ -9,6 +9,7 @@ import type { RequestRows } from "./request-row.ts";
 
 export type QueryRequest =
   | ({ readonly type: "find" } & QueryFields)
+  | ({ readonly type: "page" } & PageFields)
   | ({ readonly type: "count" } & QueryFields)
   | ({ readonly type: "explain" } & QueryFields)
   | ({ readonly type: "distinct"; readonly field: string } & QueryFields)
@@ -33,8 +34,15 @@ export interface QueryFields {
   readonly query: FindQuery | Encoded;
 }
 
+interface PageFields extends QueryFields {
+  /** The page ends before its limit, with the document that reaches so many bytes. 0: it does not. */
+  readonly bytesMax: number;
+}
+
 export interface QueryAnswers {
   readonly find: Batches<FoundDocument>;
+  /** The documents, and then one more: `{ next }`, or `{}` on the last page. */
+  readonly page: Batches<FoundDocument>;
   readonly count: number;
   readonly explain: Explanation;
   /** For each value a document whose member `v` holds it. */
@@ -43,88 +51,109 @@ export interface QueryAnswers {
   readonly tail: Batches<FoundDocument>;
 }
 
-export const QUERY_ROWS: RequestRows<{ find: 25; count: 26; explain: 29; distinct: 28; tail: 95 }> =
-  {
-    find: {
-      code: 25,
-      forTenants: "always",
-      access: "read",
-      scope: "data",
-      targets: [{ scope: "collection" }],
-      audit: { values: byQuery },
-      fields: 2,
-      write: writeQuery,
-      read: (reader) => ({ type: "find", ...readQuery(reader) }),
-      answer: DOCUMENTS,
+export const QUERY_ROWS: RequestRows<{
+  find: 25;
+  page: 118;
+  count: 26;
+  explain: 29;
+  distinct: 28;
+  tail: 95;
+}> = {
+  find: {
+    code: 25,
+    forTenants: "always",
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { values: byQuery },
+    fields: 2,
+    write: writeQuery,
+    read: (reader) => ({ type: "find", ...readQuery(reader) }),
+    answer: DOCUMENTS,
+  },
+  page: {
+    code: 118,
+    forTenants: "always",
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection", operation: "find" }],
+    audit: { values: byQuery },
+    fields: 3,
+    write(frame, request) {
+      writeQuery(frame, request);
+      frame.uint(request.bytesMax);
     },
-    count: {
-      code: 26,
-      forTenants: "always",
-      access: "read",
-      scope: "data",
-      targets: [{ scope: "collection" }],
-      audit: { values: byQuery },
-      isLong: true,
-      fields: 2,
-      write: writeQuery,
-      read: (reader) => ({ type: "count", ...readQuery(reader) }),
-      answer: NUMBER,
+    read: (reader) => ({ type: "page", ...readQuery(reader), bytesMax: reader.uint() }),
+    answer: DOCUMENTS,
+  },
+  count: {
+    code: 26,
+    forTenants: "always",
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { values: byQuery },
+    isLong: true,
+    fields: 2,
+    write: writeQuery,
+    read: (reader) => ({ type: "count", ...readQuery(reader) }),
+    answer: NUMBER,
+  },
+  explain: {
+    code: 29,
+    forTenants: "always",
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { values: byQuery },
+    isLong: true,
+    fields: 2,
+    write: writeQuery,
+    read: (reader) => ({ type: "explain", ...readQuery(reader) }),
+    answer: EXPLANATION,
+  },
+  distinct: {
+    code: 28,
+    forTenants: "always",
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection" }],
+    audit: { values: ({ field, query }) => ({ field, query }) },
+    fields: 3,
+    write(frame, request) {
+      writeQuery(frame, request);
+      frame.text(request.field);
     },
-    explain: {
-      code: 29,
-      forTenants: "always",
-      access: "read",
-      scope: "data",
-      targets: [{ scope: "collection" }],
-      audit: { values: byQuery },
-      isLong: true,
-      fields: 2,
-      write: writeQuery,
-      read: (reader) => ({ type: "explain", ...readQuery(reader) }),
-      answer: EXPLANATION,
+    read: (reader) => ({ type: "distinct", ...readQuery(reader), field: reader.text() }),
+    answer: DOCUMENTS,
+  },
+  tail: {
+    code: 95,
+    forTenants: "always",
+    access: "read",
+    scope: "data",
+    targets: [{ scope: "collection", operation: "find" }],
+    audit: { values: byQuery },
+    fields: 5,
+    write(frame, request) {
+      writeQuery(frame, request);
+      for (const number of [request.id, request.after, request.waitMs]) frame.uint(number);
     },
-    distinct: {
-      code: 28,
-      forTenants: "always",
-      access: "read",
-      scope: "data",
-      targets: [{ scope: "collection" }],
-      audit: { values: ({ field, query }) => ({ field, query }) },
-      fields: 3,
-      write(frame, request) {
-        writeQuery(frame, request);
-        frame.text(request.field);
-      },
-      read: (reader) => ({ type: "distinct", ...readQuery(reader), field: reader.text() }),
-      answer: DOCUMENTS,
+    read: (reader) => ({
+      type: "tail",
+      ...readQuery(reader),
+      id: reader.uint(),
+      after: reader.uint(),
+      waitMs: reader.uint(),
+    }),
+    afterItemsMax: {
+      fields: 1,
+      write: (frame, { proof }) => writeTextIfAny(frame, proof),
+      read: (reader, request) => ({ ...request, proof: reader.textIfAny() }),
     },
-    tail: {
-      code: 95,
-      forTenants: "always",
-      access: "read",
-      scope: "data",
-      targets: [{ scope: "collection", operation: "find" }],
-      audit: { values: byQuery },
-      fields: 5,
-      write(frame, request) {
-        writeQuery(frame, request);
-        for (const number of [request.id, request.after, request.waitMs]) frame.uint(number);
-      },
-      read: (reader) => ({
-        type: "tail",
-        ...readQuery(reader),
-        id: reader.uint(),
-        after: reader.uint(),
-        waitMs: reader.uint(),
-      }),
-      afterItemsMax: {
-        fields: 1,
-        write: (frame, { proof }) => writeTextIfAny(frame, proof),
-        read: (reader, request) => ({ ...request, proof: reader.textIfAny() }),
-      },
-      answer: DOCUMENTS,
-    },
-  };
+    answer: DOCUMENTS,
+  },
+};
 
 function byQuery({ query }: QueryFields): object {
   return { query };

@@ -76,6 +76,15 @@ test("distinct with more than a filter is refused, since the method takes no mor
   await expect(async () => executor.execute(request, {})).rejects.toMatchObject(REFUSED);
 });
 
+test("a token is refused where a program's find might ignore it", async () => {
+  const executor = hostedExecutor(
+    oursWith({ documents: () => ({ find: () => ({ count: () => 1 }) }) }),
+  );
+  const request = { type: "count", collection: "c", query: { after: "" } } as const;
+
+  await expect(async () => executor.execute(request, {})).rejects.toMatchObject(REFUSED);
+});
+
 test("a request without a route does not bypass replaced collections", async () => {
   const executor = hostedExecutor(oursWith({ documents: () => ({}) }));
   const request = { type: "added later", collection: "c" } as unknown as DataRequest;

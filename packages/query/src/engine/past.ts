@@ -43,6 +43,7 @@ const READS: ReadonlySet<RequestType> = new Set([
   "fetch",
   "fetchEnvelope",
   "find",
+  "page",
   "count",
   "distinct",
   "explain",

@@ -65,6 +65,12 @@ export const QUERIES: Queries = {
     const equality = equalityIn(query);
     return equality === undefined ? general() : new FewByEquality(equality, source, general);
   },
+  page({ query, bytesMax }, source, { decodes = false }) {
+    const execution = new QueryExecution(query, source, decodes);
+    execution.preparePage();
+    const found = new FoundDocuments(execution, execution.found("projected"), source, decodes);
+    return new FoundPage(execution, found, bytesMax || Infinity);
+  },
   distinct({ field, query }, source) {
     const path = parsePath(field, "field");
     const execution = new QueryExecution(query, source, false);
@@ -100,6 +106,8 @@ async function* oneStep(documents: readonly StoredDocument[]): Chunks {
 
 /** The results of a query, in batches. Documents stay encoded unless a projection has to decode them. */
 class FoundDocuments implements Batches<FoundDocument> {
+  /** The latest result, before its projection. */
+  last: StoredDocument | undefined;
   readonly #execution: QueryExecution;
   readonly #decodes: boolean;
   readonly #steps: Chunks;
@@ -133,7 +141,8 @@ class FoundDocuments implements Batches<FoundDocument> {
         this.#used = 0;
         continue;
       }
-      const projected = this.#project(this.#found[this.#used++]!);
+      this.last = this.#found[this.#used++]!;
+      const projected = this.#project(this.last);
       const document = projected instanceof Promise ? await projected : projected;
       items.push(document);
       bytes += document.data.length;
@@ -145,6 +154,7 @@ class FoundDocuments implements Batches<FoundDocument> {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#execution.cancel();
+    this.last = undefined;
     this.#found = [];
     this.#used = 0;
     if (this.#isDone) return;
@@ -185,6 +195,60 @@ class FoundDocuments implements Batches<FoundDocument> {
     const bytes = sortSpace.decoding?.takeForGrowth(data.length - document.data.length) ?? 0;
     if (bytes > 0) afterTurns(clock, TURNS_KEPT, () => sortSpace.decoding!.give(bytes));
     return { data };
+  }
+}
+
+/** The documents of a page, and then one that holds its token as `next`, if more results follow. */
+class FoundPage implements Batches<FoundDocument> {
+  readonly #execution: QueryExecution;
+  readonly #found: FoundDocuments;
+  #leftBytes: number;
+  #count = 0;
+
+  constructor(execution: QueryExecution, found: FoundDocuments, bytesMax: number) {
+    this.#execution = execution;
+    this.#found = found;
+    this.#leftBytes = bytesMax;
+  }
+
+  async next(itemsMax: number, bytesMax: number): Promise<Batch<FoundDocument>> {
+    const items: FoundDocument[] = [];
+    let heldBytes = 0;
+    for (let bytes = 0; items.length < itemsMax && bytes < bytesMax;) {
+      // The size of the page is known only once the query has begun. Its limit counts one result beyond the page.
+      const room = this.#count === 0 ? 1 : this.#execution.plan.limit - 1 - this.#count;
+      if (room === 0 || this.#leftBytes <= 0) return this.#end(items);
+      const batch = await this.#found.next(
+        Math.min(room, itemsMax - items.length),
+        Math.min(this.#leftBytes, bytesMax - bytes),
+      );
+      for (const item of batch.items) {
+        items.push(item);
+        bytes += item.data.length;
+        this.#leftBytes -= item.data.length + (item.id?.length ?? 0);
+      }
+      this.#count += batch.items.length;
+      if (batch.isEnd) return this.#end(items);
+      heldBytes = batch.heldBytes ?? 0;
+    }
+    return { items, isEnd: false, heldBytes };
+  }
+
+  close(): Promise<void> {
+    return this.#found.close();
+  }
+
+  async #end(items: readonly FoundDocument[]): Promise<Batch<FoundDocument>> {
+    try {
+      const { last } = this.#found;
+      const hasMore = (await this.#found.next(1, 1)).items.length > 0;
+      // This fails if the query was canceled, which must not look like its last page.
+      await this.#execution.wait();
+      const end = hasMore ? { next: await this.#execution.tokenAfter(last!) } : {};
+      return { items: [...items, { data: encodeDocument(end) }], isEnd: true };
+    } finally {
+      await this.close();
+    }
   }
 }
 

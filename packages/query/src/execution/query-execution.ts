@@ -10,7 +10,7 @@ import {
   decodeObjectInto,
   isShortDocument,
 } from "@kvs/codec";
-import { KvsError, ManyFields, type Soon, assert, throwIfCanceled } from "@kvs/env";
+import { KvsError, ManyFields, type Soon, andThen, assert, throwIfCanceled } from "@kvs/env";
 import { Encoded, type Explanation, type FindQuery, decodeQuerySoon } from "@kvs/protocol";
 import { takeGeoRule } from "../indexes/geo/pairs-first.ts";
 import { planForSource } from "../indexes/series/sorted-meta.ts";
@@ -29,6 +29,7 @@ import { withMembers } from "../language/stored-members.ts";
 import { type DocumentSource } from "../plans/collection-view.ts";
 import { type QueryPlan, isPlan, planOf } from "../plans/query-plan.ts";
 import { withScores } from "../language/sort/sort-spec.ts";
+import { Paging, notPaged } from "./paging.ts";
 import { type FilterPart, ShapeCondition } from "./shape-condition.ts";
 
 /** A document that matches, with what was decoded of it on the way. */
@@ -56,6 +57,10 @@ export class QueryExecution extends ManyFields implements Turns {
   readonly #meter: QueryMeter;
   #search: DocumentSearch | undefined;
   #sink: Sink | undefined;
+  /** `FindQuery.after`, which `#paging` reads when the query begins. */
+  #after: unknown;
+  #paging: Paging | undefined;
+  #isPage = false;
   /** Gives back the memory of a large filter. */
   #releaseFilter: (() => void) | undefined;
   #explains = false;
@@ -85,7 +90,7 @@ export class QueryExecution extends ManyFields implements Turns {
     decodesMatches: boolean,
   ) {
     super();
-    this.#plan = query instanceof Encoded || isPlan(query) ? query : planOf(query);
+    this.#plan = query instanceof Encoded || isPlan(query) ? query : this.#planOf(query);
     this.#source = source;
     this.#meter = new QueryMeter(source.clock);
     this.#decodesMatches = decodesMatches;
@@ -131,6 +136,16 @@ export class QueryExecution extends ManyFields implements Turns {
       this.#meter.documentsReturned += count;
       return count;
     };
+  }
+
+  /** Makes the query find a page, and one more document if another page follows. Call it before the query begins. */
+  preparePage(): void {
+    this.#isPage = true;
+  }
+
+  /** As `Paging.tokenAfter`. */
+  tokenAfter(document: StoredDocument): Promise<string> {
+    return this.#paging!.tokenAfter(document);
   }
 
   /** Makes the query fail at its next pause, because nobody waits for it any more. */
@@ -182,10 +197,8 @@ export class QueryExecution extends ManyFields implements Turns {
           yield* this.#sortedRun(search, step, need);
           continue;
         }
-        const matches = step.isDecided
-          ? step.documents
-          : (await this.#test(step.documents)).map(documentOf);
-        const kept = this.#cut(matches, search);
+        const matching = this.#matchesIn(step);
+        const kept = this.#cut(matching instanceof Promise ? await matching : matching, search);
         if (kept.length === 0) continue;
         yield this.#givenOut(kept, need);
         meter.start();
@@ -197,6 +210,12 @@ export class QueryExecution extends ManyFields implements Turns {
   }
 
   async count(): Promise<number> {
+    if (this.#plan instanceof Encoded) await this.#planEncoded(this.#plan);
+    if (this.#after !== undefined) {
+      // Only its sort key tells whether a document follows the position.
+      for await (const _ of this.found()) await this.wait();
+      return this.#meter.documentsReturned;
+    }
     try {
       const search = await this.#begin("count");
       if (search === undefined) return 0;
@@ -270,10 +289,15 @@ export class QueryExecution extends ManyFields implements Turns {
     return this.#test(documents);
   }
 
+  #planOf(query: FindQuery): QueryPlan {
+    this.#after = (query as FindQuery | null)?.after;
+    return planOf(this.#after === undefined ? query : { ...query, after: undefined });
+  }
+
   async #planEncoded({ bytes }: Encoded): Promise<void> {
     const query = await decodeQuerySoon(bytes, this);
     await this.wait();
-    this.#plan = planOf(query);
+    this.#plan = this.#planOf(query);
     this.#fillScope();
   }
 
@@ -299,6 +323,7 @@ export class QueryExecution extends ManyFields implements Turns {
     }
     const fitting = planForSource(this.plan, this.#source);
     this.#plan = fitting instanceof Promise ? await fitting : fitting;
+    this.#beginPaging(need);
     const search = new DocumentSearch(this.plan, need, {
       source: this.#source,
       meter: this.#meter,
@@ -312,9 +337,31 @@ export class QueryExecution extends ManyFields implements Turns {
     if (this.plan.limit <= 0) return undefined;
     const ruling = takeGeoRule(this.plan, () => search.catalog());
     if (ruling !== undefined) await ruling;
+    if (this.#paging !== undefined) await this.#planPage(this.#paging, search);
     await search.choose(this.#explains);
     this.#check();
     return search;
+  }
+
+  #beginPaging(need: Need): void {
+    if (this.#after === undefined && !this.#isPage) return;
+    if (typeof need !== "string") throw notPaged("distinct", "leave after out");
+    const { plan } = this;
+    this.#paging = new Paging(
+      plan,
+      this.#after === undefined ? "" : this.#after,
+      this.#source,
+      this,
+    );
+    const size = plan.limit === Infinity ? PAGE_DOCUMENTS_DEFAULT : plan.limit;
+    // A read by `_id` would open no view of the collection, which paging needs.
+    this.#plan = { ...plan, id: undefined, limit: this.#isPage ? size + 1 : plan.limit };
+  }
+
+  async #planPage(paging: Paging, search: DocumentSearch): Promise<void> {
+    if (search.view === undefined) return;
+    this.#plan = await paging.planOn(search.view, this.plan);
+    search.replaceQuery(this.#plan);
   }
 
   #holdFilter(): void {
@@ -328,6 +375,15 @@ export class QueryExecution extends ManyFields implements Turns {
     this.#releaseFilter = undefined;
     this.#search?.logIfSlow();
     return this.#search?.close();
+  }
+
+  /** The matches of a step whose documents come in their order. */
+  #matchesIn({ isDecided, documents }: Step): Soon<readonly StoredDocument[]> {
+    const paging = this.#paging;
+    const matches = isDecided
+      ? documents
+      : this.#test(documents).then((all) => all.map(documentOf));
+    return paging === undefined ? matches : andThen(matches, (all) => paging.dropEarlier(all));
   }
 
   /** What skip and limit leave of the next matches, which come in their order. */
@@ -384,6 +440,7 @@ export class QueryExecution extends ManyFields implements Turns {
       for (let step = await next(); step !== undefined; step = await next()) {
         for (const match of await this.#test(step.documents)) {
           const key = withScores(match.key ?? this.#keyOf(match), sort, match.document);
+          if (this.#paging?.follows(key) === false) continue;
           const spilled = sorter.add(documentOf(match), key);
           if (spilled !== undefined) await spilled;
         }
@@ -524,6 +581,8 @@ export class QueryExecution extends ManyFields implements Turns {
   }
 }
 
+/** The size of a page whose query has no limit. */
+const PAGE_DOCUMENTS_DEFAULT = 100;
 /** A long document takes so many times its length while it is tested: a walk holds it twice, and leaves as much garbage. */
 const DOCUMENT_COPIES = 4;
 /** Encoded bytes of documents that a sort holds decoded: some 40 MB of memory. */

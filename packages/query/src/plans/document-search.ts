@@ -58,7 +58,7 @@ export class DocumentSearch implements ObservedQuery {
   isSorted = true;
   /** Set by `choose` if it is asked to explain. */
   explained: ExplainedPath | undefined;
-  readonly #query: QueryPlan;
+  #query: QueryPlan;
   readonly #need: Need;
   readonly #deps: DocumentSearchDependencies;
   #view: CollectionView | undefined;
@@ -141,6 +141,11 @@ export class DocumentSearch implements ObservedQuery {
   /** The catalog at the moment of `open`. A read by `_id` has no view, and takes the current one. */
   catalog(): Catalog | undefined | Promise<Catalog | undefined> {
     return this.#isById ? catalogOfSource(this.#deps.source) : this.#view?.catalog();
+  }
+
+  /** Replaces the query between `open` and `choose`, because the order of pages depends on the collection. */
+  replaceQuery(query: QueryPlan): void {
+    this.#query = query;
   }
 
   /** @throws {KvsError} `QUERY_BAD_HINT`. */
@@ -304,6 +309,7 @@ export function plannedQuery(
     projection,
     hint,
     indexSearch,
+    page,
   }: QueryPlan,
   need: Need,
 ): PlannedQuery {
@@ -315,7 +321,8 @@ export function plannedQuery(
           withComparisons(parsed, collation, scope),
           new Constants(collation, scope),
         );
-  const wanted = skip + limit;
+  // A later page reads the last document of the page before again.
+  const wanted = skip + limit + Number(page?.after !== undefined);
   if (need === "count")
     return {
       filter,
@@ -338,9 +345,15 @@ export function plannedQuery(
     paths: undefined,
     isDistinct: false,
     isCount: false,
+    page,
   };
   if (need === "whole") return all;
-  if (need === "projected") return { ...all, paths: projection && pathsOf(projection) };
+  if (need === "projected") {
+    const paths = projection && pathsOf(projection);
+    // A token holds the values of the sort, also those that the projection hides.
+    if (page !== undefined) paths?.push(...sort.map(({ path }) => path.text));
+    return { ...all, paths };
+  }
   return { ...all, ...partNeeded(all, need, (hint ?? indexSearch) === undefined) };
 }
 

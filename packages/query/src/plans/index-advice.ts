@@ -75,6 +75,7 @@ function indexFor(query: Pick<PlannedQuery, "filter" | "sort" | "collation">): W
   const uses = conditionsOf(query.filter).flatMap((condition) => usesOf(condition, ""));
   const equal = [...new Set(uses.filter(({ isEqual }) => isEqual).map(({ path }) => path))];
   const sorted = query.sort
+    .filter(({ breaksTies }) => breaksTies !== true)
     .map(({ path, direction }) => [path.text, direction] as const)
     .filter(([path]) => !equal.includes(path));
   const range = uses.find(

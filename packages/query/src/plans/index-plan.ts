@@ -55,8 +55,12 @@ export interface IndexPlan {
   readonly isReverse: boolean;
   /** Whether documents come in the order of the query's sort, if it has one. */
   readonly isSorted: boolean;
-  /** Whether entries with long keys may break that order among each other: see `Step.run`. */
+  /** Whether entries with long keys, or those of `tiedFields`, may break that order among each other: see `Step.run`. */
   readonly hasUnorderedRuns: boolean;
+  /** Set if so many fields give the order of a paged query, but its ties do not come in the order of their ids. */
+  readonly tiedFields?: number | undefined;
+  /** Where a later page begins. It holds only while the plan `isSorted`. */
+  readonly start?: PageStart | undefined;
   /** For that order, the points of so many fields are read side by side, and merged. */
   readonly mergedFields: number;
   /**
@@ -74,6 +78,14 @@ export interface IndexPlan {
   readonly needsId: boolean;
   /** For `distinct` and for groups: the first entry, or that and the last, is enough for each value of this field. */
   readonly skippedField: number | undefined;
+}
+
+/** What the keys of the first entries of a page begin with, behind the merged fields. Bytes are strings, as in intervals.ts. */
+export interface PageStart {
+  readonly fields: string;
+  readonly id?: string;
+  /** True if the page begins beyond those entries instead. */
+  readonly isExcluded?: boolean;
 }
 
 /** The documents that any of the plans finds, each once. Most queries have one plan. */
@@ -176,7 +188,7 @@ export function rangeAt(plan: IndexPlan, number: number): KeyInterval {
   return { gte: rowKeyOf(index.space, from), lt: rowKeyOf(index.space, to) };
 }
 
-function rowKeyOf(space: number, key: string): Uint8Array {
+export function rowKeyOf(space: number, key: string): Uint8Array {
   const row = new Uint8Array(SPACE_BYTES + key.length);
   for (let at = 0; at < SPACE_BYTES; at++) row[at] = space >>> (24 - 8 * at);
   for (let at = 0; at < key.length; at++) row[SPACE_BYTES + at] = key.charCodeAt(at);

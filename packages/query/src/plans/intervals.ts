@@ -26,6 +26,10 @@ export function point(key: string): Interval {
   return { from: key, to: successor(key), isPoint: true };
 }
 
+export function isOneValue(intervals: Intervals): boolean {
+  return intervals.length === 1 && intervals[0]!.isPoint;
+}
+
 /** The keys that begin with these bytes. */
 export function withPrefix(prefix: string): Interval {
   return { from: prefix, to: successor(prefix), isPoint: false };
@@ -48,7 +52,7 @@ export function mirrored({ from, to, isPoint }: Interval): Interval {
   return { from: successor(inverted(to)), to: successor(inverted(from)), isPoint };
 }
 
-function inverted(key: string): string {
+export function inverted(key: string): string {
   let result = "";
   for (let at = 0; at < key.length; at++) result += String.fromCharCode(key.charCodeAt(at) ^ 0xff);
   return result;

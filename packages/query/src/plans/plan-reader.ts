@@ -1,4 +1,4 @@
-import { hasBytesAt } from "@kvs/codec";
+import { compareBytes, hasBytesAt } from "@kvs/codec";
 import { ManyFields } from "@kvs/env";
 import type { Bucket } from "@kvs/series";
 import { type Entry, type ScanRange } from "@kvs/txn";
@@ -22,7 +22,14 @@ import {
 } from "./index-plan.ts";
 import { type PlannedQuery } from "./plan-search.ts";
 import type { Choice } from "./planner.ts";
-import { type InPage, type RowReader, type Rows, isWithin, readerOf } from "./range-reader.ts";
+import {
+  type InPage,
+  type RowReader,
+  type Rows,
+  fieldsEnd,
+  isWithin,
+  readerOf,
+} from "./range-reader.ts";
 import { SamplingReader } from "./sampling-reader.ts";
 import { SeenIds } from "./seen-ids.ts";
 import { SkippingReader } from "./skipping-reader.ts";
@@ -34,7 +41,7 @@ export interface Step {
   /** Whether all of them are known to match. */
   isDecided: boolean;
   /**
-   * Set where the index has cut their keys, and does not tell their order. The documents of all consecutive steps with this
+   * Set where the index does not tell their order, as with keys that it has cut. The documents of all consecutive steps with this
    * same object have to be sorted. They come after those of earlier steps, and before those of later ones.
    */
   run?: Uint8Array | undefined;
@@ -204,7 +211,8 @@ export class PlanReader extends ManyFields {
 
   /** Whether the next entry is of the step's run. A step that is still empty takes the run of that entry. */
   #admitsNext(step: Step): boolean {
-    const run = this.#runOfNext();
+    const { tiedFields } = this.#plan;
+    const run = tiedFields === undefined ? this.#runOfNext() : this.#tiesOfNext(tiedFields);
     if (run !== step.run && step.documents.length > 0) return false;
     step.run = run;
     this.#run = run;
@@ -218,6 +226,18 @@ export class PlanReader extends ManyFields {
     const prefix = orderedPrefixOf(this.#plan.index, entry);
     if (prefix === undefined || following === undefined) return prefix;
     return hasBytesAt(following.key, 0, prefix) ? prefix : undefined;
+  }
+
+  /** As `#runOfNext`, where a run is the entries that agree in the fields of the sort. */
+  #tiesOfNext(tiedFields: number): Uint8Array | undefined {
+    const plan = this.#plan;
+    const [own, following] = this.#entries
+      .slice(this.#at, this.#at + 2)
+      .map(({ key }) =>
+        key.subarray(fieldsEnd(key, plan, plan.mergedFields), fieldsEnd(key, plan, tiedFields)),
+      );
+    if (this.#run !== undefined && compareBytes(own!, this.#run) === 0) return this.#run;
+    return following === undefined || compareBytes(own!, following) === 0 ? own : undefined;
   }
 
   #read(): Rows | Promise<Rows> {

@@ -3,18 +3,21 @@ import { type Collation } from "../language/collation/collation.ts";
 import { type FilterNode } from "../language/filter/filter-node.ts";
 import type { IndexPlanner } from "../indexes/index-kind.ts";
 import { FIELDS_BYTES_MAX } from "../indexes/index-rows.ts";
-import { type SortSpec } from "../language/sort/sort-spec.ts";
+import { type SortKey } from "../language/sort/sort-key.ts";
+import { type SortField, type SortSpec } from "../language/sort/sort-spec.ts";
 import { type IndexFlags, NO_FLAGS } from "./choice-cache.ts";
 import { type FieldBounds, FieldSearch, Implication, conditionsOf } from "./field-bounds.ts";
 import {
   type IndexPlan,
   MERGED_RANGES_MAX,
+  type PageStart,
   type PlannedIndex,
   isBounded,
   isIdIndex,
   productOf,
 } from "./index-plan.ts";
-import { ALL, type Intervals } from "./intervals.ts";
+import { ALL, type Intervals, isOneValue } from "./intervals.ts";
+import { pageStartOf, valueKeysOf } from "./page-start.ts";
 import { type Sample } from "./sampling-reader.ts";
 import type { Branches } from "./union-plans.ts";
 import { ValueBounds } from "./value-bounds.ts";
@@ -37,6 +40,15 @@ export interface PlannedQuery {
   readonly groups?: Groups | undefined;
   /** Set only for a query of all documents in any order, without a hint. */
   readonly sample?: Sample | undefined;
+  readonly page?: PlannedPage | undefined;
+}
+
+/** Where the page before has ended. A first page has neither member. */
+export interface PlannedPage {
+  /** The sort key of its last document. Plans may still give that document, and earlier ones. */
+  readonly after?: SortKey | undefined;
+  /** For a scan in insertion order. */
+  readonly scanStart?: PageStart;
 }
 
 /** A caller that groups all documents by the value at a path, and reads at most the first and the last of each group. */
@@ -59,6 +71,8 @@ const BRANCHES_AT_ONCE_MAX = 64;
 const BRANCH_STEPS_MAX = 2048;
 /** Paths of a filter that an index may cover. */
 const COVERED_PATHS_MAX = 64;
+/** Stands for the path of the uncollated id that ends each entry. No field has this path. */
+const ENTRY_ID = "";
 
 /** Finds the plans that give a query's documents. It reads nothing: its caller adds flags, and asks again. */
 export class PlanSearch {
@@ -67,10 +81,12 @@ export class PlanSearch {
   readonly flags: Map<PlannedIndex["id"], IndexFlags> = new Map();
   readonly #query: PlannedQuery;
   readonly #conditions: readonly FilterNode[];
+  readonly #afterKeys: readonly string[] | undefined;
 
   constructor(query: PlannedQuery) {
     this.#query = query;
     this.#conditions = conditionsOf(query.filter);
+    this.#afterKeys = query.page?.after && valueKeysOf(query.page.after);
     this.values = new ValueBounds(query.collation);
   }
 
@@ -167,10 +183,10 @@ export class PlanSearch {
     const distinctField = isWhole ? this.#distinctField(found) : undefined;
     if (!isForced && mayLack(found, hasAll, distinctField)) return undefined;
     const order = this.#orderFor(found, isWhole);
-    const { isSorted, groupedField } = order;
-    const hasUnorderedRuns = isSorted && flags.hasCutKeys && this.#query.sort.length > 0;
+    const { isSorted, groupedField, tiedFields } = order;
+    const hasUnorderedRuns = this.#hasUnorderedRuns(order, flags);
     const needed = this.#neededPaths(index, isExact && isSorted && !hasUnorderedRuns, order);
-    return {
+    return this.#withStart(found, {
       index,
       bounds,
       rangeFields,
@@ -180,6 +196,7 @@ export class PlanSearch {
       isReverse: order.direction === -1,
       isSorted,
       hasUnorderedRuns,
+      tiedFields,
       mergedFields: order.mergedFields,
       sortPlaces: order.sortPlaces,
       isExact,
@@ -187,7 +204,22 @@ export class PlanSearch {
       isCovered: needed?.every((path) => path === "_id" || found.keepsValuesOf(path)) === true,
       needsId: needed?.includes("_id") === true,
       skippedField: distinctField ?? groupedField,
-    };
+    });
+  }
+
+  #hasUnorderedRuns({ isSorted, tiedFields }: Order, { hasCutKeys }: IndexFlags): boolean {
+    return tiedFields !== undefined || (isSorted && hasCutKeys && this.#query.sort.length > 0);
+  }
+
+  #withStart(found: IndexBounds, plan: IndexPlan): IndexPlan {
+    const keys = this.#afterKeys;
+    if (keys === undefined || !plan.isSorted) return plan;
+    const sought = this.#query.sort.map((field, at) => ({
+      direction: field.direction,
+      key: keys[at]!,
+      constant: found.constantOf(field),
+    }));
+    return { ...plan, start: pageStartOf(plan, sought) };
   }
 
   /** Whether an index may be of use although the filter leaves its first field open. */
@@ -201,20 +233,33 @@ export class PlanSearch {
 
   /** @param isWhole Whether the bounds are those of the whole filter, and not of a branch. */
   #orderFor(found: IndexBounds, isWhole: boolean): Order {
-    const isOpen = this.#query.sort.length === 0;
-    if (found.index.collation?.id !== this.#query.collation?.id)
+    const { sort, collation } = this.#query;
+    const isOpen = sort.length === 0;
+    if (found.index.collation?.id !== collation?.id && sort[0]?.breaksTies !== true)
       return isOpen ? ANY_ORDER : NO_ORDER;
     if (!isWhole) return isOpen ? ANY_ORDER : this.#orderOfBranch(found);
-    const order = isOpen ? ANY_ORDER : this.#order(found);
+    const order = isOpen ? ANY_ORDER : this.#orderOfWhole(found);
     const groupedField = this.#groupedField(found);
     return groupedField === undefined ? order : this.#orderOfGroups(found, groupedField, order);
   }
 
+  /** An index that serves a query also serves its pages: if need be, the query sorts each run of ties by their ids. */
+  #orderOfWhole(found: IndexBounds): Order {
+    const { sort } = this.#query;
+    const order = this.#order(found, sort);
+    if (order.isSorted || sort.at(-1)!.breaksTies !== true || found.flags.hasCutKeys) return order;
+    const given = sort.slice(0, -1);
+    const last = given.findLast((field) => found.constantOf(field) === undefined);
+    const loose = this.#order(found, given);
+    if (last === undefined || !loose.isSorted) return order;
+    return { ...loose, tiedFields: found.sortPlaceOf(last) + 1 };
+  }
+
   /** Branches are merged by their entries, which therefore must hold each field of the sort, uncut. */
   #orderOfBranch(found: IndexBounds): Order {
-    const sortPlaces = this.#query.sort.map(({ path }) => found.sortPlaceOf(path.text));
+    const sortPlaces = this.#query.sort.map((field) => found.sortPlaceOf(field));
     if (found.flags.hasCutKeys || sortPlaces.includes(-1)) return NO_ORDER;
-    const order = this.#order(found);
+    const order = this.#order(found, this.#query.sort);
     return order.isSorted ? { ...order, sortPlaces } : order;
   }
 
@@ -234,13 +279,13 @@ export class PlanSearch {
   }
 
   /** The fewest fields to merge, so that those behind them give the order of the sort. */
-  #order(found: IndexBounds): Order {
+  #order(found: IndexBounds, sort: SortSpec): Order {
     const { bounds, rangeFields, flags } = found;
     for (let mergedFields = 0; mergedFields <= rangeFields; mergedFields++) {
       const streams = productOf(bounds, mergedFields);
       // Long keys are cut at another place of their later fields in each stream.
       if (streams > (flags.hasCutKeys ? 1 : MERGED_RANGES_MAX)) break;
-      const direction = this.#direction(found, this.#query.sort, mergedFields, streams);
+      const direction = this.#direction(found, sort, mergedFields, streams);
       if (direction !== undefined) return { isSorted: true, direction, mergedFields };
       if (!arePoints(bounds[mergedFields] ?? ALL)) break;
     }
@@ -259,10 +304,10 @@ export class PlanSearch {
     let direction = 0;
     let next = first;
     for (const wanted of sort) {
-      if (found.isConstant(wanted.path.text)) continue;
+      if (found.constantOf(wanted) !== undefined) continue;
       while (next < fields.length && isOneValue(bounds[next]!)) next++;
       if (next === fields.length && index.isUnique) return streams > 1 ? undefined : direction;
-      const sign = found.orderOf(next, wanted.path.text) * wanted.direction;
+      const sign = found.orderOf(next, found.pathOf(wanted)) * wanted.direction;
       if (sign === 0 || sign === -direction) return undefined;
       direction = sign;
       if (next++ === fields.length) break; // ids differ, so what follows them decides nothing
@@ -336,6 +381,7 @@ interface Order {
   readonly mergedFields: number;
   /** Set if the first and the last entry of each value of this field are those of a group. */
   readonly groupedField?: number;
+  readonly tiedFields?: number;
   readonly sortPlaces?: IndexPlan["sortPlaces"];
 }
 
@@ -387,22 +433,32 @@ class IndexBounds {
     return isUnique && this.rangeFields === fields.length && arePoints(this.bounds.at(-1)!);
   }
 
-  /** Whether all documents within the bounds sort alike by this path. */
-  isConstant(path: string): boolean {
+  /** The path that `orderOf` takes for a field of the sort. A collated field `_id` of the index cannot break ties. */
+  pathOf({ path, breaksTies }: SortField): string {
+    return breaksTies === true && this.index.collation !== undefined ? ENTRY_ID : path.text;
+  }
+
+  /** The key of their one value, if all documents within the bounds sort alike by this field. */
+  constantOf(sorted: SortField): string | undefined {
+    const path = this.pathOf(sorted);
     const field = this.#placeOf(path);
-    return field >= 0 && this.orderOf(field, path) !== 0 && isOneValue(this.bounds[field]!);
+    const isConstant =
+      field >= 0 && this.orderOf(field, path) !== 0 && isOneValue(this.bounds[field]!);
+    return isConstant ? this.bounds[field]![0]!.from : undefined;
   }
 
   /** 1 or -1 if entries are sorted by the path at this place of their keys; else 0. The id follows the fields. */
   orderOf(field: number, path: string): number {
     const { fields, collation } = this.index;
-    if (field === fields.length) return Number(path === "_id" && collation === undefined);
+    if (field === fields.length)
+      return Number(path === (collation === undefined ? "_id" : ENTRY_ID));
     const { order, path: own } = fields[field]!;
     return own.text !== path || order === "hashed" || this.#isUnordered[field]! ? 0 : order;
   }
 
-  /** The place in an entry that sorts as this path does, or -1. */
-  sortPlaceOf(path: string): number {
+  /** The place in an entry that sorts as this field does, or -1. */
+  sortPlaceOf(sorted: SortField): number {
+    const path = this.pathOf(sorted);
     const field = this.#placeOf(path);
     const place = field < 0 ? this.index.fields.length : field;
     return this.orderOf(place, path) === 0 ? -1 : place;
@@ -491,10 +547,6 @@ class IndexBounds {
 
 function arePoints(intervals: Intervals): boolean {
   return intervals.every(({ isPoint }) => isPoint);
-}
-
-function isOneValue(intervals: Intervals): boolean {
-  return intervals.length === 1 && intervals[0]!.isPoint;
 }
 
 /** Adds the paths that a filter reads. @returns Whether they are known, and few. */

@@ -269,6 +269,7 @@ export class Planner {
       isExact,
       isSorted: sort.length === 0,
       isReverse: direction < 0,
+      start: this.#query.page?.scanStart,
     };
   }
 
@@ -279,7 +280,7 @@ export class Planner {
     if (!this.#hasIndexes) return plans[0];
     const only = plans.find(isOneKey);
     if (only !== undefined) return only;
-    const tight = plans.filter((plan) => this.#isTight(plan));
+    const tight = plans.filter((plan) => this.#isTight(plan) && plan.tiedFields === undefined);
     return tight.find(({ isCovered }) => isCovered) ?? tight[0];
   }
 
@@ -435,7 +436,8 @@ export class Planner {
     if (!plans[0]!.isSorted) return filling + reading + matches * Cost.SORTED;
     // What matches may lie at the end, so a limit does not speak for a scan.
     const endsEarly = sort.length > 0 || !isScan(plans[0]!);
-    return filling + (endsEarly ? reading * Math.min(1, wanted / matches) : reading);
+    const ties = plans[0]!.tiedFields === undefined ? 0 : Math.min(wanted, matches) * Cost.KEY;
+    return filling + ties + (endsEarly ? reading * Math.min(1, wanted / matches) : reading);
   }
 
   #worstCost(plan: IndexPlan, rows: number): number {

@@ -1,5 +1,5 @@
 import { type DocumentValue, MemberNames, isDocument } from "@kvs/codec";
-import { FIND_QUERY, type FindQuery, checkInteger, plainLimit } from "@kvs/protocol";
+import { FIND_QUERY, type FindQuery, checkInteger, plainLimit, protocolError } from "@kvs/protocol";
 import { type Collation, parseCollation } from "../language/collation/collation.ts";
 import { parsePath } from "../language/document-path.ts";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
@@ -14,6 +14,7 @@ import {
 import { parseFilterDeferring } from "../language/filter/parse-filter.ts";
 import { costOf } from "../language/filter/sliced-filter.ts";
 import { type Hint, naturalSort, parseHint } from "./hint.ts";
+import type { PlannedPage } from "./plan-search.ts";
 import { type Projection, parseProjection } from "../language/projection/parse-projection.ts";
 import { type SortSpec, isByScore, parseSort } from "../language/sort/sort-spec.ts";
 import { queryError } from "../language/query-error.ts";
@@ -50,6 +51,8 @@ export interface QueryPlan extends UnindexedFilter {
   /** 0 for no limit. */
   readonly maxTimeMS: number;
   readonly comment: unknown;
+  /** Set by `Paging`. */
+  readonly page?: PlannedPage;
 }
 
 /**
@@ -60,6 +63,7 @@ export interface QueryPlan extends UnindexedFilter {
 export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
   const { filter, sort, skip, limit, projection, hint, maxTimeMS, comment, ...options } =
     FIND_QUERY.read(query);
+  refuseAfter(options);
   const collation = parseCollation(options.collation);
   const variables = variablesOf(options.let, collation);
   const {
@@ -106,6 +110,15 @@ export function planOf(query: FindQuery, known?: Conditions): QueryPlan {
   };
   checkIndexSearch(plan, [sort, projection]);
   return plan;
+}
+
+/** `QueryExecution` takes the token out of a query that it can page. No other caller may ignore it. */
+function refuseAfter({ after }: FindQuery): void {
+  if (after === undefined) return;
+  throw protocolError(
+    "BAD_OPTION",
+    "live queries, tailable cursors and writes cannot be paged; leave after out",
+  );
 }
 
 function isAbsent(option: unknown): option is null | undefined {

@@ -3,8 +3,9 @@ import { type Entry, type EntryBatch, type KeyInterval, type ScanRange } from "@
 import { FIELDS_BYTES_MAX } from "../indexes/index-rows.ts";
 import { type RowView } from "../rows/row-access.ts";
 import { SPACE_BYTES } from "../rows/rows.ts";
-import { type IndexPlan, isIdIndex, productOf, rangeAt } from "./index-plan.ts";
+import { type IndexPlan, type PageStart, isIdIndex, productOf, rangeAt } from "./index-plan.ts";
 import { ALL, holds, mirrored, placeAmong, stringOf } from "./intervals.ts";
+import { edgeOf } from "./page-start.ts";
 
 /** Some rows, perhaps none; `undefined` at the end. */
 export type Rows = readonly Entry[] | undefined;
@@ -70,6 +71,8 @@ class RangeReader implements RowReader {
   #scan: AsyncGenerator<EntryBatch, void, undefined> | undefined;
   /** What is left of a range after a seek, until reading begins there. */
   #sought: KeyInterval | undefined;
+  /** The row key at which a later page begins. */
+  #edge: Uint8Array | undefined;
 
   /** @param numbers Those of its ranges: [first, end). */
   constructor(
@@ -84,6 +87,7 @@ class RangeReader implements RowReader {
     this.#stepRows = options.firstRows;
     this.#next = numbers[0];
     this.#end = numbers[1];
+    if (plan.start !== undefined && plan.isSorted && plan.rangeCount > 0) this.#startAt(plan.start);
   }
 
   get isAtEnd(): boolean {
@@ -98,6 +102,30 @@ class RangeReader implements RowReader {
 
   close(): Promise<unknown> | undefined {
     return this.#scan?.return();
+  }
+
+  /** Passes over the ranges that lie wholly before a page. */
+  #startAt(start: PageStart): void {
+    const plan = this.#plan;
+    const { gte } = rangeAt(plan, this.#next);
+    this.#edge = edgeOf(
+      plan,
+      start,
+      stringOf(gte, SPACE_BYTES, fieldsEnd(gte, plan, plan.mergedFields)),
+    );
+    for (let high = this.#end; this.#next < high;) {
+      const middle = (this.#next + high) >>> 1;
+      if (this.#rangeAt(middle) === undefined) this.#next = middle + 1;
+      else high = middle;
+    }
+  }
+
+  /** What the start of the page leaves of a range. */
+  #rangeAt(number: number): KeyInterval | undefined {
+    const range = rangeAt(this.#plan, number);
+    return this.#edge === undefined
+      ? range
+      : parted(range, this.#edge)[this.#plan.isReverse ? 0 : 1];
   }
 
   #read(): Rows | Promise<Rows> {
@@ -143,7 +171,7 @@ class RangeReader implements RowReader {
     const found: Entry[] = [];
     const end = Math.min(this.#end, this.#next + count);
     while (this.#next < end && found.length < count && this.#rest === undefined) {
-      const first = this.#firstOf(rangeAt(this.#plan, this.#next++), count - found.length);
+      const first = this.#firstOf(this.#rangeAt(this.#next++)!, count - found.length);
       if (this.#next === this.#end && found.length === 0 && first.length > 0) return first;
       for (const entry of first) found.push(entry);
     }

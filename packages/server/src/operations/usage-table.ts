@@ -51,6 +51,7 @@ export class UsageTable {
 
 const KINDS: Partial<Record<DataRequest["type"], UsageKind>> = {
   find: "queries",
+  page: "queries",
   count: "queries",
   distinct: "queries",
   tail: "queries",

@@ -14,6 +14,8 @@ export interface SortField {
   readonly collation?: Collation;
   /** The score that takes the place of the field's value: `withScores`. */
   readonly score?: ScoreName;
+  /** True for the `_id` that paging appends. It has no collation, whatever the query has. */
+  readonly breaksTies?: boolean;
 }
 
 /** Fields to sort by, the first one first. None: documents keep the order in which they come. */

@@ -10,6 +10,7 @@ import { geo } from "./features/geo.ts";
 import { keys } from "./features/keys.ts";
 import { live } from "./features/live.ts";
 import { mixedValues } from "./features/mixed-values.ts";
+import { paging } from "./features/paging.ts";
 import { past } from "./features/past.ts";
 import { pipelines } from "./features/pipelines.ts";
 import { search } from "./features/search.ts";
@@ -36,6 +37,7 @@ export const FEATURES: readonly Feature[] = [
   keys,
   live,
   mixedValues,
+  paging,
   past,
   search,
   series,
