@@ -97,6 +97,13 @@ test("the examples of docs/time-series.md print what they say", async () => {
   expect(printed.length).toBeGreaterThan(2);
 });
 
+test.each(["paging", "files"])("the examples of docs/%s.md print what they say", async (name) => {
+  const program = (await readExamples(`docs/${name}.md`)).join("\n");
+  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
+  expect(await readOutput(name, program)).toEqual(printed);
+  expect(printed.length).toBeGreaterThan(2);
+});
+
 test("the examples of docs/capped.md print what they say", async () => {
   const program = (await readExamples("docs/capped.md")).join("\n");
   const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
