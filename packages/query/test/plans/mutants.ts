@@ -94,11 +94,31 @@ export const mutants = [
     tests: UNIONS,
   },
   {
+    id: "query.page-seeks-behind-cut",
+    breaks: "a page seeks by the part of a long key that the index has cut",
+    file: "packages/query/src/plans/page-start.ts",
+    find: "fields.length > FIELDS_BYTES_MAX",
+    replace: "false",
+    tests: {
+      "packages/query/test/execution/paging.test.ts": "behind the cut",
+    },
+  },
+  {
+    id: "query.page-ties-unsorted",
+    breaks: "a page takes ties in the order of a further field of the index",
+    file: "packages/query/src/plans/plan-search.ts",
+    find: "tiedFields !== undefined || ",
+    replace: "",
+    tests: {
+      "packages/query/test/execution/paging.test.ts": "plain sort",
+    },
+  },
+  {
     id: "query.plan-order-of-other-collation",
     breaks: "an index gives the order and the groups of a query with another collation",
     file: "packages/query/src/plans/plan-search.ts",
-    find: "if (found.index.collation?.id !== this.#query.collation?.id)",
-    replace: "if (false)",
+    find: "found.index.collation?.id !== collation?.id",
+    replace: "false",
     tests: {
       "packages/query/test/language/collation/combinations.test.ts": "follows its own collation",
     },

@@ -44,6 +44,21 @@ export const HISTORY_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "the pages of a past moment show that moment",
+    needs: "history",
+    async run(database) {
+      await database.collection("items").insertMany([{ _id: "a" }, { _id: "b" }]);
+      const then = database.at(await mark(database)).collection("items");
+      const { next: after } = await then.find({ limit: 1 }).page();
+      await database.collection("items").deleteMany({});
+
+      assert.deepEqual(await then.find({ after }).page(), {
+        documents: [{ _id: "b" }],
+        next: undefined,
+      });
+    },
+  },
+  {
     name: "a value expires by the time of the moment that is read",
     needs: "history",
     async run(database) {

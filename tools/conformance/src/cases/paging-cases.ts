@@ -98,17 +98,6 @@ export const PAGING_CASES: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "the pages of a past moment show that moment",
-    needs: "history",
-    async run(database) {
-      const items = await itemsIn(database);
-      const { version } = await database.kv.put("mark", 0);
-      await items.deleteMany({});
-
-      assert.deepEqual(await walk(database.at(version).collection<Item>("items"), BY_A), ALL);
-    },
-  },
-  {
     name: "a wrong or foreign token, and what cannot be paged, are refused with the reason",
     async run(database) {
       const items = await itemsIn(database);
