@@ -66,7 +66,9 @@ test.each(PAGES)("the examples of %s compile", (page) => {
 function programOf(page: string): string {
   const examples = examplesOf(page);
   const imports = new Set(examples.flatMap((example) => example.match(IMPORTS) ?? []));
-  const blocks = examples.map((example) => `{\n${example.replaceAll(IMPORTS, "")}`);
+  const blocks = examples.map(
+    (example) => `{\n${example.replaceAll(IMPORTS, "").replaceAll(/^export /gm, "")}`,
+  );
   const given = `declare const db: import("kvsdb").ConnectedDatabase;\n${GIVEN[page] ?? ""}`;
   return [...imports, given, ...blocks, "}".repeat(blocks.length), "export {};"].join("\n");
 }

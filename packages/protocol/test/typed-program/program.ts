@@ -123,6 +123,14 @@ export async function withZod(db: Database, user: User): Promise<void> {
   // @ts-expect-error -- no such path
   await users.bulkWrite([{ deleteOne: { filter: { nmae: "a" } } }]);
 
+  void users
+    .find({ projection: { name: 1 }, after: undefined })
+    .page()
+    .then(({ documents, next }) => {
+      users.find({ after: next, filter: { name: documents[0]!.name } });
+      // @ts-expect-error -- the projection has left it out
+      return documents[0]!.age;
+    });
   users.find({ sort: { "address.city": -1 }, hint: "name_1", limit: 1 });
   users.find({ sort: [["age", "desc"]], hint: "role_1_joined_-1" }).hint("by-age");
   // @ts-expect-error -- no such path
