@@ -285,3 +285,12 @@ test("a sort value that no token can hold is refused with its document", () =>
       /"long".*sort by shorter/u,
     );
   }));
+
+test("the greatest limit gives one page, with or without an index", () =>
+  withThings(async (things) => {
+    await things.createIndex({ a: 1, c: 1 });
+    await things.insertMany(ROWS.slice(0, 5));
+
+    for (const sort of ["a", "b", "_id"])
+      expect(await walk(things, { sort, limit: Number.MAX_SAFE_INTEGER })).toHaveLength(5);
+  }));
