@@ -53,6 +53,7 @@ const load = {
   offline: () => import("./commands/offline.ts"),
   recover: () => import("./commands/recover.ts"),
   recoverCluster: () => import("./commands/recover-cluster.ts"),
+  migrations: () => import("./commands/migrations.ts"),
   schema: () => import("./commands/schema.ts"),
   stats: () => import("./commands/stats.ts"),
   verify: () => import("./commands/verify.ts"),
@@ -88,6 +89,7 @@ export function createProgram(version: string): Command {
   addFileCommands(program);
   addIndexCommands(program);
   addSchemaCommands(program);
+  addMigrationCommands(program);
   addCatalogCommands(program, invocationOf);
   addStoreCommands(program);
   program.commandsGroup("Servers:");
@@ -431,6 +433,21 @@ function addSchemaCommands(program: Command): void {
     .description("remove the schema; exit code 1 if there is none")
     .action(async (collection: string, _flags, command: Command) =>
       (await load.schema()).dropSchema(invocationOf(command), collection),
+    );
+}
+
+function addMigrationCommands(program: Command): void {
+  const migrations = program.command("migrations").description("the migrations of a database");
+  reading(migrations.command("status", { isDefault: true }))
+    .description("show their state; exit code 1 after a failure")
+    .action(async (_flags, command: Command) =>
+      (await load.migrations()).showMigrations(invocationOf(command)),
+    );
+  migrations
+    .command("undeclare")
+    .description("let an earlier or a changed definition declare the collections")
+    .action(async (_flags, command: Command) =>
+      (await load.migrations()).undeclareCollections(invocationOf(command)),
     );
 }
 

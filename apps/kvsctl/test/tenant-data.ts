@@ -5,6 +5,7 @@ import {
   type HostedDatabase,
   encodeCatalogOptions,
   hostedExecutor,
+  migrate,
 } from "@kvs/protocol";
 
 const HOUR_MS = 3_600_000;
@@ -56,6 +57,8 @@ export async function fillDatabase(db: Database): Promise<void> {
   await at("points").createIndex({ sensor: 1 });
   await at("seats").insertMany(SEATS.map((_id, seat) => ({ _id, seat })));
   await at("seats").createIndex({ seat: 1 }, { unique: true });
+  const seats = { schema: { required: ["seat"] }, validator: { seat: { $gte: 0 } } };
+  await migrate(db, { collections: { seats }, migrations: [{ name: "seats" }] });
   const options = encodeCatalogOptions({ viewOn: "orders", pipeline: [{ $match: { n: 1 } }] });
   const view = { type: "createCollection", collection: "view", options } as const;
   await hostedExecutor(db as HostedDatabase).execute(view, {});
@@ -90,12 +93,13 @@ export const WRITES: readonly ((db: Database, n: number) => Promise<unknown>)[] 
 /** All that a reader can tell of a database, but for versions and ids of collections. */
 export async function contentsOf(db: Database): Promise<Record<string, unknown>> {
   const contents: Record<string, unknown> = { keys: await keysOf(db) };
-  for (const { name, options } of await db.collections()) {
+  for (const { name, options, declared } of await db.collections()) {
     const collection = db.collection(name);
     const found = options.viewOn ? [] : await collection.find({}, { exact: true }).toArray();
     const documents = found.map((each) => toHex(encodeDocument(each as never)));
     contents[name] = {
       options,
+      declared,
       documents: options.timeseries ? documents.toSorted() : documents,
       indexes: options.viewOn ? [] : await collection.indexes(),
       schema: options.viewOn ?? (await collection.schema()),

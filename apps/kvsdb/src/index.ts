@@ -132,6 +132,38 @@ export async function resolveAcross(
   return (await loadProtocol()).resolveAcross(databases);
 }
 
+/**
+ * Stores the schemas and indexes of a definition, and runs the migrations that the database has not seen. Call it at every
+ * start. Among processes that call it at once, one does the work and the others wait.
+ *
+ * @throws {KvsError} `MIGRATION_FAILED`, `MIGRATION_MISMATCH`.
+ *
+ * @example
+ * ```ts
+ * await migrate(handle, app);
+ * const db = handle.with(app);
+ * ```
+ */
+export async function migrate(
+  database: Protocol.AnyDatabase,
+  definition: Protocol.DatabaseDefinition,
+  options?: Protocol.MigrateOptions,
+): Promise<Protocol.MigrateResult> {
+  return (await loadProtocol()).migrate(database, definition, options);
+}
+
+/** Reads how far the migrations of a database have come, and why one has failed. */
+export async function migrationStatus(
+  database: Protocol.AnyDatabase,
+): Promise<Protocol.MigrationStatus> {
+  return (await loadProtocol()).migrationStatus(database);
+}
+
+/** Lifts the declarations of all collections, so that `migrate` accepts the last completed revision again, also if it has changed. */
+export async function undeclare(database: Protocol.AnyDatabase): Promise<string[]> {
+  return (await loadProtocol()).undeclare(database);
+}
+
 async function loadProtocol(): Promise<typeof Protocol> {
   return await import("@kvs/protocol");
 }
@@ -312,6 +344,13 @@ export {
   type KeyValue,
   type Lease,
   type LeaseOptions,
+  type MigrateOptions,
+  type MigrateResult,
+  type Migration,
+  type MigrationProgress,
+  type MigrationStatus,
+  type MigrationStep,
+  type WalkOptions,
   type LiveChange,
   type LiveOptions,
   type LiveResult,

@@ -95,6 +95,8 @@ export type {
   KeyValue,
   Lease,
   LeaseOptions,
+  Migration,
+  MigrationStep,
   LiveChange,
   LiveOptions,
   LiveResult,

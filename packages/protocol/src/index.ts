@@ -100,6 +100,15 @@ export {
 } from "./api/write-options.ts";
 export { CallerStackExecutor, rejectWithCallerStack } from "./api/caller-stack.ts";
 export type { Cursor, Page } from "./api/cursor.ts";
+export {
+  type MigrateOptions,
+  type MigrateResult,
+  migrate,
+  migrationStatus,
+  undeclare,
+} from "./api/migrate.ts";
+export type { MigrationProgress, MigrationStatus } from "./api/migration-record.ts";
+export type { Migration, MigrationStep, WalkOptions } from "./api/migration.ts";
 export { type Backups, type AnyDatabase, type Database, ExecutorDatabase } from "./api/database.ts";
 export type { DatabaseStats, TransactionFigures, HistoryStatus } from "./data/database-stats.ts";
 export { type ItemWriter, NOTHING, NUMBER } from "./requests/answer-formats.ts";

@@ -11,6 +11,7 @@ import { imageOf } from "./scenarios/image.ts";
 import { kill } from "./scenarios/kill.ts";
 import { largeWriteScenarios } from "./scenarios/large-writes.ts";
 import { memoryScenarios } from "./scenarios/memory.ts";
+import { migrationsScenario } from "./scenarios/migrations.ts";
 import { noSync } from "./scenarios/no-sync.ts";
 import { powerCut } from "./scenarios/power-cut.ts";
 import { regions } from "./scenarios/regions.ts";
@@ -27,6 +28,7 @@ export const scenarios: readonly Scenario[] = [
   decoders,
   cluster,
   regions,
+  migrationsScenario("full"),
   availability,
   everything,
   imageOf("sources"),

@@ -14,6 +14,7 @@ import { KEY_CASES } from "./cases/key-cases.ts";
 import { KIND_CASES } from "./cases/kind-cases.ts";
 import { LEASE_CASES } from "./cases/lease-cases.ts";
 import { LIVE_CASES } from "./cases/live-cases.ts";
+import { MIGRATION_CASES } from "./cases/migration-cases.ts";
 import { PLAN_CASES } from "./cases/plan-cases.ts";
 import { PAGING_CASES } from "./cases/paging-cases.ts";
 import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
@@ -62,5 +63,6 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...CHANGE_CASES,
   ...LIVE_CASES,
   ...LEASE_CASES,
+  ...MIGRATION_CASES,
   ...HISTORY_CASES,
 ];

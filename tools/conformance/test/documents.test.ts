@@ -125,6 +125,13 @@ test("the examples of docs/history.md print what they say", async () => {
   expect(printed.length).toBeGreaterThan(3);
 });
 
+test("the examples of docs/migrations.md print what they say", async () => {
+  const program = (await readExamples("docs/migrations.md")).join("\n");
+  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
+  expect(await readOutput("migrations", program)).toEqual(printed);
+  expect(printed.length).toBeGreaterThan(3);
+});
+
 test("the examples of docs/schemas.md print what they say", async () => {
   const program = (await readExamples("docs/schemas.md")).join("\n");
   const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);

@@ -10,6 +10,7 @@ import { noTestHooks } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import * as protocol from "@kvs/protocol";
 import { type Database } from "@kvs/protocol";
+import { open } from "@kvs/query";
 import { Server } from "@kvs/server";
 import { EngineDatabases } from "@kvs/server/testing";
 import { NODE_FLAGS, ServerProcess, THREAD_FLAGS } from "@kvs/server-app/testing";
@@ -82,6 +83,7 @@ for (const release of RELEASES) {
       testClusters(release);
       testNewerFormats();
       testReadReplicas();
+      if (release.format > 1) testDeclarations();
       if (release.format === 2) testLocations();
       if (release.format === 2) testNewerIndexes();
       if (release.format === 16) {
@@ -113,6 +115,42 @@ function testReadReplicas(): void {
     await database.kv.put("a", 2);
     expect(await database.kv.get("a", { consistency: "local" })).toBe(2);
     expect((await database.cluster().getClusterStatus()).members).toMatchObject([{ name: "n1" }]);
+  });
+}
+
+function testDeclarations(): void {
+  test("a released program works on in a declared collection, and cannot put its schema back", async () => {
+    await using nodes = await RunningNodes.start(folder, ["n1"]);
+    await using today = await connect(nodes.url, { timeoutMs: PATIENCE_MS });
+    await using earlier = await connectReleased(nodes.url, { timeoutMs: PATIENCE_MS });
+    const [old, schema] = [{ required: ["name"] }, { required: ["login"] }];
+    const users = today.collection("users");
+    await users.setSchema(schema);
+    await earlier.collection("users", { schema: old }).count();
+    expect((await users.schema())?.schema).toEqual(old);
+
+    await protocol.migrate(today, { collections: { users: { schema } } });
+
+    const stale = earlier.collection("users", { schema: old });
+    expect(await stale.count()).toBe(0);
+    await stale.setSchema(old);
+    await expect(stale.dropSchema()).rejects.toThrow("COLLECTION_DECLARED");
+    await expect(
+      earlier.changeCollection("users", { validator: { $jsonSchema: old } }),
+    ).rejects.toThrow("COLLECTION_DECLARED");
+    await users.insert({ login: "ada" });
+    await stale.aggregate([{ $out: "users" }]).toArray();
+    expect(await earlier.collection("users", { schema: old }).count()).toBe(1);
+    expect(await earlier.collections("users")).toHaveLength(1);
+    expect((await users.schema())?.schema).toEqual(schema);
+  });
+
+  test("a released program refuses a folder that has a declared collection", async () => {
+    const database = await open(folder);
+    await protocol.migrate(database, { collections: { users: {} } });
+    await database.close();
+
+    await expect(openReleased(folder)).rejects.toThrow(/format|newer/);
   });
 }
 

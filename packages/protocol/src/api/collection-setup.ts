@@ -46,11 +46,7 @@ export function openCollection<T extends object, Id>(
       isReportDue = false;
       onSchemaChange!(report); // not awaited: it may call this handle, which waits for the setup
     }
-    const existing = indexes.length === 0 ? [] : await plain.indexes();
-    for (const index of indexes) {
-      const { key, ...rest } = index;
-      if (!existing.some((each) => isSameIndex(each, index))) await plain.createIndex(key, rest);
-    }
+    await createMissingIndexes(plain, indexes);
   };
   return new ExecutorCollection<T, Id>(
     new SetupExecutor(executor, setUp),
@@ -83,17 +79,29 @@ export function indexesOf({ indexes = [] }: CollectionOptions<object>): IndexDef
   return indexes.map(({ key, ...rest }) => indexDefinition(key, rest));
 }
 
+export async function createMissingIndexes(
+  collection: Pick<Collection<object>, "indexes" | "createIndex">,
+  indexes: readonly IndexDefinition[],
+): Promise<void> {
+  const existing = indexes.length === 0 ? [] : await collection.indexes();
+  for (const index of indexes) {
+    const { key, ...rest } = index;
+    if (!existing.some((each) => isSameIndex(each, index))) await collection.createIndex(key, rest);
+  }
+}
+
 /** Where this cannot tell, as with a collation that the database has completed, `createIndex` finds that nothing differs. */
 function isSameIndex({ state, ...stored }: IndexDescription, wanted: IndexDefinition): boolean {
   const name = wanted.name ?? wanted.key.flat().join("_");
   const given = { ...stored, key: Object.entries(stored.key) };
   return (
-    state === "ready" && compareBytes(comparable(given), comparable({ ...wanted, name })) === 0
+    state === "ready" &&
+    compareBytes(comparableOptions(given), comparableOptions({ ...wanted, name })) === 0
   );
 }
 
-function comparable(index: IndexDefinition): Uint8Array {
-  const options = Object.entries(index).filter(
+export function comparableOptions(given: object): Uint8Array {
+  const options = Object.entries(given).filter(
     ([, value]) => value !== undefined && value !== false,
   );
   return encodeDocument(options.toSorted(([a], [b]) => (a < b ? -1 : 1)));

@@ -21,6 +21,7 @@ import {
   type CollectionChanges,
   type CollectionDescription,
   type CreateCollectionOptions,
+  type Declaration,
   type GatewayCollectionOptions,
   type RequestContext,
   type RequestOf,
@@ -233,10 +234,7 @@ export class CollectionService {
       if (found!.listed.isView === true) throw isView(collection);
       const { schema: _schema, declared: before, ...rest } = found!.entry;
       if (rules !== undefined && rest.windowMs !== undefined) throw withoutSchemas();
-      if (before !== undefined && before.revision > declared.revision)
-        throw collectionDeclared(collection, before);
-      if (before?.revision === declared.revision && declared.isMigrating && !before.isMigrating)
-        return [];
+      if (before !== undefined && isLate(collection, before, declared)) return [];
       const {
         validator: _filter,
         validationLevel: _level,
@@ -544,6 +542,12 @@ function rulesOf(entry: CatalogEntry): DocumentValue {
 function validatorOf({ options = {} }: CatalogEntry): DocumentValue {
   const { validator = null, validationLevel = "strict", validationAction = "error" } = options;
   return [validator, validationLevel, validationAction] as DocumentValue;
+}
+
+/** Whether a request would begin a revision again that is complete. @throws {KvsError} `COLLECTION_DECLARED` for a lower one. */
+function isLate(collection: string, stored: Declaration, asked: Declaration): boolean {
+  if (asked.revision < stored.revision) throw collectionDeclared(collection, stored);
+  return asked.revision === stored.revision && asked.isMigrating === true && !stored.isMigrating;
 }
 
 function undeclared([found]: readonly Found[]): Outcome[] {

@@ -1,0 +1,119 @@
+import assert from "node:assert/strict";
+import { Double, ObjectId } from "@kvs/codec";
+import { type DatabaseDefinition, type Migration, migrate, migrationStatus } from "@kvs/protocol";
+import { type ConformanceCase } from "../conformance-case.ts";
+import { expectError } from "../expect-error.ts";
+
+/** No pause of a busy machine ends such a lease. */
+const LONG = { ttlMs: 600_000 };
+const COUNT = { $inc: { runs: 1 } };
+
+function appOf(run: NonNullable<Migration["run"]>): DatabaseDefinition {
+  const things = { schema: { required: ["runs"] }, indexes: [{ key: { runs: 1 } }] } as const;
+  return { collections: { things }, migrations: [{ name: "count", run }] };
+}
+
+export const MIGRATION_CASES: readonly ConformanceCase[] = [
+  {
+    name: "a migration runs once among several callers, over ids of every type, beside a user's collection migrations",
+    async run(database) {
+      const ids = [
+        null,
+        Number.NaN,
+        -1.5,
+        new Double(2),
+        3n,
+        2n ** 60n,
+        "",
+        "a",
+        { a: 1n },
+        Uint8Array.of(1),
+        new ObjectId("0".repeat(24)),
+        true,
+        new Date(5),
+      ];
+      const things = database.collection<object, unknown>("things");
+      await things.insertMany(ids.map((_id) => ({ _id })));
+      await database.collection("migrations").insert({ _id: "record", name: "count" });
+      const app = appOf(async (step) => {
+        await step.walk("things", () => COUNT, { batchSize: 2 });
+        await step.walk<{ runs: number }>("things", (thing) => ({
+          ...thing,
+          runs: thing.runs + 1,
+        }));
+      });
+
+      const results = await Promise.all([1, 2, 3].map(() => migrate(database, app, LONG)));
+
+      assert.deepEqual(
+        results.flatMap(({ applied }) => applied),
+        ["count"],
+      );
+      assert.equal(await things.countDocuments({ runs: 2 }, { hint: "runs_1" }), ids.length);
+      assert.equal(await things.count({ _id: { $type: "long" } }), 2);
+      assert.deepEqual(await database.collection("migrations").find().toArray(), [
+        { _id: "record", name: "count" },
+      ]);
+    },
+  },
+  {
+    name: "a failed migration shows its error, and resumes behind its last commit",
+    async run(database) {
+      const things = database.collection<{ runs?: number }, number>("things");
+      const failingAt = (bad: number): DatabaseDefinition =>
+        appOf(async (step) => {
+          await step.transaction((tx) =>
+            tx.collection("things").insertMany([0, 1, 2, 3, 4].map((_id) => ({ _id }))),
+          );
+          await step.walk<{ _id: number }>(
+            "things",
+            ({ _id }) => (_id === bad ? assert.fail("no price") : COUNT),
+            { batchSize: 1 },
+          );
+        });
+
+      await assert.rejects(migrate(database, failingAt(3), LONG), {
+        code: "MIGRATION_FAILED",
+        outcome: "applied",
+      });
+      const {
+        state,
+        error,
+        migrations: [failed],
+      } = await migrationStatus(database);
+      await migrate(database, failingAt(0), LONG);
+
+      assert.deepEqual([state, failed!.state, failed!.documentCount], ["failed", "failed", 3]);
+      assert.equal(error, 'in the migration "count", at the document 3 of "things": no price');
+      assert.equal(await things.count({ runs: 1 }), 5);
+      assert.equal((await migrationStatus(database)).error, undefined);
+    },
+  },
+  {
+    name: "a walk of a migration loses no update of the application, and no older program puts its schema back",
+    async run(database) {
+      const schema = { required: ["n"] };
+      const older = { collections: { things: { schema } } };
+      const things = database.collection("things");
+      await migrate(database, older, LONG);
+      await things.insert({ _id: "a", n: 0 });
+      const app = appOf((step) =>
+        step.walk<{ n: number }>("things", async (thing) => {
+          if (thing.n === 0) await things.update("a", { $inc: { n: 1 } });
+          return { ...thing, runs: 1 };
+        }),
+      );
+
+      await migrate(database, app, LONG);
+
+      assert.deepEqual(await migrate(database, older), { revision: 1, applied: [] });
+      assert.deepEqual(await database.collection("things", { schema }).get("a"), {
+        _id: "a",
+        n: 1,
+        runs: 1,
+      });
+      await expectError("COLLECTION_DECLARED", () => things.setSchema(schema));
+      await expectError("SCHEMA_VIOLATION", () => things.insert({ n: 1 }));
+    },
+  },
+];
