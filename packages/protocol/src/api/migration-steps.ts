@@ -101,7 +101,7 @@ export class MigrationSteps {
           }),
         ),
       walk: (collection, change, options) =>
-        this.#take(`a walk of ${describeGiven(collection)}`, change, () =>
+        this.#take(`a walk of "${collection}"`, change, () =>
           this.#walk(collection, change, options),
         ),
     };
@@ -122,7 +122,7 @@ export class MigrationSteps {
     );
   }
 
-  /** Rules 1 and 4. */
+  /** Rules 1 and 4. @param description It is stored and compared, so its wording never changes. */
   #take(description: string, body: unknown, work: () => Promise<void>): Promise<void> {
     const earlier = this.#running;
     const taking = (async (): Promise<void> => {
