@@ -1,5 +1,5 @@
 /** Definitions with real schema libraries. What must hold on every kind of database is in definition-cases.ts. */
-import { type DatabaseDefinition, defineDatabase, transactionAcross } from "@kvs/protocol";
+import { type DatabaseDefinition, defineDatabase, migrate, transactionAcross } from "@kvs/protocol";
 import { open } from "@kvs/query";
 import { toStandardJsonSchema } from "@valibot/to-json-schema";
 import * as v from "valibot";
@@ -102,6 +102,20 @@ test("bypassValidation and the action warn store a refused document as it is, an
 
   expect(await db.collection("strict").distinct("n")).toEqual([1, 1.5]);
   expect(await db.collection("lax").distinct("n")).toEqual([1, 1.5]);
+});
+
+test("a time series with a schema can be migrated, and its points are parsed", async () => {
+  const schema = Counted.extend({ at: z.date() });
+  const app = defineDatabase({
+    collections: { points: { schema, timeseries: { timeField: "at" } } },
+  });
+  const db = await opened(app);
+
+  await migrate(db, app);
+  await db.collection("points").insert({ at: new Date(5) });
+
+  expect(await db.collections("points")).toMatchObject([{ options: { timeseries: {} } }]);
+  expect(await db.collection("points").count({ n: 1 })).toBe(1);
 });
 
 test("transactionAcross parses for the typed handles among its databases", async () => {

@@ -99,9 +99,12 @@ export function declarationsOf(definition: DatabaseDefinition): CollectionDeclar
         const { schema, indexes: _indexes, ...options } = given;
         const { validationLevel: _level, validationAction: _action, ...layout } = options;
         const hasValidator = options.validator !== undefined;
+        // A time series cannot store a schema. Its Standard Schema still types and parses the inserts.
+        const isOnlyParsed = options.timeseries !== undefined && isStandardSchema(schema);
+        const lacksRules = isOnlyParsed || (schema === undefined && hasValidator);
         return {
           name,
-          rules: schema === undefined && hasValidator ? undefined : rulesOf(given),
+          rules: lacksRules ? undefined : rulesOf(given),
           indexes: indexesOf(given),
           options: hasValidator ? options : layout,
         };
