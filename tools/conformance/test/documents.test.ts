@@ -132,11 +132,14 @@ test("the examples of docs/migrations.md print what they say", async () => {
   expect(printed.length).toBeGreaterThan(3);
 });
 
-test("the examples of docs/schemas.md print what they say", async () => {
-  const program = (await readExamples("docs/schemas.md")).join("\n");
+test.each([
+  ["schemas", 3],
+  ["typescript", 4],
+])("the examples of docs/%s.md print what they say", async (page, count) => {
+  const program = (await readExamples(`docs/${page}.md`)).join("\n");
   const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
-  expect(await readOutput("schemas", program)).toEqual(printed);
-  expect(printed.length).toBeGreaterThan(3);
+  expect(await readOutput(page, program)).toEqual(printed);
+  expect(printed).toHaveLength(count);
 });
 
 test("the examples of docs/search.md print what they say", async () => {
