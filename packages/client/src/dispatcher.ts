@@ -34,6 +34,7 @@ import {
   readError,
   requestKind,
   retryAfterMsOf,
+  isPoll,
 } from "@kvs/protocol";
 import { type Channel, HELLO_ID } from "./channel.ts";
 import { anotherLeads, clientClosed } from "./client-error.ts";
@@ -340,8 +341,8 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
   async #close(): Promise<void> {
     this.#flush();
     for (const request of this.#pending.all()) {
-      // No caller awaits a status, and a live query ends with its database.
-      if (request.kind === STATUS || request.kind.code === RequestCode.LIVE)
+      // No caller awaits a status, and a poll ends with its database.
+      if (request.kind === STATUS || isPoll(request.kind))
         this.#pending.reject(request, clientClosed());
     }
     // A commit that waits for the session is not pending yet. It resumes before this function does.

@@ -1,5 +1,5 @@
 import { FreshMap, assert } from "@kvs/env";
-import { LIVE_WAIT_MS, RequestCode } from "@kvs/protocol";
+import { LIVE_WAIT_MS, RequestCode, isPoll } from "@kvs/protocol";
 import { HELLO_ID, type Channel } from "./channel.ts";
 import { type ClientSettings } from "./client-options.ts";
 import { type PendingRequest } from "./pending-request.ts";
@@ -77,9 +77,8 @@ export class PendingRequests {
     let sinceMs: number | undefined;
     for (const request of this.#requests.values()) {
       if (request.channel !== channel) continue;
-      const { code } = request.kind;
-      const isPoll = code === RequestCode.LIVE || code === RequestCode.VERIFY;
-      const dueMs = request.sentMs + (isPoll ? this.pollMs : 0);
+      const waits = isPoll(request.kind) || request.kind.code === RequestCode.VERIFY;
+      const dueMs = request.sentMs + (waits ? this.pollMs : 0);
       if (sinceMs === undefined || dueMs < sinceMs) sinceMs = dueMs;
     }
     return sinceMs;

@@ -143,6 +143,7 @@ export {
   type RequestFormat,
   type RequestOf,
   type RequestType,
+  isPoll,
   requestFormat,
   requestKind,
 } from "./requests/requests.ts";
@@ -424,7 +425,7 @@ export type {
   Usage,
   UsageKind,
 } from "./data/operation-lists.ts";
-export { checkCollectionName, checkDatabaseName } from "./base/names.ts";
+export { checkCollectionName, checkDatabaseName, foreignCollection } from "./base/names.ts";
 export {
   type PrepareOptions,
   type PreparedTransaction,
@@ -581,6 +582,25 @@ export {
   readTraceNote,
   withTraceNote,
 } from "./wire/trace-note.ts";
+export type {
+  JobDescription,
+  JobListOptions,
+  JobOptions,
+  JobSelection,
+  JobState,
+  Queue,
+  QueueStats,
+  QueueWriter,
+} from "./api/queue.ts";
+export type { Job, JobHandler } from "./api/queue-job.ts";
+export type { QueueWorker, WorkOptions, WorkerCloseOptions } from "./api/queue-worker.ts";
+export {
+  type ClaimAnswer,
+  JOBS_MAX,
+  type JobResult,
+  QUEUE_PREFIX,
+  type WorkerDocument,
+} from "./requests/queue-requests.ts";
 export type { Lease, LeaseOptions } from "./api/lease.ts";
 export { type LiveChange, type LiveOptions, type LiveResult } from "./api/live-query.ts";
 export {

@@ -19,6 +19,7 @@ import { PLAN_CASES } from "./cases/plan-cases.ts";
 import { PAGING_CASES } from "./cases/paging-cases.ts";
 import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
+import { QUEUE_CASES } from "./cases/queue-cases.ts";
 import { SCHEMA_CASES } from "./cases/schema-cases.ts";
 import { SCAN_CASES } from "./cases/scan-cases.ts";
 import { SEARCH_CASES } from "./cases/search-cases.ts";
@@ -64,5 +65,6 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...LIVE_CASES,
   ...LEASE_CASES,
   ...MIGRATION_CASES,
+  ...QUEUE_CASES,
   ...HISTORY_CASES,
 ];

@@ -37,6 +37,7 @@ import { checkCollectionName } from "../base/names.ts";
 import { type PastDatabase, executorAt, versionOfMoment } from "./past-database.ts";
 import { type PreparedTransaction, checkGlobalId } from "../data/prepared-transaction.ts";
 import { protocolError } from "../base/protocol-error.ts";
+import { ExecutorQueue, type Queue, queueNames } from "./queue.ts";
 import { RawView } from "./deprecated.ts";
 import { type TransactionRunner, runTransaction } from "./run-transaction.ts";
 import {
@@ -158,6 +159,10 @@ export interface Database extends AsyncDisposable, HasCollections {
   lease(name: string, options?: LeaseOptions): Promise<Lease>;
   /** As `lease`, but gives `undefined` if a living holder has it. If the holder seems dead, this waits until that is certain. */
   tryLease(name: string, options?: LeaseOptions): Promise<Lease | undefined>;
+  /** The queue of jobs with this name, which its first job creates: docs/queues.md. @throws {KvsError} `BAD_OPTION`. */
+  queue<Data = DocumentValue>(name: string): Queue<Data>;
+  /** The names of the queues that the caller may see, sorted. */
+  queues(): Promise<string[]>;
   /**
    * Commits a prepared transaction of any session and any database of the store. Repeating the call gives the same
    * answer.
@@ -352,6 +357,14 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   tryLease(name: string, options?: LeaseOptions): Promise<Lease | undefined> {
     this.#leases ??= new Leases(this.#holderContext());
     return this.#leases.acquire(name, options, false);
+  }
+
+  queue<Data>(name: string): Queue<Data> {
+    return new ExecutorQueue(this.#holderContext(), this.#calls, name);
+  }
+
+  async queues(): Promise<string[]> {
+    return queueNames(await this.collections());
   }
 
   #holderContext(): HolderContext {

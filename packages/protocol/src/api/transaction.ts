@@ -23,6 +23,7 @@ import {
   checkGlobalId,
   checkPrepareOptions,
 } from "../data/prepared-transaction.ts";
+import { ExecutorQueueWriter, type QueueWriter } from "./queue.ts";
 import { RawView } from "./deprecated.ts";
 import type { ReadOptions } from "../data/read-options.ts";
 
@@ -55,6 +56,8 @@ export interface Transaction extends AsyncDisposable, HasCollections, Pick<KeyVa
   ): Promise<void>;
   delete(key: Key, options?: { readonly ifVersion?: number }): Promise<boolean>;
   batch(operations: readonly KeyOperation[]): Promise<void>;
+  /** Adds jobs that exist only if the transaction commits: docs/queues.md. */
+  queue<Data = DocumentValue>(name: string): QueueWriter<Data>;
   savepoint(): Promise<Savepoint>;
   /** Undoes the writes since the savepoint; locks stay. */
   rollbackTo(savepoint: Savepoint): Promise<void>;
@@ -151,6 +154,10 @@ export class ExecutorTransaction extends RawView<TransactionExecutor> implements
   collection<T extends object, Id = string>(name: string): Collection<T, Id> {
     checkCollectionName(name);
     return new ExecutorCollection<T, Id>(this.executor, name, true);
+  }
+
+  queue<Data>(name: string): QueueWriter<Data> {
+    return new ExecutorQueueWriter(this.#calls, name);
   }
 
   async savepoint(): Promise<Savepoint> {

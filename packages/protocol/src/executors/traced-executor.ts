@@ -16,7 +16,13 @@ import type { BeginOptions } from "../data/transaction-options.ts";
 import { PassedTransaction } from "./passed-transaction.ts";
 
 /** These wait for other callers' writes, and are asked again for as long as anybody listens. */
-const UNTRACED: ReadonlySet<string> = new Set(["watch", "live", "follow", "followHead"]);
+const UNTRACED: ReadonlySet<string> = new Set([
+  "watch",
+  "live",
+  "awaitJobs",
+  "follow",
+  "followHead",
+]);
 /** The name of a collection is checked only by the layers below. */
 const NAME_CHARACTERS_MAX = 255;
 

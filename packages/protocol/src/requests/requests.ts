@@ -44,6 +44,7 @@ import {
   type OperationRequest,
 } from "./operation-requests.ts";
 import { QUERY_ROWS, type QueryAnswers, type QueryRequest } from "./query-requests.ts";
+import { QUEUE_ROWS, type QueueAnswers, type QueueRequest } from "./queue-requests.ts";
 import { CONNECTION_KINDS, type ConnectionCodes, type RequestKind } from "./request-kind.ts";
 import type { AuditRow, RequestRow } from "./request-row.ts";
 import { SCHEMA_ROWS, type SchemaAnswers, type SchemaRequest } from "./schema-requests.ts";
@@ -76,6 +77,7 @@ export type DataRequest =
   | CatalogRequest
   | ChangeRequest
   | LiveRequest
+  | QueueRequest
   | TransactionRequest
   | AcrossRequest
   | FollowRequest
@@ -104,6 +106,7 @@ export interface Answers
     CatalogAnswers,
     ChangeAnswers,
     LiveAnswers,
+    QueueAnswers,
     TransactionAnswers,
     AcrossAnswers,
     FollowAnswers,
@@ -129,6 +132,7 @@ type Rows = typeof KEY_ROWS &
   typeof CATALOG_ROWS &
   typeof CHANGE_ROWS &
   typeof LIVE_ROWS &
+  typeof QUEUE_ROWS &
   typeof TRANSACTION_ROWS &
   typeof ACROSS_ROWS &
   typeof FOLLOW_ROWS &
@@ -155,6 +159,7 @@ const ROWS: Rows = {
   ...CATALOG_ROWS,
   ...CHANGE_ROWS,
   ...LIVE_ROWS,
+  ...QUEUE_ROWS,
   ...TRANSACTION_ROWS,
   ...ACROSS_ROWS,
   ...FOLLOW_ROWS,
@@ -232,6 +237,11 @@ const FORMAT_OF: readonly (RequestFormat | undefined)[] = KIND_OF.map((each) =>
 /** The row of the request with this code; `undefined` for messages of the connection. */
 export function requestFormat(code: number): RequestFormat | undefined {
   return FORMAT_OF[code];
+}
+
+/** Whether a request waits at its node for news, for up to `LIVE_WAIT_MS`. Such a request is neither late nor work under way. */
+export function isPoll({ code }: RequestKind): boolean {
+  return code === LIVE_ROWS.live.code || code === QUEUE_ROWS.awaitJobs.code;
 }
 
 /** The code of each kind under its name in capitals, such as `RequestCode.CREATE_INDEX`. */

@@ -36,6 +36,7 @@ import { Expiry } from "../rows/expiry.ts";
 import { LiveQueries } from "./live/live-queries.ts";
 import { LocalDatabase } from "./local-database.ts";
 import { Past } from "./past.ts";
+import { Queues } from "./queues/queues.ts";
 import { type RowSource, RowStore } from "../rows/row-store.ts";
 import { groupBytesOf } from "../rows/rows.ts";
 import { SpaceList } from "../indexes/space-list.ts";
@@ -102,6 +103,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
   readonly #keeper: LogRetention;
   readonly #watchers: Watchers;
   readonly #live: LiveQueries;
+  readonly #queues: Queues;
 
   private constructor(
     environment: Environment,
@@ -110,8 +112,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     { log, changes }: { readonly log: CommitLog; readonly changes: ChangeLog },
   ) {
     super();
-    const { clock, random } = environment;
-    const { rows } = deps;
+    const { clock, random, trace } = environment;
+    const { rows, timeline, acrossPeers: peers = [] } = deps;
     this.#environment = environment;
     this.#deps = deps;
     this.#transactions = transactions;
@@ -122,7 +124,6 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     const filters = environment.memory && new FilterMemory(environment.memory);
     const sortSpace = { memory, decoding, filters, temporaryFile: deps.temporaryFile, whenLost };
     const enable = (feature: Feature): Promise<void> => this.enable(feature);
-    const { trace } = environment;
     const slowQueries = new SlowQueryTable(trace, environment.slowQueryMs, environment.onSlowQuery);
     const rowParts = {
       clock,
@@ -145,7 +146,6 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     this.#spaces = new SpaceList(this.#rows, deps.isReadOnly);
     this.#expiry = new Expiry(this.#rows);
     this.#answers = new StoredAnswers(this.#rows);
-    const { timeline, acrossPeers: peers = [] } = deps;
     this.#across = new AcrossDecisions({ rows: this.#rows, timeline, peers });
     const isStoreReadOnly = rows.isReadOnly === true;
     this.#indexes = new IndexService(this.#rows, this.#spaces, environment.hooks, isStoreReadOnly);
@@ -153,6 +153,8 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     this.#keeper = new LogRetention(this.#rows, changes, isStoreReadOnly);
     this.#watchers = new Watchers(this.#rows, this.#spaces, rows);
     this.#live = new LiveQueries(environment, this.#rows, this.#spaces, rows);
+    const queueParts = { rows: this.#rows, spaces: this.#spaces, indexes: this.#indexes };
+    this.#queues = new Queues(queueParts, random, rows);
     const past = new Past({ ...rowParts, trace, isFollowing: deps.isReadOnly === true });
     this.past = past;
     this.replica = {
@@ -247,6 +249,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
       keeper: this.#keeper,
       watchers: this.#watchers,
       live: this.#live,
+      queues: this.#queues,
       past: this.past,
       closed,
     });
@@ -325,6 +328,7 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     this.#spaces.close(reason);
     this.#watchers.close();
     this.#live.close(reason);
+    this.#queues.close(reason);
     this.#indexes.stopPacking();
     await this.#transactions.inFlight.idle();
     await this.#changes.idle(); // a transaction is in flight only until it is in that queue

@@ -31,13 +31,13 @@ import { impliedCollection } from "./implied-collection.ts";
 import { CollectionService } from "./collection-service.ts";
 import { LongWorkSteps } from "./long-work-steps.ts";
 import type { EngineDependencies } from "./database-engine.ts";
-import { DocumentRows } from "../execution/document-rows.ts";
 import { Dump } from "./dump.ts";
 import { type Expiry } from "../rows/expiry.ts";
 import { KeyRows } from "../execution/key-rows.ts";
 import { type LiveQueries } from "./live/live-queries.ts";
 import { LocalTransaction } from "./local-transaction.ts";
 import { type Past } from "./past.ts";
+import type { Queues } from "./queues/queues.ts";
 import { RowExecutor } from "./row-executor.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
@@ -57,6 +57,7 @@ export interface LocalDatabaseDependencies {
   readonly keeper: LogRetention;
   readonly watchers: Watchers;
   readonly live: LiveQueries;
+  readonly queues: Queues;
   readonly past: Past;
   /** What `close` does besides. */
   readonly closed: () => Promise<void>;
@@ -81,6 +82,8 @@ type OwnRequests =
   | "changeCollection"
   | "renameCollection"
   | "dropDatabase"
+  | "claimJobs"
+  | "awaitJobs"
   | "startChanges"
   | "changeRetention"
   | "setChangeRetention"
@@ -110,9 +113,9 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   readonly #collections: CollectionService;
 
   constructor(name: string, deps: LocalDatabaseDependencies) {
-    const { rows, spaces, expiry, answers } = deps;
+    const { rows, spaces, expiry, answers, queues } = deps;
     const keys = new KeyRows(name, rows, spaces, expiry);
-    super({ database: name, rows, spaces, keys, answers, snapshot: () => rows.snapshot() });
+    super({ database: name, rows, spaces, keys, answers, queues, snapshot: () => rows.snapshot() });
     this.#name = name;
     this.#deps = deps;
     this.#collections = new CollectionService(name, rows, spaces);
@@ -143,6 +146,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
       rows,
       spaces,
       keys: this.keys,
+      queues: this.#deps.queues,
       transaction,
       across: this.#deps.across,
       prepared: () => transactions.prepared,
@@ -215,9 +219,8 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     request: RequestOf<"aggregateInto">,
     context: RequestContext,
   ): Promise<boolean> {
-    const { rows, spaces, answers } = this.#deps;
-    const documents = new DocumentRows({ database: this.#name, rows, spaces });
-    const deps = { documents, answers, collections: this.#collections };
+    const { answers } = this.#deps;
+    const deps = { documents: this.documents, answers, collections: this.#collections };
     return new AggregateInto(deps, request, context).run();
   }
 
@@ -236,6 +239,20 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
 
   override live(request: RequestOf<"live">, context: RequestContext): Promise<Answers["live"]> {
     return this.#deps.live.poll(this.#name, request, context);
+  }
+
+  claimJobs(
+    request: RequestOf<"claimJobs">,
+    context: RequestContext,
+  ): Promise<Answers["claimJobs"]> {
+    return this.#deps.queues.claim(this.documents, request, context);
+  }
+
+  awaitJobs(
+    request: RequestOf<"awaitJobs">,
+    context: RequestContext,
+  ): Promise<Answers["awaitJobs"]> {
+    return this.#deps.queues.await(this.#name, request, context);
   }
 
   async startChanges(): Promise<undefined> {
@@ -343,12 +360,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     { collection }: RequestOf<"validate">,
     { signal }: RequestContext,
   ): Promise<Answers["validate"]> {
-    return validateCollection(this.#sourceOf(collection), signal);
-  }
-
-  #sourceOf(collection: string): ReturnType<DocumentRows["source"]> {
-    const { rows, spaces } = this.#deps;
-    return new DocumentRows({ database: this.#name, rows, spaces }).source(collection);
+    return validateCollection(this.documents.source(collection), signal);
   }
 
   async stats(): Promise<DatabaseStats> {

@@ -17,6 +17,7 @@ import { type KeyRows } from "../execution/key-rows.ts";
 import { type AcrossDecisions } from "./across-decisions.ts";
 import { impliedCollection } from "./implied-collection.ts";
 import { NewCollections } from "./new-collections.ts";
+import type { Queues } from "./queues/queues.ts";
 import { RowExecutor, type RowExecutorDependencies } from "./row-executor.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
@@ -28,6 +29,7 @@ export interface LocalTransactionDependencies {
   /** Those of the database. */
   readonly keys: KeyRows;
   readonly answers: RowExecutorDependencies["answers"];
+  readonly queues: Queues;
   readonly transaction: Transaction;
   readonly across: AcrossDecisions;
   /** @throws {KvsError} `TXN_PREPARE_UNSUPPORTED`. */
@@ -69,8 +71,8 @@ export class LocalTransaction
 
   constructor(database: string, deps: LocalTransactionDependencies) {
     const rows = new TransactionRows(deps.rows, deps.transaction);
-    const { spaces, answers } = deps;
-    const within = { database, rows, spaces, answers, keys: deps.keys.within(rows) };
+    const { spaces, answers, queues } = deps;
+    const within = { database, rows, spaces, answers, queues, keys: deps.keys.within(rows) };
     super(within);
     this.#deps = within;
     this.#rows = rows;

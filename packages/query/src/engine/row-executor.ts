@@ -35,6 +35,7 @@ import { DocumentRows } from "../execution/document-rows.ts";
 import { ModifyDocuments } from "../execution/modify-documents.ts";
 import { QUERIES } from "../execution/queries.ts";
 import { type KeyRows } from "../execution/key-rows.ts";
+import type { Queues } from "./queues/queues.ts";
 import { RawWalk } from "../execution/raw-walk.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
@@ -48,6 +49,7 @@ export type ContentRequestType =
   | "batch"
   | "scan"
   | "insert"
+  | "addJobs"
   | "fetch"
   | "fetchEnvelope"
   | "update"
@@ -72,6 +74,8 @@ export interface RowExecutorDependencies {
   readonly spaces: SpaceList;
   readonly keys: KeyRows;
   readonly answers: StoredAnswers;
+  /** Absent in the past. */
+  readonly queues?: Queues;
   /** Takes the moment that a walk over keys sees; not needed where all of `rows` is of one moment. */
   readonly snapshot?: () => Snapshot;
 }
@@ -79,13 +83,13 @@ export interface RowExecutorDependencies {
 /** Answers requests about keys and documents from rows: those of a store, or as a transaction sees them. */
 export class RowExecutor implements Executor, RequestMethods<ContentRequestType> {
   protected readonly keys: KeyRows;
+  protected readonly documents: DocumentRows;
   readonly #deps: RowExecutorDependencies;
-  readonly #documents: DocumentRows;
 
   constructor(deps: RowExecutorDependencies) {
     this.keys = deps.keys;
     this.#deps = deps;
-    this.#documents = new DocumentRows(deps);
+    this.documents = new DocumentRows(deps);
   }
 
   execute<R extends DataRequest>(
@@ -99,7 +103,7 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
     if (method !== undefined) return method.call(this, request as never, context) as AnswerTo<R>;
     if (!("query" in request) || request.type === "live") throw misplaced(request.type);
     const { memoryBytes, memoryQuota, queries, span } = context;
-    const source = this.#documents.source(request.collection, {
+    const source = this.documents.source(request.collection, {
       memoryBytes,
       memoryQuota,
       queries,
@@ -157,26 +161,31 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   insert(request: RequestOf<"insert">, context: RequestContext): Promise<Answers["insert"]> {
-    return insertInto(this.#documents, request, context);
+    return insertInto(this.documents, request, context);
+  }
+
+  addJobs(request: RequestOf<"addJobs">, context: RequestContext): Promise<boolean> {
+    if (this.#deps.queues === undefined) throw misplaced(request.type);
+    return this.#deps.queues.add(this.documents, request, context);
   }
 
   fetch({ collection, id }: RequestOf<"fetch">): Promise<Answers["fetch"]> {
-    return this.#documents.fetch(collection, id);
+    return this.documents.fetch(collection, id);
   }
 
   fetchEnvelope(
     request: RequestOf<"fetchEnvelope">,
     context: RequestContext,
   ): Promise<Answers["fetchEnvelope"]> {
-    return this.#documents.fetchEnvelope(request, context);
+    return this.documents.fetchEnvelope(request, context);
   }
 
   update(request: RequestOf<"update">, context: RequestContext): Promise<boolean> {
-    return this.#documents.update(request, context);
+    return this.documents.update(request, context);
   }
 
   remove(request: RequestOf<"remove">, context: RequestContext): Promise<boolean> {
-    return this.#documents.remove(request, context);
+    return this.documents.remove(request, context);
   }
 
   /** A transaction refuses this request. `LocalExecutor` overrides the method for a database. */
@@ -223,15 +232,15 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   modify(request: RequestOf<"modify">, context: RequestContext): Promise<Answers["modify"]> {
-    return new ModifyDocuments(this.#documents, this.#deps.answers, request, context).run();
+    return new ModifyDocuments(this.documents, this.#deps.answers, request, context).run();
   }
 
   aggregate(request: RequestOf<"aggregate">, context: RequestContext): Answers["aggregate"] {
-    return new PipelineResults(this.#documents, context, (run) => aggregateResults(request, run));
+    return new PipelineResults(this.documents, context, (run) => aggregateResults(request, run));
   }
 
   search(request: RequestOf<"search">, context: RequestContext): Answers["search"] {
-    return new PipelineResults(this.#documents, context, (run) => searchResults(request, run));
+    return new PipelineResults(this.documents, context, (run) => searchResults(request, run));
   }
 
   /** A transaction refuses this request. `LocalExecutor` overrides the method for a database. */
@@ -244,15 +253,15 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
   }
 
   indexes({ collection }: RequestOf<"indexes">): Promise<Answers["indexes"]> {
-    return this.#documents.indexes(collection);
+    return this.documents.indexes(collection);
   }
 
   schema({ collection }: RequestOf<"schema">): Promise<Answers["schema"]> {
-    return readSchema(this.#documents.source(collection));
+    return readSchema(this.documents.source(collection));
   }
 
   checkSchema(request: RequestOf<"checkSchema">): Promise<Answers["checkSchema"]> {
-    return checkSchema(this.#documents.source(request.collection), request);
+    return checkSchema(this.documents.source(request.collection), request);
   }
 
   async #encodeInTurns(operations: readonly BatchOperation[]): Promise<RawOperation[]> {

@@ -29,6 +29,7 @@ import {
   requestKind,
   toKvsError,
   writeError,
+  isPoll,
 } from "@kvs/protocol";
 import { type ServerLimits } from "../base/server-limits.ts";
 import { type Admission } from "../limits/admission.ts";
@@ -614,6 +615,7 @@ export class Exchange extends ManyFields implements HandledRequest {
         else this.#refuse(request.id, unwritable(request.kind, error));
       }
     }
+    // One commit may answer thousands of polls, which are sent together at the end of the turn.
     this.#deps.settled(isPoll(request.kind));
   }
 
@@ -707,11 +709,6 @@ const ENDS_SOON: ReadonlySet<RequestCode> = new Set([
 /** The bytes that count against the limit of short requests. A long frame has its own reservation. */
 function shortBytes({ reservation, bytes }: InFlight): number {
   return reservation === undefined ? bytes : 0;
-}
-
-/** One commit may answer thousands of these, which are sent together at the end of the turn. */
-function isPoll({ code }: RequestKind): boolean {
-  return code === RequestCode.LIVE;
 }
 
 const NO_COUNTS: readonly number[] = Array.from({ length: 128 }, () => 0);

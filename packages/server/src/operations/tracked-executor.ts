@@ -15,6 +15,7 @@ import {
   type RequestOf,
   type TransactionExecutor,
   type UsageKind,
+  isPoll,
 } from "@kvs/protocol";
 import { type Caller } from "../base/guard.ts";
 import { Operation, type OperationFacts, type Subject } from "./operation.ts";
@@ -149,7 +150,7 @@ export class TrackedExecutor implements DatabaseExecutor {
   #leave(request: DataRequest, beganMs: number, ended: Operation | undefined): void {
     ended?.end();
     // A watch and a poll spend their time waiting for writes.
-    if (request.type !== "watch" && request.type !== "live")
+    if (request.type !== "watch" && !isPoll(REQUEST_FORMATS[request.type].kind))
       this.#count(collectionOf(request), usageKindOf(request), beganMs);
   }
 

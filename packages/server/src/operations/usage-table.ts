@@ -60,6 +60,8 @@ const KINDS: Partial<Record<DataRequest["type"], UsageKind>> = {
   fetch: "queries",
   fetchEnvelope: "queries",
   insert: "inserts",
+  addJobs: "inserts",
+  claimJobs: "updates",
   update: "updates",
   aggregateInto: "updates",
   remove: "deletes",

@@ -1,0 +1,266 @@
+/**
+ * The requests of queues. A queue is one collection, so everything else that `Queue` does is an ordinary query or write.
+ *
+ *   addJobs ─▶ waiting ──claim──▶ running ──done──▶ (removed)
+ *              has runAt ◀─retry─ has claim ──exhausted──▶ failed, has failedAt
+ *
+ * 1. A worker has a document in the collection exactly while it holds claims. That document lists them, and every `claimJobs`
+ *    changes its heartbeat.
+ * 2. Each claim has a number of its own. A result counts only while the job has that number, so a result may be sent twice, late,
+ *    or by another worker on behalf of a dead one.
+ * 3. No answer is stored. A worker that has lost one finds unknown claims in the next, and gives them back.
+ *
+ * Format: docs/formats/queues.md.
+ */
+import { type DocumentValue, utf8Length } from "@kvs/codec";
+import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
+import { TTL_MS_MAX } from "../base/limits.ts";
+import { protocolError } from "../base/protocol-error.ts";
+import type { Encoded, FoundDocument } from "../data/encoded.ts";
+import type { FrameReader } from "../wire/frame-reader.ts";
+import { FLAG } from "./answer-formats.ts";
+import { readValue } from "./request-fields.ts";
+import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
+import { SHOWS_DOCUMENTS } from "./targets.ts";
+
+/** The name of a queue's collection is this, followed by the name of the queue. */
+export const QUEUE_PREFIX = "_kvs.queue.";
+/** The jobs of one request, and the claims of one worker. The leader locks them all within a turn. */
+export const JOBS_MAX = 1000;
+/** The data of a job are written again at each attempt, and its key at each heartbeat. */
+const DATA_BYTES_MAX: number = 1 << 20;
+const KEY_BYTES_MAX = 500;
+export const ERROR_CHARACTERS_MAX = 2000;
+
+export type QueueRequest =
+  | { readonly type: "addJobs"; readonly collection: string; readonly jobs: readonly AddedJob[] }
+  | {
+      readonly type: "claimJobs";
+      readonly collection: string;
+      readonly worker: number;
+      readonly ttlMs: number;
+      readonly results: readonly JobResult[];
+      /** The most jobs to claim. */
+      readonly count: number;
+    }
+  | {
+      readonly type: "awaitJobs";
+      readonly collection: string;
+      readonly worker: number;
+      readonly waitMs: number;
+    };
+
+export interface AddedJob {
+  readonly key: string | undefined;
+  readonly delayMs: number;
+  readonly data: Encoded;
+}
+
+/** `unstarted` takes the attempt back. */
+const OUTCOMES = ["done", "retry", "exhausted", "unstarted"] as const;
+
+/** How a claim ends. */
+export interface JobResult {
+  readonly claim: number;
+  readonly outcome: (typeof OUTCOMES)[number];
+  readonly error?: string | undefined;
+  /** Without it, a job that waits again has its former place. */
+  readonly delayMs?: number | undefined;
+}
+
+/** The document of a worker. Its `_id` is the worker's number, so it sorts before all jobs. */
+export interface WorkerDocument {
+  readonly _kvs: "worker";
+  readonly ttlMs: number;
+  readonly beat: number;
+  readonly claims: readonly {
+    readonly job: DocumentValue;
+    readonly claim: number;
+    readonly attempt: number;
+  }[];
+}
+
+export interface ClaimAnswer {
+  readonly hasWritten: boolean;
+  /** All claims that the worker has now. One whose result was sent stays while a transaction has its job locked. */
+  readonly held: readonly number[];
+  /** The jobs that this request has claimed. */
+  readonly jobs: readonly FoundDocument[];
+}
+
+/** `due`: a job can be claimed. `running`: none can, and workers hold claims. */
+const STATES = ["idle", "due", "running"] as const;
+
+export interface QueueAnswers {
+  /** Whether any job was new. */
+  readonly addJobs: boolean;
+  /** `undefined` if an earlier copy of the request took effect. */
+  readonly claimJobs: ClaimAnswer | undefined;
+  readonly awaitJobs: (typeof STATES)[number];
+}
+
+export const QUEUE_ROWS: RequestRows<{ addJobs: 106; claimJobs: 107; awaitJobs: 108 }> = {
+  addJobs: {
+    code: 106,
+    forTenants: "belowQuota",
+    isWrite: true,
+    access: "write",
+    scope: "data",
+    targets: [{ scope: "collection", operation: "insert", or: ["modify"] }],
+    audit: {
+      facts: ({ jobs }) => ({ items: jobs.length }),
+      keys: ({ jobs }) => ({ ids: jobs.flatMap(({ key }) => key ?? []) }),
+      values: ({ jobs }) => ({ jobs }),
+      result: unlessChanged,
+    },
+    onRepeat: REPEAT_AS_CHANGED,
+    fields: 2,
+    write(frame, { collection, jobs }) {
+      frame.text(collection);
+      frame.array(jobs.length * 3);
+      for (const { key = "", delayMs, data } of jobs) {
+        frame.text(key);
+        frame.uint(delayMs);
+        frame.bytes(data.bytes);
+      }
+    },
+    read: (reader) => ({
+      type: "addJobs",
+      collection: reader.text(),
+      jobs: readGroups(reader, 3, () =>
+        checkedJob({
+          key: reader.text() || undefined,
+          delayMs: reader.uint(),
+          data: readValue(reader),
+        }),
+      ),
+    }),
+    answer: FLAG,
+  },
+  claimJobs: {
+    code: 107,
+    forTenants: "always", // a tenant at its quota can still empty its queues
+    isWrite: true,
+    access: "write",
+    scope: "database",
+    targets: [{ scope: "collection", operation: "modify" }, SHOWS_DOCUMENTS],
+    audit: {
+      facts: ({ results }) => ({ items: results.length }),
+      result: (answer) => ({ claimed: answer?.jobs.length }),
+      isEmpty: (answer) => answer?.hasWritten === false,
+    },
+    onRepeat: { isProof: (answer) => answer?.hasWritten !== false, answer: { always: undefined } },
+    fields: 5,
+    write(frame, { collection, worker, ttlMs, count, results }) {
+      frame.text(collection);
+      for (const each of [worker, ttlMs, count]) frame.uint(each);
+      frame.array(results.length * 4);
+      for (const { claim, outcome, error = "", delayMs } of results) {
+        frame.uint(claim);
+        frame.uint(OUTCOMES.indexOf(outcome));
+        frame.text(error);
+        frame.uintIfAny(delayMs);
+      }
+    },
+    read: (reader) => ({
+      type: "claimJobs",
+      collection: reader.text(),
+      worker: reader.uint(),
+      ttlMs: reader.uint(),
+      count: reader.uint(),
+      results: readGroups(reader, 4, () => readResult(reader)),
+    }),
+    answer: {
+      type: "value",
+      fields: 3,
+      write(frame, answer) {
+        const { held = [], jobs = [] } = answer ?? {};
+        if (answer === undefined) frame.nil();
+        else frame.bool(answer.hasWritten);
+        frame.array(held.length);
+        for (const claim of held) frame.uint(claim);
+        frame.array(jobs.length);
+        for (const job of jobs) frame.found(job);
+      },
+      read(reader) {
+        const hasWritten = reader.boolIfAny();
+        const held = readGroups(reader, 1, () => reader.uint());
+        const jobs = readGroups(reader, 1, () => ({ data: reader.bytes() }));
+        return hasWritten === undefined ? undefined : { hasWritten, held, jobs };
+      },
+    },
+  },
+  awaitJobs: {
+    code: 108,
+    forTenants: "always",
+    access: "read",
+    scope: "database",
+    // A waiter takes the turn of another, so it needs the rights of a worker.
+    targets: [
+      { scope: "collection", operation: "find" },
+      { scope: "collection", operation: "modify", checkedBy: ["roles"] },
+    ],
+    audit: { recorded: "ifDenied" },
+    isLong: true,
+    fields: 3,
+    write(frame, { collection, worker, waitMs }) {
+      frame.text(collection);
+      frame.uint(worker);
+      frame.uint(waitMs);
+    },
+    read: (reader) => ({
+      type: "awaitJobs",
+      collection: reader.text(),
+      worker: reader.uint(),
+      waitMs: reader.uint(),
+    }),
+    answer: {
+      type: "value",
+      fields: 1,
+      write: (frame, state) => frame.uint(STATES.indexOf(state)),
+      read: (reader) => STATES[reader.uint()] ?? "due",
+    },
+  },
+};
+
+/** @throws {KvsError} `BAD_OPTION`. */
+export function checkedJob(job: AddedJob): AddedJob {
+  const { key, delayMs, data } = job;
+  checkJobKey(key);
+  checkInteger("delayMs", delayMs, 0, TTL_MS_MAX);
+  if (data.bytes.length <= DATA_BYTES_MAX) return job;
+  const message = `the data of a job take ${data.bytes.length} bytes, of at most ${DATA_BYTES_MAX}; store them in a document, and give the job its id`;
+  throw badArgument("data", message);
+}
+
+/** @throws {KvsError} `BAD_OPTION`. */
+export function checkJobKey(key: string | undefined): void {
+  if (key === undefined) return;
+  if (typeof key === "string" && key !== "" && utf8Length(key) <= KEY_BYTES_MAX) return;
+  const message = `the key of a job is a text of 1 to ${KEY_BYTES_MAX} bytes, not ${describeGiven(key)}`;
+  throw badArgument("key", message);
+}
+
+/** @throws {KvsError} `BATCH_TOO_LARGE`. */
+export function checkJobCount(count: number): void {
+  if (count <= JOBS_MAX) return;
+  const message = `${count} jobs at once, of at most ${JOBS_MAX}; split them`;
+  throw protocolError("BATCH_TOO_LARGE", message, { details: { count } });
+}
+
+function readResult(reader: FrameReader): JobResult {
+  const [claim, outcome] = [reader.uint(), OUTCOMES[reader.uint()]];
+  const [error, delayMs] = [reader.text(), reader.uintIfAny()];
+  if (outcome === undefined) throw reader.badField("a job has an unknown outcome");
+  if (error.length > ERROR_CHARACTERS_MAX) throw reader.badField("the error of a job is too long");
+  checkInteger("delayMs", delayMs, 0, TTL_MS_MAX);
+  return { claim, outcome, error: error || undefined, delayMs };
+}
+
+/** Reads a list in which each job takes so many elements. */
+function readGroups<T>(reader: FrameReader, elements: number, read: () => T): T[] {
+  const length = reader.array() / elements;
+  if (!Number.isInteger(length)) throw reader.badField("a list of jobs is incomplete");
+  checkJobCount(length);
+  return Array.from({ length }, read);
+}

@@ -1,0 +1,67 @@
+/** The documents of a queue as rows. The data of a job are copied, and never decoded. Format: docs/formats/queues.md. */
+import {
+  type ByteSlabs,
+  type DocumentValue,
+  MemberNames,
+  MemberWalk,
+  decodeMembers,
+  encodeDocument,
+} from "@kvs/codec";
+import { objectWith } from "../../execution/queries.ts";
+import { idOf } from "../../rows/document-id.ts";
+import { documentRow } from "../../rows/document-input.ts";
+import { decodeDocumentRow, storedDocument } from "../../rows/rows.ts";
+import type { DocumentChange } from "../../rows/write-parts.ts";
+
+/** What a job has beside its data. Users can write the collection, so a stored member may have any type. */
+export type JobMembers = {
+  readonly [Name in (typeof NAMES)[number]]?: DocumentValue | undefined;
+};
+
+const NAMES = [
+  "addedAt",
+  "attempt",
+  "runAt",
+  "claim",
+  "dueAt",
+  "startedAt",
+  "failedAt",
+  "error",
+] as const;
+const MEMBERS = new MemberNames(new Set(NAMES));
+const DATA = new MemberNames(new Set(["data"]));
+const NO_DATA = encodeDocument(null);
+
+/** A document's place, and its present row. */
+export interface Place {
+  readonly key: Uint8Array;
+  readonly id: DocumentValue;
+  readonly before: Uint8Array | undefined;
+}
+
+export interface StoredJob extends Place {
+  readonly before: Uint8Array;
+  readonly members: JobMembers;
+  readonly data: Uint8Array;
+}
+
+export function readJob(key: Uint8Array, before: Uint8Array): StoredJob {
+  const document = storedDocument(key, before);
+  const walk = new MemberWalk(document.data, DATA);
+  const data = walk.find() === "found" ? document.data.subarray(walk.from, walk.to) : NO_DATA;
+  return { key, id: idOf(document), before, members: decodeMembers(document.data, MEMBERS), data };
+}
+
+export function encodeJob(members: JobMembers, data: Uint8Array): Uint8Array {
+  return objectWith({ _kvs: "job", ...members }, "data", data);
+}
+
+/** The change that stores an encoded document at a place. */
+export function putAt(
+  { key, id, before }: Place,
+  document: Uint8Array,
+  memory: ByteSlabs,
+): Extract<DocumentChange, { type: "put" }> {
+  const version = before === undefined ? 0 : decodeDocumentRow(before).version;
+  return { type: "put", key, value: documentRow(version + 1, id, document, memory), before };
+}

@@ -1,0 +1,232 @@
+import { checkDocumentSoon, encodeValueKey, toDate } from "@kvs/codec";
+import { KvsError, type Random, type Timer, scheduleUpkeep, throwIfCanceled } from "@kvs/env";
+import {
+  type Answers,
+  type ClaimAnswer,
+  JOBS_MAX,
+  LIVE_WAIT_MS,
+  type RequestContext,
+  type RequestOf,
+  protocolError,
+} from "@kvs/protocol";
+import { BatchReader, type Evaluation, MAIN_TREE, MUTATION_DELETE } from "@kvs/txn";
+import type { DocumentRows } from "../../execution/document-rows.ts";
+import { mutationsFor } from "../../execution/mutations-for.ts";
+import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
+import { checkedIdKey } from "../../rows/document-id.ts";
+import { pollEndMs } from "../../rows/long-poll.ts";
+import type { RowSource } from "../../rows/row-store.ts";
+import { rowKey, rowRange, spaceAt } from "../../rows/rows.ts";
+import type { DocumentChange } from "../../rows/write-parts.ts";
+import { ClaimRound } from "./claim-round.ts";
+import { DueJobs } from "./due-jobs.ts";
+import { encodeJob, putAt } from "./job-rows.ts";
+import {
+  type QueueCollection,
+  type QueueDependencies,
+  queueCollection,
+} from "./queue-collection.ts";
+
+/** A queue's head is forgotten when no worker has asked for one to two times this long. */
+const KEPT_MS = 300_000;
+/** The ids of workers are numbers, and sort before all texts. */
+const FIRST_TEXT = encodeValueKey("");
+
+/** Answers the requests of all queues of a store, on the node that leads. queue-requests.ts of `@kvs/protocol` has the rules. */
+export class Queues {
+  readonly #deps: QueueDependencies;
+  readonly #random: Random;
+  readonly #source: RowSource;
+  readonly #reader = new BatchReader();
+  /** The queues that workers ask for, by database and collection; and those that exist, by the space of their index. */
+  readonly #byName = new Map<string, DueJobs>();
+  readonly #byIndex = new Map<number, DueJobs>();
+  #stopListening: (() => void) | undefined;
+  #sweep: Timer | undefined;
+  #closedFor: KvsError | undefined;
+
+  constructor(deps: QueueDependencies, random: Random, source: RowSource) {
+    this.#deps = deps;
+    this.#random = random;
+    this.#source = source;
+  }
+
+  /** @param documents Those of a database, or of a transaction. */
+  async add(
+    documents: DocumentRows,
+    { collection: name, jobs }: RequestOf<"addJobs">,
+    context: RequestContext,
+  ): Promise<boolean> {
+    const { rows, database, resolver, memory } = documents;
+    // Time and ids are taken before the first wait, so that jobs run in the order of their calls.
+    const nowMs = Math.floor(rows.nowMs());
+    const byId = new Map<string, Uint8Array>();
+    const named = jobs.map((job) => [job.key ?? rows.uuids.next(), job] as const);
+    for (const [id, { delayMs, data }] of named) {
+      if (byId.has(id)) continue;
+      const members = { addedAt: toDate(nowMs), attempt: 0, runAt: toDate(nowMs + delayMs) };
+      const document = encodeJob(members, data.bytes);
+      byId.set(id, document);
+      await (checkDocumentSoon(document, rows.budget) ?? rows.budget.wait());
+    }
+    return whileMoved(async () => {
+      const queue = (await this.#find(database, name, true))!;
+      if ((await resolver.space(name, true)) !== queue.space) throw collectionMoved(name);
+      const keys = Array.from(byId.keys(), (id) => rowKey(queue.space, checkedIdKey(id)));
+      const evaluate = async (): Promise<Evaluation> => {
+        const changes: DocumentChange[] = [];
+        for (const [at, [id, document]] of [...byId].entries()) {
+          if (at > 0) await rows.budget.wait();
+          const key = keys[at]!;
+          if ((await rows.readForWrite(key)) === undefined)
+            changes.push(putAt({ key, id, before: undefined }, document, memory));
+        }
+        return mutationsFor(documents.target(queue), changes);
+      };
+      return (await rows.write(keys, evaluate, context.write, undefined, context)) !== undefined;
+    });
+  }
+
+  claim(
+    documents: DocumentRows,
+    request: RequestOf<"claimJobs">,
+    context: RequestContext,
+  ): Promise<ClaimAnswer> {
+    const [{ rows }, random] = [this.#deps, this.#random];
+    const count = Math.min(request.count, JOBS_MAX);
+    return whileMoved(() =>
+      this.#using(documents.database, request.collection, async (due, collection) => {
+        let answer: ClaimAnswer = { hasWritten: false, held: [], jobs: [] };
+        if (collection !== undefined) {
+          const beat = random.below(2 ** 20) * 2 ** 32 + random.nextUint32();
+          const round = new ClaimRound({ rows, documents, collection, beat }, request);
+          answer = await due.pick(collection.space, count, (keys) => round.run(keys, context));
+        }
+        if (answer.jobs.length > 0) due.alarm(request.ttlMs);
+        if (answer.jobs.length === count) due.wake(request.worker, false); // it has no room for the next job
+        return answer;
+      }),
+    );
+  }
+
+  await(
+    database: string,
+    { collection, worker, waitMs }: RequestOf<"awaitJobs">,
+    context: RequestContext,
+  ): Promise<Answers["awaitJobs"]> {
+    const [{ rows }, { signal }] = [this.#deps, context];
+    const endMs = pollEndMs(rows.clock.monotonicMs(), Math.min(waitMs, LIVE_WAIT_MS), context);
+    return this.#using(database, collection, async (due) => {
+      throwIfCanceled(signal);
+      if (await due.wait(worker, endMs - rows.clock.monotonicMs(), signal)) return "due";
+      throwIfCanceled(signal);
+      const queue = await this.#find(database, collection, false);
+      if (queue === undefined) return "idle";
+      for await (const some of rows.walk({
+        ...rowRange(queue.space, undefined, FIRST_TEXT),
+        limit: 1,
+      }))
+        if (some.length > 0) return "running";
+      return "idle";
+    });
+  }
+
+  /** The waits fail with the reason. */
+  close(reason: KvsError | undefined): void {
+    this.#closedFor =
+      reason ?? new KvsError("TXN_CLOSED", "the store is closed", { outcome: "none" });
+    for (const name of this.#byName.keys()) this.#forget(name);
+    this.#sweep?.cancel();
+  }
+
+  /** Finds the collection of a queue, and has its waiting workers follow it. */
+  async #find(
+    database: string,
+    collection: string,
+    creates: boolean,
+  ): Promise<QueueCollection | undefined> {
+    this.#requireOpen();
+    const queue = await queueCollection(this.#deps, { database, collection }, creates);
+    this.#requireOpen();
+    const due = this.#byName.get(`${database}/${collection}`);
+    if (due !== undefined && queue !== undefined) this.#bind(due, queue);
+    return queue;
+  }
+
+  /** Runs a request of a worker. Nothing is kept afterwards of a queue that does not exist. */
+  async #using<T>(
+    database: string,
+    collection: string,
+    body: (due: DueJobs, queue: QueueCollection | undefined) => Promise<T>,
+  ): Promise<T> {
+    if (this.#source.onBatch === undefined || this.#source.isReadOnly === true)
+      throw protocolError("BAD_OPTION", "a worker needs a database that was opened for writing");
+    this.#requireOpen();
+    const [{ rows }, name] = [this.#deps, `${database}/${collection}`];
+    const due = this.#byName.get(name) ?? new DueJobs(rows);
+    this.#byName.set(name, due);
+    this.#sweep ??= scheduleUpkeep(rows.clock, KEPT_MS, () => this.#forgetUnused());
+    due.requestCount++;
+    try {
+      const { indexSpace } = due;
+      const queue = await this.#find(database, collection, false);
+      // An `add` may have created the queue since it was found to be absent.
+      if (queue === undefined && due.indexSpace === indexSpace) this.#bind(due, undefined);
+      this.#requireOpen();
+      return await body(due, queue);
+    } finally {
+      due.usedMs = rows.clock.monotonicMs();
+      if (--due.requestCount === 0 && due.indexSpace === undefined) this.#forget(name);
+    }
+  }
+
+  #bind(due: DueJobs, queue: QueueCollection | undefined): void {
+    if (due.indexSpace === queue?.indexSpace) return;
+    if (due.indexSpace !== undefined) this.#byIndex.delete(due.indexSpace);
+    if (queue !== undefined) {
+      this.#byIndex.get(queue.indexSpace)?.bind(undefined); // the collection had another name
+      this.#byIndex.set(queue.indexSpace, due);
+      this.#stopListening ??= this.#source.onBatch!(this.#hear);
+    } else if (this.#byIndex.size === 0) {
+      this.#stopListening!();
+      this.#stopListening = undefined;
+    }
+    due.bind(queue);
+  }
+
+  readonly #hear = (batch: Uint8Array | undefined): void => {
+    if (batch === undefined) {
+      for (const due of this.#byIndex.values()) due.noteEntry(undefined);
+      return;
+    }
+    const reader = this.#reader.reset(batch);
+    while (reader.next()) {
+      if (reader.tree !== MAIN_TREE || reader.type === MUTATION_DELETE) continue;
+      const due = this.#byIndex.get(spaceAt(batch, reader.keyFrom));
+      due?.noteEntry(batch.subarray(reader.keyFrom, reader.keyTo));
+    }
+    reader.release();
+  };
+
+  #forgetUnused(): void {
+    const { clock } = this.#deps.rows;
+    for (const [name, { requestCount, usedMs }] of this.#byName)
+      if (requestCount === 0 && clock.monotonicMs() - usedMs >= KEPT_MS) this.#forget(name);
+    this.#sweep =
+      this.#byName.size === 0
+        ? undefined
+        : scheduleUpkeep(clock, KEPT_MS, () => this.#forgetUnused());
+  }
+
+  #forget(name: string): void {
+    const due = this.#byName.get(name);
+    if (due === undefined) return;
+    due.endWaits(false);
+    this.#bind(due, undefined);
+    this.#byName.delete(name);
+  }
+
+  #requireOpen(): void {
+    if (this.#closedFor !== undefined) throw this.#closedFor;
+  }
+}
