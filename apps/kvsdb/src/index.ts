@@ -386,6 +386,7 @@ export {
   type TypedCollection,
   type ChangeOf,
   type DefinedCollection,
+  type DefinedQueue,
   type DocumentOf,
   type TypedDatabase,
   type TypedPast,

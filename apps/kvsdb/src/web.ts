@@ -131,6 +131,7 @@ export type {
   TypedCollection,
   ChangeOf,
   DefinedCollection,
+  DefinedQueue,
   DocumentOf,
   TypedDatabase,
   TypedPast,

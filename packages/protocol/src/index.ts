@@ -49,6 +49,7 @@ export { type DatabaseDefinition, defineDatabase } from "./api/definition.ts";
 export type {
   ChangeOf,
   DefinedCollection,
+  DefinedQueue,
   DocumentOf,
   TypedDatabase,
   TypedPast,

@@ -13,6 +13,7 @@ import type { Database } from "./database.ts";
 import type { DatabaseDefinition, SchemaOutput } from "./definition.ts";
 import type { Lease, LeaseOptions } from "./lease.ts";
 import type { PastDatabase } from "./past-database.ts";
+import type { Queue, QueueWriter } from "./queue.ts";
 import type { Transaction } from "./transaction.ts";
 import type {
   Found,
@@ -48,6 +49,14 @@ interface TypedCalls<App extends DatabaseDefinition> {
   at(moment: Date | number): TypedPast<App>;
   /** The commits that change keys, or collections of the definition. */
   watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<ChangeOf<App>>;
+  /** A queue of the definition. Its schema parses the data of each added job. */
+  queue<Data = AnyData, Name extends QueueName<App> = QueueName<App>>(
+    name: Name,
+  ): DefinedQueue<
+    JobData<App, Name, Data>["output"],
+    JobData<App, Name, Data>["input"],
+    TypedTransaction<App>
+  >;
   lease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>>>;
   tryLease(name: string, options?: LeaseOptions): Promise<Lease<TypedTransaction<App>> | undefined>;
 }
@@ -55,9 +64,12 @@ interface TypedCalls<App extends DatabaseDefinition> {
 /** A transaction of a `TypedDatabase`. */
 export interface TypedTransaction<App extends DatabaseDefinition> extends Omit<
   Transaction,
-  "collection"
+  "collection" | "queue"
 > {
   collection<Name extends keyof App["collections"] & string>(name: Name): CollectionOf<App, Name>;
+  queue<Data = AnyData, Name extends QueueName<App> = QueueName<App>>(
+    name: Name,
+  ): QueueWriter<JobData<App, Name, Data>["input"]>;
 }
 
 /** A `TypedDatabase` as it was at one moment. */
@@ -155,3 +167,23 @@ export type ChangeOf<App extends DatabaseDefinition> =
     });
 
 type ChangeIn<Name, T> = DocumentChange<T, IdOf<T>> & { readonly collection: Name };
+
+/** A queue whose jobs are added with the input of its schema, and run with the output. */
+export interface DefinedQueue<Data, Input, Tx>
+  extends Omit<Queue<Data, Tx>, keyof QueueWriter>, QueueWriter<Input> {}
+
+type QueueName<App extends DatabaseDefinition> = keyof NonNullable<App["queues"]> & string;
+
+/** If the definition names no queues, the data have the type that the call states. */
+type JobData<App extends DatabaseDefinition, Name extends QueueName<App>, Stated> =
+  string extends QueueName<App>
+    ? { input: Stated; output: Stated }
+    : DataOf<NonNullable<App["queues"]>[Name]["schema"]>;
+
+interface DataOf<Schema> {
+  input: InputOf<Schema>;
+  output: Schema extends StandardSchema<infer Output> ? Output : never;
+}
+
+// oxlint-disable-next-line typescript/no-explicit-any -- a handler must be able to read the data of a queue without a schema
+type AnyData = any;

@@ -14,6 +14,8 @@ import type { Database } from "./database.ts";
 import { type DatabaseDefinition, checkDefinition } from "./definition.ts";
 import { listOf } from "./document-input.ts";
 import type { Lease } from "./lease.ts";
+import type { Job, JobHandler } from "./queue-job.ts";
+import type { Queue, QueueWriter } from "./queue.ts";
 import { SchemaParser } from "./schema-parser.ts";
 import type { Transaction } from "./transaction.ts";
 import type { HasCollections } from "./typed-collection.ts";
@@ -33,6 +35,7 @@ export function withDefinition(database: Database, definition: DatabaseDefinitio
       const lease = await database.tryLease(name, options);
       return lease && overlays.lease(lease);
     },
+    queue: (name) => overlays.queue(database.queue(name)),
     "~overlays": overlays,
   });
 }
@@ -51,10 +54,12 @@ interface Overlaid {
 class Overlays {
   readonly #collections: DatabaseDefinition["collections"];
   readonly #documentParsers: ReadonlyMap<string, SchemaParser>;
+  readonly #jobParsers: ReadonlyMap<string, SchemaParser>;
 
-  constructor({ collections }: DatabaseDefinition) {
+  constructor({ collections, queues = {} }: DatabaseDefinition) {
     this.#collections = collections;
     this.#documentParsers = parsersOf("collection", collections);
+    this.#jobParsers = parsersOf("queue", queues);
   }
 
   collectionsOf(source: HasCollections): HasCollections["collection"] {
@@ -67,7 +72,13 @@ class Overlays {
   }
 
   transaction(tx: Transaction): Transaction {
-    return overlay(tx, { collection: this.collectionsOf(tx) });
+    return overlay(tx, {
+      collection: this.collectionsOf(tx),
+      queue: <Data>(name: string) => {
+        const writer = tx.queue<Data>(name);
+        return overlay(writer, parsingAdds(writer, this.#jobParsers.get(name)));
+      },
+    });
   }
 
   body<R>(body: (tx: Transaction) => R): (tx: Transaction) => R {
@@ -77,6 +88,19 @@ class Overlays {
   lease(lease: Lease): Lease {
     return overlay(lease, {
       transaction: (body, options) => lease.transaction(this.body(body), options),
+    });
+  }
+
+  queue<Data>(queue: Queue<Data>): Queue<Data> {
+    const typedJob = (job: Job<Data>): Job<Data> =>
+      overlay(job, { finish: (body, options) => job.finish(this.body(body), options) });
+    return overlay(queue, {
+      ...parsingAdds(queue, this.#jobParsers.get(queue.name)),
+      work(...given: unknown[]) {
+        // The handler comes first or after the options.
+        const changed = given.map((each) => withArgument(each as JobHandler<Data>, typedJob));
+        return queue.work(...(changed as [JobHandler<Data>]));
+      },
     });
   }
 
@@ -140,6 +164,23 @@ function parsingCollection(
       return await plain.bulkWrite(operations, options);
     },
   });
+}
+
+function parsingAdds<Data>(
+  plain: QueueWriter<Data>,
+  parser: SchemaParser | undefined,
+): Partial<QueueWriter<Data>> {
+  if (parser === undefined) return {};
+  return {
+    add: async (data, options) => await plain.add(parser.parse(data) as Data, options),
+    async addMany(list) {
+      // The plain call explains what is wrong with a job that has no data.
+      const jobs = Array.from(listOf("addMany", list), (job, index) =>
+        job?.data === undefined ? job : { ...job, data: parser.parse(job.data, { index }) as Data },
+      );
+      return await plain.addMany(jobs);
+    },
+  };
 }
 
 /** The callback with another argument. What is no function stays as it is, for the plain call to refuse. */

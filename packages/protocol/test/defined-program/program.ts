@@ -16,6 +16,8 @@ import {
   transactionAcross,
 } from "../../src/index.ts";
 
+export type * from "../defined-program/application.ts";
+
 type IsSame<A, B> = [A, B] extends [B, A] ? (0 extends 1 & A ? false : true) : false;
 declare function typeOf<A>(value: A): {
   is<B>(...same: IsSame<A, B> extends true ? [] : [never]): void;
@@ -181,3 +183,16 @@ export function inGenericCode<D extends Database>(one: D, two: D): Promise<Trans
 }
 await (await db.lease("billing")).transaction(async (tx) => typeOf(tx).is<Tx>());
 await (await db.tryLease("billing"))?.transaction(async (tx) => typeOf(tx).is<Tx>());
+
+// Queues
+await db.queue("mail").addMany([{ data: { to: "ada" } }]);
+db.queue("mail").work(async (job) => {
+  typeOf(job.data).is<{ to: string; copies: number }>();
+  await job.finish(async (tx) => typeOf(tx).is<Tx>());
+});
+// @ts-expect-error -- "mial"
+db.queue("mial");
+// @ts-expect-error -- copeis
+await db.transaction((tx) => tx.queue("mail").add({ to: "ada", copeis: 2 }));
+const withoutQueues = handle.with(defineDatabase({ collections: {} }));
+withoutQueues.queue<number>("any").work((job) => typeOf(job.data).is<number>());

@@ -77,6 +77,32 @@ export const DEFINITION_CASES: readonly ConformanceCase[] = [
     },
   },
   {
+    name: "a typed handle parses a job's data once, and the inserts that finish the job",
+    async run(database) {
+      const db = database.with(app);
+      const mail = db.queue("mail");
+      await expectError("SCHEMA_VIOLATION", () =>
+        mail.addMany([{ data: { n: 1 } }, { data: {} as never }]),
+      );
+      await mail.add({ n: 1 });
+      await mail.addMany([{ data: { n: 1 } }]);
+      await db.transaction((tx) => tx.queue("mail").add({ n: 1 }));
+      const seen: unknown[] = [];
+      const { promise: allSeen, resolve } = Promise.withResolvers<void>();
+
+      await using worker = mail.work({ concurrency: 2 }, async ({ data, finish }) => {
+        await finish((tx) => tx.collection("orders").insert({ n: 1 }));
+        if (seen.push(data) === 3) resolve();
+      });
+      await Promise.race([allSeen, worker.closed]);
+      await worker.close();
+
+      assert.deepEqual(seen, [PARSED, PARSED, PARSED]);
+      assert.equal(await db.collection("orders").count(PARSED), 3);
+      assert.equal((await mail.stats()).ready, 0);
+    },
+  },
+  {
     name: "the feed of a typed handle has the keys and the collections of its definition, and no others",
     async run(database) {
       const db = database.with(app);
