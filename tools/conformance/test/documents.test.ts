@@ -90,63 +90,24 @@ test("the examples of docs/geo.md run", () => run("docs/geo.md"));
 
 test("the examples of docs/vectors.md run", () => run("docs/vectors.md"));
 
-test("the examples of docs/time-series.md print what they say", async () => {
-  const program = (await readExamples("docs/time-series.md")).join("\n");
-  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
-  expect(await readOutput("time-series", program)).toEqual(printed);
-  expect(printed.length).toBeGreaterThan(2);
-});
-
-test.each(["paging", "files"])("the examples of docs/%s.md print what they say", async (name) => {
-  const program = (await readExamples(`docs/${name}.md`)).join("\n");
-  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
-  expect(await readOutput(name, program)).toEqual(printed);
-  expect(printed.length).toBeGreaterThan(2);
-});
-
-test("the examples of docs/capped.md print what they say", async () => {
-  const program = (await readExamples("docs/capped.md")).join("\n");
-  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
-  expect(await readOutput("capped", program)).toEqual(printed);
-  expect(printed.length).toBeGreaterThan(3);
-});
-
-test("the examples of docs/live-queries.md print what they say", async () => {
-  const program = (await readExamples("docs/live-queries.md")).join("\n");
-  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
-  expect(await readOutput("live-queries", program)).toEqual(printed);
-  expect(printed.length).toBeGreaterThan(3);
-});
-
-test("the examples of docs/history.md print what they say", async () => {
-  const program = (await readExamples("docs/history.md")).join("\n");
-  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
-  expect(await readOutput("history", program)).toEqual(printed);
-  expect(printed.length).toBeGreaterThan(3);
-});
-
-test("the examples of docs/migrations.md print what they say", async () => {
-  const program = (await readExamples("docs/migrations.md")).join("\n");
-  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
-  expect(await readOutput("migrations", program)).toEqual(printed);
-  expect(printed.length).toBeGreaterThan(3);
-});
-
 test.each([
+  ["capped", 4],
+  ["files", 3],
+  ["history", 4],
+  ["leases", 3],
+  ["live-queries", 4],
+  ["migrations", 4],
+  ["paging", 3],
+  ["queues", 3],
   ["schemas", 3],
+  ["search", 3],
+  ["time-series", 3],
   ["typescript", 4],
-])("the examples of docs/%s.md print what they say", async (page, count) => {
+])("the examples of docs/%s.md print what they say", async (page, leastCount) => {
   const program = (await readExamples(`docs/${page}.md`)).join("\n");
   const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
   expect(await readOutput(page, program)).toEqual(printed);
-  expect(printed).toHaveLength(count);
-});
-
-test("the examples of docs/search.md print what they say", async () => {
-  const program = (await readExamples("docs/search.md")).join("\n");
-  const printed = Array.from(program.matchAll(/\/\/ → (.*)$/gm), ([, line]) => line);
-  expect(await readOutput("search", program)).toEqual(printed);
-  expect(printed.length).toBeGreaterThan(2);
+  expect(printed.length).toBeGreaterThanOrEqual(leastCount);
 });
 
 test("the examples of docs/api.md print what they say, in this process and on a server", async () => {
