@@ -601,6 +601,7 @@ export {
   type JobResult,
   QUEUE_PREFIX,
   type WorkerDocument,
+  claimsOf,
 } from "./requests/queue-requests.ts";
 export type { Lease, LeaseOptions } from "./api/lease.ts";
 export { type LiveChange, type LiveOptions, type LiveResult } from "./api/live-query.ts";

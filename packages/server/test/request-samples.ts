@@ -77,6 +77,14 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
     ],
     "that finds no difference": [{ collection, query, since: undefined, waitMs: 0 }, { steps: [] }],
   },
+  addJobs: { "": [{ collection, jobs: [{ key: "k", delayMs: 0, data: encoded }] }, true] },
+  claimJobs: {
+    "": [
+      { collection, worker: 1, ttlMs: 100, results: [], count: 1 },
+      { hasWritten: true, held: [], jobs: [] },
+    ],
+  },
+  awaitJobs: { "": [{ collection, worker: 1, waitMs: 0 }, "idle"] },
   page: { "": [{ collection, query, bytesMax: 0 }] },
   tail: { "": [{ collection, query, id: 0, after: 0, waitMs: 0 }] },
   distinct: { "": [{ collection, query, field: "a" }] },

@@ -21,7 +21,7 @@ type Options = Record<string, unknown>;
 
 /** Calls that have the usual name of a collection. `db.users()` is the call, and `db.users.find()` asks the collection. */
 const CALLS_AND_COLLECTIONS: ReadonlySet<string> = new Set(
-  "users operations tenants documents stats collections".split(" "),
+  "users operations tenants documents stats collections lease queue queues".split(" "),
 );
 const READ_OPTIONS: ReadonlySet<string> = new Set(["exact", "consistency", "maxStalenessMs"]);
 

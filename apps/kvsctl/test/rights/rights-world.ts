@@ -21,7 +21,7 @@ import { type KeyPair, issue, makeAuthority } from "../../src/certificates/autho
 export const MARK = "classified";
 export const PASSWORD = "a long password";
 /** The collections that hold such values. Every caller may read `lobby`, and the name of the view `shown`. */
-export const GUARDED: readonly string[] = ["secret", "log", "points"];
+export const GUARDED: readonly string[] = ["secret", "log", "points", "_kvs.queue.jobs"];
 
 const HOST = "127.0.0.1";
 const JWT_SECRET = Buffer.alloc(32, 7);

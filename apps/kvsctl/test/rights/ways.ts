@@ -304,6 +304,21 @@ const WRITES: Readonly<Record<string, Way>> = {
         yield await command(client, { findAndModify: "secret", query: LOCKED, update: TOUCH });
     },
   },
+  "a claimed job": {
+    request: "claimJobs",
+    async native(db, { version: worker }) {
+      await db.queue("jobs").add(MARK);
+      const collection = "_kvs.queue.jobs";
+      return execute(db, {
+        type: "claimJobs",
+        collection,
+        worker,
+        ttlMs: 100,
+        results: [],
+        count: 1,
+      });
+    },
+  },
   "the kept result of a write": {
     request: "modify",
     async *http(http, { version }) {
@@ -381,7 +396,7 @@ export const WAYS: Readonly<Record<string, Way>> = {
 
 /** The requests whose answers have no stored key or document. The client's every-request.test.ts checks their rights. */
 export const WITHOUT_DATA: readonly string[] = [
-  "put delete batch remove explain startChanges changeRetention setChangeRetention",
+  "put delete batch remove addJobs awaitJobs explain startChanges changeRetention setChangeRetention",
   "createIndex replaceIndex awaitIndex dropIndex indexes indexUsage setSchema schema validate",
   "declare createCollection collections renameCollection changeCollection drop dropDatabase databases",
   "savepoint rollbackTo prepare commit rollback inDoubt decidePrepared",

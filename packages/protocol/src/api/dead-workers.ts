@@ -1,12 +1,14 @@
 import { type Timer, scheduleUpkeep } from "@kvs/env";
 import type { FindQuery } from "../data/query-spelling.ts";
 import { PLAIN } from "../executors/executor.ts";
-import type { WorkerDocument } from "../requests/queue-requests.ts";
+import { type WorkerDocument, claimsOf } from "../requests/queue-requests.ts";
 import { heartbeatMs, silenceMs } from "./holding.ts";
 import { type WorkedQueue, failureOf } from "./queue-job.ts";
 
 /** Finds the documents of workers in the collection of a queue. */
-export const WORKERS: FindQuery = { filter: { _id: { $gte: 0 }, _kvs: "worker" } };
+export const WORKERS: FindQuery = {
+  filter: { _id: { $gte: 0 }, _kvs: "worker", ttlMs: { $gt: 0 } },
+};
 
 interface Settings {
   readonly ttlMs: number;
@@ -64,7 +66,7 @@ export class DeadWorkers {
 
   /** @returns The time until the next worker may have been silent for too long. */
   async #look(): Promise<number> {
-    const { context, executor, collection } = this.#queue;
+    const { context, collection } = this.#queue;
     const askedMs = context.clock.monotonicMs();
     const workers = await context.database
       .collection<WorkerDocument, number>(collection)
@@ -74,28 +76,31 @@ export class DeadWorkers {
     this.#seen = new Map(
       workers.map(({ _id, beat }) => {
         const known = before.get(_id);
-        return [_id, known?.beat === beat ? known : { beat, sinceMs }];
+        return [_id, known !== undefined && known.beat === beat ? known : { beat, sinceMs }];
       }),
     );
     let dueMs = Infinity;
-    for (const { _id: worker, ttlMs, claims } of workers) {
-      const restMs = this.#seen.get(worker)!.sinceMs + silenceMs(ttlMs) - askedMs;
+    for (const worker of workers) {
+      const restMs = this.#seen.get(worker._id)!.sinceMs + silenceMs(worker.ttlMs) - askedMs;
       if (restMs > 0) dueMs = Math.min(dueMs, restMs);
-      else {
-        const why = silenceOf(ttlMs);
-        const results = claims.map((claim) => failureOf(claim, this.#settings.attempts, why));
-        const request = {
-          type: "claimJobs",
-          collection,
-          worker,
-          ttlMs,
-          results,
-          count: 0,
-        } as const;
-        await executor.execute(request, PLAIN);
-      }
+      else await this.#endClaims(worker._id, worker).catch(this.#settings.report);
     }
     return dueMs;
+  }
+
+  /** One request ends only a few long jobs. The others follow at once, since that request also changes the heartbeat. */
+  async #endClaims(worker: number, document: WorkerDocument): Promise<void> {
+    const [{ executor, collection }, { ttlMs }] = [this.#queue, document];
+    const fields = { type: "claimJobs", collection, worker, ttlMs, count: 0 } as const;
+    let results = claimsOf(document).map((claim) =>
+      failureOf(claim, this.#settings.attempts, silenceOf(ttlMs)),
+    );
+    for (;;) {
+      const held = new Set((await executor.execute({ ...fields, results }, PLAIN))?.held);
+      const left = results.filter(({ claim }) => held.has(claim));
+      if (left.length === 0 || left.length === results.length) return;
+      results = left;
+    }
   }
 }
 

@@ -136,19 +136,22 @@ export async function runFenced<R>(
         timer = keepBusy();
       });
     let timer = keepBusy();
+    const unlock = (): void => void tx.rollback().catch(ignoreFailure);
+    signal.addEventListener("abort", unlock);
     try {
       const result = await body(tx);
       throwIfCanceled(signal);
       return result;
     } finally {
       timer.cancel();
+      signal.removeEventListener("abort", unlock);
     }
   };
   throwIfCanceled(signal);
   try {
     return await database.transaction(attempt, { timeoutMs, ...options });
   } catch (error) {
-    throw signal.aborted && isOutage(error) && error.outcome === "none" ? signal.reason : error;
+    throw signal.aborted && isKvsError(error) && error.outcome === "none" ? signal.reason : error;
   }
 }
 

@@ -79,6 +79,8 @@ const OPTIONS: KnownOptions<LeaseOptions> = new KnownOptions("lease", {
 const TRY_MS = 30_000;
 /** The pause after another candidate was faster. */
 const CONFLICT_MS = 5;
+/** The names whose heartbeats a handle remembers. The wait for a forgotten one only begins anew. */
+const SEEN_MAX = 1000;
 
 interface Holder {
   readonly _kvs: "holder" | "heartbeat";
@@ -110,6 +112,8 @@ export class Leases {
   readonly #ids: UuidSource;
   /** The waiters for each name, in order. Only the first competes, or each release would start a transaction for each. */
   readonly #lines = new Map<string, Set<() => void>>();
+  /** Since when the latest heartbeat of each name is known. It outlives a call, or short waits would never see a holder die. */
+  readonly #seen = new Map<string, { readonly heartbeat: Heartbeat; readonly sinceMs: number }>();
   #isChecked = false;
 
   constructor(context: HolderContext) {
@@ -242,19 +246,29 @@ export class Leases {
     const query = { filter: { _id: heartbeatId(name) } };
     const results = this.#documents.find(query, { consistency: "linearizable" }).live({ signal });
     try {
-      for (let [last, seenMs] = [first, clock.monotonicMs()]; ;) {
-        const restMs = seenMs + silenceMs(last.ttlMs) - clock.monotonicMs();
+      for (let last = first; ;) {
+        const restMs = this.#seenSinceMs(name, last) + silenceMs(last.ttlMs) - clock.monotonicMs();
         const next = await within(clock, restMs, results.next());
         if (next === undefined) return last;
         const found = next.value?.documents[0];
         if (found === undefined) return undefined;
         if (isSame(found, last)) continue;
         if (!waits) return "alive";
-        [last, seenMs] = [found, clock.monotonicMs()];
+        last = found;
       }
     } finally {
       await results.return();
     }
+  }
+
+  #seenSinceMs(name: string, heartbeat: Heartbeat): number {
+    const seen = this.#seen;
+    const known = seen.get(name);
+    if (known !== undefined && isSame(heartbeat, known.heartbeat)) return known.sinceMs;
+    const sinceMs = this.#context.clock.monotonicMs();
+    seen.set(name, { heartbeat, sinceMs });
+    if (seen.size > SEEN_MAX) seen.delete(seen.keys().next().value!);
+    return sinceMs;
   }
 }
 

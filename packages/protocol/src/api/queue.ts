@@ -14,6 +14,7 @@ import {
   checkJobCount,
   checkJobKey,
   checkedJob,
+  claimsOf,
 } from "../requests/queue-requests.ts";
 import type { Collection } from "./collection.ts";
 import { WORKERS } from "./dead-workers.ts";
@@ -241,7 +242,7 @@ async function filterOf(jobs: Jobs, state: JobState | "all"): Promise<object> {
   if (state === "failed") return { failedAt: ANY_DATE };
   if (state === "running") {
     const workers = (await jobs.find(WORKERS).toArray()) as unknown as WorkerDocument[];
-    const $in = workers.flatMap(({ claims }) => claims.map(({ job }) => job));
+    const $in = workers.flatMap((worker) => claimsOf(worker).map(({ job }) => job));
     return { _id: { $in }, claim: { $exists: true } };
   }
   const { now } = await firstWaiting(jobs);

@@ -106,7 +106,7 @@ export const QUEUE_ROWS: RequestRows<{ addJobs: 106; claimJobs: 107; awaitJobs: 
     isWrite: true,
     access: "write",
     scope: "data",
-    targets: [{ scope: "collection", operation: "insert", or: ["modify"] }],
+    targets: [{ scope: "collection", operation: "insert" }],
     audit: {
       facts: ({ jobs }) => ({ items: jobs.length }),
       keys: ({ jobs }) => ({ ids: jobs.flatMap(({ key }) => key ?? []) }),
@@ -235,8 +235,7 @@ export function checkedJob(job: AddedJob): AddedJob {
 
 /** @throws {KvsError} `BAD_OPTION`. */
 export function checkJobKey(key: string | undefined): void {
-  if (key === undefined) return;
-  if (typeof key === "string" && key !== "" && utf8Length(key) <= KEY_BYTES_MAX) return;
+  if (key === undefined || isJobKey(key)) return;
   const message = `the key of a job is a text of 1 to ${KEY_BYTES_MAX} bytes, not ${describeGiven(key)}`;
   throw badArgument("key", message);
 }
@@ -246,6 +245,23 @@ export function checkJobCount(count: number): void {
   if (count <= JOBS_MAX) return;
   const message = `${count} jobs at once, of at most ${JOBS_MAX}; split them`;
   throw protocolError("BATCH_TOO_LARGE", message, { details: { count } });
+}
+
+/** The well-formed claims in a worker's document, each once. Whoever may write the collection can put anything there. */
+export function claimsOf({ claims }: Partial<WorkerDocument>): WorkerDocument["claims"] {
+  const listed: WorkerDocument["claims"] = Array.isArray(claims) ? claims.slice(0, JOBS_MAX) : [];
+  const valid = listed.filter(
+    (each) =>
+      isJobKey(each?.job) &&
+      Number.isSafeInteger(each.claim) &&
+      each.claim >= 0 &&
+      typeof each.attempt === "number",
+  );
+  return [...new Map(valid.map((each) => [each.claim, each])).values()];
+}
+
+function isJobKey(key: unknown): boolean {
+  return typeof key === "string" && key !== "" && utf8Length(key) <= KEY_BYTES_MAX;
 }
 
 function readResult(reader: FrameReader): JobResult {

@@ -52,6 +52,8 @@ test("all that changes data is a write", () => {
     "change-collection",
     "drop-database",
     "set-change-retention",
+    "add-jobs",
+    "claim-jobs",
     "declare",
     "replace-index",
   ]);

@@ -232,7 +232,7 @@ export class RightsGuard implements DatabaseExecutor {
       (value) => {
         if (--writes.count === 0) writes.ended?.();
         // The answers of other writes show no data, and their callers need to know that they took effect.
-        if (request.type !== "modify") return value;
+        if (request.type !== "modify" && request.type !== "claimJobs") return value;
         const refusal = this.#refusalOf(request);
         if (refusal !== undefined) throw withOutcome(refusal, "unknown");
         return shownAnswer(this.#rights!, request, value);

@@ -4,7 +4,14 @@
  * The round chooses its rows without locks, and leaves out those that are locked. It then locks the others and the worker's
  * document, and tests each again. So it never conflicts, and one open transaction does not stop a worker's heartbeat.
  */
-import { type DocumentObject, decodeDocument, encodeDocument, isDate, toDate } from "@kvs/codec";
+import {
+  type DocumentObject,
+  compareBytes,
+  decodeDocument,
+  encodeDocument,
+  isDate,
+  toDate,
+} from "@kvs/codec";
 import { assert } from "@kvs/env";
 import {
   type ClaimAnswer,
@@ -14,6 +21,7 @@ import {
   type RequestContext,
   type RequestOf,
   type WorkerDocument,
+  claimsOf,
 } from "@kvs/protocol";
 import { type Evaluation, UNORDERED } from "@kvs/txn";
 import type { StoredCollection } from "../../execution/collection-resolver.ts";
@@ -71,7 +79,9 @@ export class ClaimRound {
       const key = rowKey(collection.space, checkedIdKey(job));
       if (!rows.transactions.isLocked(key)) this.#ending.set(claim, { key, result });
     }
-    const free = picked.filter((key) => !rows.transactions.isLocked(key));
+    const free = picked.filter(
+      (key) => !rows.transactions.isLocked(key) && compareBytes(key, this.#workerKey) !== 0,
+    );
     const keys = [this.#workerKey, ...Array.from(this.#ending.values(), ({ key }) => key), ...free];
     const evaluate = (): Promise<Evaluation> => this.#evaluate(free);
     const version = await rows.write(keys, evaluate, context.write, UNORDERED, context);
@@ -153,6 +163,5 @@ function newDraft(): Draft {
 
 function claimsIn(row: Uint8Array | undefined): readonly Claim[] {
   if (row === undefined) return [];
-  const { claims } = decodeDocument(decodeDocumentRow(row).data) as Partial<WorkerDocument>;
-  return Array.isArray(claims) ? claims : [];
+  return claimsOf(decodeDocument(decodeDocumentRow(row).data) as Partial<WorkerDocument>);
 }

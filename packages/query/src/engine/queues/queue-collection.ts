@@ -43,10 +43,7 @@ export async function queueCollection(
   creates: boolean,
 ): Promise<QueueCollection | undefined> {
   if (!collection.startsWith(QUEUE_PREFIX))
-    throw protocolError(
-      "PROTOCOL_BAD_REQUEST",
-      `the collection of a queue begins with ${QUEUE_PREFIX}`,
-    );
+    throw protocolError("QUERY_BAD_NAME", `the collection of a queue begins with ${QUEUE_PREFIX}`);
   const found = await new CollectionResolver(database, rows, spaces).resolve(collection, creates);
   if (found.type === "absent") return undefined;
   const catalog = await spaces.catalogs.current(found.space);
