@@ -260,9 +260,7 @@ export class Connection {
       this.#deps.environment.trace.event("error", "mongodb", "a command failed by a bug", fields);
       return errorReply(toKvsError(error, "unknown"));
     }
-    if (error.code !== "UNAUTHENTICATED") return failure({ name, body }, error);
-    const message = `Command ${name.slice(0, 100)} requires authentication`;
-    return errorReply(mongoError("Unauthorized", message));
+    return failure({ name, body }, error);
   }
 
   /**

@@ -61,7 +61,7 @@ const HISTORY_ERRORS: ReadonlySet<unknown> = new Set([280, 286]);
 
 /** The answer to a command that failed, with its labels. */
 export function failure(command: Pick<Command, "name" | "body">, error: KvsError): Reply {
-  const reply = errorReply(error);
+  const reply = errorReply(asLoggedOut(command.name, error));
   const ofOverload = (reply["errorLabels"] as readonly string[] | undefined) ?? [];
   let labels = [...ofOverload, ...labelsOf(command, reply["code"])];
   const isNumbered = command.body.names.includes("txnNumber");
@@ -94,4 +94,10 @@ function streamLabels(name: string, code: unknown): string[] {
   if (HISTORY_ERRORS.has(code)) return ["NonResumableChangeStreamError"];
   const isResumable = name === "getMore" && (RETRYABLE.has(code) || RESUMABLE.has(code));
   return isResumable ? ["ResumableChangeStreamError"] : [];
+}
+
+/** Applications look for MongoDB's words, whether the login was missing before the command or has ended during it. */
+function asLoggedOut(name: string, error: KvsError): KvsError {
+  if (error.code !== "UNAUTHENTICATED" || error.outcome !== "none") return error;
+  return mongoError("Unauthorized", `Command ${name.slice(0, 100)} requires authentication`);
 }
