@@ -59,18 +59,7 @@ export async function finishBuilds(turn: Turn): Promise<void> {
     await sleep(clock, LOOK_MS);
   }
   for (const index of setup.indexes)
-    if (!index.isFixed && index.takesHints !== true) await buildBy(turn, index, endMs);
-}
-
-/** The first index of its kind raises the cluster's format. That waits for every node, and may outlast a client's timeout. */
-async function buildBy(turn: Turn, index: Index, endMs: number): Promise<void> {
-  try {
-    await build(turn, index);
-  } catch (error) {
-    const isLate = turn.client.environment.clock.monotonicMs() > endMs;
-    if (isLate || !isKvsError(error, "DEADLINE_EXCEEDED")) throw error;
-    await buildBy(turn, index, endMs);
-  }
+    if (!index.isFixed && index.takesHints !== true) await build(turn, index);
 }
 
 /** A build waits for prepared transactions, whose clients may have died: an operator would decide them. */
