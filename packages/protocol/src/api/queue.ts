@@ -1,5 +1,5 @@
 /** The handles of a queue. queue-requests.ts has the states of a job, and queue-worker.ts runs the jobs. */
-import { type DocumentValue, toDate, encodeDocument, utf8Length } from "@kvs/codec";
+import { type DocumentValue, encodeDocument, utf8Length } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
 import { KnownOptions } from "../base/known-options.ts";
@@ -102,7 +102,7 @@ const NAME_BYTES_MAX = 200;
 const ADD: KnownOptions<JobOptions> = new KnownOptions("add", { key: true, delayMs: true });
 const LIST: KnownOptions<JobListOptions> = new KnownOptions("jobs", { limit: true });
 const SELECTION = { state: true, key: true } as const;
-const ANY_DATE = { $gte: toDate(0) };
+const ANY_DATE = { $type: "date" };
 const IN_PARTS = { atomic: false };
 
 type Jobs = Collection<object, DocumentValue>;
