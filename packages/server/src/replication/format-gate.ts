@@ -129,9 +129,9 @@ export class FormatGate {
 
   /** On a follower, raises the data format to the leader's. It is called periodically. */
   async follow(): Promise<void> {
-    const { node, file } = this.#deps;
-    const { leaderFormat, role } = node.core.state;
-    const isBehind = leaderFormat > file.format && leaderFormat <= this.#newest;
+    const { leaderFormat, role, formats } = this.#deps.node.core.state;
+    // `node.json` may be ahead of what the leader was told: the store fails its part on a full disk, or while it is replaced.
+    const isBehind = leaderFormat > formats.current && leaderFormat <= this.#newest;
     if (role !== "leader" && isBehind) await this.#raise(leaderFormat);
   }
 
