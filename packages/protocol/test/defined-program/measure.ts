@@ -1,9 +1,9 @@
 /**
  * Prints the processor time that each part of the large program adds to the compiler's, as the median of three runs. Like a user's
- * program, it is compiled against declarations. An argument names another `tsc`. It needs a POSIX shell.
+ * program, it is compiled against declarations. An argument names another `tsc`. It needs Linux.
  */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LARGE_PROGRAM } from "./large-program.ts";
 
@@ -39,14 +39,15 @@ try {
   rmSync(folder, { recursive: true });
 }
 
-/** The last line of the shell's `times` has the user and system time of its children. */
 function compileSeconds(): number {
-  const printed = execFileSync("sh", ["-c", '"$0" -p "$1" && times', compiler, folder], {
-    encoding: "utf8",
-  });
-  const times = [...printed.matchAll(/(\d+)m([\d.]+)s/gu)].slice(-2);
-  return times.reduce(
-    (sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds),
-    0,
-  );
+  const before = childSeconds();
+  execFileSync(compiler, ["-p", folder]);
+  return childSeconds() - before;
+}
+
+/** Fields 16 and 17 of a process's `stat` are the user and system time of its ended children, in hundredths of a second. */
+function childSeconds(): number {
+  const stat = readFileSync("/proc/self/stat", "utf8");
+  const fromThird = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return (Number(fromThird[13]) + Number(fromThird[14])) / 100;
 }
