@@ -455,7 +455,7 @@ export {
   acrossGlobalId,
   acrossPartOf,
 } from "./requests/across-requests.ts";
-export { type ProtocolErrorCode, protocolError } from "./base/protocol-error.ts";
+export { type ProtocolErrorCode, handleClosed, protocolError } from "./base/protocol-error.ts";
 export {
   QUERY_LIMITS,
   decodeQuery,

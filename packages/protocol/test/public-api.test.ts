@@ -147,6 +147,7 @@ test("the package exports these names", () => {
       "givenId",
       "givenMembers",
       "givenScalar",
+      "handleClosed",
       "hasModified",
       "helloDocument",
       "hostedExecutor",

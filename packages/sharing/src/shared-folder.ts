@@ -27,7 +27,7 @@ import {
   scheduleUpkeep,
   withoutCode,
 } from "@kvs/env";
-import { type DatabaseExecutor, badArgument } from "@kvs/protocol";
+import { type DatabaseExecutor, badArgument, handleClosed } from "@kvs/protocol";
 import { type FolderRequest, type FolderStore } from "@kvs/query/engine";
 import { makeDirectory } from "@kvs/txn";
 import { type Purpose, greetOwner } from "./local-connection.ts";
@@ -126,9 +126,7 @@ export class SharedFolder implements FolderStore {
 
   /** Requests that still wait fail. If this process is the owner, another one takes over. */
   close(): Promise<void> {
-    this.#end = new KvsError("TXN_CLOSED", "the database is closed; open it again", {
-      outcome: "none",
-    });
+    this.#end = handleClosed();
     return this.#calls.hold(this.#leave()).finally(() => this.#calls.close());
   }
 

@@ -13,7 +13,7 @@
 import {
   type CancelSignal,
   type Clock,
-  KvsError,
+  type KvsError,
   type Random,
   type Timer,
   ignoreFailure,
@@ -22,6 +22,7 @@ import {
   throwIfCanceled,
 } from "@kvs/env";
 import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
+import { TRANSACTION_TIMEOUT_MS } from "../base/limits.ts";
 import { type RetryOptions, checkRetryOptions } from "../data/transaction-options.ts";
 import type { Database } from "./database.ts";
 import type { Transaction } from "./transaction.ts";
@@ -52,10 +53,6 @@ export interface HolderContext {
   /** The handle calls these before it closes, and waits for them. A holder removes its own when it has ended. */
   readonly closers: Set<() => Promise<void>>;
   isClosed: boolean;
-}
-
-export function handleClosed(): KvsError {
-  return new KvsError("TXN_CLOSED", "the database is closed; open it again", { outcome: "none" });
 }
 
 /** @returns The option, or its default. @throws {KvsError} `BAD_OPTION`. */
@@ -108,9 +105,6 @@ export interface Fence {
   enter(tx: Transaction): Promise<void>;
 }
 
-/** The default of `TransactionOptions.timeoutMs`. */
-const IDLE_MS_MAX = 60_000;
-
 /**
  * Runs a transaction that commits only for the present holder: rule 2.
  *
@@ -125,7 +119,7 @@ export async function runFenced<R>(
 ): Promise<R> {
   checkFenced(body, options);
   const { signal } = fence;
-  const timeoutMs = Math.min(Math.ceil(silenceMs(fence.ttlMs)), IDLE_MS_MAX);
+  const timeoutMs = Math.min(Math.ceil(silenceMs(fence.ttlMs)), TRANSACTION_TIMEOUT_MS);
   const attempt = async (tx: Transaction): Promise<R> => {
     throwIfCanceled(signal);
     await fence.enter(tx);

@@ -26,14 +26,13 @@ import {
 } from "@kvs/env";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import { KnownOptions } from "../base/known-options.ts";
-import { protocolError } from "../base/protocol-error.ts";
+import { handleClosed, protocolError } from "../base/protocol-error.ts";
 import type { RetryOptions } from "../data/transaction-options.ts";
 import type { Collection } from "./collection.ts";
 import {
   type HolderContext,
   type PlatformSignal,
   checkedTtlMs,
-  handleClosed,
   heartbeatMs,
   isOutage,
   newController,
@@ -42,6 +41,7 @@ import {
   silenceMs,
 } from "./holding.ts";
 import { requireOwn } from "./own-collections.ts";
+import { DEADLINE_MS_DEFAULT } from "./run-transaction.ts";
 import type { Transaction } from "./transaction.ts";
 import { UuidSource } from "./uuid.ts";
 
@@ -75,8 +75,6 @@ const OPTIONS: KnownOptions<LeaseOptions> = new KnownOptions("lease", {
   ttlMs: true,
   signal: true,
 });
-/** How long `tryLease` repeats its transaction, as `Database.transaction` does. */
-const TRY_MS = 30_000;
 /** The pause after another candidate was faster. */
 const CONFLICT_MS = 5;
 /** The names whose heartbeats a handle remembers. The wait for a forgotten one only begins anew. */
@@ -184,7 +182,7 @@ export class Leases {
     throwIfCanceled(signal);
     if (!this.#isChecked) await requireOwn(this.#documents);
     this.#isChecked = true;
-    const endMs = waits ? Infinity : clock.monotonicMs() + TRY_MS;
+    const endMs = waits ? Infinity : clock.monotonicMs() + DEADLINE_MS_DEFAULT;
     for (let silent: Heartbeat | undefined; ;) {
       throwIfCanceled(signal);
       try {

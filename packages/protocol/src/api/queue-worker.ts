@@ -10,19 +10,13 @@
 import { CancelSource, type Timer, isKvsError, sleep, within, yieldTurn } from "@kvs/env";
 import { checkInteger, checkListener } from "../base/arguments.ts";
 import { KnownOptions } from "../base/known-options.ts";
+import { handleClosed } from "../base/protocol-error.ts";
 import { objectOf } from "../data/encoded.ts";
 import { PLAIN } from "../executors/executor.ts";
 import { LIVE_WAIT_MS } from "../requests/live-requests.ts";
 import { type ClaimAnswer, JOBS_MAX, type JobResult } from "../requests/queue-requests.ts";
 import { DeadWorkers, silenceOf } from "./dead-workers.ts";
-import {
-  checkedTtlMs,
-  handleClosed,
-  heartbeatMs,
-  isOutage,
-  retryMs,
-  silenceMs,
-} from "./holding.ts";
+import { checkedTtlMs, heartbeatMs, isOutage, retryMs, silenceMs } from "./holding.ts";
 import {
   type ClaimedDocument,
   ClaimedJob,

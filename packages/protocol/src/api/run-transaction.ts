@@ -8,7 +8,7 @@ import {
   type TransactionOptions,
 } from "../data/transaction-options.ts";
 
-const DEADLINE_MS_DEFAULT = 30_000;
+export const DEADLINE_MS_DEFAULT = 30_000;
 /** The longest pause before the second try; it doubles with each. */
 const PAUSE_MS_FIRST = 2;
 const PAUSE_MS_MAX = 500;

@@ -186,3 +186,8 @@ export function protocolError(
     ...options,
   });
 }
+
+/** The error of a call on a database handle that is closed. */
+export function handleClosed(): KvsError {
+  return new KvsError("TXN_CLOSED", "the database is closed; open it again", { outcome: "none" });
+}

@@ -1,4 +1,4 @@
-import { CancelSource, KvsError } from "@kvs/env";
+import { CancelSource } from "@kvs/env";
 import {
   type AnswerTo,
   type BeginOptions,
@@ -7,6 +7,7 @@ import {
   PassedTransaction,
   type RequestContext,
   type TransactionExecutor,
+  handleClosed,
 } from "@kvs/protocol";
 
 /** Transactions that have ended are forgotten once the list has this many, or twice as many as were open the last time. */
@@ -35,18 +36,18 @@ export class HandleExecutor implements DatabaseExecutor {
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
-    if (this.#isClosed) throw closedError();
+    if (this.#isClosed) throw handleClosed();
     if (request.type === "watch" || request.type === "live" || request.type === "verify")
       return this.#watch(request, context);
     return this.#counted(this.#inner.execute(request, context));
   }
 
   async begin(options: BeginOptions): Promise<TransactionExecutor> {
-    if (this.#isClosed) throw closedError();
+    if (this.#isClosed) throw handleClosed();
     const transaction = await this.#inner.begin(options);
     if (this.#isClosed) {
       await transaction.execute({ type: "rollback" }, {});
-      throw closedError();
+      throw handleClosed();
     }
     if (this.#transactions.length >= this.#transactionsMax) {
       this.#transactions = this.#transactions.filter(({ isOpen }) => isOpen);
@@ -104,10 +105,6 @@ export class HandleExecutor implements DatabaseExecutor {
     } finally {
       for (const signal of signals) signal?.removeEventListener("abort", cancel);
     }
-    throw closedError();
+    throw handleClosed();
   }
-}
-
-function closedError(): KvsError {
-  return new KvsError("TXN_CLOSED", "the database is closed; open it again", { outcome: "none" });
 }
