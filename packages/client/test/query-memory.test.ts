@@ -61,3 +61,17 @@ test("a filter that would decode more of one document is refused", async () => {
     expect(error).toMatchObject({ code: "MEMORY_LIMIT", details: { limitBytes: MB } });
   });
 });
+
+test("a request that waits for memory at a server's first sweep is not taken for stuck", async () => {
+  const budget = new MemoryBudget(4 * MB);
+  await withServer({ budget }, async ({ connect, sleep }) => {
+    const database = await connect();
+    budget.charge(2 * MB);
+
+    const written = database.kv.put("a", "a".repeat(500_000));
+    await sleep(1000);
+
+    expect(budget.waitingCount).toBe(1);
+    await written;
+  });
+});

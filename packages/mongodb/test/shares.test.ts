@@ -1,5 +1,5 @@
 import { MemoryBudget } from "@kvs/env";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { PASSWORD, RawClient, startWithAccounts, until } from "./raw-client.ts";
 import { memoryEnvironment } from "./world.ts";
 
@@ -94,6 +94,7 @@ test("a driver whose connection is ended while it sends a long message gets an e
   const files = driver.db("shop").collection("files");
   await files.findOne();
   memory.charge(250 << 20); // so the message waits, and most of it stays with the driver
+  vi.spyOn(memory, "admitFirst").mockReturnValue(); // however long a busy machine takes
   const inserting = files
     .insertOne({ text: "x".repeat(15 << 20) })
     .catch((error: unknown) => error);

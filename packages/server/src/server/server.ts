@@ -129,7 +129,7 @@ export class Server extends ManyFields implements AsyncDisposable {
   #listener: Listener | undefined;
   #sweepTimer: Timer | undefined;
   /** Since when there has been a wait for memory while no long frame holds any. */
-  #inVainSinceMs = 0;
+  #inVainSinceMs: number | undefined;
   #closing: Promise<void> | undefined;
   #isDraining = false;
 
@@ -611,8 +611,8 @@ export class Server extends ManyFields implements AsyncDisposable {
       !this.#gateways.hasLongMessage &&
       this.#httpApi?.hasLongMessage !== true &&
       ![...this.#clients.values()].some((each) => each.hasLongFrame);
-    if (!isInVain) this.#inVainSinceMs = nowMs;
-    if (nowMs - this.#inVainSinceMs < VAIN_MS) return;
+    this.#inVainSinceMs = isInVain ? (this.#inVainSinceMs ?? nowMs) : undefined;
+    if (this.#inVainSinceMs === undefined || nowMs - this.#inVainSinceMs < VAIN_MS) return;
     this.#inVainSinceMs = nowMs;
     memory.admitFirst();
   }
