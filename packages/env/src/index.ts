@@ -105,7 +105,7 @@ export {
 export { durationMsOf } from "./duration.ts";
 export { NonceSequence } from "./nonce-sequence.ts";
 export { SpanRecorder, applicationTracer } from "./opentelemetry.ts";
-export { type Random, type Seed, createRandom, pick, shuffle } from "./random.ts";
+export { type Random, type Seed, createRandom, pick, randomId, shuffle } from "./random.ts";
 export {
   SHORTCUTS,
   type Shortcut,

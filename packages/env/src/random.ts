@@ -135,3 +135,8 @@ export function shuffle<T>(random: Random, items: T[]): T[] {
   }
   return items;
 }
+
+/** One of 2^52 integers, of which the least is 2^32. Counting up from it stays within the safe integers. */
+export function randomId(random: Random): number {
+  return (1 + random.below(2 ** 20)) * 2 ** 32 + random.nextUint32();
+}

@@ -60,6 +60,7 @@ test("the package exports these names", () => {
       "parseShortcuts",
       "pick",
       "quote",
+      "randomId",
       "readFullyAt",
       "readFullyAtSync",
       "scheduleUpkeep",

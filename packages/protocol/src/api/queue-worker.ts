@@ -7,7 +7,7 @@
  * 3. After a round without an answer, the next one claims nothing. It shows the claims that the worker has to give back.
  * 4. The jobs are lost when no round has succeeded for as long as holding.ts allows.
  */
-import { CancelSource, type Timer, isKvsError, sleep, within, yieldTurn } from "@kvs/env";
+import { CancelSource, type Timer, isKvsError, randomId, sleep, within, yieldTurn } from "@kvs/env";
 import { checkInteger, checkListener } from "../base/arguments.ts";
 import { KnownOptions } from "../base/known-options.ts";
 import { handleClosed } from "../base/protocol-error.ts";
@@ -117,7 +117,7 @@ export class RunningWorker implements QueueWorker {
     if (isClosed) throw handleClosed();
     this.#queue = queue;
     this.#handler = handler;
-    this.#id = random.below(2 ** 20) * 2 ** 32 + random.nextUint32();
+    this.#id = randomId(random);
     this.#deadWorkers = new DeadWorkers(queue, this.#settings);
     const close = (): Promise<void> => this.close({ timeoutMs: 0 }).catch(() => undefined);
     closers.add(close);

@@ -10,7 +10,7 @@
  * 3. A session is a random number. Opening one writes nothing, and every number is a valid session.
  */
 import { ByteReader, ByteWriter } from "@kvs/codec";
-import { type Environment, KvsError, isKvsError, withoutCode } from "@kvs/env";
+import { type Environment, KvsError, isKvsError, randomId, withoutCode } from "@kvs/env";
 import {
   type DataRequest,
   type DatabaseExecutor,
@@ -176,7 +176,7 @@ export class EmbeddedSessions {
     const { clock, random } = this.#environment;
     for (const [id, { usedMs }] of this.#sessions)
       if (clock.monotonicMs() - usedMs > IDLE_MS) this.#sessions.delete(id);
-    return (1 + random.below(2 ** 20)) * 2 ** 32 + random.nextUint32();
+    return randomId(random);
   }
 
   /** @throws {KvsError} `SESSION_EXPIRED` for a late copy of a write that the client no longer waits for. */

@@ -1,5 +1,5 @@
 import { FIRST_FORMAT, crc32, encodeUtf8, newestFormat } from "@kvs/codec";
-import { type Environment, assert } from "@kvs/env";
+import { type Environment, assert, randomId } from "@kvs/env";
 import { type ClusterStatus, type Invitation, type NodeRecord } from "@kvs/protocol";
 import { removeTree, storePaths } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
@@ -110,7 +110,7 @@ export function founder(environment: Environment, { nodeName, nodes }: ClusterOp
 /** A number that no other cluster has. */
 export function drawClusterId({ random }: Environment): number {
   // An id that is derived from a list of nodes is below 2^32, so a random id never equals one.
-  return 2 ** 32 + random.below(2 ** 20) * 2 ** 32 + random.nextUint32();
+  return randomId(random);
 }
 
 /**

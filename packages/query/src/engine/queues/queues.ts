@@ -1,5 +1,12 @@
 import { checkDocumentSoon, encodeValueKey, toDate } from "@kvs/codec";
-import { KvsError, type Random, type Timer, scheduleUpkeep, throwIfCanceled } from "@kvs/env";
+import {
+  KvsError,
+  type Random,
+  type Timer,
+  randomId,
+  scheduleUpkeep,
+  throwIfCanceled,
+} from "@kvs/env";
 import {
   type Answers,
   type ClaimAnswer,
@@ -98,7 +105,7 @@ export class Queues {
       this.#using(documents.database, request.collection, async (due, collection) => {
         let answer: ClaimAnswer = { hasWritten: false, held: [], jobs: [] };
         if (collection !== undefined) {
-          const beat = random.below(2 ** 20) * 2 ** 32 + random.nextUint32();
+          const beat = randomId(random);
           const round = new ClaimRound({ rows, documents, collection, beat }, request);
           answer = await due.pick(collection.space, count, (keys) => round.run(keys, context));
         }
