@@ -119,6 +119,7 @@ export async function undeclare(database: AnyDatabase): Promise<string[]> {
     await writer.commit(() => ({
       state: "none",
       revision: writer.record.completed ?? 0,
+      migrations: writer.record.migrations.map(withoutEndOfWalk),
       collections: undefined,
       error: undefined,
     }));
@@ -155,6 +156,8 @@ class Migrator {
   /** What is running, for the message of a failure. */
   #stage: { readonly place: string } = { place: "at its start" };
   #attempts = 0;
+  /** Its last request may then have come after all work of its successor, and have dropped an index. */
+  #wasInterrupted = false;
 
   constructor(database: AnyDatabase, definition: DatabaseDefinition, options: MigrateOptions) {
     this.#database = untyped("migrate", database);
@@ -201,6 +204,7 @@ class Migrator {
     if (record.revision > revision) return true;
     if (record.collections === undefined) return false;
     requireUnchanged(record.collections, this.#collections);
+    if (this.#wasInterrupted) return false;
     // A drop takes the declaration with it, and a restore may bring an older one.
     const found = await listCollections(this.#database);
     return (
@@ -214,10 +218,12 @@ class Migrator {
 
   async #attempt(writer: RecordWriter): Promise<void> {
     const before = progressOf(writer.record);
+    if (writer.record.state === "none") await this.#requireUndeclared();
     await writer.commit(() => this.#begun(writer.record));
     try {
       await this.#apply(writer);
     } catch (error) {
+      this.#wasInterrupted = true;
       if (progressOf(writer.record) !== before) this.#attempts = 0;
       const { signal } = this.#options;
       const isCanceled = signal?.aborted === true && error === signal.reason;
@@ -228,6 +234,19 @@ class Migrator {
       const message = `${text}. What was committed stays; mend the cause, and migrate resumes`;
       throw protocolError("MIGRATION_FAILED", message, { outcome: "applied", cause: error });
     }
+  }
+
+  /** Without its record, every migration would run again on the migrated documents. */
+  async #requireUndeclared(): Promise<void> {
+    const found = await listCollections(this.#database);
+    const migrated = this.#collections.find(
+      ({ name }) => (found.get(name)?.declared?.revision ?? 0) > 0,
+    );
+    if (migrated === undefined) return;
+    throw mismatch(
+      `${quote(migrated.name)} was migrated, but ${MIGRATIONS} has no record of that; restore that collection, ` +
+        "or run kvsctl migrations undeclare to have all migrations run again",
+    );
   }
 
   #begun(record: MigrationRecord): Partial<MigrationRecord> {
@@ -245,7 +264,11 @@ class Migrator {
       return { name, state: "pending", breaking, documentCount: 0, updatedAtMs, steps: [] };
     });
     const migrations = [...own, ...record.migrations.slice(revision).filter(hasCommitted)];
-    return { state: "started", revision, migrations, error: undefined };
+    const changed = changedSince(record.collections ?? [], this.#collections).map(
+      ({ name }) => name,
+    );
+    const written = [...new Set([...record.written, ...changed])];
+    return { state: "started", revision, migrations, written, error: undefined };
   }
 
   async #apply(writer: RecordWriter): Promise<void> {
@@ -280,7 +303,7 @@ class Migrator {
     const collections: CheckedCollection[] = [];
     await forEach(prepare);
     await forEach(async (collection) =>
-      collections.push(await complete(database, collection, writer.record)),
+      collections.push(await complete(database, collection, writer)),
     );
     await forEach((collection) => declare(database, collection, { revision }));
     await writer.commit(() => ({ state: "done", completed: revision, collections, written: [] }));
@@ -304,16 +327,20 @@ async function declare(
 async function complete(
   database: ExecutorDatabase,
   collection: CollectionDeclaration,
-  record: MigrationRecord,
+  writer: RecordWriter,
 ): Promise<CheckedCollection> {
-  const { name, indexes } = collection;
+  const [{ name, indexes }, { record }] = [collection, writer];
   const found = (await listCollections(database, name)).get(name);
   if (found === undefined)
     throw protocolError(
       "COLLECTION_MOVED",
       `${quote(name)} was dropped or renamed meanwhile; try again`,
     );
-  if (hasLayout(collection)) await applyLayout(database, collection, found);
+  const { capped, collation, timeseries } = found.options;
+  if (hasLayout(collection) || (capped ?? collation ?? timeseries) !== undefined) {
+    await writer.confirmHeld();
+    await applyLayout(database, collection, found);
+  }
   const { id } = found;
   const checked = { name, id, digest: digestOfDeclaration(collection) };
   const isSame = record.collections?.some(
@@ -330,7 +357,10 @@ async function applyLayout(
   { name, options: given }: CollectionDeclaration,
   found: CollectionDescription,
 ): Promise<void> {
-  const options = { ...(found.options.max !== undefined && { max: CAPPED_COUNT_MAX }), ...given };
+  const options = {
+    ...(given.capped === true && found.options.max !== undefined && { max: CAPPED_COUNT_MAX }),
+    ...given,
+  };
   const { capped, size, max, timeseries, expireAfterSeconds = "off" } = options;
   if (capped === true) await database.changeCollection(name, { size, max } as CollectionChanges);
   if (timeseries !== undefined) await database.changeCollection(name, { expireAfterSeconds });
@@ -382,6 +412,10 @@ function digestOfDeclaration({ rules, options, indexes }: CollectionDeclaration)
   );
 }
 
+function withoutEndOfWalk({ walk, ...migration }: RecordedMigration): RecordedMigration {
+  return { ...migration, walk: walk && { after: walk.after } };
+}
+
 function hasCommitted({ state, steps }: RecordedMigration): boolean {
   return state === "done" || steps.length > 0;
 }
@@ -397,7 +431,9 @@ function progressOf({ migrations }: MigrationRecord): string {
 function requireSameHistory(record: MigrationRecord, migrations: readonly Migration[]): void {
   for (const [at, recorded] of record.migrations.entries()) {
     const [own, name] = [migrations[at], quote(recorded.name)];
-    if (own === undefined && recorded.breaking && (at < record.revision || hasCommitted(recorded)))
+    const hasBegun =
+      hasCommitted(recorded) || (at < record.revision && recorded.state !== "pending");
+    if (own === undefined && recorded.breaking && hasBegun)
       throw mismatch(
         `the database has the breaking migration ${name}, which this program lacks; start a newer program`,
       );
@@ -409,12 +445,19 @@ function requireSameHistory(record: MigrationRecord, migrations: readonly Migrat
   }
 }
 
+function changedSince(
+  recorded: readonly CheckedCollection[],
+  collections: readonly CollectionDeclaration[],
+): CollectionDeclaration[] {
+  const digests = new Map(recorded.map(({ name, digest }) => [name, digest]));
+  return collections.filter((each) => digests.get(each.name) !== digestOfDeclaration(each));
+}
+
 function requireUnchanged(
   recorded: readonly CheckedCollection[],
   collections: readonly CollectionDeclaration[],
 ): void {
-  const digests = new Map(recorded.map(({ name, digest }) => [name, digest]));
-  const changed = collections.find((each) => digests.get(each.name) !== digestOfDeclaration(each));
+  const [changed] = changedSince(recorded, collections);
   if (changed === undefined) return;
   const name = quote(changed.name);
   throw mismatch(

@@ -26,7 +26,7 @@ export interface MigrationRecord extends MigrationStatus {
   readonly completed?: number | undefined;
   /** The collections of that revision. Absent after `undeclare`. */
   readonly collections?: readonly CheckedCollection[] | undefined;
-  /** The collections that steps have written since, without validation. */
+  /** The collections that steps have written since, or that have had another declaration. */
   readonly written: readonly string[];
   readonly migrations: readonly RecordedMigration[];
 }
@@ -59,8 +59,11 @@ export interface RecordedMigration extends MigrationProgress {
 export interface WalkPosition {
   /** The token of the next page. */
   readonly after: string;
-  /** The value key of the greatest `_id` when the walk began. Without this end, inserts could keep a walk going for ever. */
-  readonly lastKey: Uint8Array;
+  /**
+   * The value key of the greatest `_id` when the walk began. Without this end, inserts could keep a walk going for ever.
+   * `undeclare` removes it, because an earlier program then appends documents of the old shape.
+   */
+  readonly lastKey?: Uint8Array;
 }
 
 /** @throws {KvsError} `COLLECTION_EXISTS` if the collection is a user's. */
@@ -93,6 +96,11 @@ export class RecordWriter {
   requireHeld(): void {
     throwIfCanceled(this.#signal);
     throwIfCanceled(this.#lease.signal);
+  }
+
+  /** As `requireHeld`, but asks the database. A process that wakes from a pause does not know yet that it has lost the lease. */
+  confirmHeld(): Promise<void> {
+    return this.#lease.transaction(async () => this.requireHeld());
   }
 
   /** Commits the writes of a body together with the changes of the record that the body returns. */

@@ -11,6 +11,7 @@ import {
   type DocumentValue,
   compareBytes,
   encodeValueKey,
+  isDocument,
   memberOf,
   toJson,
   toPlain,
@@ -23,22 +24,23 @@ import { checkCollectionName } from "../base/names.ts";
 import { givenMembers } from "../data/query-spelling.ts";
 import { exactReads } from "../executors/exact-reads.ts";
 import {
+  type DatabaseExecutor,
   OpenBatches,
   PLAIN,
   type RequestContext,
   type TransactionExecutor,
 } from "../executors/executor.ts";
 import type { Modification, ModifyRequest } from "../requests/modify.ts";
-import type { AnswerTo, DataRequest, RequestOf } from "../requests/requests.ts";
-import { readAll } from "./cursor.ts";
-import type { Database } from "./database.ts";
-import { isUpdate } from "./document-input.ts";
 import {
-  type RecordWriter,
-  type RecordedMigration,
-  type WalkPosition,
-  mismatch,
-} from "./migration-record.ts";
+  type AnswerTo,
+  type DataRequest,
+  REQUEST_FORMATS,
+  type RequestOf,
+} from "../requests/requests.ts";
+import { readAll } from "./cursor.ts";
+import { type Database, ExecutorDatabase } from "./database.ts";
+import { isUpdate } from "./document-input.ts";
+import { type RecordWriter, type RecordedMigration, mismatch } from "./migration-record.ts";
 import type { DocumentRewrite, Migration, MigrationStep, WalkOptions } from "./migration.ts";
 import { ExecutorTransaction } from "./transaction.ts";
 import { WRITE_METHODS, checkFlag, insertion } from "./write-options.ts";
@@ -56,13 +58,13 @@ interface Walk {
   readonly collection: string;
   readonly change: DocumentRewrite<never>;
   readonly exact: boolean;
-  readonly start: WalkPosition;
+  readonly lastKey: Uint8Array;
 }
 
 export class MigrationSteps {
   /** The document that a walk is changing, for the message of a failure. */
   #visited: { readonly collection: string; readonly id: DocumentValue } | undefined;
-  readonly #database: Database;
+  readonly #database: ExecutorDatabase;
   readonly #writer: RecordWriter;
   readonly #at: number;
   /** Describes the steps that `run` has begun or skipped. */
@@ -71,7 +73,7 @@ export class MigrationSteps {
   #failure: { readonly error: unknown } | undefined;
 
   /** @param at The place of the migration in the record. */
-  constructor(database: Database, writer: RecordWriter, at: number) {
+  constructor(database: ExecutorDatabase, writer: RecordWriter, at: number) {
     this.#database = database;
     this.#writer = writer;
     this.#at = at;
@@ -92,7 +94,11 @@ export class MigrationSteps {
   async run(migration: Migration): Promise<void> {
     const writer = this.#writer;
     const step: MigrationStep = {
-      database: this.#database,
+      alter: (body) =>
+        this.#take("an alteration", body, async () => {
+          await body(whileHeld(this.#database, writer));
+          await this.#commit(async () => ({}));
+        }),
       transaction: (body) =>
         this.#take("a transaction", body, () =>
           this.#commit(async (tx) => {
@@ -192,12 +198,12 @@ export class MigrationSteps {
     checkCollectionName(collection);
     checkInteger("batchSize", batchSize, 1, CURSOR_BATCH_MAX);
     checkFlag("exact", exact);
-    const start = this.#recorded.walk ?? (await startOfWalk(this.#database, collection));
+    const lastKey = this.#recorded.walk?.lastKey ?? (await lastKeyOf(this.#database, collection));
     let [limit, isRetry] = [batchSize, false];
     const attempt = (tx: ExecutorTransaction): Promise<Partial<RecordedMigration>> => {
       if (isRetry) limit = Math.ceil(limit / 2);
       isRetry = true;
-      return this.#batch(tx, { collection, change, exact, start }, limit);
+      return this.#batch(tx, { collection, change, exact, lastKey }, limit);
     };
     for (; ; isRetry = false) {
       try {
@@ -217,10 +223,10 @@ export class MigrationSteps {
   /** Rule 3. */
   async #batch(
     tx: ExecutorTransaction,
-    { collection, change, exact, start }: Walk,
+    { collection, change, exact, lastKey }: Walk,
     limit: number,
   ): Promise<Partial<RecordedMigration>> {
-    const { walk = start } = this.#recorded;
+    const { walk = { after: "" } } = this.#recorded;
     let { documentCount } = this.#recorded;
     const query = { ...BY_BYTES, sort: { _id: 1 }, after: walk.after, limit } as const;
     const request = { type: "page", collection, query, bytesMax: CURSOR_BATCH_BYTES } as const;
@@ -231,7 +237,7 @@ export class MigrationSteps {
     const operations: Modification[] = [];
     for (const document of documents) {
       const id = memberOf(document, "_id")!;
-      if (compareBytes(encodeValueKey(id), walk.lastKey) > 0) {
+      if (compareBytes(encodeValueKey(id), lastKey) > 0) {
         after = undefined;
         break;
       }
@@ -239,17 +245,23 @@ export class MigrationSteps {
       const shown = exact ? document : (toPlain(document) as DocumentObject);
       const shownId = memberOf(shown, "_id");
       const changed = await change(shown as never, tx);
-      if (changed !== undefined) operations.push(rewriting(id, shownId, changed));
+      if (changed !== undefined)
+        operations.push(
+          rewriting(
+            id,
+            shownId,
+            exact || isUpdate(changed) ? changed : (withTypesOf(document, changed) as object),
+          ),
+        );
       this.#visited = undefined;
       documentCount++;
     }
-    if (operations.length > 0)
-      await tx.executor.execute({ type: "modify", collection, operations, onError: "undo" }, PLAIN);
-    return { documentCount, walk: after === undefined ? undefined : { ...walk, after } };
+    await (tx.executor as Unvalidated).writeResults(collection, operations);
+    return { documentCount, walk: after === undefined ? undefined : { after, lastKey } };
   }
 }
 
-async function startOfWalk(database: Database, collection: string): Promise<WalkPosition> {
+async function lastKeyOf(database: Database, collection: string): Promise<Uint8Array> {
   const options = {
     ...BY_BYTES,
     sort: { _id: -1 },
@@ -258,7 +270,7 @@ async function startOfWalk(database: Database, collection: string): Promise<Walk
     consistency: "linearizable",
   } as const;
   const last = await database.collection<DocumentObject>(collection).findOne({}, options);
-  return { after: "", lastKey: last === undefined ? new Uint8Array(0) : encodeValueKey(last._id) };
+  return last === undefined ? new Uint8Array(0) : encodeValueKey(last._id);
 }
 
 /**
@@ -279,6 +291,39 @@ function rewriting(id: DocumentValue, shownId: unknown, changed: object): Modifi
   return WRITE_METHODS.replaceOne.operation({ _id: id }, members, BY_BYTES);
 }
 
+/** Gives the numbers that have kept their place and value their stored types back. An `_id` stays the same object. */
+function withTypesOf(stored: DocumentValue | undefined, given: unknown): unknown {
+  if (stored === undefined) return given;
+  if (typeof given === "number") return toPlain(stored) === given ? stored : given;
+  if (Array.isArray(given))
+    return Array.isArray(stored) ? given.map((each, at) => withTypesOf(stored[at], each)) : given;
+  if (!isDocument(stored) || !given || Object.getPrototypeOf(given) !== Object.prototype)
+    return given;
+  const members = Object.entries(given).map(([name, value]) => [
+    name,
+    name === "_id" && typeof value === "object"
+      ? value
+      : withTypesOf(memberOf(stored, name), value),
+  ]);
+  return Object.fromEntries(members);
+}
+
+/** A handle that confirms the lease before each write, since no transaction can fence the change of a catalog. */
+function whileHeld(
+  { name, environment, executor: inner }: ExecutorDatabase,
+  writer: RecordWriter,
+): Database {
+  const executor: DatabaseExecutor = {
+    begin: (options) => writer.confirmHeld().then(() => inner.begin(options)),
+    execute: <R extends DataRequest>(request: R, context: RequestContext) =>
+      REQUEST_FORMATS[request.type].kind.isWrite
+        ? writer.confirmHeld().then<AnswerTo<R>>(() => inner.execute(request, context))
+        : inner.execute(request, context),
+  };
+  const { clock, random } = environment;
+  return new ExecutorDatabase(name, { clock, random, executor, close: async () => {} });
+}
+
 function notAwaited(): Error {
   return badArgument(
     "run",
@@ -291,6 +336,8 @@ class Unvalidated implements TransactionExecutor {
   readonly id: string;
   readonly #inner: TransactionExecutor;
   readonly #written: Set<string>;
+  /** The collections in which this transaction may have changed a stored document. */
+  readonly #updated = new Set<string>();
 
   /** @param written Gets the names of the collections whose validation is skipped. */
   constructor(inner: TransactionExecutor, written: Set<string>) {
@@ -322,12 +369,25 @@ class Unvalidated implements TransactionExecutor {
     return this.#write(request, context) as Promise<AnswerTo<R>>;
   }
 
+  /** Writes what the function of a walk has returned for the documents as they were at the start of the batch. */
+  async writeResults(collection: string, operations: readonly Modification[]): Promise<void> {
+    if (this.#updated.has(collection) && operations.some(({ type }) => type === "replace")) {
+      const message = `a whole document could overwrite what the walk has updated in ${quote(collection)} through tx; return operators such as {$set: …}`;
+      throw badArgument("change", message);
+    }
+    if (operations.length > 0)
+      await this.#write({ type: "modify", collection, operations, onError: "undo" }, PLAIN);
+  }
+
   async #write(
     request: RequestOf<"insert" | "update" | "modify">,
     context: RequestContext,
   ): Promise<unknown> {
     const { collection } = request;
     this.#written.add(collection);
+    const operations = request.type === "modify" ? request.operations : [request];
+    if (operations.some(({ type }) => type === "update" || type === "replace"))
+      this.#updated.add(collection);
     const modify = (fields: Partial<ModifyRequest> & Pick<ModifyRequest, "operations">) =>
       this.#inner.execute(
         { type: "modify", collection, onError: "undo", ...fields, bypassValidation: true },

@@ -37,8 +37,11 @@ export interface MigrationStep {
     change: DocumentRewrite<T>,
     options?: WalkOptions,
   ): Promise<void>;
-  /** For what no transaction can do, such as `dropIndex`. Its calls are neither recorded nor fenced, and must be safe to repeat. */
-  readonly database: Database;
+  /**
+   * Does what no transaction can, such as `dropIndex`. The step is recorded after its body, so a kill in between repeats the
+   * body. Its writes are validated.
+   */
+  alter(body: (database: Database) => Promise<unknown>): Promise<void>;
 }
 
 export type DocumentRewrite<T> = (
@@ -49,6 +52,6 @@ export type DocumentRewrite<T> = (
 export interface WalkOptions {
   /** The most documents of one transaction, 1 to 10,000. A batch also ends at 1 MiB. Default: 500. */
   readonly batchSize?: number;
-  /** As that of a read. With it, a replacement keeps the stored types of numbers. Default: false. */
+  /** As that of a read. Without it, a replacement keeps the types only of the numbers that stay as they are. Default: false. */
   readonly exact?: boolean;
 }

@@ -162,6 +162,16 @@ test.each<[string, Run]>([
   ["batchSize", (step) => step.walk("things", idle, { batchSize: 0 })],
   ['at the document "a"', (step) => step.walk("things", () => null as never)],
   ["with its _id", (step) => step.walk("things", (_, tx) => tx.collection("other").deleteOne({}))],
+  [
+    "could overwrite",
+    (step) =>
+      step.walk("things", (thing, tx) =>
+        tx
+          .collection("things")
+          .updateOne({}, COUNT)
+          .then(() => thing),
+      ),
+  ],
   ["UPDATE_CHANGES_ID", (step) => step.walk("things", () => ({ _id: "b" }))],
 ])("a misused step fails its migration and writes nothing (%#: %s)", (message, run) =>
   withDatabase(newStorage(), async (database) => {
@@ -217,31 +227,30 @@ check("a batch ends at its bytes, and a walk at the greatest id of its start", a
   expect(batches.map((id) => batches.indexOf(id))).toEqual([0, 0, 2]);
 });
 
-check(
-  "a walk keeps exact ids, and with the option exact also the types of numbers",
-  async (database) => {
-    const things = database.collection<object, unknown>("things");
-    const _id = new Map([
-      ["b", 1],
-      ["2", 2],
-    ]);
-    await things.insert({ _id });
+check("a walk keeps exact ids, and the types of numbers", async (database) => {
+  const things = database.collection<object, unknown>("things");
+  const _id = new Map([
+    ["b", 1],
+    ["2", 2],
+  ]);
+  await things.insert({ _id });
 
-    await migrate(
-      database,
-      appOf({}, async (step) => {
-        await step.walk("things", (thing) => ({ ...thing, n: new Double(1) }));
-        await step.walk("things", (thing) => ({ ...thing, runs: 1 }), { exact: true });
-      }),
-    );
+  await migrate(
+    database,
+    appOf({}, async (step) => {
+      await step.walk("things", (thing) => ({ ...thing, n: new Double(1), list: [{ n: 2n }] }));
+      await step.walk("things", (thing) => ({ ...thing, runs: 0 }));
+      await step.walk("things", (thing) => ({ ...thing, runs: 1 }), { exact: true });
+    }),
+  );
 
-    expect(await things.findOne({ _id }, { exact: true })).toEqual({
-      _id,
-      n: new Double(1),
-      runs: 1,
-    });
-  },
-);
+  expect(await things.findOne({ _id }, { exact: true })).toEqual({
+    _id,
+    n: new Double(1),
+    list: [{ n: 2n }],
+    runs: 1,
+  });
+});
 
 check("a signal stops a walk between two batches, without a failure", async (database) => {
   await database.collection("things").insertMany([{}, {}, {}]);
@@ -273,7 +282,7 @@ check(
     };
     await database.collection("old").insert({ n: 1 });
     const run: Run = async (step) => {
-      await step.database.renameCollection("old", "things");
+      await step.alter((db) => db.renameCollection("old", "things"));
       await step.walk("absent", fail);
       for (const name of ["names", "log"]) {
         await step.transaction((tx) =>
@@ -303,5 +312,108 @@ check(
     await expect(
       migrate(database, { collections: { names: { collation: { locale: "de" } } }, migrations }),
     ).rejects.toThrow("other options");
+    await expect(migrate(database, { collections: { log: {} }, migrations })).rejects.toThrow(
+      "other options",
+    );
   },
 );
+
+/** Counts each thing, and fails once at the second. */
+function interruptedWalk(): Run {
+  let visits = 0;
+  return (step) =>
+    step.walk(
+      "things",
+      async (_, tx) => {
+        if (++visits === 2) await fail();
+        await tx.collection("copies").insert({});
+      },
+      { batchSize: 1 },
+    );
+}
+
+check("a resumed migration does not alter the database again", async (database) => {
+  await database.collection("things").insertMany([{}, {}]);
+  const copy = interruptedWalk();
+  const app = appOf({}, (step) =>
+    step.alter((db) => db.collection("copies").drop()).then(() => copy(step)),
+  );
+  await expect(migrate(database, app)).rejects.toThrow("broken");
+
+  await migrate(database, app);
+
+  expect(await database.collection("copies").count()).toBe(2);
+});
+
+check("a process that has lost its lease alters nothing", async (database) => {
+  const things = database.collection("things");
+  await things.insert({});
+  const stale: Run = (step) =>
+    step.alter(async (db) => {
+      await database.collection("_kvs.leases").deleteMany({});
+      await migrate(database, appOf({}, idle));
+      await db.collection("things").drop();
+    });
+
+  expect(await migrate(database, appOf({}, stale))).toEqual({ revision: 1, applied: [] });
+
+  expect(await things.count()).toBe(1);
+});
+
+check(
+  "a process that has lost its lease builds the index that its last call has dropped",
+  async (database) => {
+    const [things, declared] = [database.collection("things"), { indexes: [{ key: "n" }] }];
+    const stale: Run = (step) =>
+      step.alter(async () => {
+        await database.collection("_kvs.leases").deleteMany({});
+        await migrate(database, appOf(declared, idle));
+        await things.dropIndex("n_1"); // as a request that was under way
+      });
+
+    await migrate(database, appOf(declared, stale));
+
+    expect((await things.indexes()).map(({ name }) => name)).toContain("n_1");
+  },
+);
+
+check(
+  "after undeclare, a walk goes on to the documents that were appended meanwhile",
+  async (database) => {
+    const [things, app] = [database.collection("things"), appOf({}, interruptedWalk())];
+    await things.insertMany([{}, {}]);
+    await expect(migrate(database, app)).rejects.toThrow("broken");
+    await undeclare(database);
+    await things.insert({});
+
+    await migrate(database, app);
+
+    expect(await database.collection("copies").count()).toBe(3);
+  },
+);
+
+check("a collection is checked if a failed attempt has had another schema", async (database) => {
+  await migrate(database, appOf(NEEDS_N));
+  await expect(migrate(database, appOf({}, fail))).rejects.toThrow("broken");
+  await database.collection("things").insert({});
+
+  await expect(migrate(database, appOf(NEEDS_N, idle))).rejects.toThrow("break the schema");
+});
+
+check("no migration runs again after the record is lost", async (database) => {
+  await migrate(database, appOf({}, idle));
+  await database.collection("_kvs.migrations").drop();
+
+  await expect(migrate(database, appOf({}, fail))).rejects.toThrow("has no record");
+});
+
+check("a breaking migration that has not begun refuses no earlier program", async (database) => {
+  const migrations = [
+    { name: "first", run: fail },
+    { name: "second", breaking: true },
+  ];
+  await migrate(database, appOf({}));
+  await expect(migrate(database, { ...appOf({}), migrations })).rejects.toThrow("broken");
+
+  expect(await migrate(database, appOf({}))).toEqual({ revision: 2, applied: [] });
+});
