@@ -123,10 +123,15 @@ export async function runFenced<R>(
   const attempt = async (tx: Transaction): Promise<R> => {
     throwIfCanceled(signal);
     await fence.enter(tx);
+    // A read that meets a failover ends the transaction. Only its error allows another attempt; later calls get `TXN_ENDED`.
+    let failure: KvsError | undefined;
     const keepBusy = (): Timer =>
       scheduleUpkeep(clock, timeoutMs / 6, () => {
         if (signal.aborted) return;
-        fence.read(tx).catch(ignoreFailure); // the body's next call fails for the same reason
+        fence.read(tx).catch((error: unknown) => {
+          ignoreFailure(error);
+          if (isKvsError(error, "CONNECTION_LOST", "DEADLINE_EXCEEDED")) failure ??= error;
+        });
         timer = keepBusy();
       });
     let timer = keepBusy();
@@ -135,7 +140,10 @@ export async function runFenced<R>(
     try {
       const result = await body(tx);
       throwIfCanceled(signal);
+      if (failure !== undefined) throw failure;
       return result;
+    } catch (error) {
+      throw isKvsError(error, "TXN_ENDED") ? (failure ?? error) : error;
     } finally {
       timer.cancel();
       signal.removeEventListener("abort", unlock);
