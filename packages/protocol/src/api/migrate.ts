@@ -230,7 +230,11 @@ class Migrator {
       if (isCanceled || error instanceof AssertionFailure || this.#mayRepeat(error)) throw error;
       const cause = error instanceof Error ? error.message : describeGiven(error);
       const text = `${this.#stage.place}: ${cause}`.slice(0, ERROR_TEXT_MAX).toWellFormed();
-      await writer.noteFailure(text).catch(ignoreFailure);
+      await writer.noteFailure(text).catch((refusal: unknown) => {
+        // A process that was frozen may have failed only at its successor's work, such as a newer declaration.
+        if (isKvsError(refusal, "LEASE_LOST") && this.#mayRepeat(refusal)) throw refusal;
+        ignoreFailure(refusal);
+      });
       const message = `${text}. What was committed stays; mend the cause, and migrate resumes`;
       throw protocolError("MIGRATION_FAILED", message, { outcome: "applied", cause: error });
     }

@@ -345,6 +345,20 @@ check("a resumed migration does not alter the database again", async (database) 
   expect(await database.collection("copies").count()).toBe(2);
 });
 
+check(
+  "a process that has lost its lease does not fail at its successor's work",
+  async (database) => {
+    const stale: Run = (step) =>
+      step.alter(async () => {
+        await database.collection("_kvs.leases").deleteMany({});
+        await migrate(database, appOf({}, idle, idle));
+        await database.collection("things").setSchema({}); // is refused, as a late declaration is
+      });
+
+    expect(await migrate(database, appOf({}, stale))).toEqual({ revision: 2, applied: [] });
+  },
+);
+
 check("a process that has lost its lease alters nothing", async (database) => {
   const things = database.collection("things");
   await things.insert({});
