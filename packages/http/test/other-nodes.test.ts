@@ -4,7 +4,7 @@ import { type Environment, sleep } from "@kvs/env";
 import { CLUSTER_VERSION } from "@kvs/protocol";
 import { ReadReplica, ReplicatedNode, Server, type ServerOptions } from "@kvs/server";
 import { Simulation } from "@kvs/sim";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { createHttpGateway } from "../src/index.ts";
 import { type Answer, type Headers, ROOT, SMALL_STORE, WITH_ROOT, outcomeOf } from "./world.ts";
 
@@ -57,7 +57,7 @@ async function withNodes(
           method,
           headers: new Map(Object.entries(given)),
           body: encodeUtf8(JSON.stringify(json) ?? ""),
-          timeoutMs: 60_000,
+          timeoutMs: 29_000, // a real server hangs up after 30 seconds
         });
         return { status: answer.status, body: JSON.parse(decodeUtf8(answer.body!) || "null") };
       },
@@ -125,6 +125,48 @@ test("a read replica forwards writes and transactions under the caller's own rig
       "400 BAD_DATABASE_NAME",
     ]);
     expect((await ask("r1", `GET ${SHOP}/keys/k`, undefined, reader)).body).toBe(3);
+  }));
+
+test("a follower has the leader answer the routes of queues", () =>
+  withNodes({}, async ({ start, ask, until }) => {
+    const names = ["n1", "n2"];
+    const nodes = await Promise.all(
+      names.map((name) => start(name, (own) => ReplicatedNode.open(own, member(name, names)))),
+    );
+    await until(() => nodes.some((node) => node.isLeading));
+    const { name } = nodes.find((node) => !node.isLeading)!;
+
+    const answers = [
+      await ask(name, `POST ${SHOP}/queues/mail/jobs`, { data: 1 }),
+      await ask(name, `GET ${SHOP}/queues`),
+      await ask(name, `GET ${SHOP}/queues/mail`),
+      await ask(name, `GET ${SHOP}/queues/mail/jobs?state=ready`),
+      await ask(name, `POST ${SHOP}/queues/mail/purge`, { state: "all" }),
+    ];
+
+    expect(answers.map(({ body }) => body)).toMatchObject([
+      { added: true },
+      [{ ready: 1 }],
+      { ready: 1 },
+      { items: [{ data: 1 }] },
+      { purged: 1 },
+    ]);
+  }));
+
+test("a node that knows no leader, as on a standby, refuses to count jobs and does not hang", () =>
+  withNodes({}, async ({ start, ask, until }) => {
+    const leader = await start("n1", (own) => ReplicatedNode.open(own, member("n1")));
+    await until(() => leader.isLeading);
+    await ask("n1", `POST ${SHOP}/queues/mail/jobs`, { data: 1 });
+    const { token } = await leader.addNode({});
+    const options = { name: "r1", address: "r1:5000", seeds: ["n1:5000"], store: SMALL_STORE };
+    const replica = await start("r1", (own) => ReadReplica.open(own, { ...options, token }));
+    await until(() => replica.whyNotReady() === undefined);
+    const status = { ...replica.status(), leaderName: undefined };
+    vi.spyOn(replica, "status").mockReturnValue(status);
+
+    for (const path of ["queues", "queues/mail"])
+      expect(outcomeOf(await ask("r1", `GET ${SHOP}/${path}`))).toBe("503 NOT_LEADER");
   }));
 
 test("a witness, which knows no accounts, forwards nothing and answers 503", () =>

@@ -650,6 +650,19 @@ test("a node describes its health, its history and its lack of a backup", async 
   );
 });
 
+test("a job passes through all routes of a queue", async () => {
+  const queues = "/databases/jobs/queues";
+
+  await ask(`POST ${queues}/a%2Fb/jobs`, { data: null, delayMs: 86_400_000 });
+
+  expect(await read(`GET ${queues}`)).toEqual([await read(`GET ${queues}/a%2Fb`)]);
+  expect(await read(`POST ${queues}/a%2Fb/retry`, { state: "delayed" })).toEqual({ retried: 1 });
+  expect((await read(`GET ${queues}/a%2Fb/jobs?state=ready`)).items).toMatchObject([
+    { data: null },
+  ]);
+  expect(await read(`POST ${queues}/a%2Fb/purge`, { state: "all" })).toEqual({ purged: 1 });
+});
+
 test("the tests above have used every route that needs no accounts and no other node", () => {
   const elsewhere =
     /(?:changes|live|tail)$|^\/(?:me|login|logout|audit|users|roles|apiKeys|tenants|cluster\/)/;

@@ -583,6 +583,7 @@ export {
   readTraceNote,
   withTraceNote,
 } from "./wire/trace-note.ts";
+export { exactReads } from "./executors/exact-reads.ts";
 export type {
   JobDescription,
   JobListOptions,

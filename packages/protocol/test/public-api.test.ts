@@ -140,6 +140,7 @@ test("the package exports these names", () => {
       "encodeCreateOptions",
       "encodeModifyAnswer",
       "encodeWatch",
+      "exactReads",
       "executorAt",
       "findingsOfCopy",
       "foreignCollection",

@@ -12,6 +12,7 @@ import { LOGIN_ROUTES } from "./login-routes.ts";
 import { MONITORING_ROUTES } from "./monitoring-routes.ts";
 import { OPERATION_ROUTES } from "./operation-routes.ts";
 import { QUERY_ROUTES } from "./query-routes.ts";
+import { QUEUE_ROUTES } from "./queue-routes.ts";
 import { SEARCH_ROUTES } from "./search-routes.ts";
 import { TENANT_ROUTES } from "./tenant-routes.ts";
 import { TRANSACTION_ROUTES } from "./transaction-routes.ts";
@@ -24,6 +25,7 @@ export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
   search: SEARCH_ROUTES,
   transactions: TRANSACTION_ROUTES,
   changes: CHANGE_ROUTES,
+  queues: QUEUE_ROUTES,
   catalog: CATALOG_ROUTES,
   accounts: [...LOGIN_ROUTES, ...ACCOUNT_ROUTES, ...AUDIT_ROUTES],
   tenants: TENANT_ROUTES,
@@ -41,7 +43,6 @@ export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   fetch: "fetchEnvelope gives the same document with its version",
   watchAll: "it gives MongoDB's events, to MongoDB's drivers",
   replaceIndex: "it serves updateSearchIndex of MongoDB's port",
-  addJobs: "queues are a feature of the client library",
   claimJobs: "a worker of the client library sends it",
   awaitJobs: "a worker of the client library sends it",
   declare: "migrate sends it",

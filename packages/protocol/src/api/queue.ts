@@ -1,5 +1,5 @@
 /** The handles of a queue. queue-requests.ts has the states of a job, and queue-worker.ts runs the jobs. */
-import { type DocumentValue, encodeDocument, utf8Length } from "@kvs/codec";
+import { type DocumentValue, encodeDocument, isDate, utf8Length } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
 import { KnownOptions } from "../base/known-options.ts";
@@ -10,11 +10,9 @@ import {
   type AddedJob,
   JOBS_MAX,
   QUEUE_PREFIX,
-  type WorkerDocument,
   checkJobCount,
   checkJobKey,
   checkedJob,
-  claimsOf,
 } from "../requests/queue-requests.ts";
 import type { Collection } from "./collection.ts";
 import { WORKERS } from "./dead-workers.ts";
@@ -241,8 +239,15 @@ async function filterOf(jobs: Jobs, state: JobState | "all"): Promise<object> {
   if (state === "all") return { claim: { $exists: false } };
   if (state === "failed") return { failedAt: ANY_DATE };
   if (state === "running") {
-    const workers = (await jobs.find(WORKERS).toArray()) as unknown as WorkerDocument[];
-    const $in = workers.flatMap((worker) => claimsOf(worker).map(({ job }) => job));
+    // Servers run this too. One document bounds their memory, whatever a user has stored in the collection.
+    const [held] = await jobs
+      .aggregate<{ keys: unknown[] }>([
+        { $match: WORKERS.filter },
+        { $unwind: "$claims" },
+        { $group: { _id: null, keys: { $push: "$claims.job" } } },
+      ])
+      .toArray();
+    const $in = held?.keys.filter((key) => typeof key === "string") ?? [];
     return { _id: { $in }, claim: { $exists: true } };
   }
   const { now } = await firstWaiting(jobs);
@@ -252,7 +257,7 @@ async function filterOf(jobs: Jobs, state: JobState | "all"): Promise<object> {
 /** When the first waiting job is due, and the time by the database's clock. Without such a job, both are the same moment. */
 async function firstWaiting(jobs: Jobs): Promise<{ readonly runAt: Date; readonly now: Date }> {
   const [first] = await jobs
-    .aggregate<{ runAt?: Date; now: Date }>([
+    .aggregate<{ runAt?: unknown; now: Date }>([
       { $match: { runAt: ANY_DATE } },
       { $sort: ORDERS.ready },
       { $limit: 1 },
@@ -261,7 +266,8 @@ async function firstWaiting(jobs: Jobs): Promise<{ readonly runAt: Date; readonl
       { $project: { runAt: { $first: "$found.runAt" }, now: "$$NOW" } },
     ])
     .toArray();
-  return { runAt: first!.runAt ?? first!.now, now: first!.now };
+  const { runAt, now } = first!;
+  return { runAt: isDate(runAt) ? runAt : now, now }; // a job that was edited by hand may have a list of dates
 }
 
 function encodedJob(data: unknown, options: JobOptions | undefined): AddedJob {

@@ -1,0 +1,203 @@
+import { type DocumentValue } from "@kvs/codec";
+import { isKvsError } from "@kvs/env";
+import {
+  type Batches,
+  type Executor,
+  type FoundDocument,
+  JOBS_MAX,
+  type JobOptions,
+  type JobState,
+  type Queue,
+  type QueueStats,
+  exactReads,
+} from "@kvs/protocol";
+import type { Call } from "../call.ts";
+import { nextInTime } from "../cursors.ts";
+import { notFound } from "../errors.ts";
+import { type Reply, json } from "../reply.ts";
+import { DATABASE, type Route } from "../route.ts";
+import {
+  COUNT,
+  FLAG,
+  type Fields,
+  type Schema,
+  TEXT,
+  VALUE,
+  choice,
+  described,
+  input,
+  listOf,
+  output,
+} from "../schema.ts";
+
+/** The server holds a whole list of jobs in memory, and a thousand jobs may have a gigabyte. */
+const LIST_BYTES_MAX: number = 4 << 20;
+
+const QUEUE = `${DATABASE}/queues/{queue}` as const;
+const STATS: Fields = {
+  ready: COUNT,
+  delayed: COUNT,
+  running: COUNT,
+  failed: COUNT,
+  oldestMs: described(COUNT, "How long the first ready job has been due."),
+};
+const DATE = described(VALUE, "A date, in Extended JSON.");
+const JOB: Schema = {
+  title: "Job",
+  ...output(
+    { key: TEXT, data: VALUE, attempt: COUNT, addedAt: DATE },
+    { runAt: DATE, startedAt: DATE, failedAt: DATE, error: TEXT },
+  ),
+};
+
+/** The leader counts jobs, because that takes a transaction. It also lists them, because its clock says which are ready. */
+export const QUEUE_ROUTES: readonly Route[] = [
+  {
+    name: "listQueues",
+    at: `GET ${DATABASE}/queues`,
+    summary: "Lists the queues that the caller may see, with the counts of those that it may read.",
+    requests: ["collections", "count", "aggregate"],
+    answers: { 200: listOf(output({ name: TEXT }, STATS)) },
+    isAlone: true,
+    isOfLeader: true,
+    async run(call) {
+      const queues: object[] = [];
+      for (const name of await call.db.queues()) {
+        call.requireTime();
+        queues.push({ name, ...(await statsOf(call, name).catch(unlessForbidden)) });
+      }
+      return json(queues);
+    },
+  },
+  {
+    name: "getQueue",
+    at: `GET ${QUEUE}`,
+    summary: "Counts the jobs of a queue by their state.",
+    requests: ["count", "aggregate", "collections"],
+    answers: { 200: output({ name: TEXT, ...STATS }) },
+    isAlone: true,
+    isOfLeader: true,
+    async run(call) {
+      const { name } = await existingQueue(call);
+      return json({ name, ...(await statsOf(call, name)) });
+    },
+  },
+  {
+    name: "listJobs",
+    at: `GET ${QUEUE}/jobs`,
+    summary:
+      "Lists the jobs of one state: waiting ones in their order, and failed ones with the latest first.",
+    requests: ["find", "aggregate", "collections"],
+    query: {
+      state: described(choice("ready", "delayed", "running", "failed"), "Default: failed."),
+      limit: { type: "integer", minimum: 1, maximum: JOBS_MAX, description: "Default: 100." },
+    },
+    answers: {
+      200: output({
+        items: listOf(JOB),
+        isCut: described(FLAG, "Whether the list has ended early, after 4 MiB of jobs."),
+      }),
+    },
+    isAlone: true,
+    isOfLeader: true,
+    run: listJobs,
+  },
+  {
+    name: "addJob",
+    at: `POST ${QUEUE}/jobs`,
+    summary: "Adds a job, unless the queue has one with its key. The first job creates the queue.",
+    requests: ["addJobs"],
+    body: input({ data: VALUE }, { key: TEXT, delayMs: COUNT }),
+    answers: { 200: output({ added: FLAG }) },
+    async run(call) {
+      const { data, ...options } = call.body<JobOptions & { data: DocumentValue }>();
+      return json({ added: await call.db.queue(call.parameter("queue")).add(data, options) });
+    },
+  },
+  {
+    name: "retryJobs",
+    at: `POST ${QUEUE}/retry`,
+    summary: "Makes failed or delayed jobs due now, with all their attempts.",
+    requests: ["modify", "aggregate", "collections"],
+    body: selection("failed", "delayed"),
+    answers: { 200: output({ retried: COUNT }) },
+    isAlone: true,
+    run: async (call) => json({ retried: await (await existingQueue(call)).retry(call.body()) }),
+  },
+  {
+    name: "purgeJobs",
+    at: `POST ${QUEUE}/purge`,
+    summary: "Removes jobs that do not run.",
+    requests: ["modify", "aggregate", "collections"],
+    body: selection("failed", "delayed", "ready", "all"),
+    answers: { 200: output({ purged: COUNT }) },
+    isAlone: true,
+    run: async (call) => json({ purged: await (await existingQueue(call)).purge(call.body()) }),
+  },
+];
+
+function selection(...states: string[]): Schema {
+  const state = described(choice(...states), "Default: failed, or with a key any of these.");
+  return input({}, { state, key: described(TEXT, "Only the job with this key.") });
+}
+
+/** The library takes an unknown name for an empty queue, which would hide a typing error. */
+async function existingQueue(call: Call, database = call.db): Promise<Queue> {
+  const queue = database.queue(call.parameter("queue"));
+  const names = await database.queues().catch(unlessForbidden); // a role may allow the call, and not the list
+  if (names?.includes(queue.name) === false) throw notFound("queue");
+  return queue;
+}
+
+/**
+ * Calls `Queue.stats`, and fails at once if this node refuses the transaction. The library would ask a standby or a former leader
+ * again until after the deadline, but it gives up at an error that is no `KvsError`.
+ */
+async function statsOf(call: Call, name: string): Promise<QueueStats> {
+  let refusal: unknown;
+  const begin: Call["begin"] = async (options) => {
+    try {
+      return await call.begin(options);
+    } catch (error) {
+      refusal = error;
+      throw new Error("the node has refused the transaction", { cause: error });
+    }
+  };
+  try {
+    return await call.databaseOver({ execute: call.execute, begin }).queue(name).stats();
+  } catch (error) {
+    throw refusal ?? error;
+  }
+}
+
+/** Calls `Queue.jobs` over an executor whose query gives exact values, and ends after `LIST_BYTES_MAX`. */
+async function listJobs(call: Call): Promise<Reply> {
+  const { state = "failed", limit } = call.asked.query as { state?: JobState; limit?: number };
+  let [leftBytes, isCut] = [LIST_BYTES_MAX, false];
+  const bounded = (all: Batches<FoundDocument>): Batches<FoundDocument> => ({
+    async next(itemsMax) {
+      const { signal } = call.asked.exchange;
+      const { items, isEnd } = await nextInTime(all, signal, itemsMax, leftBytes);
+      for (const { data } of items) leftBytes -= data.length;
+      isCut = leftBytes <= 0 && !isEnd;
+      if (isCut) await all.close();
+      return { items, isEnd: isEnd || isCut };
+    },
+    close: () => all.close(),
+  });
+  const execute: Executor["execute"] = (request, context) => {
+    if (request.type !== "find") return call.execute(request, context);
+    const found = exactReads(call).execute(request, context) as Batches<FoundDocument>;
+    return bounded(found) as never;
+  };
+  const database = call.databaseOver({ execute, begin: (options) => call.begin(options) });
+  const jobs = await (await existingQueue(call, database)).jobs(state, { limit });
+  const show = ([name, value]: [string, unknown]) =>
+    [name, name === "attempt" ? value : call.data(value ?? null)] as const;
+  const items = jobs.map((job) => Object.fromEntries(Object.entries(job).map(show)));
+  return json({ items, isCut });
+}
+
+function unlessForbidden(error: unknown): undefined {
+  if (!isKvsError(error, "FORBIDDEN")) throw error;
+}
