@@ -24,6 +24,12 @@ const DATA: readonly PageEntry[] = [
     icon: "upload",
     load: async () => (await import("../pages/data/import-form.tsx")).ImportPage,
   },
+  {
+    name: "queues",
+    title: "Queues",
+    icon: "list",
+    load: async () => (await import("../pages/queues/queues-page.tsx")).QueuesPage,
+  },
 ];
 
 const QUERIES: readonly PageEntry[] = [
