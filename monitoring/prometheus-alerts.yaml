@@ -170,6 +170,12 @@ groups:
         annotations:
           summary: A prepared transaction of {{ $labels.job }} has waited for its decision for more than 5 minutes.
           description: It keeps its locks. Restart its coordinator, or list and decide it with kvsctl txn in-doubt.
+      - alert: KvsQueueStalled
+        expr: max by (job) (kvs_queue_oldest_seconds) > 900
+        labels: { severity: warning }
+        annotations:
+          summary: A ready job in a queue of {{ $labels.job }} has waited for a worker for more than 15 minutes.
+          description: Find the queue with kvsctl queue list in each database. Start its workers, or raise their concurrency.
 
   - name: kvs-system
     rules:

@@ -20,6 +20,7 @@ beforeAll(async () => {
   await vi.waitFor(async () => {
     all = (await scrape(cluster.members[0]!)) + (await scrape(cluster.standby!));
     expect(all).toContain("nodejs_gc_duration_seconds");
+    expect(all).toContain("kvs_queue_jobs");
   }, PATIENTLY);
 }, 240_000);
 

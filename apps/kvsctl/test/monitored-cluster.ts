@@ -48,6 +48,7 @@ export class MonitoredCluster implements AsyncDisposable {
     await database.kv.get(word);
     await database.collection(word).insert({ _id: word }).catch(ignore); // the word may be an earlier one
     await database.collection(word).insert({ _id: word }).catch(ignore);
+    await database.queue(word).add(word);
     const { port, mongodbPort } = this.members[0]!;
     for (const path of [
       `databases/${word}/keys/${word}`,

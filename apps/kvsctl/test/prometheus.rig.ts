@@ -78,6 +78,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
   ],
   KvsLongTransaction: [["kvs_transaction_oldest_seconds", "1000", "600"]],
   KvsTransactionInDoubt: [["kvs_transaction_in_doubt_oldest_seconds", "400", "2"]],
+  KvsQueueStalled: [["kvs_queue_oldest_seconds", "1000", "600"]],
   KvsMainThreadBusy: [["nodejs_eventloop_active_seconds_total", "0+58", "0+50"]],
   KvsMemoryAlmostFull: [
     ["process_resident_memory_bytes", "95", "80"],

@@ -294,6 +294,11 @@ export class DatabaseEngine extends ManyFields implements DatabaseProvider {
     return this.#spaces.databases();
   }
 
+  /** The collections of all databases whose names begin so. It reads the list of spaces once, and no catalog. */
+  collectionsWithPrefix(prefix: string): Promise<[database: string, collection: string][]> {
+    return this.#spaces.collectionsWithPrefix(prefix);
+  }
+
   /** Bytes of the keys, documents and indexes of a database; an estimate if it is large. @param answerOwner Whose stored answers count too. */
   storageBytes(database: string, answerOwner?: string): Promise<number> {
     const { random } = this.#environment;

@@ -366,6 +366,17 @@ export class SpaceList {
     return [...names];
   }
 
+  /** The collections of all databases whose names begin so. */
+  async collectionsWithPrefix(prefix: string): Promise<[database: string, collection: string][]> {
+    const found: [string, string][] = [];
+    for await (const { parts, listed } of this.#entries(undefined, undefined)) {
+      const [database, kind, name] = parts;
+      if (kind === "collection" && name.startsWith(prefix) && (await this.exists(listed)))
+        found.push([database, name]);
+    }
+    return found;
+  }
+
   /** Database, kind and name of each space in a part of the list, in order, and what stands there. */
   async *#entries(
     from: Uint8Array | undefined,

@@ -180,6 +180,7 @@ export class Server extends ManyFields implements AsyncDisposable {
     this.#services = servicesOf({
       clock: environment.clock,
       role: this.#role,
+      accounts,
       tenants: this.#tenants,
       verify: options.verify,
     });

@@ -1,8 +1,10 @@
 import { type Clock } from "@kvs/env";
+import { type Accounts } from "../accounts/account-view.ts";
 import { IDLE_SERVICE, type Service } from "../base/service.ts";
 import { type NodeRole } from "../nodes/node-role.ts";
 import { backupService } from "../observe/backup-health.ts";
 import { followerService } from "../observe/follower-health.ts";
+import { queueMetricsService } from "../observe/queue-metrics.ts";
 import { standbyService } from "../observe/standby-health.ts";
 import { verifyService } from "../observe/verify-health.ts";
 import { type TenantService } from "../tenants/tenant-service.ts";
@@ -11,7 +13,8 @@ import { type VerifySchedule } from "../verify/schedule.ts";
 export interface ServiceDependencies {
   readonly clock: Clock;
   readonly role: NodeRole;
-  /** Absent on a server whose databases are a program's own. */
+  /** Both are absent on a server whose databases are a program's own. */
+  readonly accounts: Accounts | undefined;
   readonly tenants: TenantService | undefined;
   readonly verify: VerifySchedule | undefined;
 }
@@ -20,6 +23,7 @@ export interface ServiceDependencies {
 export function servicesOf({
   clock,
   role,
+  accounts,
   tenants,
   verify,
 }: ServiceDependencies): readonly Service[] {
@@ -29,5 +33,6 @@ export function servicesOf({
     followerService(role),
     standbyService(role),
     verifyService(role, verify),
+    queueMetricsService(clock, accounts),
   ];
 }
