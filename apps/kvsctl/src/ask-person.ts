@@ -1,4 +1,5 @@
 import { createInterface } from "node:readline";
+import * as promises from "node:readline/promises";
 import { Writable } from "node:stream";
 import { CommandFailure } from "./invocation.ts";
 
@@ -37,4 +38,21 @@ export async function askNewPassword(otherWay: string): Promise<string> {
   const password = await askPerson("New password: ", otherWay, true);
   if ((await askPerson("Once more: ", otherWay, true)) === password) return password;
   throw new CommandFailure("the two passwords differ; nothing was changed");
+}
+
+/** Asks whether to delete `what`. A refusal sets the exit code 1. @throws {CommandFailure} if nobody can answer. */
+export async function confirmDeletion(what: string): Promise<boolean> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY) {
+    throw new CommandFailure(`${what} would be deleted; --yes does it`);
+  }
+  const terminal = promises.createInterface({ input: process.stdin, output: process.stderr });
+  try {
+    const answer = await terminal.question(`delete ${what}? (y/N) `);
+    if (/^y(?:es)?$/i.test(answer.trim())) return true;
+  } finally {
+    terminal.close();
+  }
+  process.stderr.write("kvsctl: nothing was deleted\n");
+  process.exitCode = 1;
+  return false;
 }

@@ -12,14 +12,19 @@ class SourceOption extends Option {}
 
 /** Options of commands that read by `withSource`: from a server, maybe older data, or from a folder. */
 export function reading(command: Command): Command {
-  const help = "read a folder that is closed, or open as shared; default: ask the running server";
+  const consistency = new Option("--consistency <level>", "how up to date the data must be");
+  return sourceOptions(command.addOption(consistency.choices(CONSISTENCIES)), "read");
+}
+
+/** Options of commands that write by `withSource`: to a server, or to a folder. */
+export function writing(command: Command): Command {
+  return sourceOptions(command, "change");
+}
+
+function sourceOptions(command: Command, verb: string): Command {
+  const help = `${verb} a folder that is closed, or open as shared; default: ask the running server`;
   return keyOptions(
     command
-      .addOption(
-        new Option("--consistency <level>", "how up to date the data must be").choices(
-          CONSISTENCIES,
-        ),
-      )
       .addOption(new SourceOption("--data-dir <folder>", help))
       .option("--database <name>", "which database of that folder (default: default)"),
   );

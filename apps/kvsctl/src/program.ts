@@ -30,6 +30,7 @@ import { type GlobalOptions, type Invocation, newInvocation } from "./invocation
 import { addLoginCommands, addLoginOptions, credentialsOf } from "./login-commands.ts";
 import { addOperationCommands } from "./operation-commands.ts";
 import { count, extendedJson, folderFlagsOf, keyOptions, reading, readingAt } from "./options.ts";
+import { addQueueCommands } from "./queue-commands.ts";
 import { addStandbyCommands } from "./standby-commands.ts";
 import { addCertificateCommands, addTlsOptions, tlsOf } from "./tls-commands.ts";
 import type { JsonFlags } from "./output.ts";
@@ -90,6 +91,7 @@ export function createProgram(version: string): Command {
   addIndexCommands(program);
   addSchemaCommands(program);
   addMigrationCommands(program);
+  addQueueCommands(program, invocationOf);
   addCatalogCommands(program, invocationOf);
   addStoreCommands(program);
   program.commandsGroup("Servers:");

@@ -2,14 +2,18 @@ import type { Database } from "@kvs/protocol";
 import { type FolderFlags, type Invocation, withDatabase, CommandFailure } from "./invocation.ts";
 
 /**
- * Runs `body` with the database that a command reads: that of `--data-dir`, where nothing changes, or else that of the server.
+ * Runs `body` with the database of a command: that of `--data-dir`, or else that of the server.
  *
  * @param isOfStore Whether the command is about all databases, so that it does not matter which one is open.
+ * @param isWritable Whether the command may change the folder.
  */
 export async function withSource<T>(
   invocation: Invocation,
   read: (database: Database) => Promise<T>,
-  { isOfStore = false }: { readonly isOfStore?: boolean } = {},
+  {
+    isOfStore = false,
+    isWritable = false,
+  }: { readonly isOfStore?: boolean; readonly isWritable?: boolean } = {},
 ): Promise<T> {
   const flags = folderOf(invocation);
   const at = invocation.options.at?.at;
@@ -21,7 +25,7 @@ export async function withSource<T>(
   if (flags === undefined) return withDatabase(invocation, body);
   const { openFolder } = await import("./data-folder.ts"); // it loads the whole server
   const mayBeStale = invocation.options.consistency === "local";
-  const folder = await openFolder(flags, { mayBeStale });
+  const folder = await openFolder(flags, { mayBeStale, isWritable });
   try {
     const database = await folder.open(flags.database ?? "default");
     const names = isOfStore ? [] : await database.databases();

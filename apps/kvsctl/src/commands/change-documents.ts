@@ -1,7 +1,7 @@
-import { createInterface } from "node:readline/promises";
 import { type DocumentValue, entriesOf, memberOf } from "@kvs/codec";
 import { isKvsError } from "@kvs/env";
 import type { Database } from "@kvs/protocol";
+import { confirmDeletion } from "../ask-person.ts";
 import {
   type Documents,
   deleteById,
@@ -216,20 +216,7 @@ async function isWanted(database: Database, found: Found): Promise<boolean> {
   let count = 0;
   for await (const _id of idsOf(database, found)) count++;
   if (count === 0) return true; // it says so at its end
-  const what = `${counted(count, "document")} of ${found.collection}`;
-  if (!process.stdin.isTTY || !process.stderr.isTTY) {
-    throw new CommandFailure(`${what} would be deleted; --yes does it`);
-  }
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  try {
-    const answer = await terminal.question(`delete ${what}? (y/N) `);
-    if (/^y(?:es)?$/i.test(answer.trim())) return true;
-  } finally {
-    terminal.close();
-  }
-  process.stderr.write("kvsctl: nothing was deleted\n");
-  process.exitCode = 1;
-  return false;
+  return confirmDeletion(`${counted(count, "document")} of ${found.collection}`);
 }
 
 /** The ids of what a filter finds, as of one moment. */
