@@ -1,10 +1,9 @@
-/** `node add-jobs.ts` adds twenty payments of 1 to 20 cents: all of them, or none. */
-import { connect } from "kvsdb";
-import { Queue } from "./queue.ts";
+/** `node add-jobs.ts` adds twenty payments of 1 to 20 cents. */
+import { connect, migrate } from "kvsdb";
+import { addPayments, app } from "./payments.ts";
 
-const db = await connect(process.env.KVS_URL ?? "kvs://127.0.0.1:5000");
-const queue = await Queue.open<{ cents: number }>(db);
-await db.transaction(async (tx) => {
-  for (let cents = 1; cents <= 20; cents++) await queue.add({ cents }, tx);
-});
-await db.close();
+const handle = await connect(process.env.KVS_URL ?? "kvs://127.0.0.1:5000");
+await migrate(handle, app);
+const amounts = Array.from({ length: 20 }, (_, at) => at + 1);
+await addPayments(handle.with(app), amounts);
+await handle.close();

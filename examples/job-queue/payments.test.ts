@@ -8,31 +8,29 @@ import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, open } from "kvsdb";
-import { Queue } from "./queue.ts";
+import { addPayments, app, startWorker } from "./payments.ts";
 
-test("a job that keeps failing is retried, and then given up", async (t) => {
-  const db = await open(":memory:");
+test("a batch with a bad payment adds no job", async (t) => {
+  const db = (await open(":memory:")).with(app);
   t.after(() => db.close());
-  const queue = await Queue.open(db, { retryMs: 0, attemptsMax: 3 });
-  const id = await queue.add("letter");
 
-  for (let job; (job = await queue.claim());) await queue.retry(job, new Error("no paper"));
+  await assert.rejects(addPayments(db, [5, -1]), { code: "SCHEMA_VIOLATION" });
 
-  const expected = { state: "failed", attempts: 3, error: "Error: no paper" };
-  assert.partialDeepStrictEqual(await db.collection("jobs").get(id), expected);
+  assert.equal((await db.queue("charges").stats()).ready, 0);
 });
 
-test("a worker that has lost its lease cannot complete the job", async (t) => {
-  const db = await open(":memory:");
+test("a job that keeps failing stays with its error, and books nothing", async (t) => {
+  const db = (await open(":memory:")).with(app);
   t.after(() => db.close());
-  const queue = await Queue.open(db, { leaseMs: 0 });
-  await queue.add("letter");
-  const [late, current] = [await queue.claim(), await queue.claim()];
+  await addPayments(db, [5]);
 
-  assert.equal(await queue.complete(late!, (tx) => tx.put("late", true)), false);
-  assert.equal(await queue.complete(current!, (tx) => tx.put("current", true)), true);
+  startWorker(db, () => Promise.reject(new Error("card declined")));
+  await until(async () => (await db.queue("charges").stats()).failed === 1);
 
-  assert.deepEqual([await db.kv.get("late"), await db.kv.get("current")], [undefined, true]);
+  const [job] = await db.queue("charges").jobs("failed");
+  assert.equal(job?.attempt, 3);
+  assert.match(job.error!, /card declined/);
+  assert.equal(await db.kv.get("total"), undefined);
 });
 
 test("three workers complete each job once, although a fourth dies", async (t) => {
@@ -45,26 +43,27 @@ test("three workers complete each job once, although a fourth dies", async (t) =
   }
   const flags = ["--port=0", `--data-dir=${folder}`, "--log-format=text", "--log-level=warn"];
   const KVS_URL = await printed(start("kvs-server", flags), /kvs:\/\/\S+/);
-  const db = await connect(KVS_URL);
+  const db = (await connect(KVS_URL)).with(app);
   t.after(async () => {
     await db.close();
     for (const child of children.toReversed()) if (child.kill()) await once(child, "exit");
     await rm(folder, { recursive: true });
   });
-  const jobs = db.collection("jobs");
   await once(start("node", ["add-jobs.ts"], { KVS_URL }), "exit");
 
   const doomed = start("node", ["worker.ts"], { KVS_URL, WORK_MS: "3600000" });
-  const abandoned = await printed(doomed, /(?<=started )[^,]+/);
+  await printed(doomed, /started/);
   doomed.kill("SIGKILL");
   for (let count = 0; count < 3; count++) start("node", ["worker.ts"], { KVS_URL, WORK_MS: "10" });
-  const signal = AbortSignal.timeout(120_000);
-  while ((await jobs.count({ state: "pending" })) > 0) await sleep(50, undefined, { signal });
+  await until(async () => (await db.collection("payments").count({ isBooked: true })) === 20);
 
-  assert.equal(await jobs.count({ state: "done" }), 20);
-  assert.equal(await jobs.count({ _id: abandoned, attempts: { $gt: 1 } }), 1);
   assert.equal(await db.kv.get("total"), 210);
 });
+
+async function until(holds: () => Promise<boolean>): Promise<void> {
+  const signal = AbortSignal.timeout(120_000);
+  while (!(await holds())) await sleep(50, undefined, { signal });
+}
 
 /** Waits until a process prints something that matches. */
 async function printed(child: ChildProcess, pattern: RegExp): Promise<string> {
