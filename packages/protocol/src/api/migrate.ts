@@ -218,7 +218,7 @@ class Migrator {
 
   async #attempt(writer: RecordWriter): Promise<void> {
     const before = progressOf(writer.record);
-    if (writer.record.state === "none") await this.#requireUndeclared();
+    if (writer.record.state === "none") await this.#requireUndeclared(writer);
     await writer.commit(() => this.#begun(writer.record));
     try {
       await this.#apply(writer);
@@ -241,12 +241,13 @@ class Migrator {
   }
 
   /** Without its record, every migration would run again on the migrated documents. */
-  async #requireUndeclared(): Promise<void> {
+  async #requireUndeclared(writer: RecordWriter): Promise<void> {
     const found = await listCollections(this.#database);
     const migrated = this.#collections.find(
       ({ name }) => (found.get(name)?.declared?.revision ?? 0) > 0,
     );
     if (migrated === undefined) return;
+    await writer.confirmHeld(); // a successor may have migrated since the record was read
     throw mismatch(
       `${quote(migrated.name)} was migrated, but ${MIGRATIONS} has no record of that; restore that collection, ` +
         "or run kvsctl migrations undeclare to have all migrations run again",

@@ -4,12 +4,13 @@ import { CancelSource } from "@kvs/env";
 import {
   type Database,
   type DatabaseDefinition,
+  type DatabaseExecutor,
   type Migration,
   migrate,
   migrationStatus,
   undeclare,
 } from "@kvs/protocol";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { newStorage, withDatabase } from "../fixture.ts";
 
 type Run = NonNullable<Migration["run"]>;
@@ -356,6 +357,25 @@ check(
       });
 
     expect(await migrate(database, appOf({}, stale))).toEqual({ revision: 2, applied: [] });
+  },
+);
+
+check(
+  "a process that freezes after reading no record does not take the record for lost",
+  async (database) => {
+    const app = appOf({}, idle);
+    const { executor } = database as unknown as { executor: DatabaseExecutor };
+    const execute = executor.execute.bind(executor);
+    const spy = vi.spyOn(executor, "execute").mockImplementation(async (request, context) => {
+      if (request.type === "collections") {
+        spy.mockRestore();
+        await database.collection("_kvs.leases").deleteMany({});
+        await migrate(database, app);
+      }
+      return execute(request, context);
+    });
+
+    expect(await migrate(database, app)).toEqual({ revision: 1, applied: [] });
   },
 );
 
