@@ -153,7 +153,7 @@ test("a follower has the leader answer the routes of queues", () =>
     ]);
   }));
 
-test("a node that knows no leader, as on a standby, refuses to count jobs and does not hang", () =>
+test("a node that knows no leader, as on a standby, counts jobs itself", () =>
   withNodes({}, async ({ start, ask, until }) => {
     const leader = await start("n1", (own) => ReplicatedNode.open(own, member("n1")));
     await until(() => leader.isLeading);
@@ -166,7 +166,7 @@ test("a node that knows no leader, as on a standby, refuses to count jobs and do
     vi.spyOn(replica, "status").mockReturnValue(status);
 
     for (const path of ["queues", "queues/mail"])
-      expect(outcomeOf(await ask("r1", `GET ${SHOP}/${path}`))).toBe("503 NOT_LEADER");
+      expect(outcomeOf(await ask("r1", `GET ${SHOP}/${path}`))).toBe("200");
   }));
 
 test("a witness, which knows no accounts, forwards nothing and answers 503", () =>

@@ -8,7 +8,6 @@ import {
   type JobOptions,
   type JobState,
   type Queue,
-  type QueueStats,
   exactReads,
 } from "@kvs/protocol";
 import type { Call } from "../call.ts";
@@ -50,13 +49,13 @@ const JOB: Schema = {
   ),
 };
 
-/** The leader counts jobs, because that takes a transaction. It also lists them, because its clock says which are ready. */
+/** The leader counts and lists jobs, because its clock says which are ready. */
 export const QUEUE_ROUTES: readonly Route[] = [
   {
     name: "listQueues",
     at: `GET ${DATABASE}/queues`,
     summary: "Lists the queues that the caller may see, with the counts of those that it may read.",
-    requests: ["collections", "count", "aggregate"],
+    requests: ["collections", "aggregate"],
     answers: { 200: listOf(output({ name: TEXT }, STATS)) },
     isAlone: true,
     isOfLeader: true,
@@ -64,7 +63,7 @@ export const QUEUE_ROUTES: readonly Route[] = [
       const queues: object[] = [];
       for (const name of await call.db.queues()) {
         call.requireTime();
-        queues.push({ name, ...(await statsOf(call, name).catch(unlessForbidden)) });
+        queues.push({ name, ...(await call.db.queue(name).stats().catch(unlessForbidden)) });
       }
       return json(queues);
     },
@@ -73,13 +72,13 @@ export const QUEUE_ROUTES: readonly Route[] = [
     name: "getQueue",
     at: `GET ${QUEUE}`,
     summary: "Counts the jobs of a queue by their state.",
-    requests: ["count", "aggregate", "collections"],
+    requests: ["aggregate", "collections"],
     answers: { 200: output({ name: TEXT, ...STATS }) },
     isAlone: true,
     isOfLeader: true,
     async run(call) {
-      const { name } = await existingQueue(call);
-      return json({ name, ...(await statsOf(call, name)) });
+      const queue = await existingQueue(call);
+      return json({ name: queue.name, ...(await queue.stats()) });
     },
   },
   {
@@ -147,27 +146,6 @@ async function existingQueue(call: Call, database = call.db): Promise<Queue> {
   const names = await database.queues().catch(unlessForbidden); // a role may allow the call, and not the list
   if (names?.includes(queue.name) === false) throw notFound("queue");
   return queue;
-}
-
-/**
- * Calls `Queue.stats`, and fails at once if this node refuses the transaction. The library would ask a standby or a former leader
- * again until after the deadline, but it gives up at an error that is no `KvsError`.
- */
-async function statsOf(call: Call, name: string): Promise<QueueStats> {
-  let refusal: unknown;
-  const begin: Call["begin"] = async (options) => {
-    try {
-      return await call.begin(options);
-    } catch (error) {
-      refusal = error;
-      throw new Error("the node has refused the transaction", { cause: error });
-    }
-  };
-  try {
-    return await call.databaseOver({ execute: call.execute, begin }).queue(name).stats();
-  } catch (error) {
-    throw refusal ?? error;
-  }
 }
 
 /** Calls `Queue.jobs` over an executor whose query gives exact values, and ends after `LIST_BYTES_MAX`. */

@@ -101,6 +101,8 @@ const ADD: KnownOptions<JobOptions> = new KnownOptions("add", { key: true, delay
 const LIST: KnownOptions<JobListOptions> = new KnownOptions("jobs", { limit: true });
 const SELECTION = { state: true, key: true } as const;
 const ANY_DATE = { $type: "date" };
+/** Gives a document for each claim of each worker. */
+const CLAIMS = [{ $match: WORKERS.filter }, { $unwind: "$claims" }];
 const IN_PARTS = { atomic: false };
 
 type Jobs = Collection<object, DocumentValue>;
@@ -161,20 +163,29 @@ export class ExecutorQueue<Data> extends ExecutorQueueWriter<Data> implements Qu
     return new RunningWorker(queue, options, handler as JobHandler<unknown>);
   }
 
-  stats(): Promise<QueueStats> {
-    const count = async (tx: Transaction): Promise<QueueStats> => {
-      const jobs = tx.collection<object, DocumentValue>(this.collection);
-      const { runAt, now } = await firstWaiting(jobs);
-      const [ready, delayed, running, failed] = await Promise.all([
-        jobs.count({ runAt: { $gte: runAt, $lte: now } }),
-        jobs.count({ runAt: { $gt: now } }),
-        filterOf(jobs, "running").then((filter) => jobs.count(filter)),
-        jobs.count({ failedAt: ANY_DATE }),
-      ]);
-      const oldestMs = Math.max(0, now.getTime() - runAt.getTime());
-      return { ready, delayed, running, failed, oldestMs };
-    };
-    return this.#context.database.transaction(count, { readOnly: true });
+  /** One pipeline sees one moment. Unlike a transaction, it needs no leader, so a standby can count too. */
+  async stats(): Promise<QueueStats> {
+    const [{ runAt, now }, coll] = [await firstWaiting(this.#jobs), this.collection];
+    const counted = (state: JobState, ...stages: object[]): object => ({
+      $unionWith: { coll, pipeline: [...stages, { $count: state }] },
+    });
+    const jobOfClaim = { from: coll, localField: "claims.job", foreignField: "_id", as: "job" };
+    const counts = await this.#jobs
+      .aggregate([
+        { $match: { runAt: { $lte: now } } },
+        { $count: "ready" },
+        counted("delayed", { $match: { runAt: { $gt: now } } }),
+        counted("failed", { $match: { failedAt: ANY_DATE } }),
+        counted(
+          "running",
+          ...CLAIMS,
+          { $lookup: jobOfClaim },
+          { $match: { $expr: { $in: ["$claims.claim", "$job.claim"] } } },
+        ),
+      ])
+      .toArray();
+    const oldestMs = Math.max(0, now.getTime() - runAt.getTime());
+    return Object.assign({ ready: 0, delayed: 0, running: 0, failed: 0, oldestMs }, ...counts);
   }
 
   async jobs(state: JobState, options?: JobListOptions): Promise<JobDescription<Data>[]> {
@@ -242,8 +253,7 @@ async function filterOf(jobs: Jobs, state: JobState | "all"): Promise<object> {
     // Servers run this too. One document bounds their memory, whatever a user has stored in the collection.
     const [held] = await jobs
       .aggregate<{ keys: unknown[] }>([
-        { $match: WORKERS.filter },
-        { $unwind: "$claims" },
+        ...CLAIMS,
         { $group: { _id: null, keys: { $push: "$claims.job" } } },
       ])
       .toArray();
