@@ -48,7 +48,7 @@ import { ReadPaths } from "./read-paths.ts";
 import { Repeater, isWriteUnderWay } from "./repeater.ts";
 import { type RequestFrame, RequestFrames } from "./request-frames.ts";
 import { type ChannelPath, type RequestPath } from "./request.ts";
-import { lossOf, lostBefore, unreadable } from "./request-error.ts";
+import { explained, lossOf, lostBefore, unreadable } from "./request-error.ts";
 import { ATTEMPTS_MAX, afterError, afterLimit, afterLoss, backoffMs } from "./retry-policy.ts";
 import { WriteSession } from "./write-session.ts";
 
@@ -449,7 +449,7 @@ export class Dispatcher extends ManyFields implements RequestPath, ChannelPath {
       }
       hasAnswers = true;
       if (reader.code === ResponseStatus.OK) this.#succeed(request, reader, channel);
-      else this.#refused(request, readError(reader), redirected);
+      else this.#refused(request, explained(readError(reader)), redirected);
     }
     if (hasAnswers) this.#seenVersion = Math.max(this.#seenVersion, channel.version);
     if (hasPing) this.#nodes.members.pinged(channel);

@@ -1,5 +1,5 @@
 import { type KvsError, isKvsError } from "@kvs/env";
-import { protocolError } from "@kvs/protocol";
+import { protocolError, requestKind } from "@kvs/protocol";
 import { connectionLost, cursorLost, transactionLost } from "./client-error.ts";
 import { type PendingRequest } from "./pending-request.ts";
 
@@ -34,6 +34,18 @@ export function lossOf(
 ): KvsError {
   if (kind.isBound && !kind.isWrite) return lostBefore(transaction, cause);
   return connectionLost(kind.name, outcome, cause);
+}
+
+/** How a server refuses a request that it does not know, if that comes as a numbered write or within a transaction. */
+const UNKNOWN_INNER = /a request with code (\d+) is (?:no write|not made within a transaction)/;
+
+/** A server's refusal as its caller gets it. An older server takes a newer request for a damaged one, and names no remedy. */
+export function explained(error: KvsError): KvsError {
+  const found = error.code === "PROTOCOL_BAD_REQUEST" && UNKNOWN_INNER.exec(error.message);
+  const kind = found ? requestKind(Number(found[1])) : undefined;
+  if (kind === undefined) return error;
+  const message = `the server is too old for the request "${kind.name}"; upgrade it, or all nodes of its cluster`;
+  return protocolError("PROTOCOL_BAD_REQUEST", message, { details: error.details, cause: error });
 }
 
 /** The error of a request whose answer cannot be decoded. */

@@ -32,6 +32,7 @@ import { type Features, checkFeatures, useFeatures, writeWithFeatures } from "..
 import { type RunningNode, startNode } from "../src/make-data.ts";
 import { RELEASES, type Release, ReleasedProgram, whyAbsent } from "../src/released-program.ts";
 import { upgradeWithFallbacks } from "./fallback-forms.ts";
+import { useReleasedServer, workWhileHalfUpgraded } from "./leases-and-queues.ts";
 import {
   KVSCTL,
   PATIENCE_MS,
@@ -83,12 +84,16 @@ for (const release of RELEASES) {
       testClusters(release);
       testNewerFormats();
       testReadReplicas();
+      test("leases and queues work on a released server, or say that it is too old", () =>
+        useReleasedServer(folder, releasedServer, release.format));
       if (release.format > 1) testDeclarations();
       if (release.format === 2) testLocations();
       if (release.format === 2) testNewerIndexes();
       if (release.format === 16) {
         test("forms that the release knows too keep their earlier rules until the last node is upgraded", () =>
           upgradeWithFallbacks(folder, releasedServer));
+        test("leases and queues lose nothing while a released node leads", () =>
+          workWhileHalfUpgraded(folder, releasedServer));
       }
       if (release.format === 1) {
         testRefusalsOfFirstRelease();
