@@ -7,12 +7,14 @@ import { type ConnectedDatabase, connect } from "@kvs/client";
 import { type Clock, isKvsError } from "@kvs/env";
 import { createNodeEnvironment } from "@kvs/node";
 import { type DataRequest } from "@kvs/protocol";
-import { ServerProcess } from "@kvs/server-app/testing";
+import { open as openFolder } from "@kvs/query";
+import { type Ending, ServerProcess } from "@kvs/server-app/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { executorOf } from "../src/collection-copy.ts";
 import { type Moved, moveTenant, newLogin } from "../src/tenants/move-tenant.ts";
 import { type Hook, hooked } from "./hooked-database.ts";
 import { readPage } from "./page-shells.ts";
+import { startApplication } from "./running-application.ts";
 import { WRITES, contentsOf, fillDatabase } from "./tenant-data.ts";
 import { WarmKvsctl } from "./warm-kvsctl.ts";
 
@@ -63,14 +65,18 @@ async function open(
 
 /** What a command prints, or its exit code and message. */
 async function run(line: string, more: object = {}): Promise<string> {
+  const { exitCode, stdout, stderr } = await endingOf(line, more);
+  return exitCode === 0 ? stdout.trim() : `${exitCode} ${stderr}`;
+}
+
+function endingOf(line: string, more: object): Promise<Ending> {
   const login = {
     KVS_API_KEY: adminKeys.old,
     KVS_TO_PASSWORD: ROOT.password,
   };
   const variables = { KVS_URL: servers.old.url, ...login, ...more };
   const words = [...line.split(" "), "--timeout", "120000"];
-  const { exitCode, stdout, stderr } = await kvsctl.run(words, { cwd: folder, variables });
-  return exitCode === 0 ? stdout.trim() : `${exitCode} ${stderr}`;
+  return kvsctl.run(words, { cwd: folder, variables });
 }
 
 async function lineOfPage(command: string): Promise<string> {
@@ -174,6 +180,39 @@ test("the page's restore brings one tenant back to a moment, and leaves the othe
   expect(await contentsOf(await open("old", "look"))).toEqual(before);
   expect((await roots.old.tenants().get("look")).state).toBe("readOnly");
   expect(readdirSync(folder).filter((name) => name.startsWith("kvs-restore"))).toEqual([]);
+});
+
+test("jobs, leases and migrations go on after an export, a backup, a tenant's restore and its move", async () => {
+  await untilBackedUp(0);
+  const [login, restored] = [await createTenant("busy"), await createTenant("restored")];
+  const db = await open("old", "busy", login);
+  const application = await startApplication(db);
+  const { version } = await db.kv.put("k", 1);
+  const succeed = async (line: string, database = "busy"): Promise<void> =>
+    expect(await endingOf(line, { KVS_URL: `kvs://${hostOf("old")}/${database}` })).toEqual(
+      expect.objectContaining({ exitCode: 0 }),
+    );
+
+  for (const { name } of await db.collections()) {
+    await succeed(`export ${name} ${name}.jsonl`);
+    await succeed(`import ${name} ${name}.jsonl`, "imported");
+  }
+  await succeed("backup busy.copy");
+  await succeed("restore busy.copy --data-dir unpacked");
+  await move("busy");
+  onTestFinished(async () => void (await roots.new.tenants().drop("busy")));
+  await untilBackedUp(version);
+  await succeed(`tenant restore restored --source busy --from backups --at ${version} --yes`);
+
+  await expect(application.idleWorker.closed).rejects.toThrow("TENANT_MOVED");
+  await using unpacked = await openFolder(join(folder, "unpacked"), { database: "busy" });
+  const copies = [
+    await open("old", "imported"),
+    unpacked,
+    await open("old", "restored", restored),
+    await open("new", "busy", login),
+  ];
+  await Promise.all(copies.map((copy) => application.expectToGoOnIn(copy)));
 });
 
 test("the page's move takes all of a tenant along, and loses no write of sixteen writers", async () => {
