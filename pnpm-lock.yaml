@@ -1698,6 +1698,9 @@ importers:
       '@kvs/server-app':
         specifier: workspace:*
         version: link:../../apps/server
+      '@kvs/sharing':
+        specifier: workspace:*
+        version: link:../../packages/sharing
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2

@@ -52,10 +52,10 @@ test.for(["is killed", "closes"])(
 
     await machine.until(finished.promise);
     const results = await machine.until(
-      others[0].collection("results").find({ sort: "data" }).toArray(),
+      others[0].collection<{ attempt: number }>("results").find({ sort: "data" }).toArray(),
     );
     expect(results).toMatchObject(Array.from({ length: JOBS }, (_, data) => ({ data })));
-    expect(results.filter((each) => each["attempt"] !== 1)).toHaveLength(how === "closes" ? 0 : 1);
+    expect(results.filter((each) => each.attempt !== 1)).toHaveLength(how === "closes" ? 0 : 1);
     expect((await machine.until(waiting)).token).toBeGreaterThan(token);
     for (const lease of kept) await machine.until(lease.transaction((tx) => tx.put(lease.name, 1)));
   },

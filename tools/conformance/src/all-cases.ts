@@ -68,3 +68,12 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...QUEUE_CASES,
   ...HISTORY_CASES,
 ];
+
+/** Those of what applications build on. They also run in a shared folder and as a tenant. */
+export const APPLICATION_CASES: readonly ConformanceCase[] = [
+  ...DEFINITION_CASES,
+  ...PAGING_CASES,
+  ...LEASE_CASES,
+  ...MIGRATION_CASES,
+  ...QUEUE_CASES,
+];

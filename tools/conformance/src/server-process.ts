@@ -12,8 +12,8 @@ import { SERVER_MAIN, THREAD_FLAGS } from "@kvs/server-app/testing";
 const PATIENCE: ClientOptions = { timeoutMs: 300_000, connectTimeoutMs: 300_000 };
 
 /** Connects a client that is patient enough for a busy machine. */
-export function connectPatiently(url: string): Promise<ConnectedDatabase> {
-  return connect(url, PATIENCE);
+export function connectPatiently(url: string, login?: ClientOptions): Promise<ConnectedDatabase> {
+  return connect(url, { ...PATIENCE, ...login });
 }
 
 /** A server in a process of its own, on a port that the system chose. */

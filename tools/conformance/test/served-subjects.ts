@@ -1,9 +1,10 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ALL_CASES } from "../src/all-cases.ts";
+import { type ConnectedDatabase } from "@kvs/client";
+import { ALL_CASES, APPLICATION_CASES } from "../src/all-cases.ts";
 import { ServerCluster } from "../src/server-cluster.ts";
-import { ServerProcess } from "../src/server-process.ts";
+import { ServerProcess, connectPatiently } from "../src/server-process.ts";
 import { type Subject } from "../src/subject.ts";
 
 /** Before this case the leader of a cluster dies: the rest is for the two that are left. */
@@ -27,6 +28,35 @@ export function serverSubject(...flags: string[]): Subject {
       database: `case-${caseNumber}`,
       open: (database) => server.connect(database),
     }),
+  };
+}
+
+/** One server with logins, on which each case is a tenant. */
+export function tenantSubject(): Subject {
+  let folder = "";
+  let server: ServerProcess;
+  let root: ConnectedDatabase;
+  return {
+    offers: ["connect"],
+    cases: APPLICATION_CASES,
+    async start() {
+      folder = await mkdtemp(join(tmpdir(), "kvs-conformance-"));
+      server = await ServerProcess.start(folder);
+      root = await connectPatiently(server.url("default"), {
+        user: "root",
+        password: "correct horse",
+        setupCode: "",
+      });
+    },
+    async stop() {
+      await root.close();
+      await server.stop();
+      await rm(folder, { recursive: true });
+    },
+    async newStore(caseNumber) {
+      const { database, user, password } = await root.tenants().create(`case-${caseNumber}`);
+      return { database, open: (name) => connectPatiently(server.url(name), { user, password }) };
+    },
   };
 }
 
