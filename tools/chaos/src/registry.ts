@@ -14,6 +14,7 @@ import { memoryScenarios } from "./scenarios/memory.ts";
 import { migrationsScenario } from "./scenarios/migrations.ts";
 import { noSync } from "./scenarios/no-sync.ts";
 import { powerCut } from "./scenarios/power-cut.ts";
+import { queuesScenario } from "./scenarios/queues.ts";
 import { regions } from "./scenarios/regions.ts";
 import { tenantsScenario } from "./scenarios/tenants.ts";
 
@@ -29,6 +30,7 @@ export const scenarios: readonly Scenario[] = [
   cluster,
   regions,
   migrationsScenario("full"),
+  queuesScenario("full"),
   availability,
   everything,
   imageOf("sources"),

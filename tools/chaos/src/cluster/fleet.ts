@@ -1,21 +1,22 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
-import { type ConnectedDatabase, connectWith } from "@kvs/client";
+import { type ConnectedDatabase } from "@kvs/client";
 import { type DocumentValue } from "@kvs/codec";
-import { type Environment, isKvsError } from "@kvs/env";
+import { type Environment } from "@kvs/env";
 import { changedEnvironment, changesOf } from "@kvs/mutants-tool";
 import { type ClusterStatus, parseClusterStatus } from "@kvs/protocol";
-import { bundleProgram } from "@kvs/released-tool/bundle-program";
 import { type HealthReport } from "@kvs/server";
-import { ServerProcess, bundled } from "@kvs/server-app/testing";
+import { ServerProcess, freePorts } from "@kvs/server-app/testing";
+import { findProgram } from "../find-program.ts";
 import { type Sandbox } from "../sandbox.ts";
+import { PATIENCE_MS, connectPatiently } from "./connect-patiently.ts";
 import { openWorld } from "./host-world.ts";
 import { LOOPBACK } from "./delaying-proxy.ts";
 import { verifyCopies } from "./verify-copies.ts";
-import { Wires } from "./wires.ts";
+import { type Detours, Wires } from "./wires.ts";
 
+export { PATIENCE_MS };
 export const NODES = ["n1", "n2", "n3"] as const;
 /** Read replicas, in a fleet that has regions. */
 const REPLICAS = ["r1", "r2"] as const;
@@ -24,19 +25,16 @@ export const CLIENTS = ["c1", "c2", "c3"] as const;
 /** A machine that no fault ever cuts off: what is asked there says how the cluster is. */
 export const WITNESS = "witness";
 
-const PROGRAM = fileURLToPath(new URL("../cluster-node-main.ts", import.meta.url));
-const BUNDLE_FOLDER = fileURLToPath(new URL("../../node_modules/.cache/node", import.meta.url));
 /** A server has the thread from four cores on. Leadership moves, so the faults meet leaders and followers of both kinds. */
 const NETWORK_THREADS = { n1: "on", n2: "off", n3: "on", r1: "off", r2: "on" } as const;
 const POLL_MS = 50;
 /** A node that is asked how it is, and may stand still, is given so long. */
 const STATUS_TIMEOUT_MS = 1000;
-const CONNECT_TIMEOUT_MS = 2000;
-/** All that a healthy cluster does is done by then, however busy the machine is. */
-export const PATIENCE_MS = 90_000;
 
 /** So few that a node that was away for a while gets an image. */
 const LOG_ENTRIES = "100";
+/** Nodes that wait for a core would otherwise spend their time on elections and images. */
+const LOADED_FLAGS = ["--election-timeout", "1s", "--log-entries", "10000"];
 
 /** One voter, the majority, and a region without a member, where one replica is the relay of the other. */
 export const REGIONS = {
@@ -58,6 +56,11 @@ export interface FleetOptions {
   readonly hasLeases: boolean;
   /** Whether the hosts are spread over `REGIONS`, with read replicas. Default: false. */
   readonly hasRegions?: boolean;
+  /**
+   * Whether the load takes all that the machine has. The nodes then get `LOADED_FLAGS`, and are reached without proxies, so the
+   * faults of `wires` have no effect. Default: false.
+   */
+  readonly isLoaded?: boolean;
 }
 
 /** Three servers in processes of their own that are one cluster, and the network between them and to clients. */
@@ -68,6 +71,8 @@ export class Fleet {
   readonly #sandbox: Sandbox;
   readonly #options: FleetOptions;
   readonly #nodes = new Map<NodeName | ReplicaName, ServerProcess>();
+  /** The nodes' own ports, in a fleet that is loaded. */
+  #ports: Detours | undefined;
 
   private constructor(sandbox: Sandbox, options: FleetOptions, wires: Wires) {
     this.#sandbox = sandbox;
@@ -82,6 +87,12 @@ export class Fleet {
     const fleet = new Fleet(sandbox, options, wires);
     for (const [one, other] of options.hasRegions === true ? remotePairs() : [])
       wires.separate(one, other, REGION_DELAY_MS);
+    if (options.isLoaded === true) {
+      const ports = await freePorts(servers.length);
+      fleet.#ports = Object.fromEntries(
+        servers.map((name, at) => [Wires.addressOf(name), ports[at]!]),
+      );
+    }
     await Promise.all(NODES.map((name) => fleet.start(name)));
     await Promise.all(fleet.replicas.map((name) => fleet.#addReplica(name)));
     return fleet;
@@ -111,7 +122,7 @@ export class Fleet {
 
   /** A server resolves the names in `--join` by itself, so it gets the proxies that lead to the other members. */
   #seedsOf(name: NodeName | ReplicaName): string {
-    const detours = this.wires.detoursOf(name);
+    const detours = this.detoursOf(name);
     const others = NODES.filter((each) => each !== name);
     return others.map((each) => `${LOOPBACK}:${detours[Wires.addressOf(each)]}`).join();
   }
@@ -129,14 +140,15 @@ export class Fleet {
 
   async #start(name: NodeName | ReplicaName, membership: readonly string[]): Promise<void> {
     const { mutants, hasLeases, hasRegions = false } = this.#options;
-    const settings = { detours: this.wires.detoursOf(name) };
+    const settings = { detours: this.detoursOf(name) };
+    const port = this.#ports?.[Wires.addressOf(name)];
     const changes = changesOf(mutants);
     const node = await ServerProcess.start({
       dataDir: this.folderOf(name),
       spawned: (server) =>
         void server.ended.then(this.#sandbox.later(() => server.signal("SIGKILL"))),
       program: [
-        await findProgram(mutants),
+        await findProgram("cluster-node-main", mutants),
         JSON.stringify(settings),
         "--network-thread",
         NETWORK_THREADS[name],
@@ -152,8 +164,9 @@ export class Fleet {
         "--node-name",
         name,
         ...membership,
-        "--log-entries",
-        LOG_ENTRIES,
+        ...(port === undefined
+          ? ["--log-entries", LOG_ENTRIES]
+          : ["--port", String(port), ...LOADED_FLAGS]),
         ...(hasLeases ? ["--lease-reads"] : []),
         ...(hasRegions ? ["--region", regionOf(name), "--preferred-region", PREFERRED_REGION] : []),
       ],
@@ -265,34 +278,23 @@ export class Fleet {
     return answers.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
   }
 
-  /** The world of a machine on which clients run. */
-  worldOf(host: string): Environment {
-    return openWorld({ detours: this.wires.detoursOf(host) });
+  /** How a host reaches the nodes. */
+  detoursOf(host: string): Detours {
+    return this.#ports ?? this.wires.detoursOf(host);
   }
 
-  /**
-   * Connects a client, however many tries it takes.
-   *
-   * @throws {KvsError} The last refusal, if nobody answers for very long.
-   */
-  async connect(
+  /** The world of a machine on which clients run. */
+  worldOf(host: string): Environment {
+    return openWorld({ detours: this.detoursOf(host) });
+  }
+
+  /** Connects a client, however many tries it takes. */
+  connect(
     environment: Environment,
     database: string,
     timeoutMs: number,
   ): Promise<ConnectedDatabase> {
-    const url = `kvs://${NODES.map((name) => Wires.addressOf(name)).join()}/${database}`;
-    const endMs = performance.now() + PATIENCE_MS;
-    for (;;) {
-      try {
-        return await connectWith(environment, url, {
-          timeoutMs,
-          connectTimeoutMs: CONNECT_TIMEOUT_MS,
-        });
-      } catch (error) {
-        if (!isKvsError(error) || performance.now() > endMs) throw error;
-        await wait(POLL_MS);
-      }
-    }
+    return connectPatiently(environment, urlOf(database), { timeoutMs });
   }
 
   close(): void {
@@ -307,12 +309,9 @@ export class Fleet {
   }
 }
 
-let bundledProgram: Promise<string> | undefined;
-
-/** A run that takes built programs takes a built node too, unless mutants are to change its sources. */
-async function findProgram(mutants: readonly string[]): Promise<string> {
-  if (bundled("main.js") === undefined || mutants.length > 0) return PROGRAM;
-  return (bundledProgram ??= bundleProgram(PROGRAM, BUNDLE_FOLDER));
+/** The address of a database, in a world that has the detours of a host. */
+export function urlOf(database: string): string {
+  return `kvs://${NODES.map((name) => Wires.addressOf(name)).join()}/${database}`;
 }
 
 export function regionOf(host: string): Region {
