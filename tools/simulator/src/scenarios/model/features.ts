@@ -8,11 +8,14 @@ import { feeds } from "./features/feeds.ts";
 import { fusions } from "./features/fusions.ts";
 import { geo } from "./features/geo.ts";
 import { keys } from "./features/keys.ts";
+import { leases } from "./features/leases.ts";
 import { live } from "./features/live.ts";
+import { migrations } from "./features/migrations.ts";
 import { mixedValues } from "./features/mixed-values.ts";
 import { paging } from "./features/paging.ts";
 import { past } from "./features/past.ts";
 import { pipelines } from "./features/pipelines.ts";
+import { queues } from "./features/queues.ts";
 import { search } from "./features/search.ts";
 import { series } from "./features/series.ts";
 import { text } from "./features/text.ts";
@@ -35,10 +38,13 @@ export const FEATURES: readonly Feature[] = [
   feeds,
   geo,
   keys,
+  leases,
   live,
+  migrations,
   mixedValues,
   paging,
   past,
+  queues,
   search,
   series,
   text,

@@ -13,7 +13,7 @@ const PREPARED_MS = 60;
 type Options = Parameters<Turn["client"]["database"]["begin"]>[0] & object;
 
 /** Runs a body, and rolls back unless the body has ended the transaction. */
-async function inTransaction(
+export async function inTransaction(
   turn: Turn,
   given: Options,
   body: (tx: Transaction) => Promise<void>,
@@ -30,7 +30,7 @@ async function inTransaction(
 }
 
 /** Writes, savepoints and reads in a drawn order. Reads outside the transaction see none of it. @returns Its last state. */
-async function work(turn: Turn, within: Transaction): Promise<State> {
+export async function work(turn: Turn, within: Transaction): Promise<State> {
   const { random, subject } = turn;
   let { state } = subject.timeline;
   const savepoints: {
@@ -70,7 +70,7 @@ async function readAgain(turn: Turn, source: Source): Promise<void> {
 }
 
 /** Notes the version of a commit in the timeline and in the keys that it has written. */
-async function commit(
+export async function commit(
   turn: Turn,
   state: State,
   send: () => Promise<{ version: number }>,
