@@ -6,6 +6,7 @@ import { envScenario } from "./scenarios/env.ts";
 import { failoverScenario } from "./scenarios/failover.ts";
 import { modelScenarios } from "./scenarios/model.ts";
 import { nodesScenario } from "./scenarios/nodes.ts";
+import { queuesScenario } from "./scenarios/queues.ts";
 import { raftScenario } from "./scenarios/raft.ts";
 import { regionsScenario } from "./scenarios/regions.ts";
 import { sharedScenario } from "./scenarios/shared-folder.ts";
@@ -29,6 +30,7 @@ export const scenarios: readonly Scenario[] = [
   standbyScenario,
   acrossScenario,
   verifyScenario,
+  queuesScenario,
   nodesScenario,
   failoverScenario,
   trafficScenario,

@@ -11,6 +11,8 @@ export interface ClusterExtension {
   readonly movesVotes?: boolean;
   /** The names of the read replicas. */
   readonly followers?: readonly string[];
+  /** The codes of further errors that its clients may be told. */
+  readonly refusals?: readonly string[];
   /** Called once, after the cluster's hosts were added and before any of them runs. */
   begin(fleet: ClusterFleet, driver: RunDriver): void;
   /** The options with which a process opens its node. */
@@ -23,6 +25,8 @@ export interface ClusterExtension {
   prepare?(): Promise<void>;
   /** Starts the faults that last as long as the phase of safety. */
   startTroubles(): Trouble[];
+  /** Lets its own hosts finish their work, once all is healed and the clients rest. */
+  quiesce?(): Promise<void>;
   /** Runs when the cluster is healthy and has passed its own audits. It must leave the cluster healthy, for the last verification. */
   audit(): Promise<void>;
 }

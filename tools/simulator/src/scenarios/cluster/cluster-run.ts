@@ -92,7 +92,11 @@ export class ClusterRun {
     const { simulation } = this;
     this.judge = new RaftJudge((state) => simulation.hooks.probe(state));
     const readsDisk = requestBytes !== undefined || hasIndexes; // these leave no room in the cache
-    this.notes = new ClusterNotes(simulation, ({ code }) => readsDisk && code === "DISK_IO");
+    this.notes = new ClusterNotes(
+      simulation,
+      ({ code }) =>
+        (readsDisk && code === "DISK_IO") || extension?.refusals?.includes(code) === true,
+    );
     this.driver = new RunDriver(simulation, this.notes, [this.judge]);
     this.#history = new ClusterHistory(() => simulation.nowMicros);
     this.fleet = new ClusterFleet({
@@ -215,6 +219,7 @@ export class ClusterRun {
     const { timeoutMs } = fleet.deps.knobs;
     const isIdle = await this.driver.until(() => fleet.isIdle, LIVENESS_MS + 3 * timeoutMs);
     if (!isIdle) notes.broke("whoever waits is answered", `somebody is not`);
+    await this.#extension?.quiesce?.();
     // Clients have gone, or done what they wanted: no transaction is left, and no lock.
     const isFree = await this.driver.until(() => this.#isNothingOpen(), RELEASE_MS);
     if (!isFree) notes.broke("what nobody uses is released", "transactions or locks are left");

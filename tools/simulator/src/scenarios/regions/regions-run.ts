@@ -42,21 +42,27 @@ const PLACEMENT_MS = 200_000;
 /** An election over remote links, and a client that finds its result. */
 const FAILOVER_MS = 15_000;
 const CATCH_UP_MS = 60_000;
+/** A new leader may send entries twice, until each member has answered it. */
+const PROBING_MS = 1000;
 /** The writes whose traffic is counted, and what headers and heartbeats may add to them. */
 const METERED = { writes: 10, bytes: 20_000, overhead: 1.3 } as const;
 
-/** @param overrides What a directed run sets, whatever the seed would draw. */
+/**
+ * @param overrides What a directed run sets, whatever the seed would draw.
+ * @param extend Adds the parts of another scenario.
+ */
 export function runRegions(
   seed: number,
   options: SeedOptions,
   overrides: Partial<RegionsKnobs> = {},
+  extend: (regions: ClusterExtension) => ClusterExtension = (regions) => regions,
 ): Promise<SeedResult> {
   const random = createRandom(seed).split("regions");
   const drawn = drawRegionsKnobs(random.split("knobs"));
   const knobs = { ...drawn, ...overrides };
   const nodes = LAYOUTS[knobs.layout].members.map((_, at) => `n${at + 1}`);
   const cluster = { ...drawn.cluster, ...overrides.cluster, nodes };
-  return new ClusterRun(seed, options, cluster, new RegionsRun(knobs, random)).run();
+  return new ClusterRun(seed, options, cluster, extend(new RegionsRun(knobs, random))).run();
 }
 
 class RegionsRun implements ClusterExtension {
@@ -300,6 +306,7 @@ class RegionsRun implements ClusterExtension {
         (sum, from) => sum + simulation.network.bytesSentBetweenRegions(from, region),
         0,
       );
+    await this.#driver.forMs(PROBING_MS);
     const before = remote.map(bytesInto);
     await this.#driver.perform(async (environment) => {
       await using database = await connect(this.#fleet, environment);

@@ -1,0 +1,26 @@
+import { expect, test } from "vitest";
+import { PROGRAM_FAULTS } from "../src/scenarios/queues/program-trouble.ts";
+import { queuesScenario } from "../src/scenarios/queues.ts";
+import { runUntil } from "./seed-runs.ts";
+
+const STATES = [
+  "lease-lost",
+  "job-lost",
+  "job-delayed",
+  "job-key-refused",
+  "job-committed-failed",
+  "job-unknown-finished",
+  "job-unknown-absent",
+  "walk-resumed",
+].map((state) => `cluster.${state}`);
+
+test(
+  "leases, jobs and migrations keep their promises while their processes are killed and frozen",
+  { timeout: 600_000 },
+  async () => {
+    const counts = await runUntil(queuesScenario, [...STATES, ...PROGRAM_FAULTS, "clock.jump"]);
+
+    expect(counts.get("cluster.fenced-write")).toBeGreaterThan(0);
+    expect(counts.get("cluster.job-committed-finished")).toBeGreaterThan(0);
+  },
+);
