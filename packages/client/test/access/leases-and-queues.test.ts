@@ -41,7 +41,7 @@ const PARTS: Record<string, Part> = {
     },
   },
   "an operator of a queue": {
-    needs: { [MAIL]: ["find", "count", "modify"] },
+    needs: { [MAIL]: ["find", "modify"] },
     async run(database, root) {
       const mail = database.queue("mail");
       await root.queue("mail").add(1, { delayMs: 60_000 });
