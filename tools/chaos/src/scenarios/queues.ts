@@ -43,15 +43,31 @@ const FAULTS = {
   "leader frozen for long": (target) => strikeLeader(target, "pause", target.ttlMs * 2),
 } satisfies Record<string, (target: Target) => Promise<void>>;
 
-/** A cycle has each fault once. */
-const SIZES = {
-  full: { jobs: 100_000, processes: 8, ttlMs: 5000, cycles: 4 },
-  short: { jobs: 300, processes: 2, ttlMs: 1000, cycles: 1 },
-} as const;
+type Kind = keyof typeof FAULTS;
 
-type Size = (typeof SIZES)[keyof typeof SIZES];
+const ALL_KINDS = Object.keys(FAULTS) as Kind[];
+const SHORT_KINDS: Kind[] = [
+  "worker frozen until its job is taken over",
+  "worker killed",
+  "leader killed",
+  "leader frozen briefly",
+];
 
-export function queuesScenario(size: keyof typeof SIZES): Scenario {
+interface Size {
+  readonly jobs: number;
+  readonly processes: number;
+  readonly ttlMs: number;
+  /** A cycle has each kind of fault once. */
+  readonly cycles: number;
+  readonly kinds: readonly Kind[];
+}
+
+const SIZES: Record<"full" | "short", Size> = {
+  full: { jobs: 100_000, processes: 8, ttlMs: 5000, cycles: 4, kinds: ALL_KINDS },
+  short: { jobs: 300, processes: 2, ttlMs: 1000, cycles: 1, kinds: SHORT_KINDS },
+};
+
+export function queuesScenario(size: "full" | "short"): Scenario {
   return {
     name: "queues",
     description: "workers and leaders are killed and frozen; a round is one queue full of jobs",
@@ -78,7 +94,7 @@ export function queuesScenario(size: keyof typeof SIZES): Scenario {
 async function runRound(
   fleet: Fleet,
   { sandbox, random, progress }: ScenarioContext,
-  { jobs, processes, ttlMs, cycles }: Size,
+  { jobs, processes, ttlMs, cycles, kinds }: Size,
   tally: Tally,
 ): Promise<void> {
   const name = `queues-${tally.rounds}`;
@@ -93,7 +109,7 @@ async function runRound(
   await using database = await fleet.connect(fleet.worldOf(WITNESS), name, PATIENCE_MS);
   await database.collection("results").createIndex("order");
   const [producer, queue] = [new Producer(database), database.queue("orders")];
-  const faults = drawFaults(random, cycles);
+  const faults = drawFaults(random, kinds, cycles);
   try {
     for (const [id, { fault, place }] of faults.entries()) {
       const trap = { id, place };
@@ -135,9 +151,9 @@ async function runRound(
 /** Each kind of fault meets the two places of a trap in turn. */
 function drawFaults(
   random: Random,
+  kinds: readonly Kind[],
   cycles: number,
-): { fault: keyof typeof FAULTS; place: Trap["place"] }[] {
-  const kinds = Object.keys(FAULTS) as (keyof typeof FAULTS)[];
+): { fault: Kind; place: Trap["place"] }[] {
   const cycleOf = (cycle: number) =>
     kinds.map(
       (fault, at) => ({ fault, place: (cycle + at) % 2 === 0 ? "finish" : "handler" }) as const,
