@@ -59,7 +59,7 @@ const PARTS: Record<string, Part> = {
       const lease = await database.lease("billing", TTL);
       await lease.transaction(() => world.sleep(2 * TTL.ttlMs));
       await lease.release();
-      expect(await root.collection(LEASES).count()).toBe(0);
+      expect(await root.collection(LEASES).count({ _kvs: { $ne: "counter" } })).toBe(0);
     },
   },
   "a migrator": {

@@ -3,12 +3,13 @@
  *
  * 1. A held lease has two documents. Its transactions read the `holder`, and its renewals write only the `heartbeat`, so the
  *    two never conflict.
- * 2. One serializable transaction writes both to take a lease. The token is the version of that commit.
+ * 2. One serializable transaction writes both to take a lease. It also raises a stored counter, which gives the token. The
+ *    version of the commit would not do, since it can fall when the documents move to another store.
  * 3. That transaction is optimistic, so a process that freezes in it holds no lock.
  *
  * Format: docs/formats/queues.md.
  */
-import { utf8Length } from "@kvs/codec";
+import { digestOf, encodeUtf8, utf8Length } from "@kvs/codec";
 import {
   type CancelSignal,
   CancelSource,
@@ -216,14 +217,15 @@ export class Leases {
       if (found !== undefined && found.holder !== holder && !isSame(found, silent)) return found;
       const documents = tx.collection<Holder | Heartbeat>(LEASES);
       const first = { holder, ttlMs, beat: (found?.beat ?? 0) + 1, renewedAtMs: clock.wallMs() };
-      await Promise.all([
+      const [token] = await Promise.all([
+        nextToken(tx, name, clock.wallMs()),
         documents.update(holderId(name), { _kvs: "holder", holder }, { upsert: true }),
         documents.update(heartbeatId(name), { _kvs: "heartbeat", ...first }, { upsert: true }),
       ]);
       const sentMs = clock.monotonicMs();
-      const { version } = await tx.commit();
+      await tx.commit();
       if (clock.monotonicMs() - sentMs >= silenceMs(ttlMs)) return undefined;
-      return new HeldLease(this.#context, candidate, version, sentMs);
+      return new HeldLease(this.#context, candidate, token, sentMs);
     } finally {
       tx.rollback().catch(ignoreFailure);
     }
@@ -361,6 +363,19 @@ class HeldLease implements Lease {
     this.#controller.abort(protocolError("LEASE_LOST", message, { details: { lease: name } }));
     return this.#ending;
   }
+}
+
+/**
+ * Names share 256 counters, because one would make all candidates conflict, and one for each name would stay for ever. A counter
+ * keeps up with the time in microseconds, so that it also rises after the restore of an older backup.
+ */
+async function nextToken(tx: Transaction, name: string, wallMs: number): Promise<number> {
+  const counters = tx.collection<{ _kvs: "counter"; token: number }>(LEASES);
+  const id = `counter/${digestOf(encodeUtf8(name))[0]}`;
+  const last = (await counters.get(id))?.token ?? 0;
+  const token = Math.max(last + 1, Math.min(Math.floor(wallMs) * 1000, 2 ** 52));
+  await counters.update(id, { _kvs: "counter", token }, { upsert: true });
+  return token;
 }
 
 function holderId(name: string): string {

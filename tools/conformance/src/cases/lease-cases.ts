@@ -22,7 +22,7 @@ export const LEASE_CASES: readonly ConformanceCase[] = [
 
       assert.equal(await database.kv.get("n"), 8);
       assert.ok(tokens.every((token, at) => at === 0 || token > tokens[at - 1]!));
-      assert.equal(await database.collection("_kvs.leases").count(), 0);
+      assert.equal(await database.collection("_kvs.leases").count({ _kvs: { $ne: "counter" } }), 0);
     },
   },
   {
