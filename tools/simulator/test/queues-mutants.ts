@@ -17,6 +17,8 @@ export const mutants = [
     find: "deletedCount === 0",
     replace: "false",
     tests: { [CLAIMS]: "a late finish writes nothing" },
+    seeds: { queues: 11 },
+    shows: /has ended 2 times/,
   },
   {
     id: "queues.finish-without-claim",

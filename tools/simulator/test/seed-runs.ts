@@ -13,7 +13,7 @@ const LISTED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   raft: [10],
   cluster: [3],
   verify: [4, 5, 6, 7],
-  queues: [27, 7, 21, 43],
+  queues: [201, 7, 15, 31, 193],
 };
 
 /** The seeds that a search tries at most. */

@@ -22,7 +22,6 @@ export const queuesScenario: Scenario = {
   description: "leases, queues and migrations on clusters, with killed and frozen programs",
   unpinnedMutants: [
     "queues.lease-without-fence",
-    "queues.finish-without-job",
     "queues.head-never-falls",
     "queues.walk-without-checkpoint",
   ],

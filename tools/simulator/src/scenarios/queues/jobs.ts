@@ -86,7 +86,8 @@ export class Jobs implements Workload {
       if (job === undefined || !(error instanceof FailedAttempt)) notes.refused(error);
     };
     while (!this.#isOver) {
-      const concurrency = pick(random, [1, 4, 16]);
+      // A worker with room asks for jobs when it wakes, and so learns of its loss before a handler can finish.
+      const concurrency = pick(random, [1, 1, 1, 4, 16]);
       const options = { concurrency, attempts: ATTEMPTS, backoffMs: 50, ttlMs, onError };
       const worker = database.queue<number>(QUEUE).work(options, (job) => this.#run(program, job));
       do await within(clock, 300, worker.closed);

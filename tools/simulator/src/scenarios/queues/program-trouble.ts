@@ -32,9 +32,11 @@ export class ProgramTrouble implements Trouble {
     if (this.#spared.has(role) || !random.chance(0.1)) return;
     this.#spared.add(role);
     simulation.after(random.below(10 * this.#ttlMs), () => this.#spared.delete(role));
-    simulation.after(pick(random, [0, 2, 20]) * random.nextFloat(), () => {
+    simulation.after(pick(random, [0, 0, 2, 20]) * random.nextFloat(), () => {
       if (this.#isOver || !host.isAlive) return;
-      const [blow, forMs] = [pick(random, BLOWS), random.below(5 * this.#ttlMs)];
+      // Only a suspended process that is taken over meets the fence, so that case comes most often.
+      const blow = random.chance(0.4) ? "suspend" : pick(random, BLOWS);
+      const forMs = this.#ttlMs + random.below(5 * this.#ttlMs);
       simulation.countFault(`${role}.${blow}`);
       if (blow !== "kill") return host.pause(forMs, { clock: blow === "pause" ? "runs" : "stops" });
       host.kill();
