@@ -60,6 +60,7 @@ catalog:
   otlp-definitions: npm:@opentelemetry/otlp-transformer@0.203.0
   acorn: 8.19.2
   bson: 7.4.0
+  bullmq: 6.9.0
   classic-level: 3.0.0
   commander: 15.1.0
   croner: 11.2.0
@@ -91,6 +92,7 @@ catalog:
   ws: 8.23.0
   pino: 10.4.0
   pg: 8.23.1
+  pg-boss: 12.40.0
   "@types/pg": 8.23.1
   yaml: 2.9.1
   zod: 4.6.7

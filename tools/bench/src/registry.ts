@@ -11,6 +11,7 @@ import { mongodbSuite } from "./suites/mongodb.ts";
 import { nodeSuite } from "./suites/node.ts";
 import { observeSuite } from "./suites/observe.ts";
 import { placesSuite } from "./suites/places.ts";
+import { queueSuite } from "./suites/queue.ts";
 import { raftSuite } from "./suites/raft.ts";
 import { recallSuite } from "./suites/recall.ts";
 import { recoverySuite } from "./suites/recovery.ts";
@@ -31,6 +32,7 @@ export const suites: readonly Suite[] = [
   loginSuite,
   observeSuite,
   liveSuite,
+  queueSuite,
   documentsSuite,
   mongodbSuite,
   workloadsSuite,

@@ -180,6 +180,12 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "time from the answer of a write until each of 1,000 subscribers of one query has it",
   "live.takeover-ms":
     "time from kill -9 of a shared folder's owner until a joined process has written",
+  ...prefixed("queue.", {
+    jobs: "jobs that 64 callers add one by one, and that 8 workers finish, each 8 at a time",
+    "wake-p99-ms": "time from sending a commit until one of 8 idle workers runs its job",
+    "claim-aged":
+      "the server's processor time for a claim after a million jobs, with history and an open snapshot, by that in a new queue",
+  }),
   "observe.console-first-rows-ms":
     "time until Chromium, with an empty cache, shows the first rows of a million documents",
   "observe.http-get": "reads of a key through the HTTP API, each caller on a kept connection",

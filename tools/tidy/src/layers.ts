@@ -235,6 +235,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "node:*",
   ],
   "tools/bench": [
+    "bullmq",
     "classic-level",
     "commander",
     "ioredis",
@@ -243,6 +244,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "msgpackr",
     "node:*",
     "pg",
+    "pg-boss",
     "playwright-core",
     "ws",
   ],
