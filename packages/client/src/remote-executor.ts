@@ -36,9 +36,10 @@ export class RemoteExecutor implements DatabaseExecutor {
 
   execute<R extends DataRequest>(
     request: R,
-    { consistency, span, at }: RequestContext,
+    { consistency, span, at, claims }: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { scope, kind } = REQUEST_FORMATS[request.type];
+    if (claims !== undefined) throw protocolError("BAD_OPTION", "as needs an embedded database");
     const isRead = scope === "data" && !kind.isWrite;
     const path = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
     if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);

@@ -93,6 +93,8 @@ export const LISTED_OPTIONS: Feature = {
 };
 /** An older program would let any client replace the schema of such a collection. */
 export const DECLARATIONS: Feature = { name: "declared collections", format: 21 };
+/** An older program would not enforce them, and would lose them when it replaces their collection. */
+export const DOCUMENT_RULES: Feature = { name: "rules for documents", format: 22 };
 
 /** All features since, in the order of their formats. */
 const FEATURES: readonly Feature[] = [
@@ -122,6 +124,7 @@ const FEATURES: readonly Feature[] = [
   GEOJSON_FIRST,
   LISTED_OPTIONS,
   DECLARATIONS,
+  DOCUMENT_RULES,
 ];
 
 /** The newest format that this program knows. */

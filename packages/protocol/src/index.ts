@@ -628,3 +628,15 @@ export {
   findingsOfCopy,
 } from "./data/verification.ts";
 export { type VerifyOptions, runVerification } from "./api/run-verification.ts";
+export { type RuledDatabase, executorAs } from "./api/ruled-database.ts";
+export { plainError } from "./base/plain-errors.ts";
+export {
+  type Claims,
+  type DocumentRules,
+  type RuleLookup,
+  type RuleVerdict,
+  type RulesAdvice,
+  type RulesExplanation,
+  checkedClaims,
+} from "./data/document-rules.ts";
+export { notUnderRules, refusalUnderRules } from "./executors/under-rules.ts";

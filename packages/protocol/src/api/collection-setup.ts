@@ -2,7 +2,7 @@
 import { compareBytes, encodeDocument, toExact } from "@kvs/codec";
 import { badArgument, describeGiven } from "../base/arguments.ts";
 import { type Collection, type CollectionOptions, ExecutorCollection } from "./collection.ts";
-import type { Encoded } from "../data/encoded.ts";
+import { Encoded } from "../data/encoded.ts";
 import { withEncodedQuery } from "./collection-writes.ts";
 import { type Executor, PLAIN, type RequestContext } from "../executors/executor.ts";
 import {
@@ -178,12 +178,14 @@ class SetupExecutor implements Executor {
 }
 
 /** The request without the caller's objects, which may change while it waits. */
-function detached(request: DataRequest): DataRequest {
-  if (request.type === "insert")
-    return { ...request, documents: request.documents.map((each) => toExact(each) as object) };
-  if (request.type === "update")
-    return { ...request, replacement: toExact(request.replacement) as object };
+export function detached(request: DataRequest): DataRequest {
+  if (request.type === "insert") return { ...request, documents: request.documents.map(copyOf) };
+  if (request.type === "update") return { ...request, replacement: copyOf(request.replacement) };
   if (request.type === "modify")
     return { ...request, operations: request.operations.map(withEncodedQuery) };
   return "query" in request ? withEncodedQuery(request) : request;
+}
+
+function copyOf(document: object): object {
+  return document instanceof Encoded ? document : (toExact(document) as object);
 }

@@ -87,6 +87,14 @@ import {
   insertion,
   updateResult,
 } from "./write-options.ts";
+import {
+  type DocumentRules,
+  type RulesAdvice,
+  type RulesExplanation,
+  checkedClaims,
+} from "../data/document-rules.ts";
+import type { CollectionRules } from "./collection-rules.ts";
+import { encodeDocumentRules } from "../requests/rules-requests.ts";
 
 /** A document as it was stored: the caller's members and its `_id`. */
 export type Stored<T, Id = string> = T & { readonly _id: Id };
@@ -126,7 +134,7 @@ export interface CollectionOptions<_T extends object, Id = string> extends Valid
  *
  * @typeParam Id The type of `_id`, if the program gives ids that are no texts.
  */
-export interface Collection<T extends object, Id = string> {
+export interface Collection<T extends object, Id = string> extends CollectionRules<Id> {
   readonly name: string;
   /**
    * Stores a new document.
@@ -706,6 +714,35 @@ export class ExecutorCollection<T extends object, Id = string> implements Collec
       { type: "setSchema", collection: this.name, rules: undefined },
       PLAIN,
     );
+  }
+
+  async setRules(rules: DocumentRules): Promise<RulesAdvice> {
+    await this.#storeRules(encodeDocumentRules(rules));
+    const advice = await this.#executor.execute(
+      { type: "adviseRules", collection: this.name },
+      PLAIN,
+    );
+    return objectOf(advice!) as unknown as RulesAdvice;
+  }
+
+  async rules(): Promise<DocumentRules | undefined> {
+    const [found] = await this.#executor.execute({ type: "collections", name: this.name }, PLAIN);
+    return found?.rules && (toPlain(found.rules as DocumentValue) as DocumentRules);
+  }
+
+  async explainRules(id: Id, claims: object): Promise<RulesExplanation> {
+    const asked = { collection: this.name, id: idArgument(id), claims: checkedClaims(claims) };
+    const found = await this.#executor.execute({ type: "explainRules", ...asked }, PLAIN);
+    return objectOf(found!) as unknown as RulesExplanation;
+  }
+
+  dropRules(): Promise<boolean> {
+    return this.#storeRules(undefined);
+  }
+
+  async #storeRules(rules: Encoded | undefined): Promise<boolean> {
+    this.#refuseTransaction("rules are not changed");
+    return this.#executor.execute({ type: "setRules", collection: this.name, rules }, PLAIN);
   }
 
   #reader(options: DocumentReadOptions | undefined): Executor {

@@ -56,6 +56,8 @@ import { withDefinition } from "./with-definition.ts";
 import type { Users } from "./users.ts";
 import { checkFlag } from "./write-options.ts";
 import type { DatabaseStats } from "../data/database-stats.ts";
+import { checkedClaims } from "../data/document-rules.ts";
+import { type RuledDatabase, executorAs } from "./ruled-database.ts";
 
 /**
  * A database: ordered keys with values, and collections of documents. The interface is the same when embedded (`open`
@@ -126,6 +128,16 @@ export interface Database extends AsyncDisposable, HasCollections {
    * @throws {KvsError} `BAD_OPTION`. Whether the moment is kept shows at each read.
    */
   at(moment: Date | number): PastDatabase;
+  /**
+   * The database under the rules for a user with these claims: docs/rules.md. It never has more rights than this handle.
+   *
+   * ```ts
+   * await db.as({ sub: "ada" }).collection("tasks").find().toArray();
+   * ```
+   *
+   * @throws {KvsError} `BAD_OPTION`. Its calls throw `FORBIDDEN` for what the rules refuse.
+   */
+  as(claims: object): RuledDatabase;
   /** The commits that change its keys and collections: docs/changes.md. @throws {KvsError} `BAD_OPTION`. */
   watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<DatabaseChange>;
   /** Of the store, and so of all its databases. */
@@ -310,7 +322,14 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
   }
 
   at(moment: Date | number): PastDatabase {
-    const executor = executorAt(this.executor, versionOfMoment(moment));
+    return this.#over(executorAt(this.executor, versionOfMoment(moment)));
+  }
+
+  as(claims: object): RuledDatabase {
+    return this.#over(executorAs(this.executor, checkedClaims(claims)));
+  }
+
+  #over(executor: DatabaseExecutor): ExecutorDatabase {
     return new ExecutorDatabase(this.name, { ...this.#deps, executor, close: async () => {} });
   }
 

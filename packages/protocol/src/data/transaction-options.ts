@@ -2,6 +2,7 @@ import type { DocumentObject, DocumentValue } from "@kvs/codec";
 import { badArgument, checkInteger, describeGiven } from "../base/arguments.ts";
 import { KnownOptions, type OptionNames } from "../base/known-options.ts";
 import { TRANSACTION_TIMEOUT_MS_MAX } from "../base/limits.ts";
+import type { Claims } from "./document-rules.ts";
 
 /**
  * What a transaction sees of others.
@@ -43,6 +44,8 @@ export interface BeginOptions extends TransactionOptions {
    * reserves what conflicted, for which `begin` may wait. An id that the database does not know is ignored.
    */
   readonly retryOf?: string | undefined;
+  /** As `RequestContext.claims`, for all requests of the transaction. */
+  readonly claims?: Claims | undefined;
 }
 
 /** What a server adds to options, quotas and exchanges, so that the pools behind it can give each caller a share. It has no form on the wire. */

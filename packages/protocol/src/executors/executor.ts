@@ -11,6 +11,7 @@ import type {
   RequestType,
 } from "../requests/requests.ts";
 import type { BeginOptions, ShareOwned } from "../data/transaction-options.ts";
+import type { Claims } from "../data/document-rules.ts";
 
 /** A method for each of some requests, by its type. */
 export type RequestMethods<T extends RequestType> = {
@@ -24,6 +25,8 @@ export type RequestMethods<T extends RequestType> = {
 export interface RequestContext {
   /** The caller. Absent for embedded calls. */
   readonly principal?: Principal | undefined;
+  /** The request obeys the rules of documents for these claims. An executor that cannot ensure that must refuse it. */
+  readonly claims?: Claims | undefined;
   /** When the caller stops waiting for the answer, by `Clock.monotonicMs`. */
   readonly deadlineMs?: number | undefined;
   /** The id of the transaction that a server executes the request in. */

@@ -146,13 +146,14 @@ function executorOf(
   };
 }
 
-/** The methods of a program know only the present. */
+/** The methods of a program know only the present, and no rules. */
 function ofPresent(context: RequestContext): RequestContext {
   if (context.at !== undefined) throw unsupported("at");
+  if (context.claims !== undefined) throw unsupported("as");
   return context;
 }
 
-function unsupported(type: RequestType | "at"): Error {
+function unsupported(type: RequestType | "at" | "as"): Error {
   const message = `the database that this server hosts does not support the request "${type}"`;
   return protocolError("PROTOCOL_BAD_REQUEST", message);
 }

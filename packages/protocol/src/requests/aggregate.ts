@@ -17,6 +17,7 @@ import {
   REPEAT_AS_CHANGED,
   type RequestRows,
   unlessChanged,
+  obeys,
 } from "./request-row.ts";
 import { SHOWS_DOCUMENTS, type TargetRow } from "./targets.ts";
 
@@ -137,6 +138,7 @@ const READS: TargetRow<PipelineFields & Pick<AggregateRequest, "isOverAnswer">> 
 export const AGGREGATE_ROWS: RequestRows<{ aggregate: 67; aggregateInto: 68 }> = {
   aggregate: {
     code: 67,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "data",

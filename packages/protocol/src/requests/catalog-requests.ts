@@ -16,6 +16,7 @@ import { readValue, writeTextIfAny } from "./request-fields.ts";
 import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
 import type { Declaration, ValidationOptions } from "./schema-rules.ts";
 import { SHOWS_DOCUMENTS, WITHOUT_ROLES } from "./targets.ts";
+import type { DocumentRules } from "../data/document-rules.ts";
 
 /** A filter that documents must match, and how strictly. */
 export interface ValidatorOptions extends Pick<ValidationOptions, "validationAction"> {
@@ -108,6 +109,7 @@ export interface CollectionDescription {
     GatewayCollectionOptions & { readonly collation?: object };
   /** Present if `migrate` has declared it. */
   readonly declared?: Declaration;
+  readonly rules?: DocumentRules;
   /** Present if the request asked for sizes, unless the caller may not learn them. */
   readonly sizes?: CollectionSizes | undefined;
 }

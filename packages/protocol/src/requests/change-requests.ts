@@ -242,6 +242,8 @@ export const CHANGE_ROWS: RequestRows<{
 }> = {
   watch: {
     code: 90,
+    underRules: ({ collection, withKeys }) =>
+      collection === undefined || withKeys ? "the feed of a whole database" : undefined,
     forTenants: "always",
     access: "read",
     scope: "data",
@@ -286,6 +288,7 @@ export const CHANGE_ROWS: RequestRows<{
   },
   startChanges: {
     code: 92,
+    underRules: () => 'turning the change log on, as by setChangeRetention({ mode: "on" }),',
     forTenants: "always",
     access: "read",
     scope: "database",

@@ -12,7 +12,7 @@ import {
   writePlace,
   writeValue,
 } from "./request-fields.ts";
-import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged } from "./request-row.ts";
+import { REPEAT_AS_CHANGED, type RequestRows, unlessChanged, obeys } from "./request-row.ts";
 
 export type DocumentRequest =
   | InsertRequest
@@ -70,6 +70,7 @@ export const DOCUMENT_ROWS: RequestRows<{
 }> = {
   insert: {
     code: 20,
+    underRules: ({ sequences }) => sequences && "an insert with sequence numbers",
     forTenants: "belowQuota",
     isWrite: true,
     access: "write",
@@ -108,6 +109,7 @@ export const DOCUMENT_ROWS: RequestRows<{
   },
   fetch: {
     code: 21,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "data",
@@ -121,6 +123,7 @@ export const DOCUMENT_ROWS: RequestRows<{
   },
   fetchEnvelope: {
     code: 22,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "data",
@@ -134,6 +137,7 @@ export const DOCUMENT_ROWS: RequestRows<{
   },
   update: {
     code: 23,
+    underRules: obeys,
     forTenants: "belowQuota",
     isWrite: true,
     access: "write",
@@ -164,6 +168,7 @@ export const DOCUMENT_ROWS: RequestRows<{
   },
   remove: {
     code: 24,
+    underRules: obeys,
     forTenants: "always",
     isWrite: true,
     access: "write",

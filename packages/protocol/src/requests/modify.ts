@@ -124,6 +124,8 @@ function hasFilter({ operations }: ModifyRequest): boolean {
 export const MODIFY_ROWS: RequestRows<{ modify: 60 }> = {
   modify: {
     code: 60,
+    underRules: ({ bypassValidation }) =>
+      bypassValidation === true ? "bypassValidation" : undefined,
     forTenants: ({ operations }) => unlessAllDelete(operations),
     isWrite: true,
     access: "write",

@@ -5,7 +5,7 @@ import type { Batches } from "../executors/executor.ts";
 import { DOCUMENTS, EXPLANATION, NUMBER } from "./answer-formats.ts";
 import type { Encoded, FoundDocument } from "../data/encoded.ts";
 import { readQuery, writeQuery, writeTextIfAny } from "./request-fields.ts";
-import type { RequestRows } from "./request-row.ts";
+import { type RequestRows, obeys } from "./request-row.ts";
 
 export type QueryRequest =
   | ({ readonly type: "find" } & QueryFields)
@@ -61,6 +61,7 @@ export const QUERY_ROWS: RequestRows<{
 }> = {
   find: {
     code: 25,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "data",
@@ -73,6 +74,7 @@ export const QUERY_ROWS: RequestRows<{
   },
   page: {
     code: 118,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "data",
@@ -88,6 +90,7 @@ export const QUERY_ROWS: RequestRows<{
   },
   count: {
     code: 26,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "data",
@@ -114,6 +117,7 @@ export const QUERY_ROWS: RequestRows<{
   },
   distinct: {
     code: 28,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "data",

@@ -47,6 +47,12 @@ export interface RequestRow<T extends RequestType = RequestType> {
   readonly targets: readonly [TargetRow<RequestOf<T>>, ...TargetRow<RequestOf<T>>[]];
   /** Whether the accounts of a tenant may ask it. Absent: they may not, so that a new request shows them nothing of others. */
   readonly forTenants?: TenantUse | ((request: RequestOf<T>) => TenantUse | undefined);
+  /**
+   * Present if its work obeys the rules of documents. Any other request is refused under rules, so that a new one cannot leak.
+   *
+   * @returns The name of a part of this request that is refused, if it has one.
+   */
+  readonly underRules?: (request: RequestOf<T>) => string | undefined;
   /** Without it, a record has only the type, the collection and the outcome. */
   readonly audit?: AuditRow<RequestOf<T>, Answers[T]>;
   /** Every write of data has it, and a test demands that. */
@@ -77,6 +83,11 @@ export interface RequestRow<T extends RequestType = RequestType> {
     read(this: void, reader: FrameReader, request: RequestOf<T>): RequestOf<T>;
   };
   readonly answer: AnswerFormats[T];
+}
+
+/** `underRules` of a request that obeys in all its forms. */
+export function obeys(): undefined {
+  return undefined;
 }
 
 /** `belowQuota` is for requests that may add data: they are refused while the tenant is at its quota of storage. */

@@ -47,6 +47,7 @@ import { QUERY_ROWS, type QueryAnswers, type QueryRequest } from "./query-reques
 import { QUEUE_ROWS, type QueueAnswers, type QueueRequest } from "./queue-requests.ts";
 import { CONNECTION_KINDS, type ConnectionCodes, type RequestKind } from "./request-kind.ts";
 import type { AuditRow, RequestRow } from "./request-row.ts";
+import { RULES_ROWS, type RulesAnswers, type RulesRequest } from "./rules-requests.ts";
 import { SCHEMA_ROWS, type SchemaAnswers, type SchemaRequest } from "./schema-requests.ts";
 import { STANDBY_ROWS, type StandbyAnswers, type StandbyRequest } from "./standby-requests.ts";
 import { STORE_ROWS, type StoreAnswers, type StoreRequest } from "./store-requests.ts";
@@ -74,6 +75,7 @@ export type DataRequest =
   | SearchRequest
   | IndexRequest
   | SchemaRequest
+  | RulesRequest
   | CatalogRequest
   | ChangeRequest
   | LiveRequest
@@ -103,6 +105,7 @@ export interface Answers
     SearchAnswers,
     IndexAnswers,
     SchemaAnswers,
+    RulesAnswers,
     CatalogAnswers,
     ChangeAnswers,
     LiveAnswers,
@@ -129,6 +132,7 @@ type Rows = typeof KEY_ROWS &
   typeof SEARCH_ROWS &
   typeof INDEX_ROWS &
   typeof SCHEMA_ROWS &
+  typeof RULES_ROWS &
   typeof CATALOG_ROWS &
   typeof CHANGE_ROWS &
   typeof LIVE_ROWS &
@@ -156,6 +160,7 @@ const ROWS: Rows = {
   ...SEARCH_ROWS,
   ...INDEX_ROWS,
   ...SCHEMA_ROWS,
+  ...RULES_ROWS,
   ...CATALOG_ROWS,
   ...CHANGE_ROWS,
   ...LIVE_ROWS,
@@ -280,6 +285,7 @@ function completeRow(
     scope,
     targets,
     forTenants: row.forTenants,
+    underRules: row.underRules,
     audit,
     onRepeat,
     endsTransaction,

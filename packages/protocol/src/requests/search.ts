@@ -5,7 +5,7 @@ import type { Batches } from "../executors/executor.ts";
 import { DOCUMENTS } from "./answer-formats.ts";
 import { Encoded, type FoundDocument } from "../data/encoded.ts";
 import { QUERY_LIMITS, checkMember } from "./query-document.ts";
-import type { RequestRows } from "./request-row.ts";
+import { type RequestRows, obeys } from "./request-row.ts";
 
 export interface SearchRequest {
   readonly type: "search";
@@ -49,6 +49,7 @@ export function searchRequest(
 export const SEARCH_ROWS: RequestRows<{ search: 86 }> = {
   search: {
     code: 86,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "data",

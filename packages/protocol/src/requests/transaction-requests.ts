@@ -5,7 +5,7 @@ import { ENTRY, NOTHING, NUMBER, PREPARED } from "./answer-formats.ts";
 import type { Encoded, RawEntry } from "../data/encoded.ts";
 import { byKey } from "./key-requests.ts";
 import { readKey, writeKey } from "./request-fields.ts";
-import type { RequestRows } from "./request-row.ts";
+import { type RequestRows, obeys } from "./request-row.ts";
 import { WITHOUT_ROLES } from "./targets.ts";
 
 export type TransactionRequest =
@@ -63,6 +63,7 @@ export const TRANSACTION_ROWS: RequestRows<{
   },
   savepoint: {
     code: 33,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "transaction",
@@ -75,6 +76,7 @@ export const TRANSACTION_ROWS: RequestRows<{
   },
   rollbackTo: {
     code: 34,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "transaction",
@@ -107,6 +109,7 @@ export const TRANSACTION_ROWS: RequestRows<{
   },
   commit: {
     code: 35,
+    underRules: obeys,
     forTenants: "always",
     isWrite: true,
     access: "read", // each of its writes was allowed by itself
@@ -121,6 +124,7 @@ export const TRANSACTION_ROWS: RequestRows<{
   },
   rollback: {
     code: 36,
+    underRules: obeys,
     forTenants: "always",
     access: "read",
     scope: "transaction",

@@ -9,6 +9,7 @@ import {
   type DatabaseStats,
   ExecutorDatabase,
   type PreparedTransaction,
+  REQUEST_FORMATS,
   type RequestContext,
   type RequestMethods,
   type RequestOf,
@@ -42,6 +43,12 @@ import { RowExecutor } from "./row-executor.ts";
 import { type RowStore } from "../rows/row-store.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
+import type { RowAccess } from "../rows/row-access.ts";
+import { TransactionRows } from "../rows/transaction-rows.ts";
+import { type RuledContext, RuledExecutor, requireUnderRules } from "./rules/ruled-executor.ts";
+import { ruledOptions, ruledTransaction } from "./rules/ruled-transaction.ts";
+import { setRules } from "./rules/rules-requests.ts";
+import { WriteLines } from "./rules/write-lines.ts";
 
 export interface LocalDatabaseDependencies {
   readonly clock: Clock;
@@ -77,6 +84,7 @@ type OwnRequests =
   | "awaitIndex"
   | "dropIndex"
   | "setSchema"
+  | "setRules"
   | "declare"
   | "createCollection"
   | "changeCollection"
@@ -111,6 +119,7 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   readonly #name: string;
   readonly #deps: LocalDatabaseDependencies;
   readonly #collections: CollectionService;
+  #writeLines: WriteLines | undefined;
 
   constructor(name: string, deps: LocalDatabaseDependencies) {
     const { rows, spaces, expiry, answers, queues } = deps;
@@ -125,6 +134,8 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     request: R,
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
+    if (context.claims !== undefined)
+      return this.#underRules(request, context as RuledContext) as AnswerTo<R>;
     if (context.at !== undefined)
       return this.#deps.past.execute(this.#name, request, context, context.at) as AnswerTo<R>;
     const implied = context.insertionOrder === true ? impliedCollection(request) : undefined;
@@ -134,14 +145,34 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     return creating.then<AnswerTo<R>>(() => super.execute(request, context));
   }
 
-  async begin(options: BeginOptions): Promise<TransactionExecutor> {
+  #underRules(request: DataRequest, context: RuledContext): unknown {
+    requireUnderRules(request);
+    const [{ rows, past }, { type }] = [this.#deps, request];
+    if (context.at !== undefined) return this.#ruled(rows).readPast(past, request, context);
+    // A poll resolves the rules for each step. The others only tell what became of the caller's own write.
+    const isRepeated =
+      type === "modify" && context.write !== undefined && context.executedAt !== undefined;
+    if (type === "watch" || type === "commit" || isRepeated) return super.execute(request, context);
+    if (!REQUEST_FORMATS[type].kind.isWrite) return this.#ruled(rows).read(request, context);
+    this.#writeLines ??= new WriteLines(rows);
+    return this.#writeLines.run(context.claims, () => this.#ruled(rows).write(request, context));
+  }
+
+  #ruled(rows: RowAccess): RuledExecutor {
+    const { spaces, answers } = this.#deps;
+    return new RuledExecutor({ database: this.#name, rows, spaces, answers, keys: this.keys });
+  }
+
+  async begin(given: BeginOptions): Promise<TransactionExecutor> {
+    const { claims } = given;
+    const options = claims === undefined ? given : ruledOptions(given);
     const { rows, spaces, answers, transactions } = this.#deps;
     // A transaction that may write would make the collections that it reads and does not find.
     const forced = this.#deps.engine.rows.isReadOnly === true && { readOnly: true };
     const transaction = transactions.begin({ ...options, ...forced, database: this.#name });
     const reserving = options.joins === undefined ? transactions.reserve(transaction) : undefined;
     if (reserving !== undefined) await reserving;
-    return new LocalTransaction(this.#name, {
+    const local = new LocalTransaction(this.#name, {
       answers,
       rows,
       spaces,
@@ -151,6 +182,9 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
       across: this.#deps.across,
       prepared: () => transactions.prepared,
     });
+    if (claims === undefined) return local;
+    const ruled = this.#ruled(new TransactionRows(rows, transaction));
+    return ruledTransaction({ transaction, local, ruled, claims });
   }
 
   createIndex(
@@ -178,6 +212,10 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
   setSchema(request: RequestOf<"setSchema">, context: RequestContext): Promise<boolean> {
     const { rows, spaces } = this.#deps;
     return setSchema({ database: this.#name, rows, spaces }, request, context);
+  }
+
+  setRules(request: RequestOf<"setRules">, context: RequestContext): Promise<boolean> {
+    return setRules(this.documents.resolver, request, context);
   }
 
   /** See `RequestContext.retryable`. */

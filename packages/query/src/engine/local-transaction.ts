@@ -11,6 +11,7 @@ import {
   type RetryableWrite,
   type TransactionExecutor,
   keyBytes,
+  notUnderRules,
 } from "@kvs/protocol";
 import { type PreparedTransactions, type Transaction, type WriteCall } from "@kvs/txn";
 import { type KeyRows } from "../execution/key-rows.ts";
@@ -99,6 +100,8 @@ export class LocalTransaction
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { type } = request;
+    if (context.claims !== undefined)
+      throw notUnderRules("a transaction that began without claims");
     const isOrdered = context.transaction !== undefined; // a server has a queue of its own
     const goesFirst = type === "rollback" && !this.#transaction.isCommitDue;
     if (isOrdered || goesFirst) return this.#run(request, context);

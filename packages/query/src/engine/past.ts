@@ -7,13 +7,10 @@
  */
 import { sleep } from "@kvs/env";
 import {
-  type Batch,
   type Batches,
   type DataRequest,
   type Executor,
   type HistoryStatus,
-  OpenBatches,
-  REQUEST_FORMATS,
   type RequestContext,
   type RequestType,
   VERSIONS_PER_MS,
@@ -35,6 +32,7 @@ import { isoTime } from "../rows/iso-time.ts";
 import { type RowSource, RowStore, type RowStoreDependencies } from "../rows/row-store.ts";
 import { StoredAnswers } from "../rows/stored-answers.ts";
 import { RowExecutor } from "./row-executor.ts";
+import { type Held, HeldBatches, whileHeld } from "./held-answer.ts";
 
 /** The requests that read one state. The others write, wait for commits, or are about the node. */
 const READS: ReadonlySet<RequestType> = new Set([
@@ -97,20 +95,12 @@ export class Past {
 
   /** @throws {KvsError} `BAD_OPTION` for what is no read; as `untilPassed`; `MOMENT_TOO_OLD`, `HISTORY_LOST`. */
   execute(database: string, request: DataRequest, context: RequestContext, at: Timestamp): unknown {
-    if (!READS.has(request.type)) {
-      const message = `the request "${request.type}" cannot be made of the past; make it without at`;
-      throw badArgument("at", message);
-    }
-    const enter = (): Promise<Moment> => this.#enter(at);
-    const run = (moment: Moment): unknown => moment.of(database).executor.execute(request, context);
-    if (REQUEST_FORMATS[request.type].answer.type === "batches") return new PastBatches(enter, run);
-    return enter().then(async (moment) => {
-      try {
-        return await run(moment);
-      } finally {
-        moment.leave();
-      }
-    });
+    requireRead(request);
+    return whileHeld(
+      request,
+      () => this.enter(at),
+      (moment) => moment.of(database).executor.execute(request, context),
+    );
   }
 
   /** A long answer of several reads, which all see the moment of its first step. It needs no history. */
@@ -121,7 +111,7 @@ export class Past {
       moment.enter(snapshot);
       return moment;
     };
-    return new PastBatches(enter, (moment) => open(moment.of(database))) as Batches<T>;
+    return new HeldBatches(enter, (moment) => open(moment.of(database))) as Batches<T>;
   }
 
   /**
@@ -142,7 +132,8 @@ export class Past {
     }
   }
 
-  async #enter(at: Timestamp): Promise<Moment> {
+  /** Holds a moment until `leave`. @throws {KvsError} as `execute`. */
+  async enter(at: Timestamp): Promise<Held & { of(database: string): MomentOfDatabase }> {
     const { log, rows, isFollowing } = this.#deps;
     await this.untilPassed(at);
     // A commit has its timestamp before it is durable. In a cluster, the server has waited for such commits.
@@ -237,42 +228,10 @@ class Moment {
   }
 }
 
-/** A cursor that holds its moment from its first step to its end. */
-class PastBatches implements Batches<unknown> {
-  readonly #enter: () => Promise<Moment>;
-  readonly #run: (moment: Moment) => unknown;
-  #moment: Moment | undefined;
-  #batches: Batches<unknown> | undefined;
-  #isClosed = false;
-
-  constructor(enter: () => Promise<Moment>, run: (moment: Moment) => unknown) {
-    this.#enter = enter;
-    this.#run = run;
-  }
-
-  async next(itemsMax: number, bytesMax: number): Promise<Batch<unknown>> {
-    let batch: Batch<unknown> = { items: [], isEnd: true };
-    try {
-      if (this.#batches === undefined) this.#moment = await this.#enter();
-      if (this.#isClosed) return batch;
-      this.#batches ??= new OpenBatches(this.#run(this.#moment!) as Batches<unknown>);
-      batch = await this.#batches.next(itemsMax, bytesMax);
-      return batch;
-    } finally {
-      if (batch.isEnd) await this.close();
-    }
-  }
-
-  async close(): Promise<void> {
-    const moment = this.#moment;
-    this.#isClosed = true;
-    this.#moment = undefined;
-    try {
-      await this.#batches?.close();
-    } finally {
-      moment?.leave();
-    }
-  }
+/** @throws {KvsError} `BAD_OPTION`. */
+export function requireRead({ type }: DataRequest): void {
+  if (READS.has(type)) return;
+  throw badArgument("at", `the request "${type}" cannot be made of the past; make it without at`);
 }
 
 function historyOff(): Error {

@@ -40,6 +40,8 @@ import { RawWalk } from "../execution/raw-walk.ts";
 import { type RowAccess } from "../rows/row-access.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
 import { type StoredAnswers } from "../rows/stored-answers.ts";
+import type { Ruling } from "../execution/ruling.ts";
+import { adviseRules, explainRules } from "./rules/rules-requests.ts";
 
 /** Requests that mean the same for a database and within a transaction, beside `QUERIES`. */
 export type ContentRequestType =
@@ -65,6 +67,8 @@ export type ContentRequestType =
   | "aggregateInto"
   | "search"
   | "indexes"
+  | "adviseRules"
+  | "explainRules"
   | "schema"
   | "checkSchema";
 
@@ -74,6 +78,8 @@ export interface RowExecutorDependencies {
   readonly spaces: SpaceList;
   readonly keys: KeyRows;
   readonly answers: StoredAnswers;
+  /** Present if the executor serves one request of a ruled caller. */
+  readonly ruling?: Ruling;
   /** Absent in the past. */
   readonly queues?: Queues;
   /** Takes the moment that a walk over keys sees; not needed where all of `rows` is of one moment. */
@@ -262,6 +268,17 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
 
   checkSchema(request: RequestOf<"checkSchema">): Promise<Answers["checkSchema"]> {
     return checkSchema(this.documents.source(request.collection), request);
+  }
+
+  adviseRules(request: RequestOf<"adviseRules">): Promise<Answers["adviseRules"]> {
+    return adviseRules(this.documents.resolver, request);
+  }
+
+  explainRules(
+    request: RequestOf<"explainRules">,
+    context: RequestContext,
+  ): Promise<Answers["explainRules"]> {
+    return explainRules(this.documents.resolver, request, context);
   }
 
   async #encodeInTurns(operations: readonly BatchOperation[]): Promise<RawOperation[]> {

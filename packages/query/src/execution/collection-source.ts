@@ -8,14 +8,17 @@ import {
   type RowWitness,
   type WitnessedRow,
   checkCollectionName,
+  notUnderRules,
 } from "@kvs/protocol";
 import { type VersionedValue } from "@kvs/txn";
 import { newCatalogsOf } from "../indexes/catalog.ts";
 import { limitedSpace } from "../language/sort/external-sorter.ts";
 import { CollectionView, type DocumentSource, NO_ID_INDEX } from "../plans/collection-view.ts";
-import { idKeyOf } from "../rows/document-id.ts";
+import { idKeyOf, rowKeyOfId } from "../rows/document-id.ts";
 import { decodeDocumentRow, rowKey } from "../rows/rows.ts";
 import type { CollectionResolver } from "./collection-resolver.ts";
+import type { RowView } from "../rows/row-access.ts";
+import type { RuledCollection } from "./ruled-collection.ts";
 
 /** What a query takes from the context of its request. */
 export type SourceContext = Pick<
@@ -60,6 +63,42 @@ export function sourceOf(
       const idKey = idKeyOf(id);
       const found = idKey && (await readById(resolver, collection, idKey));
       return found === undefined || found === NO_ID_INDEX ? found : documentIn(found.value, id);
+    },
+  };
+}
+
+/** The same source, which reads one space whatever its name is by then, and compares texts by their bytes. @param view Default: a new one. */
+export function pinned(
+  source: DocumentSource,
+  { rows, spaces }: CollectionResolver,
+  space: number,
+  view: RowView | undefined,
+): DocumentSource {
+  return {
+    ...source,
+    collation: () => undefined,
+    isSeries: () => false,
+    open: async () => new CollectionView(space, view ?? (await rows.view()), spaces.catalogs),
+    byId: async (id) => {
+      const key = rowKeyOfId(space, id);
+      const found = key && (await (view ?? rows).read(key));
+      return found && documentIn(found.value, id);
+    },
+  };
+}
+
+/** The same source, which shows only what a caller may read. @param source It is `pinned` to the space of the collection. */
+export function ruledSource(source: DocumentSource, ruled: RuledCollection): DocumentSource {
+  return {
+    ...source,
+    rule: ruled.plan,
+    open: async (obeyed) => {
+      if (obeyed !== ruled.plan) throw notUnderRules("this kind of query");
+      return source.open();
+    },
+    byId: async (id) => {
+      const found = await source.byId(id);
+      return typeof found === "object" && (await ruled.shows(found)) ? found : undefined;
     },
   };
 }

@@ -22,13 +22,13 @@ import {
 } from "@kvs/protocol";
 import { type Evaluation, type VersionedValue, type WriteCall, timestampToMs } from "@kvs/txn";
 import { type Catalogs, describeIndexes } from "../indexes/catalog.ts";
-import type { Hold } from "../indexes/named-writes.ts";
+import { type Hold, collectionMoved } from "../indexes/named-writes.ts";
 import { type SpaceList } from "../indexes/space-list.ts";
 import { showValue } from "../language/show-value.ts";
 import { type CompiledUpdate } from "../language/update/compile-update.ts";
 import { traced } from "../language/update/update-trace.ts";
 import { type DocumentSource, NO_ID_INDEX } from "../plans/collection-view.ts";
-import { checkedIdKey, idOf, versionMismatch } from "../rows/document-id.ts";
+import { checkedIdKey, duplicateId, idOf, versionMismatch } from "../rows/document-id.ts";
 import {
   type SplitDocument,
   documentRow,
@@ -38,7 +38,7 @@ import {
 } from "../rows/document-input.ts";
 import { isoTime } from "../rows/iso-time.ts";
 import { type RowAccess } from "../rows/row-access.ts";
-import { decodeDocumentRow, rowKey, storedDocument } from "../rows/rows.ts";
+import { decodeDocumentRow, rowKey, spaceOfRow, storedDocument } from "../rows/rows.ts";
 import { type DocumentChange, PartSize } from "../rows/write-parts.ts";
 import {
   CollectionResolver,
@@ -49,12 +49,16 @@ import {
 import {
   type SourceContext,
   documentIn,
+  pinned,
   readById,
+  ruledSource,
   sourceOf,
   witnessed,
 } from "./collection-source.ts";
 import { type CollectionRows, mutationsFor } from "./mutations-for.ts";
 import { objectWith } from "./queries.ts";
+import type { RuledCollection } from "./ruled-collection.ts";
+import { type Ruling, withoutRules } from "./ruling.ts";
 
 /** A longer document is read in one turn and copied in another. Each takes half a millisecond a megabyte. */
 const LONG_BYTES: number = 1 << 20;
@@ -67,11 +71,12 @@ export interface DocumentRowsDependencies {
   readonly part?: PartSize | undefined;
   /** As `CollectionResolver.unnamedSpace`. */
   readonly unnamedSpace?: number | undefined;
+  readonly ruling?: Ruling | undefined;
 }
 
 /**
  * The documents of one database, as the store or one transaction has them. It answers the requests that name a document by
- * its `_id`, and gives queries and other writes their access to a collection.
+ * its `_id`, and gives queries and other writes their access to a collection. So this is where the rules of a ruled caller apply.
  */
 export class DocumentRows {
   readonly rows: RowAccess;
@@ -81,6 +86,7 @@ export class DocumentRows {
   readonly memory: ByteSlabs = new ByteSlabs();
   /** Counts all that is written through this object, if that is a part of a longer write. */
   readonly part: PartSize | undefined;
+  readonly ruling: Ruling | undefined;
   readonly #spaces: SpaceList;
   readonly #bypassesValidation: boolean;
   #spareEncoder: ByteWriter | undefined;
@@ -95,6 +101,7 @@ export class DocumentRows {
       deps.unnamedSpace,
     );
     this.part = deps.part;
+    this.ruling = deps.ruling;
     this.#spaces = deps.spaces;
     this.#bypassesValidation = deps.bypassesValidation === true;
   }
@@ -121,7 +128,15 @@ export class DocumentRows {
   #deps(): DocumentRowsDependencies {
     const { database, rows, spaces, unnamedSpace } = this.resolver;
     const bypassesValidation = this.#bypassesValidation;
-    return { database, rows, spaces, bypassesValidation, part: this.part, unnamedSpace };
+    return {
+      database,
+      rows,
+      spaces,
+      bypassesValidation,
+      part: this.part,
+      unnamedSpace,
+      ruling: this.ruling,
+    };
   }
 
   /** As `CollectionResolver.space`. */
@@ -131,7 +146,61 @@ export class DocumentRows {
 
   /** Where a query finds the documents of a collection. @throws {KvsError} `QUERY_BAD_NAME`. */
   source(collection: string, context: SourceContext = {}): DocumentSource {
-    return sourceOf(this.resolver, collection, context);
+    const source = sourceOf(this.resolver, collection, context);
+    if (this.ruling === undefined) return source;
+    const ruled = this.#ruled(collection);
+    return ruledSource(pinned(source, this.resolver, ruled.space, this.ruling.view), ruled);
+  }
+
+  /** A test of rows that fails for the hidden ones, before it has seen them. */
+  onlyShown({ name, space }: StoredCollection, test: RowTest): RowTest {
+    if (this.ruling === undefined) return test;
+    const ruled = this.#ruled(name, space);
+    return async (key, row) => (await ruled.shows(storedDocument(key, row))) && test(key, row);
+  }
+
+  /** The row, or `undefined` if it is hidden from the ruled caller. */
+  async #ifShown(
+    name: string,
+    key: Uint8Array,
+    row: VersionedValue | undefined,
+  ): Promise<VersionedValue | undefined> {
+    const ruled = this.#ruled(name, spaceOfRow(key));
+    return row && (await ruled.shows(storedDocument(key, row.value))) ? row : undefined;
+  }
+
+  /** @param space The one that a write has found under the name. */
+  #ruled(name: string, space?: number): RuledCollection {
+    const ruled = this.ruling!.collections.find((each) => each.name === name);
+    if (ruled === undefined) throw withoutRules(name);
+    if (space !== undefined && space !== ruled.space) throw collectionMoved(name);
+    return ruled;
+  }
+
+  #readById(
+    collection: string,
+    id: DocumentValue,
+    witness?: RequestContext["witness"],
+  ): ReturnType<typeof readById> {
+    const idKey = checkedIdKey(id);
+    return this.ruling === undefined
+      ? readById(this.resolver, collection, idKey, witness)
+      : this.#readShown(collection, idKey, witness);
+  }
+
+  async #readShown(
+    collection: string,
+    idKey: Uint8Array,
+    witness: RequestContext["witness"],
+  ): Promise<VersionedValue | undefined> {
+    const key = rowKey(this.#ruled(collection).space, idKey);
+    const found = await this.#ifShown(
+      collection,
+      key,
+      await (this.ruling!.view ?? this.rows).read(key),
+    );
+    witness?.found(key, witnessed(found));
+    return found;
   }
 
   /** What `mutationsFor` takes for a write of this collection. @param replaces Whether the write replaces whole documents. */
@@ -141,7 +210,8 @@ export class DocumentRows {
     const requireNamed = (): void => this.resolver.requireUnchanged(collection);
     const bypassesValidation = this.#bypassesValidation;
     const marksReplaced = replaces && this.#spaces.isLogging;
-    return { space, rows, catalogs, requireNamed, bypassesValidation, marksReplaced, part };
+    const ruled = this.ruling && this.#ruled(collection.name, space);
+    return { space, rows, catalogs, requireNamed, bypassesValidation, marksReplaced, part, ruled };
   }
 
   /** The update for one document. While the change log is on, it notes the paths that it changes. */
@@ -170,7 +240,7 @@ export class DocumentRows {
   }
 
   async fetch(collection: string, id: DocumentValue): Promise<FoundDocument | undefined> {
-    const found = await readById(this.resolver, collection, checkedIdKey(id));
+    const found = await this.#readById(collection, id);
     if (found === NO_ID_INDEX) throw notById(collection);
     if (found === undefined) return undefined;
     if (found.value.length > LONG_BYTES) await this.rows.budget.begin(); // its answer has a turn of its own
@@ -182,7 +252,7 @@ export class DocumentRows {
     { collection, id }: RequestOf<"fetchEnvelope">,
     { decodes, witness }: RequestContext,
   ): Promise<FoundDocument | undefined> {
-    const found = await readById(this.resolver, collection, checkedIdKey(id), witness);
+    const found = await this.#readById(collection, id, witness);
     if (found === NO_ID_INDEX) throw notById(collection);
     if (found === undefined) return undefined;
     const { version: _version, data: stored, hasId } = decodeDocumentRow(found.value);
@@ -254,13 +324,25 @@ export class DocumentRows {
     if (collection.type !== "documents") throw notById(collection.name);
     const [{ rows }, { witness }] = [this, origin];
     const key = rowKey(collection.space, idKey);
-    const evaluateFound = (found: VersionedValue | undefined): Soon<Evaluation> => {
+    const evaluateFound = (
+      found: VersionedValue | undefined,
+      isHidden = false,
+    ): Soon<Evaluation> => {
       const demanded = witness ? witness.found(key, witnessed(found)) : ifVersion;
       const changes = evaluate(key, found?.value, demanded);
+      if (isHidden && changes[0]?.type === "put")
+        throw duplicateId(collection.name, idOf(storedDocument(key, changes[0].value)));
       return mutationsFor(this.target(collection, true), changes);
     };
     const evaluateRow = (): Soon<Evaluation> => {
       const reading = rows.readForWrite(key);
+      if (this.ruling !== undefined) {
+        return andThen(reading, (row) =>
+          andThen(this.#ifShown(collection.name, key, row), (shown) =>
+            evaluateFound(shown, shown !== row),
+          ),
+        );
+      }
       return andThen(isLong === true ? this.#afterPause(reading) : reading, evaluateFound);
     };
     const version = await rows.write([key], evaluateRow, origin.write, call, origin);
@@ -290,6 +372,8 @@ export class DocumentRows {
     }
   }
 }
+
+type RowTest = (key: Uint8Array, row: Uint8Array) => Soon<boolean>;
 
 /** The document that a replacement or a removal names. */
 interface WriteTarget {

@@ -26,6 +26,7 @@ import { tooLarge } from "./found-keys.ts";
 import type { AnswerKeeper } from "./insert-documents.ts";
 import { QUERIES } from "./queries.ts";
 import type { WriteOperation } from "./write-operation.ts";
+import { sourceOf } from "./collection-source.ts";
 
 /** Runs within a transaction, and gets the documents as that transaction sees them. It may be called more than once. */
 export type TransactionBody = (within: DocumentRows) => Promise<ModifyAnswer>;
@@ -110,12 +111,18 @@ export class ModifyCall {
     collection: StoredCollection,
     body: TransactionBody,
   ): Promise<ModifyAnswer> {
-    const { documents, session } = this;
+    const { documents } = this;
     // After a rename, a further try would keep other writers out of the wrong space.
     documents.resolver.requireUnchanged(collection);
     this.releaseHeld();
+    return this.keepingAnswer(rows, () => body(documents.within(rows)));
+  }
+
+  /** Stores the answer of `body` among the writes of its transaction. */
+  async keepingAnswer(rows: RowAccess, body: () => Promise<ModifyAnswer>): Promise<ModifyAnswer> {
+    const { session } = this;
     if (session !== undefined) await session.lock(rows);
-    const answer = await body(documents.within(rows));
+    const answer = await body();
     const ofSession = hasModified(answer) ? session?.mutations(answer) : undefined;
     const stored = ofSession ?? this.#answerRows(answer);
     if (stored.length > 0) await rows.write([], () => stored);
@@ -197,7 +204,11 @@ export class ModifyCall {
     const { collection } = this.request;
     const matched = withMeta({ ...document }, operation.plan.indexSearch?.lastMeta);
     const byId = async (): Promise<StoredDocument> => matched;
-    const source = { ...this.source(this.documents), byId, isSeries: () => false };
+    const source = {
+      ...sourceOf(this.documents.resolver, collection, this.context),
+      byId,
+      isSeries: () => false,
+    };
     const query = { ...projecting, id: idOf(document) } as unknown as FindQuery; // a plan passes for its query
     const found = await QUERIES.find({ type: "find", collection, query }, source, {});
     try {

@@ -178,7 +178,7 @@ export class ModifyRows implements Modifier {
    */
   *#evaluate(batch: Batch, changes: DocumentChange[]): Steps<ModifyAnswer> {
     const { documents, operation, keys, isOnlyKey } = batch;
-    const matches = this.#matcher(batch);
+    const matches = documents.onlyShown(this.collection, this.#matcher(batch));
     let [matched, bytes] = [0, 0];
     let returned: StoredDocument | undefined;
     for (const key of keys) {

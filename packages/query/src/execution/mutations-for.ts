@@ -10,6 +10,7 @@ import { type RowAccess } from "../rows/row-access.ts";
 import { decodeDocumentRow } from "../rows/rows.ts";
 import { type PartSize, type DocumentChange } from "../rows/write-parts.ts";
 import { OrderedWrite } from "./ordered-writes.ts";
+import type { RuledCollection } from "./ruled-collection.ts";
 
 /** A collection that is written. */
 export interface CollectionRows {
@@ -19,6 +20,8 @@ export interface CollectionRows {
   /** Throws `COLLECTION_MOVED` if the name no longer stands for what the write has found. Absent for work that uses no name. */
   readonly requireNamed?: () => void;
   readonly bypassesValidation?: boolean;
+  /** Present for a ruled caller. */
+  readonly ruled?: RuledCollection | undefined;
   /** Whether the documents are known not to need `NEW_VALUES`. */
   readonly hasOnlyOldTypes?: boolean;
   /** Whether the change log is to report these changes as replacements rather than as updates. */
@@ -35,11 +38,11 @@ const SLICE_DOCUMENTS = 64;
 
 /**
  * All rows that change with some documents: what `evaluate` of `RowAccess.write` returns. Every write of a document ends
- * here, so indexes cannot disagree with the documents, and no write escapes the schema.
+ * here, so indexes cannot disagree with the documents, and no write escapes the schema or the rules.
  *
  * @param changes The write must hold the locks of their keys.
  * @returns The mutations at once if the collection has no index or schema, and no feature has to be turned on.
- * @throws {KvsError} `CLUSTER_VERSION`, `SCHEMA_VIOLATION`, `COLLECTION_MOVED`; as `IndexChanges` and `PendingWrites`.
+ * @throws {KvsError} `FORBIDDEN`, `CLUSTER_VERSION`, `SCHEMA_VIOLATION`, `COLLECTION_MOVED`; as `IndexChanges` and `PendingWrites`.
  */
 export function mutationsFor(
   target: CollectionRows,
@@ -49,9 +52,18 @@ export function mutationsFor(
     target.requireNamed?.();
     return changes;
   }
+  if (target.ruled !== undefined) return ifAllowed(target, changes);
   const enabling = target.hasOnlyOldTypes === true ? undefined : enableValues(target.rows, changes);
   if (enabling !== undefined) return enabling.then(() => withCatalog(target, changes));
   return withCatalog(target, changes);
+}
+
+async function ifAllowed(
+  { ruled, ...target }: CollectionRows,
+  changes: readonly DocumentChange[],
+): Promise<Evaluation> {
+  await ruled!.requireAllowed(changes);
+  return mutationsFor(target, changes);
 }
 
 /** The catalog that a write of this collection has to follow. */
@@ -75,7 +87,7 @@ function withCatalog(
     catalog.order === undefined
       ? withEntries(target, catalog, changes)
       : withOrder(target, catalog, changes);
-  if (catalog.rules.length === 0 || target.bypassesValidation === true) return derive();
+  if (catalog.schemas.length === 0 || target.bypassesValidation === true) return derive();
   return enforce(target, catalog, changes).then(derive);
 }
 
@@ -110,10 +122,10 @@ async function withOrder(
 
 async function enforce(
   { rows, catalogs }: CollectionRows,
-  { rules }: Catalog,
+  { schemas }: Catalog,
   changes: readonly DocumentChange[],
 ): Promise<void> {
-  for (const each of rules) await each.enforce(changes, rows, catalogs.trace);
+  for (const each of schemas) await each.enforce(changes, rows, catalogs.trace);
 }
 
 function withoutIndexes(

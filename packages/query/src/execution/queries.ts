@@ -61,7 +61,8 @@ export const QUERIES: Queries = {
       return new FoundDocuments(execution, execution.found("projected"), source, decodes);
     };
     const { shortcuts } = source;
-    if (!shortcuts["few-by-equality"].isOn || isInTransaction(source)) return general();
+    if (!shortcuts["few-by-equality"].isOn || isInTransaction(source) || source.rule)
+      return general();
     const equality = equalityIn(query);
     return equality === undefined ? general() : new FewByEquality(equality, source, general);
   },

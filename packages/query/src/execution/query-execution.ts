@@ -27,7 +27,7 @@ import { type SortKey, sortKeyInTurns, sortKeyOf } from "../language/sort/sort-k
 import { type StoredDocument, headOf } from "../language/sort/sorted-runs.ts";
 import { withMembers } from "../language/stored-members.ts";
 import { type DocumentSource } from "../plans/collection-view.ts";
-import { type QueryPlan, isPlan, planOf } from "../plans/query-plan.ts";
+import { type QueryPlan, isPlan, planOf, underRule } from "../plans/query-plan.ts";
 import { withScores } from "../language/sort/sort-spec.ts";
 import { Paging, notPaged } from "./paging.ts";
 import { type FilterPart, ShapeCondition } from "./shape-condition.ts";
@@ -314,6 +314,7 @@ export class QueryExecution extends ManyFields implements Turns {
     this.#meter.start();
     if (this.#plan instanceof Encoded) await this.#planEncoded(this.#plan);
     this.#holdFilter();
+    this.#plan = underRule(this.plan, this.#source.rule);
     const { under } = this.plan;
     const finding = under && this.#source.collation?.();
     const own = finding instanceof Promise ? await finding : finding;

@@ -38,6 +38,7 @@ import { PendingCache } from "./packed/pending-documents.ts";
 import type { DatabaseOf } from "./packed/step-memory.ts";
 import { RecentlyPacked } from "./series/recently-packed.ts";
 import type { Series } from "./series/series-rows.ts";
+import { CompiledRules } from "../language/rules/compiled-rules.ts";
 
 /** What a collection has besides its documents, as its row in space 2 stores it. */
 export interface CatalogEntry {
@@ -46,6 +47,8 @@ export interface CatalogEntry {
   readonly failures?: readonly BuildFailure[];
   /** Encoded `SchemaRules`. */
   readonly schema?: Uint8Array;
+  /** Encoded `DocumentRules`, with the feature `DOCUMENT_RULES`. */
+  readonly rules?: Uint8Array;
   readonly options?: CreateCollectionOptions & GatewayCollectionOptions;
   /** With the feature `DECLARATIONS`. Only the request `declare` then changes the schema and the validator. */
   readonly declared?: Declaration;
@@ -114,7 +117,8 @@ export class Catalog extends ManyFields {
   seenAt: Timestamp | undefined;
   /** Whether writes may be derived from it. Only `Catalogs` sets it. */
   isCurrent = false;
-  #rules: readonly CollectionSchema[] | undefined;
+  #schemas: readonly CollectionSchema[] | undefined;
+  #rules: CompiledRules | undefined;
 
   constructor(space: number, row: VersionedValue | undefined) {
     super();
@@ -143,10 +147,14 @@ export class Catalog extends ManyFields {
     this.packed = this.maintained.filter((each): each is PackedIndex => each.packed !== undefined);
   }
 
+  get rules(): CompiledRules | undefined {
+    return (this.#rules ??= this.entry.rules && new CompiledRules(this.entry.rules));
+  }
+
   /** Its schema and its validator. They are compiled at the first write: queries do not need them. */
-  get rules(): readonly CollectionSchema[] {
+  get schemas(): readonly CollectionSchema[] {
     const { schema, options, declared } = this.entry;
-    return (this.#rules ??= [
+    return (this.#schemas ??= [
       schema && CollectionSchema.of(schema, declared?.isMigrating),
       options && CollectionSchema.ofValidator(options, declared?.isMigrating),
     ].filter((each) => each !== undefined));

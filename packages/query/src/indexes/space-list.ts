@@ -4,6 +4,7 @@ import {
   type DocumentObject,
   type Key,
   decodeDocument,
+  decodeExact,
   decodeKey,
   encodeDocument,
   encodeKey,
@@ -323,8 +324,14 @@ export class SpaceList {
     const all: CollectionDescription[] = [];
     const add = async (name: string, listed: Listed): Promise<void> => {
       if (!(await this.exists(listed, view))) return;
-      const { options = {}, declared } = await this.catalogs.entryIn(view, listed.space!);
-      all.push({ name, id: listed.space!, options, ...(declared && { declared }) });
+      const { options = {}, declared, rules } = await this.catalogs.entryIn(view, listed.space!);
+      all.push({
+        name,
+        id: listed.space!,
+        options,
+        ...(declared && { declared }),
+        ...(rules && { rules: decodeExact(rules) as object }),
+      });
     };
     try {
       if (only !== undefined) {

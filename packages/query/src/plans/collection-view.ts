@@ -40,8 +40,14 @@ export interface DocumentSource {
   /** As `StoreAccess.untilCommit`. Absent within a transaction. */
   readonly untilCommit?: StoreAccess["untilCommit"] | undefined;
   byId(id: DocumentValue): Promise<StoredDocument | undefined | typeof NO_ID_INDEX>;
-  /** The collection as it is now; `undefined` if nothing was ever written into it. */
-  open(): Promise<CollectionView | undefined>;
+  /** For a ruled caller: what it may read. `byId` applies it. */
+  readonly rule?: QueryPlan | undefined;
+  /**
+   * The collection as it is now; `undefined` if nothing was ever written into it. The view has hidden documents too.
+   *
+   * @param obeyed Must be `rule`, so that code which does not know of rules fails.
+   */
+  open(obeyed?: QueryPlan): Promise<CollectionView | undefined>;
 }
 
 /** Whether a source reads within a transaction, which sees no later commit. */
@@ -51,7 +57,7 @@ export function isInTransaction(source: DocumentSource): boolean {
 
 /** The catalog of a source, for a caller that has no view of it. `undefined` if the collection does not exist. */
 export async function catalogOfSource(source: DocumentSource): Promise<Catalog | undefined> {
-  const view = await source.open();
+  const view = await source.open(source.rule);
   try {
     return await view?.catalog();
   } finally {

@@ -128,7 +128,7 @@ export class DocumentSearch implements ObservedQuery {
     const only = this.#isById ? await source.byId(this.#query.id!) : NO_ID_INDEX;
     if (only === NO_ID_INDEX) {
       this.#isById = false;
-      this.#view = await source.open();
+      this.#view = await source.open(this.#query.rule);
       return;
     }
     this.#only = only;

@@ -50,6 +50,23 @@ export function wantedIndexes(
   return wanted.filter((index) => plan.sortsDocuments || !isRead(index, plan));
 }
 
+/** The keys of the indexes that a filter lacks, if no existing one begins with any of its fields. */
+export function indexesForFilter(
+  filter: FilterNode,
+  existing: readonly Index[],
+): Readonly<Record<string, 1 | -1>>[] {
+  const query = { filter, sort: [], collation: undefined };
+  const whole = indexFor(query);
+  const wanted = canBeBuilt(whole) ? [whole] : (indexesOfBranches(query) ?? []);
+  const isIndexed = ([path]: readonly [string, number]): boolean =>
+    path === "_id" ||
+    existing.some((index) => serves(index, { ...whole, equal: [path], range: undefined }));
+  return wanted
+    .map(fieldsOf)
+    .filter((fields) => !fields.some(isIndexed))
+    .map((fields) => Object.fromEntries(fields));
+}
+
 /** @param existing Those that are built, or being built. */
 export function adviceAmong(
   wanted: readonly WantedIndex[],

@@ -1,5 +1,12 @@
 import { type DocumentValue, MemberNames, isDocument } from "@kvs/codec";
-import { FIND_QUERY, type FindQuery, checkInteger, plainLimit, protocolError } from "@kvs/protocol";
+import {
+  FIND_QUERY,
+  type FindQuery,
+  checkInteger,
+  notUnderRules,
+  plainLimit,
+  protocolError,
+} from "@kvs/protocol";
 import { type Collation, parseCollation } from "../language/collation/collation.ts";
 import { parsePath } from "../language/document-path.ts";
 import { type ExpressionScope } from "../language/expression/compile-expression.ts";
@@ -53,6 +60,8 @@ export interface QueryPlan extends UnindexedFilter {
   readonly comment: unknown;
   /** Set by `Paging`. */
   readonly page?: PlannedPage;
+  /** Set by `underRule`. */
+  readonly rule?: QueryPlan;
 }
 
 /**
@@ -174,6 +183,24 @@ export function narrowed(plan: QueryPlan, further: QueryPlan): QueryPlan {
     id: plan.indexSearch === undefined ? (further.id ?? plan.id) : undefined,
     under: undefined,
   };
+}
+
+/** The plan of a filter that is parsed already, and is short enough not to count as memory. */
+export function planOfFilter(filter: FilterNode): QueryPlan {
+  return planOf({}, { filter, indexSearch: undefined, sizeBytes: 0 });
+}
+
+/**
+ * A plan that finds only what `DocumentSource.rule` shows. The rule is tested first, so no expression of the caller can throw
+ * on a hidden document.
+ *
+ * @throws {KvsError} `FORBIDDEN`.
+ */
+export function underRule(plan: QueryPlan, rule: QueryPlan | undefined): QueryPlan {
+  if (rule === undefined || plan.rule === rule) return plan;
+  if (plan.collation !== undefined) throw notUnderRules("a collation");
+  if (plan.hint !== undefined) throw notUnderRules("a hint or a sort by $natural");
+  return { ...narrowed(plan, rule), rule };
 }
 
 /** The members that a filter and a sort read. */

@@ -12,6 +12,7 @@
  * 3. Such a try soon stops waiting for a lock of a caller's transaction, or all writers would wait for that caller, too.
  * 4. A part of a longer write keeps no plain writer out. It fails instead, and its caller cuts it into shorter parts.
  * 5. A request that is killed leaves its queue, or is rolled back, unless its commit has begun.
+ * 6. An optimistic request takes nothing for itself. It is repeated after random pauses, and fails if it keeps losing.
  */
 import { KvsError, Mutex, isKvsError, sleep, throwIfCanceled, withoutCode } from "@kvs/env";
 import { type RequestContext, protocolError } from "@kvs/protocol";
@@ -80,6 +81,21 @@ export class ImplicitTransactions {
     }
   }
 
+  /** Rule 6. The caller keeps the database from closing meanwhile. */
+  async runOptimistic<T>(context: RequestContext, body: Body<T>): Promise<T> {
+    const { clock, random } = this.#rows;
+    const endMs = clock.monotonicMs() + LOCK_WAIT_MS;
+    for (let tries = 1; ; tries++) {
+      try {
+        return await this.#runOnce({ context, body }, LOCK_WAIT_MS, "optimistic");
+      } catch (error) {
+        await this.#requireRepeatable(error, context);
+        if (clock.monotonicMs() > endMs) throw error;
+        await sleep(clock, Math.min(2 ** tries, PAUSE_MS_MAX) * random.nextFloat());
+      }
+    }
+  }
+
   async #repeat<T>(request: Request<T>): Promise<T> {
     for (let lockWaitMs = SHORT_LOCK_WAIT_MS; ; lockWaitMs *= 2) {
       for (let tries = 0; tries < SHARED_TRIES; tries++) {
@@ -129,7 +145,7 @@ export class ImplicitTransactions {
     const { mutex, shared } = request.writers;
     const lockWaitMs = request.scope.isPart === true ? SHORT_LOCK_WAIT_MS : LOCK_WAIT_MS;
     const start = (): { readonly result: Promise<T> } => {
-      const result = this.#runOnce(request, lockWaitMs, false);
+      const result = this.#runOnce(request, lockWaitMs, "shared");
       shared.add(result);
       return { result };
     };
@@ -148,16 +164,21 @@ export class ImplicitTransactions {
       const timer = this.#rows.clock.schedule(SHARED_WAIT_MS, resolve);
       await Promise.race([Promise.allSettled(shared), waited]);
       timer.cancel();
-      return this.#runOnce(request, lockWaitMs, request.scope.isPart !== true);
+      return this.#runOnce(
+        request,
+        lockWaitMs,
+        request.scope.isPart === true ? "shared" : request.scope,
+      );
     });
   }
 
+  /** @param manner A scope is one that all other writers are kept out of. */
   async #runOnce<T>(
-    request: Request<T>,
+    request: Pick<Request<T>, "context" | "body" | "lastTry">,
     lockTimeoutMs: number,
-    keepsWritersOut: boolean,
+    manner: "shared" | "optimistic" | WriteScope,
   ): Promise<T> {
-    const { scope, context, body, lastTry: retryOf } = request;
+    const { context, body, lastTry: retryOf } = request;
     const rows = this.#rows;
     const { kill } = context;
     throwIfCanceled(kill);
@@ -165,6 +186,7 @@ export class ImplicitTransactions {
       lockTimeoutMs,
       timeoutMs: Infinity, // a pipeline may compute for minutes between two writes
       retryOf,
+      mode: manner === "optimistic" ? manner : "pessimistic",
       database: NO_DATABASE,
       shareOwner: context.memoryQuota?.shareOwner,
     });
@@ -178,7 +200,8 @@ export class ImplicitTransactions {
     };
     kill?.addEventListener("abort", abort);
     try {
-      if (keepsWritersOut) await rows.transactions.prioritize(transaction, ...rangesOf(scope));
+      if (typeof manner === "object")
+        await rows.transactions.prioritize(transaction, ...rangesOf(manner));
       const result = await body(new TransactionRows(rows, transaction));
       await commit(transaction, context);
       return result;

@@ -95,9 +95,11 @@ interface CommonAccess {
   /**
    * Has all reads and writes of `body` take effect together or not at all: as a serializable transaction, or within the
    * caller's. It may be called more than once.
+   *
+   * @param scope `optimistic` is for a caller that may lock only what it commits.
    */
   atomically<T>(
-    scope: WriteScope,
+    scope: WriteScope | "optimistic",
     context: RequestContext,
     body: (rows: RowAccess) => Promise<T>,
   ): Promise<T>;
@@ -207,6 +209,13 @@ export interface RowView {
    */
   readonly moment?: () => string | undefined;
   close(): void;
+}
+
+/** A view for several queries. Each may close it, and it stays open until the given one is closed. */
+export function sharedView(view: RowView): RowView {
+  // `readFirst` of a transaction would show what it writes later.
+  const readFirst = view.timestamp === undefined ? () => undefined : view.readFirst.bind(view);
+  return { ...view, readFirst, close: () => undefined };
 }
 
 type ViewRange = ScanRange & Pick<TransactionScan, "query">;

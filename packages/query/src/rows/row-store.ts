@@ -322,11 +322,13 @@ export class RowStore extends ManyFields implements StoreAccess {
   }
 
   atomically<T>(
-    scope: WriteScope,
+    scope: WriteScope | "optimistic",
     context: RequestContext,
     body: (rows: RowAccess) => Promise<T>,
   ): Promise<T> {
-    return this.#own.run(scope, context, body);
+    return scope === "optimistic"
+      ? this.#own.runOptimistic(context, body)
+      : this.#own.run(scope, context, body);
   }
 
   /**

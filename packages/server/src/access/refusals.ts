@@ -1,13 +1,13 @@
 /** What a caller is told: why it is refused, and what is left of answers and errors that would show it too much. */
-import { type ErrorDetails, KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
+import { KvsError, isKvsError, quote, withoutCode } from "@kvs/env";
 import {
   type Answers,
   type CollectionDescription,
   type DataRequest,
   type DatabaseStats,
   type ModifyAnswer,
-  type OperationError,
   type Principal,
+  plainError,
   protocolError,
 } from "@kvs/protocol";
 import { type Need, type Rights, accessOf, concernsServer } from "../accounts/rights.ts";
@@ -73,12 +73,9 @@ export function shownAnswer(rights: Rights, request: DataRequest, answer: unknow
   if (request.type !== "modify") return answer;
   const { errors } = answer as ModifyAnswer;
   if (errors === undefined) return answer;
-  const shown = errors.map((error): OperationError => {
-    const text = plainText(rights, request, error.code);
-    if (text === undefined) return error;
-    const { index, code, details } = error;
-    return { index, code, message: `${code}: ${text}`, details: plainDetails(details) };
-  });
+  const shown = errors.map((error) =>
+    mayShow(rights, request, error.code) ? error : plainError(error),
+  );
   return { ...(answer as ModifyAnswer), errors: shown };
 }
 
@@ -89,53 +86,25 @@ function mayAskFor(rights: Rights, collection: string): boolean {
 
 function shownCollection(
   rights: Rights,
-  { name, id, options, declared, sizes }: CollectionDescription,
+  { name, id, options, declared, rules, sizes }: CollectionDescription,
 ): CollectionDescription {
   return {
     name,
     id,
     options: rights.allows("schema", name) ? options : {},
     ...(declared !== undefined && { declared }),
+    ...(rules !== undefined && rights.allows("schema", name) && { rules }),
     ...(sizes !== undefined && rights.knowsSizeOf(name) && { sizes }),
   };
 }
 
 /** An error without the keys, ids and versions that the caller may not read. */
 export function shownError(rights: Rights, request: DataRequest, error: unknown): unknown {
-  const text = isKvsError(error) ? plainText(rights, request, error.code) : undefined;
-  if (text === undefined) return error;
-  const { code, outcome, retryable, details } = error as KvsError;
-  return new KvsError(code, text, { outcome, retryable, details: plainDetails(details) });
+  return !isKvsError(error) || mayShow(rights, request, error.code) ? error : plainError(error);
 }
 
-/** Errors that name what is stored where the request writes. */
-const OF_TARGET: ReadonlyMap<string, string> = new Map([
-  ["DUPLICATE_KEY", "another document has this key of a unique index already"],
-  ["VERSION_MISMATCH", "the version is another than ifVersion; nothing happened"],
-]);
-
-/** Errors that name what others have written or locked, anywhere in the database. */
-const OF_DATABASE: ReadonlyMap<string, string> = new Map([
-  ["TXN_CONFLICT", "another has changed what the transaction used; begin it again"],
-  ["TXN_DEADLOCK", "the transaction is rolled back to end a deadlock; begin it again"],
-  ["TXN_LOCK_TIMEOUT", "another transaction has kept a lock for too long; begin again"],
-]);
-
-/** The message to give in place of an error's own; `undefined` if that may be shown. */
-function plainText(rights: Rights, request: DataRequest, code: string): string | undefined {
-  const readsTarget =
-    "collection" in request ? rights.allows("find", request.collection) : rights.allows("get");
-  if (OF_TARGET.has(code)) return readsTarget ? undefined : OF_TARGET.get(code);
-  return rights.allows("get") && rights.allows("find") ? undefined : OF_DATABASE.get(code);
-}
-
-const PLAIN_DETAILS: ReadonlySet<string> = new Set([
-  "transaction",
-  "index",
-  "mongoCode",
-  "expected",
-]);
-
-function plainDetails(details: ErrorDetails): ErrorDetails {
-  return Object.fromEntries(Object.entries(details).filter(([name]) => PLAIN_DETAILS.has(name)));
+/** Errors of transactions name what others have written or locked, anywhere in the database. Others name their own target. */
+function mayShow(rights: Rights, request: DataRequest, code: string): boolean {
+  if (code.startsWith("TXN_")) return rights.allows("get") && rights.allows("find");
+  return "collection" in request ? rights.allows("find", request.collection) : rights.allows("get");
 }

@@ -19,6 +19,7 @@ import {
   type WatchRequest,
   checkCollectionName,
   clusterTimeOfVersion,
+  notUnderRules,
   protocolError,
 } from "@kvs/protocol";
 import { timestampToMs } from "@kvs/txn";
@@ -48,6 +49,7 @@ import {
 import { type Member, splitEvent, takeSplitStage } from "./split-event.ts";
 import { describeUpdate } from "./update-description.ts";
 import { wholeBytes } from "../../language/sort/sorted-runs.ts";
+import type { Hider } from "./hidden-changes.ts";
 
 /** The stages that make at most one document of each, as MongoDB allows them after `$changeStream`. */
 const STAGES: ReadonlySet<string> = new Set(
@@ -64,6 +66,7 @@ export async function encoderOf(
   request: WatchRequest,
   run: PipelineRun,
   documentsOf: (database: string) => DocumentRows,
+  hide: Hider | undefined,
 ): Promise<EventEncoder> {
   const collection = request.type === "watch" ? request.collection : undefined;
   if (collection !== undefined) checkCollectionName(collection);
@@ -91,6 +94,7 @@ export async function encoderOf(
     database: request.type === "watch" ? run.database : undefined,
     collection,
     withKeys: request.type === "watch" && request.withKeys,
+    hide,
   };
   if (query.stream === undefined) return new EventEncoder(scope, pass);
   // The query is decoded exactly, so a version may have come as a `bigint` or a `Double`.
@@ -142,6 +146,8 @@ interface Scope {
   readonly database: string | undefined;
   readonly collection: string | undefined;
   readonly withKeys: boolean;
+  /** Present for a ruled caller. */
+  readonly hide: Hider | undefined;
 }
 
 /** Tells changes as `ChangeFeed` delivers them. */
@@ -158,6 +164,10 @@ export class EventEncoder {
     this.scope = scope;
     this.pass = pass;
     this.fromVersion = fromVersion;
+  }
+
+  get hide(): Hider | undefined {
+    return this.scope.hide;
   }
 
   /** Where it goes on after a token. */
@@ -245,6 +255,7 @@ class StreamEventEncoder extends EventEncoder {
 
   constructor(scope: Scope, pass: Pass, options: StreamForm, deps: StreamDependencies) {
     super({ ...scope, withKeys: false }, pass, options.fromVersion);
+    if (scope.hide !== undefined) throw notUnderRules("a change stream");
     this.readers = options.isExpanded === true ? ["streams", "expanded"] : ["streams"];
     this.#options = options;
     this.#deps = deps;

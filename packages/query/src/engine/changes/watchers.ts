@@ -27,6 +27,7 @@ import { type SpaceList } from "../../indexes/space-list.ts";
 import { type Place, changesAfter, locate } from "./log-reader.ts";
 import { type LoggedChange, type Position, positionOf } from "../../rows/change-log-rows.ts";
 import { type EventEncoder, encoderOf } from "./event-encoders.ts";
+import { type Found, hiderOf } from "./hidden-changes.ts";
 
 /** What a step passes of the log, and what it keeps while memory is short. */
 const PASSED_BYTES_MAX: number = 4 << 20;
@@ -44,9 +45,6 @@ interface Step {
   /** Whether it began within a commit. */
   readonly beganWithin: boolean;
 }
-
-/** A change with the place after it. */
-type Found = readonly [Place, LoggedChange];
 
 /** What a step has read: the changes from `start` to `place` that the reader wants, and their bytes. */
 interface Read extends Pick<Step, "place" | "isAll"> {
@@ -86,7 +84,9 @@ export class Watchers {
       new DocumentRows({ database: name, rows: this.#rows, spaces: this.#spaces });
     const run = new PipelineRun(documentsOf(database), context);
     try {
-      const encoder = await encoderOf(request, run, documentsOf);
+      const hide = context.claims && hiderOf(documentsOf(database), request, context);
+      await hide?.([]); // it refuses a collection without rules before anything else can fail
+      const encoder = await encoderOf(request, run, documentsOf, hide);
       encoder.afterVersion = context.afterVersion ?? 0;
       const { changes, place } = await this.#untilChanges(request, context, encoder);
       const { version, ordinal, count, phase } = place;
@@ -134,8 +134,9 @@ export class Watchers {
     const { memory } = this.#rows.sortSpace;
     memory.charge(COPIES * heldBytes);
     try {
+      const shown = found.length > 0 && encoder.hide ? await encoder.hide(found) : found;
       if (itemsMax === 0 || start.phase !== 1)
-        return { ...step, ...(await tellAll(start, found, encoder)) };
+        return { ...step, ...(await tellAll(start, shown, encoder)) };
       const end = { ...start, phase: 2 };
       return { ...step, changes: await encoder.invalidate(end), place: end };
     } finally {

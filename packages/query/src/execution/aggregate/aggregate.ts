@@ -12,6 +12,7 @@ import {
   QUERY_VALUES_MAX,
   type RequestContext,
   checkInteger,
+  notUnderRules,
   protocolError,
 } from "@kvs/protocol";
 import { parseCollation } from "../../language/collation/collation.ts";
@@ -159,6 +160,7 @@ export async function openAggregation(
   await run.open(collections);
   const aggregation = await decodeAggregation(bytes, run);
   const { maxTimeMS = 0 } = aggregation;
+  if (aggregation.explain === true && run.isRuled) throw notUnderRules("explain");
   run.maxTimeMS = toPlain(maxTimeMS) as number;
   checkInteger("maxTimeMS", run.maxTimeMS, 0);
   return aggregation;

@@ -315,7 +315,7 @@ export class PipelineQuery {
 
   async #rows(): Promise<number> {
     if (this.#collectionRows !== undefined) return this.#collectionRows;
-    const view = await this.#source.open();
+    const view = await this.#source.open(this.#source.rule); // it reads no document
     const rows = await view?.rows.estimate(rowRange(view.space, undefined, undefined));
     return (this.#collectionRows = rows ?? 0);
   }

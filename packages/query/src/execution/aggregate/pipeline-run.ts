@@ -12,7 +12,7 @@ import { type MemoryLimits, type RequestContext, protocolError } from "@kvs/prot
 import { CollectionView, type DocumentSource, NO_ID_INDEX } from "../../plans/collection-view.ts";
 import { rowKeyOfId } from "../../rows/document-id.ts";
 import { type DocumentRows } from "../document-rows.ts";
-import { type RowView } from "../../rows/row-access.ts";
+import { type RowView, sharedView } from "../../rows/row-access.ts";
 import { QueryMeter } from "../../plans/query-meter.ts";
 import { queryError } from "../../language/query-error.ts";
 import {
@@ -30,6 +30,7 @@ import { PipelineMemory } from "./pipeline-memory.ts";
 import { metaOf, withMeta } from "../../language/document-meta.ts";
 import type { Thresholds } from "../../rows/thresholds.ts";
 import { type Decoding, withMembers } from "../../language/stored-members.ts";
+import { sourceOf } from "../collection-source.ts";
 
 /** Sorts that are under way at once, as in the branches of a `$facet`. Each takes a megabyte even when there is no room. */
 const SORTS_MAX = 32;
@@ -91,6 +92,10 @@ export class PipelineRun extends ManyFields implements Turns {
     return this.#documents.database;
   }
 
+  get isRuled(): boolean {
+    return this.#documents.ruling !== undefined;
+  }
+
   get thresholds(): Thresholds {
     return this.#documents.rows.thresholds;
   }
@@ -127,6 +132,13 @@ export class PipelineRun extends ManyFields implements Turns {
   /** Takes the moment that the pipeline sees. @throws {KvsError} `QUERY_BAD_NAME`. */
   async open(collections: readonly string[]): Promise<void> {
     const documents = this.#documents;
+    if (this.isRuled) {
+      // These sources are of one moment already.
+      const own = { turns: this, expressionScope: () => this.scope };
+      for (const name of collections)
+        this.#sources.set(name, { ...documents.source(name, this.#context), ...own });
+      return;
+    }
     const find = async (): Promise<(number | undefined)[]> => {
       const found = [];
       for (const name of collections) found.push(await documents.space(name));
@@ -138,10 +150,7 @@ export class PipelineRun extends ManyFields implements Turns {
       this.#view?.close();
       this.#view = await documents.rows.view();
     }
-    const view = this.#view!;
-    // `readFirst` of a transaction would show what it writes later.
-    const readFirst = view.timestamp === undefined ? () => undefined : view.readFirst.bind(view);
-    const shared = { ...view, readFirst, close: () => undefined };
+    const shared = sharedView(this.#view!);
     for (const [at, name] of collections.entries()) {
       const space = spaces[at];
       const collection =
@@ -156,7 +165,7 @@ export class PipelineRun extends ManyFields implements Turns {
     const isSeries = async (): Promise<boolean> =>
       (await collection?.catalog())?.series !== undefined;
     return {
-      ...this.#documents.source(name, this.#context),
+      ...sourceOf(this.#documents.resolver, name, this.#context),
       isSeries,
       turns: this,
       collation: () => undefined, // the pipeline has one for all its collections

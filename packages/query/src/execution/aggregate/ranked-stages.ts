@@ -29,7 +29,7 @@ import { isSlow, logSlowQuery, plannedQuery } from "../../plans/document-search.
 import type { Examined } from "../../plans/plan-reader.ts";
 import { Planner } from "../../plans/planner.ts";
 import { QueryMeter } from "../../plans/query-meter.ts";
-import type { QueryPlan } from "../../plans/query-plan.ts";
+import { type QueryPlan, underRule } from "../../plans/query-plan.ts";
 import { shapeOf } from "../../plans/query-shape.ts";
 import { rowFilterOf } from "../../plans/row-filter.ts";
 import { QueryExecution } from "../query-execution.ts";
@@ -98,7 +98,9 @@ export class RankedStage {
     const conditions: AnyDocument = isNullish(filter) ? {} : filterOf(call, filter);
     this.call = call;
     this.source = run.source(within.source!.collection);
-    this.filter = entriesOf(conditions).length > 0 ? planWithoutIndex(call, conditions) : undefined;
+    const { rule } = this.source;
+    const isFiltered = rule !== undefined || entriesOf(conditions).length > 0;
+    this.filter = isFiltered ? underRule(planWithoutIndex(call, conditions), rule) : undefined;
     this.names = [...members.keys()];
     this.#kind = KIND_OF_STAGE.get(name)!;
     this.#search = this.#kind.parseStage(name, documentOf(members), at);
@@ -113,7 +115,7 @@ export class RankedStage {
   async open(wanted: number, needsMeta: boolean): Promise<RankedRun> {
     const { source, filter } = this;
     const { run, within } = this.call;
-    const view = await source.open();
+    const view = await source.open(filter?.rule);
     const index = await this.#indexIn(view);
     if (filter !== undefined) await takeGeoRule(filter, () => view!.catalog());
     if (!run.isExplained) view!.catalogs.reads.add(index.space);
@@ -136,7 +138,7 @@ export class RankedStage {
 
   /** Whether its index can sort and count by these paths. @throws {KvsError} as `chooseIndex`. */
   async holdsValues(paths: readonly string[]): Promise<boolean> {
-    const index = await this.#indexIn(await this.source.open());
+    const index = await this.#indexIn(await this.source.open(this.filter?.rule));
     return paths.every((path) => this.#kind.holdsValues?.(index, path) === true);
   }
 

@@ -1,0 +1,35 @@
+import type { Claims } from "../data/document-rules.ts";
+import type { DatabaseExecutor } from "../executors/executor.ts";
+import { PassedTransaction } from "../executors/passed-transaction.ts";
+import { notUnderRules, refusalUnderRules } from "../executors/under-rules.ts";
+import type { DataRequest } from "../requests/requests.ts";
+import { detached } from "./collection-setup.ts";
+import type { Database } from "./database.ts";
+
+/** A database as one user may use it: docs/rules.md. It holds nothing open between calls, so it is never closed. */
+export type RuledDatabase = Pick<
+  Database,
+  "name" | "collection" | "begin" | "transaction" | "at" | "with"
+>;
+
+/** The same executor, whose requests obey the rules for these claims. */
+export function executorAs(inner: DatabaseExecutor, claims: Claims): DatabaseExecutor {
+  const withClaims = <T extends { readonly claims?: Claims | undefined }>(given: T): T => {
+    if (given.claims !== undefined) throw notUnderRules("as");
+    return { ...given, claims };
+  };
+  return {
+    execute: (request, context) => inner.execute(checked(request), withClaims(context)),
+    async begin(options) {
+      const tx = await inner.begin(withClaims(options));
+      return new PassedTransaction(tx, (request, context) => tx.execute(checked(request), context));
+    },
+  };
+}
+
+/** A ruled request waits for its rules before it reads its caller's objects, so it gets copies of them. */
+function checked<R extends DataRequest>(request: R): R {
+  const refusal = refusalUnderRules(request);
+  if (refusal !== undefined) throw refusal;
+  return detached(request) as R;
+}

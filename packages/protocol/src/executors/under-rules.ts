@@ -1,0 +1,18 @@
+import type { KvsError } from "@kvs/env";
+import { protocolError } from "../base/protocol-error.ts";
+import { type DataRequest, REQUEST_FORMATS, type RequestFormat } from "../requests/requests.ts";
+
+/** `FORBIDDEN` unless the row of the request says that it obeys rules. */
+export function refusalUnderRules(request: DataRequest): KvsError | undefined {
+  const { underRules } = REQUEST_FORMATS[request.type] as unknown as RequestFormat;
+  const refused = underRules === undefined ? `the request ${request.type}` : underRules(request);
+  return refused === undefined ? undefined : notUnderRules(refused);
+}
+
+/** @param what Such as `a hint`. */
+export function notUnderRules(what: string): KvsError {
+  return protocolError(
+    "FORBIDDEN",
+    `${what} is refused under rules; it needs a caller with ordinary rights`,
+  );
+}

@@ -1,0 +1,166 @@
+/**
+ * Answers the requests that have claims. It resolves the rules, and then runs the ordinary code on a `DocumentRows` that has them.
+ *
+ * 1. A request is refused unless its row has `underRules`, and so is a collection without rules.
+ * 2. A read sees the rules, their lookups and its documents at one moment.
+ * 3. A write runs in a serializable transaction that has read the rules and lookups. So it commits before a change of those, or
+ *    is evaluated again. That transaction is optimistic, and locks only what it commits.
+ * 4. Errors name no document that the caller may not read.
+ *
+ * Why: docs/decisions/0123-rules-narrow-the-plan.md.
+ */
+import { isKvsError } from "@kvs/env";
+import {
+  type Batches,
+  type Claims,
+  type DataRequest,
+  type ModifyAnswer,
+  REQUEST_FORMATS,
+  type RequestContext,
+  type RequestOf,
+  plainError,
+  refusalUnderRules,
+} from "@kvs/protocol";
+import { CollectionResolver } from "../../execution/collection-resolver.ts";
+import { DocumentRows } from "../../execution/document-rows.ts";
+import { ModifyCall } from "../../execution/modify-call.ts";
+import { RuleReader, type RuledUse, type Ruling } from "../../execution/ruling.ts";
+import { whileMoved } from "../../indexes/named-writes.ts";
+import { type RowAccess, sharedView } from "../../rows/row-access.ts";
+import { type Held, whileHeld } from "../held-answer.ts";
+import { type Past, requireRead } from "../past.ts";
+import { RowExecutor, type RowExecutorDependencies } from "../row-executor.ts";
+
+export type RuledContext = RequestContext & { readonly claims: Claims };
+
+export class RuledExecutor {
+  readonly #deps: RowExecutorDependencies;
+
+  /** @param deps With the rows of the store, or of an optimistic, serializable transaction. */
+  constructor(deps: RowExecutorDependencies) {
+    this.#deps = deps;
+  }
+
+  /** Rule 2. */
+  read(request: DataRequest, context: RuledContext): Promise<unknown> | Batches<unknown> {
+    const enter = (): Promise<Held & Ruling> =>
+      this.#enter(this.#deps.rows, request, context, "read");
+    return whileHeld(request, enter, (ruling) =>
+      new RowExecutor({ ...this.#deps, ruling }).execute(request, context),
+    );
+  }
+
+  /** The rules and lookups are those of the present. Otherwise a former member could read at a moment of its membership. */
+  readPast(past: Past, request: DataRequest, context: RuledContext): unknown {
+    const { database, rows } = this.#deps;
+    requireRead(request);
+    const enter = async (): Promise<Held & RowExecutorDependencies> => {
+      const moment = await past.enter(context.at!); // it may wait, so the rules come after it
+      try {
+        const present = await this.#enter(rows, request, context, "past");
+        present.leave();
+        const then = moment.of(database);
+        const view = then.rows.view();
+        const leave = (): void => {
+          view.close();
+          moment.leave();
+        };
+        return { ...this.#deps, ...then, ruling: { ...present, view: sharedView(view) }, leave };
+      } catch (error) {
+        moment.leave();
+        throw error;
+      }
+    };
+    return whileHeld(request, enter, (deps) => new RowExecutor(deps).execute(request, context));
+  }
+
+  /** Rule 3. */
+  write(request: DataRequest, context: RuledContext): Promise<unknown> {
+    const { rows, answers } = this.#deps;
+    const atomically = <T>(body: (within: RowAccess) => Promise<T>): Promise<T> =>
+      whileMoved(() => rows.atomically("optimistic", context, body)).catch(rethrowPlainly);
+    if (request.type !== "modify")
+      return atomically((within) => this.#writeWithin(within, request, context));
+    const call = new ModifyCall(new DocumentRows(this.#deps), answers, request, context);
+    const run = (): Promise<ModifyAnswer> =>
+      atomically((within) =>
+        call.keepingAnswer(within, () => this.#modifyWithin(within, request, context)),
+      );
+    return call.session?.answer(run, context.onCommit) ?? run();
+  }
+
+  async #modifyWithin(
+    rows: RowAccess,
+    request: RequestOf<"modify">,
+    context: RuledContext,
+  ): Promise<ModifyAnswer> {
+    const answer = (await this.#writeWithin(rows, request, context)) as ModifyAnswer;
+    return answer.errors === undefined
+      ? answer
+      : { ...answer, errors: answer.errors.map(shownError) };
+  }
+
+  async #writeWithin(
+    rows: RowAccess,
+    request: DataRequest,
+    context: RuledContext,
+  ): Promise<unknown> {
+    const resolved = await this.#enter(rows, request, context, "write");
+    resolved.leave();
+    const executor = new RowExecutor({
+      ...this.#deps,
+      rows,
+      ruling: { collections: resolved.collections },
+    });
+    // The transaction around it has the number of the write, and its place among the caller's requests.
+    return executor.execute(request, {
+      ...context,
+      write: undefined,
+      retryable: undefined,
+      hold: undefined,
+    });
+  }
+
+  async #enter(
+    rows: RowAccess,
+    request: DataRequest,
+    context: RuledContext,
+    use: RuledUse,
+  ): Promise<Held & Ruling> {
+    const { database, spaces } = this.#deps;
+    const own = await rows.view();
+    try {
+      const view = sharedView(own);
+      const reader = new RuleReader(new CollectionResolver(database, rows, spaces), view, context);
+      const collections = [];
+      for (const name of collectionsOf(request))
+        collections.push(await reader.resolve(name, context.claims, use));
+      return { view, collections, leave: () => own.close() };
+    } catch (error) {
+      own.close();
+      throw error;
+    }
+  }
+}
+
+/** Rule 1. @throws {KvsError} `FORBIDDEN`. */
+export function requireUnderRules(request: DataRequest): void {
+  const refusal = refusalUnderRules(request);
+  if (refusal !== undefined) throw refusal;
+}
+
+/** Rule 4. */
+export function rethrowPlainly(error: unknown): never {
+  throw isKvsError(error) ? shownError(error) : error;
+}
+
+/** The version of a hidden document is never compared, so a mismatch may name the stored one. */
+const shownError: typeof plainError = (error) =>
+  error.code === "VERSION_MISMATCH" ? error : plainError(error);
+
+function collectionsOf(request: DataRequest): Set<string> {
+  const names = REQUEST_FORMATS[request.type].targets.flatMap((target) =>
+    target.collectionsOf(request),
+  );
+  return new Set(names.filter((name): name is string => name !== undefined && name !== ""));
+}

@@ -1,0 +1,67 @@
+import { Mutex } from "@kvs/env";
+import {
+  type Batches,
+  type BeginOptions,
+  type Claims,
+  type DataRequest,
+  type Executor,
+  PassedTransaction,
+  REQUEST_FORMATS,
+  type RequestContext,
+  type TransactionExecutor,
+  notUnderRules,
+} from "@kvs/protocol";
+import type { Transaction } from "@kvs/txn";
+import { type RuledExecutor, requireUnderRules, rethrowPlainly } from "./ruled-executor.ts";
+
+/**
+ * The options of a ruled transaction. Only a serializable one notices that a lookup has changed. A pessimistic one could lock
+ * a hidden document, and a retry could reserve a range of them.
+ */
+export function ruledOptions(options: BeginOptions): BeginOptions {
+  if (options.joins !== undefined) throw notUnderRules("a transaction in several databases");
+  return { ...options, isolation: "serializable", mode: "optimistic", retryOf: undefined };
+}
+
+export interface RuledTransactionParts {
+  readonly transaction: Transaction;
+  /** Answers the requests about the transaction itself. */
+  readonly local: TransactionExecutor;
+  /** Answers all others. */
+  readonly ruled: RuledExecutor;
+  readonly claims: Claims;
+}
+
+/** Its calls run one after the other, since each may change what the lookups of the next one find. */
+export function ruledTransaction({
+  transaction,
+  local,
+  ruled,
+  claims,
+}: RuledTransactionParts): TransactionExecutor {
+  const calls = new Mutex();
+  const inOrder = <T>(call: () => T | Promise<T>): Promise<T> =>
+    calls.run(call).catch(rethrowPlainly);
+  const execute = (request: DataRequest, given: RequestContext): unknown => {
+    requireUnderRules(request);
+    const [{ scope, kind, answer }, context] = [
+      REQUEST_FORMATS[request.type],
+      { ...given, claims },
+    ];
+    if (scope === "transaction") {
+      const run = (): unknown => local.execute(request, { ...given, claims: undefined });
+      if (request.type === "commit") transaction.isCommitDue = true;
+      return request.type === "rollback" && !transaction.isCommitDue ? run() : inOrder(run);
+    }
+    if (answer.type !== "batches")
+      return inOrder<unknown>(() =>
+        kind.isWrite ? ruled.write(request, context) : ruled.read(request, context),
+      );
+    const batches = ruled.read(request, context) as Batches<unknown>;
+    return {
+      next: (itemsMax, bytesMax) => inOrder(() => batches.next(itemsMax, bytesMax)),
+      close: () => batches.close(),
+    } satisfies Batches<unknown>;
+  };
+  return new PassedTransaction(local, execute as Executor["execute"]);
+}

@@ -1,0 +1,138 @@
+/** The requests that set the rules of a collection, advise on them, and explain them. */
+import { DOCUMENT_RULES, type DocumentObject, compareBytes, encodeDocument } from "@kvs/codec";
+import { quote } from "@kvs/env";
+import {
+  type FoundDocument,
+  type RequestContext,
+  type RequestOf,
+  type RuleVerdict,
+  type RulesAdvice,
+  type RulesExplanation,
+  badArgument,
+} from "@kvs/protocol";
+import type { CollectionResolver } from "../../execution/collection-resolver.ts";
+import { RuleReader, unruledKind } from "../../execution/ruling.ts";
+import type { Catalog, CatalogEntry } from "../../indexes/catalog.ts";
+import { whileMoved } from "../../indexes/named-writes.ts";
+import type { FilterNode } from "../../language/filter/filter-node.ts";
+import { CompiledRules } from "../../language/rules/compiled-rules.ts";
+import { indexesForFilter } from "../../plans/index-advice.ts";
+import { checkedIdKey } from "../../rows/document-id.ts";
+import { type RowView, sharedView } from "../../rows/row-access.ts";
+import { rowKey, storedDocument } from "../../rows/rows.ts";
+
+/**
+ * Sets or removes the rules. When this resolves, no write under the old ones commits any more.
+ *
+ * @returns Whether they differed.
+ * @throws {KvsError} as `CompiledRules` and `Catalogs.change`; `CLUSTER_VERSION`.
+ */
+export async function setRules(
+  resolver: CollectionResolver,
+  { collection, rules: given }: RequestOf<"setRules">,
+  { write }: RequestContext,
+): Promise<boolean> {
+  const [{ rows, spaces }, wanted] = [resolver, given?.bytes];
+  if (wanted !== undefined) {
+    void new CompiledRules(wanted);
+    await rows.enable(DOCUMENT_RULES);
+  }
+  return whileMoved(async () => {
+    const space = await resolver.space(collection, wanted !== undefined);
+    if (space === undefined) return false;
+    const change = ({ rules, ...rest }: CatalogEntry): CatalogEntry | undefined => {
+      spaces.requireNamed(space, collection);
+      if (wanted === undefined) return rules && rest;
+      const kind = unruledKind(rest);
+      if (kind !== undefined)
+        throw badArgument("rules", `${quote(collection)} is ${kind}, which cannot have rules`);
+      return rules && compareBytes(rules, wanted) === 0 ? undefined : { ...rest, rules: wanted };
+    };
+    return spaces.catalogs.change(space, change, write);
+  });
+}
+
+export function adviseRules(
+  resolver: CollectionResolver,
+  { collection }: RequestOf<"adviseRules">,
+): Promise<FoundDocument> {
+  return answerBy(resolver, {}, async (reader, view): Promise<RulesAdvice> => {
+    const { rules } = await reader.place(collection);
+    const [suggested, warnings] = [
+      new Map<string, RulesAdvice["suggestedIndexes"][number]>(),
+      new Set<string>(),
+    ];
+    const advise = async (name: string, filter: FilterNode): Promise<Catalog | undefined> => {
+      const space = await reader.spaceOf(name);
+      const catalog =
+        space === undefined ? undefined : await resolver.spaces.catalogs.seenBy(view, space);
+      for (const key of indexesForFilter(filter, catalog?.maintained ?? []))
+        suggested.set(JSON.stringify([name, key]), { collection: name, key });
+      return catalog;
+    };
+    const own = await advise(collection, rules.readFilter(ANY_CALLER));
+    for (const { name, from, match } of rules.lookups.write) {
+      if ((await advise(from, match.bind(ANY_CALLER))) === undefined)
+        warnings.add(`${name} allows nothing while there is no ordinary collection ${quote(from)}`);
+    }
+    const paths =
+      own!.schemas.length > 0 ? [] : (rules.write ?? []).flatMap(({ filter }) => filter.equalPaths);
+    for (const path of paths)
+      warnings.add(
+        `a caller can write an array of its own and other values into ${quote(path)}; if that is not meant, use $in or a schema`,
+      );
+    return { suggestedIndexes: [...suggested.values()], warnings: [...warnings] };
+  });
+}
+
+export function explainRules(
+  resolver: CollectionResolver,
+  { collection, id, claims }: RequestOf<"explainRules">,
+  context: RequestContext,
+): Promise<FoundDocument> {
+  return answerBy(resolver, context, async (reader, view): Promise<RulesExplanation> => {
+    const ruled = await reader.resolve(collection, claims, "write");
+    const key = rowKey(ruled.space, checkedIdKey(id));
+    const row = await view.read(key);
+    const document = row && storedDocument(key, row.value);
+    const unread = document ? await ruled.whyNot("read", document) : "there is no such document";
+    const unwritten = unread ?? (await ruled.whyNot("write", document!));
+    const { clauses, lookups } = ruled.rules;
+    const filters = [
+      ...lookups.write.map(({ match }) => match),
+      ...clauses.map(({ filter }) => filter),
+    ];
+    const names = new Set(filters.flatMap((filter) => filter.variables));
+    const variables = Array.from(names, (name) => ({
+      name,
+      value: ruled.binding.valueFor(name) ?? null,
+    }));
+    return {
+      exists: row !== undefined,
+      read: verdictOf(unread),
+      write: verdictOf(unwritten),
+      variables,
+    };
+  });
+}
+
+/** Each variable has its own name as its value. */
+const ANY_CALLER = { valueFor: (name: string): string => name };
+
+function verdictOf(reason: string | undefined): RuleVerdict {
+  return reason === undefined ? { isAllowed: true } : { isAllowed: false, reason };
+}
+
+async function answerBy(
+  resolver: CollectionResolver,
+  context: RequestContext,
+  body: (reader: RuleReader, view: RowView) => Promise<object>,
+): Promise<FoundDocument> {
+  const view = await resolver.rows.view();
+  try {
+    const answer = await body(new RuleReader(resolver, sharedView(view), context), view);
+    return { data: encodeDocument(answer as DocumentObject) };
+  } finally {
+    view.close();
+  }
+}
