@@ -2,13 +2,14 @@ import {
   type AnyDocument,
   type DocumentValue,
   MemberNames,
+  MemberWalk,
   compareValues,
   isDocument,
   memberOf,
 } from "@kvs/codec";
 import { quote } from "@kvs/env";
 import { protocolError } from "@kvs/protocol";
-import type { DocumentPath } from "../language/document-path.ts";
+import type { DocumentPath, ValueQuestion } from "../language/document-path.ts";
 import { compileFilter } from "../language/filter/compile-filter.ts";
 import { type FilterNode, fieldsOf } from "../language/filter/filter-node.ts";
 import { SlicedFilter } from "../language/filter/sliced-filter.ts";
@@ -21,6 +22,9 @@ import { describeIdOf } from "../rows/document-id.ts";
 import { storedDocument } from "../rows/rows.ts";
 import type { DocumentChange } from "../rows/write-parts.ts";
 import { elementsAt } from "./queries.ts";
+
+/** A write compares the old and the new values of these fields within one turn. */
+const TESTED_BYTES_MAX: number = 128 << 10;
 
 /** A collection that has rules. */
 export interface RuledPlace {
@@ -79,6 +83,8 @@ export class RuledCollection implements RuledPlace {
     before: StoredDocument | undefined,
     after: StoredDocument | undefined,
   ): Promise<string | undefined> {
+    if ((await this.#isTooLong(before)) || (await this.#isTooLong(after)))
+      return `the fields that they name take more than ${TESTED_BYTES_MAX} bytes`;
     const old = before && (await this.#withMembers(before, async (members) => members));
     const failure = old && (await this.#failure("write", old));
     if (failure !== undefined || after === undefined) return failure;
@@ -95,6 +101,14 @@ export class RuledCollection implements RuledPlace {
     });
   }
 
+  async #isTooLong(document: StoredDocument | undefined): Promise<boolean> {
+    if (document === undefined || document.data.length <= TESTED_BYTES_MAX) return false;
+    const walk = new MemberWalk(document.data, namesIn(this.rules));
+    let bytes = 0;
+    while (await walk.findInTurns(this.#means.turns)) bytes += walk.to - walk.from;
+    return bytes > TESTED_BYTES_MAX;
+  }
+
   async #failure(rule: "read" | "write", members: AnyDocument): Promise<string | undefined> {
     const [clauses, { sliced, bound }] = [this.rules[rule], this.#tests!];
     if (clauses === undefined) return `there is no rule "${rule}"`;
@@ -108,22 +122,20 @@ export class RuledCollection implements RuledPlace {
 
   /**
    * `{ team: { $in: "$$teams" } }` also matches `team: [own, foreign]`. A caller could thereby put a document before another
-   * team, or make itself a member there. So each value that a write adds must be among the listed ones.
+   * team, or make itself a member there. So each value that a write adds must fit the condition by itself.
    */
   async #foreignValue(
     old: AnyDocument | undefined,
     members: AnyDocument,
   ): Promise<string | undefined> {
-    const refuses: Binding["refuses"] = (path, listed) => {
-      const known = compileFilter({
-        type: "field",
-        path: "v",
-        test: { type: "in", values: [...listed, ...valuesAt(old, path)], expressions: [] },
-      });
-      return valuesAt(members, path).some((v) => Array.isArray(v) || !known({ v }));
+    const refuses: Binding["refuses"] = (path, test) => {
+      const earlier = { type: "in", values: valuesAt(old, path), expressions: [] } as const;
+      const filters = [test, earlier].map((each) => ({ type: "element", test: each }) as const);
+      const isAllowed = compileFilter({ type: "or", filters }) as ValueQuestion;
+      return !valuesAt(members, path).every((value) => isAllowed(value));
     };
     for (const { text, filter } of this.rules.write!) {
-      if (filter.listedPaths.every((path) => valuesAt(members, path).length < 2)) continue;
+      if (filter.boundedPaths.every((path) => valuesAt(members, path).length < 2)) continue;
       if (
         !(await new SlicedFilter(this.#means.turns).matches(
           filter.bind({ ...this.binding, refuses }),

@@ -94,13 +94,15 @@ export class RuleReader {
     );
     const [values, names] = [
       new LookupValues(lookup),
-      new MemberNames(new Set(field.names.slice(0, 1))),
+      new MemberNames(new Set(field.names.slice(0, 1)), new Set(field.names)),
     ];
     for await (const documents of new QueryExecution(planOfFilter(filter), source, false).found({
       paths: [field.text],
     })) {
-      for (const document of documents)
-        await withMembers(document, names, this.#means, (members) => values.add(members));
+      for (const document of documents) {
+        const adding = withMembers(document, names, this.#means, (members) => values.add(members));
+        await (adding ?? this.#means.turns.wait());
+      }
     }
     return values.sorted();
   }
@@ -118,16 +120,21 @@ export class LookupValues {
 
   /** @throws {KvsError} `QUERY_TOO_LARGE`. */
   add(document: DocumentValue): void {
-    for (const value of elementsAt(document, this.#lookup.field.names, 0)) {
+    const values = elementsAt(document, this.#lookup.field.names, 0);
+    if (values.length > LOOKUP_VALUES_MAX) throw this.#tooLarge();
+    for (const value of values) {
       const bytes = encodeValueKey(value);
       const key = toHex(bytes.subarray(0, LOOKUP_BYTES_MAX));
-      if (this.#values.has(key)) continue;
-      this.#bytes += bytes.length;
-      if (this.#values.set(key, value).size <= LOOKUP_VALUES_MAX && this.#bytes <= LOOKUP_BYTES_MAX)
-        continue;
-      const message = `the lookup ${this.#lookup.name} has more than ${LOOKUP_VALUES_MAX} values or ${LOOKUP_BYTES_MAX} bytes for this caller; look up groups in place of single documents`;
-      throw queryError("QUERY_TOO_LARGE", message);
+      if (!this.#values.has(key)) this.#bytes += bytes.length;
+      this.#values.set(key, value);
+      if (this.#values.size > LOOKUP_VALUES_MAX || this.#bytes > LOOKUP_BYTES_MAX)
+        throw this.#tooLarge();
     }
+  }
+
+  #tooLarge(): Error {
+    const message = `the lookup ${this.#lookup.name} has more than ${LOOKUP_VALUES_MAX} values or ${LOOKUP_BYTES_MAX} bytes for this caller; look up groups in place of single documents`;
+    return queryError("QUERY_TOO_LARGE", message);
   }
 
   /** Each value once. Callers with the same values get equal filters. */

@@ -380,3 +380,66 @@ check("rules follow a rename, and end with a drop", async ({ db, ada, tasks }) =
 
   await expect(ada.collection("chores").count()).rejects.toThrow("FORBIDDEN");
 });
+
+check(
+  "no array brings a further value past a condition of the rule write",
+  async ({ all, tasks }) => {
+    await all.setRules({
+      read: {},
+      write: { role: "viewer", level: { $lt: 3 }, editors: "$$user.sub" },
+    });
+    const allowed = { role: "viewer", level: [1, 2], editors: ["ada", "bob"] };
+    await all.insert({ ...allowed, _id: "high", level: [1, 9] });
+
+    await tasks.insert(allowed);
+    await tasks.update("high", { $push: { level: 2 } });
+    for (const more of [{ role: ["viewer", "admin"] }, { level: [1, 9] }])
+      await expect(tasks.insert({ ...allowed, ...more })).rejects.toThrow("each new element");
+    await expect(
+      tasks.insert({ ...allowed, level: Array.from({ length: 200_000 }, () => 1) }),
+    ).rejects.toThrow("131072 bytes");
+  },
+);
+
+check(
+  "a search gives no token or details, which hold words of hidden documents",
+  async ({ all, tasks }) => {
+    await all.createIndex({ text: "search" });
+    const $search = { text: { query: "apple", path: "text" } };
+
+    for (const pipeline of [
+      [{ $search }, { $set: { next: { $meta: "searchSequenceToken" } } }],
+      [{ $search: { ...$search, scoreDetails: true } }],
+    ])
+      await expect(tasks.aggregate(pipeline).toArray()).rejects.toThrow("FORBIDDEN");
+  },
+);
+
+check(
+  "a text index that begins with the rule's field serves a user without a team too",
+  async ({ db, all, tasks }) => {
+    await all.createIndex({ team: 1, text: "text" });
+    const filter = { $text: { $search: "apple" } };
+
+    expect([
+      await tasks.count(filter),
+      await db.as({ sub: "eve" }).collection("tasks").count(filter),
+    ]).toEqual([2, 0]);
+  },
+);
+
+check(
+  "her insert does not create a collection that was renamed under her transaction",
+  async ({ db, ada }) => {
+    const tx = await ada.begin();
+    await tx.collection("tasks").count();
+    await db.renameCollection("tasks", "old");
+
+    await expect(
+      tx.collection("tasks").insert({ team: "red", owner: "ada" }),
+    ).rejects.toMatchObject({ retryable: true });
+
+    expect(await db.collections("tasks")).toEqual([]);
+    await tx.rollback();
+  },
+);

@@ -25,8 +25,9 @@ import { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { DocumentRows } from "../../execution/document-rows.ts";
 import { ModifyCall } from "../../execution/modify-call.ts";
 import { RuleReader, type RuledUse, type Ruling } from "../../execution/ruling.ts";
-import { whileMoved } from "../../indexes/named-writes.ts";
-import { type RowAccess, sharedView } from "../../rows/row-access.ts";
+import { collectionMoved, whileMoved } from "../../indexes/named-writes.ts";
+import { type RowAccess, type RowView, sharedView } from "../../rows/row-access.ts";
+import { partError } from "../../rows/write-parts.ts";
 import { type Held, whileHeld } from "../held-answer.ts";
 import { type Past, requireRead } from "../past.ts";
 import { RowExecutor, type RowExecutorDependencies } from "../row-executor.ts";
@@ -85,7 +86,16 @@ export class RuledExecutor {
     const run = (): Promise<ModifyAnswer> =>
       atomically((within) =>
         call.keepingAnswer(within, () => this.#modifyWithin(within, request, context)),
-      );
+      ).catch((error: unknown) => {
+        const {
+          atomicity,
+          operations: { length },
+        } = request;
+        // Its caller cuts such a list into shorter ones.
+        throw atomicity === "document" && length > 1 && rows.type === "store"
+          ? partError(error, length)
+          : error;
+      });
     return call.session?.answer(run, context.onCommit) ?? run();
   }
 
@@ -107,6 +117,11 @@ export class RuledExecutor {
   ): Promise<unknown> {
     const resolved = await this.#enter(rows, request, context, "write");
     resolved.leave();
+    // An insert would otherwise create a collection under a name that was dropped since the snapshot.
+    for (const { name, space } of resolved.collections) {
+      const { database, spaces } = this.#deps;
+      if ((await spaces.find(database, "collection", name)) !== space) throw collectionMoved(name);
+    }
     const executor = new RowExecutor({
       ...this.#deps,
       rows,
@@ -135,7 +150,10 @@ export class RuledExecutor {
       const collections = [];
       for (const name of collectionsOf(request))
         collections.push(await reader.resolve(name, context.claims, use));
-      return { view, collections, leave: () => own.close() };
+      const held = { view, collections, leave: closerOf(own) };
+      if (request.type === "aggregate" || request.type === "search")
+        rows.sortSpace.whenLost?.(held, held.leave);
+      return held;
     } catch (error) {
       own.close();
       throw error;
@@ -157,6 +175,11 @@ export function rethrowPlainly(error: unknown): never {
 /** The version of a hidden document is never compared, so a mismatch may name the stored one. */
 const shownError: typeof plainError = (error) =>
   error.code === "VERSION_MISMATCH" ? error : plainError(error);
+
+/** A closure of its caller would keep alive what an abandoned pipeline has held. */
+function closerOf(view: RowView): () => void {
+  return () => view.close();
+}
 
 function collectionsOf(request: DataRequest): Set<string> {
   const names = REQUEST_FORMATS[request.type].targets.flatMap((target) =>

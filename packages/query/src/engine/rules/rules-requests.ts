@@ -1,5 +1,11 @@
 /** The requests that set the rules of a collection, advise on them, and explain them. */
-import { DOCUMENT_RULES, type DocumentObject, compareBytes, encodeDocument } from "@kvs/codec";
+import {
+  DOCUMENT_RULES,
+  type DocumentObject,
+  compareBytes,
+  encodeDocument,
+  entriesIn,
+} from "@kvs/codec";
 import { quote } from "@kvs/env";
 import {
   type FoundDocument,
@@ -9,6 +15,7 @@ import {
   type RulesAdvice,
   type RulesExplanation,
   badArgument,
+  decodeRules,
 } from "@kvs/protocol";
 import type { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { RuleReader, unruledKind } from "../../execution/ruling.ts";
@@ -75,9 +82,11 @@ export function adviseRules(
       if ((await advise(from, match.bind(ANY_CALLER))) === undefined)
         warnings.add(`${name} allows nothing while there is no ordinary collection ${quote(from)}`);
     }
-    const paths =
-      own!.schemas.length > 0 ? [] : (rules.write ?? []).flatMap(({ filter }) => filter.equalPaths);
-    for (const path of paths)
+    const { schema } = own!.entry;
+    const typed = schema && (decodeRules(schema).schema as DocumentObject)["properties"];
+    const paths = (rules.write ?? []).flatMap(({ filter }) => filter.equalPaths);
+    const described = new Set(["_id", ...entriesIn(typed).map(([name]) => name)]);
+    for (const path of paths.filter((each) => !described.has(each.split(".")[0]!)))
       warnings.add(
         `a caller can write an array of its own and other values into ${quote(path)}; if that is not meant, use $in or a schema`,
       );

@@ -6,7 +6,12 @@ import {
   entriesOf,
   isDocument,
 } from "@kvs/codec";
-import type { Explanation, ObservedQuery, PlanDescription } from "@kvs/protocol";
+import {
+  type Explanation,
+  type ObservedQuery,
+  type PlanDescription,
+  notUnderRules,
+} from "@kvs/protocol";
 import { takeGeoRule } from "../../indexes/geo/pairs-first.ts";
 import type { Index } from "../../indexes/index-kind.ts";
 import { INDEX_KINDS } from "../../indexes/index-kinds.ts";
@@ -73,6 +78,18 @@ function readsSearchMeta(part: DocumentValue): boolean {
   return isDocument(part) && entriesOf(part).some(([, member]) => readsSearchMeta(member));
 }
 
+/** Tokens and the details of scores hold words and paths of the whole index, and so of hidden documents. */
+function refuseIndexTerms(
+  { within }: StageCall,
+  members: ReadonlyMap<string, DocumentValue>,
+): void {
+  const option = ["scoreDetails", "searchAfter", "searchBefore"].find(
+    (name) => (members.get(name) ?? false) !== false,
+  );
+  if (option !== undefined) throw notUnderRules(option);
+  if (within.metaNames().has("searchSequenceToken")) throw notUnderRules("searchSequenceToken");
+}
+
 /** A checked stage, which can run many times. */
 export class RankedStage {
   readonly call: StageCall;
@@ -99,6 +116,7 @@ export class RankedStage {
     this.call = call;
     this.source = run.source(within.source!.collection);
     const { rule } = this.source;
+    if (rule !== undefined) refuseIndexTerms(call, members);
     const isFiltered = rule !== undefined || entriesOf(conditions).length > 0;
     this.filter = isFiltered ? underRule(planWithoutIndex(call, conditions), rule) : undefined;
     this.names = [...members.keys()];

@@ -18,14 +18,15 @@ export const NOTHING: FilterNode = { type: "or", filters: [] };
 const EVERYTHING: FilterNode = { type: "and", filters: [] };
 /** Begins the path of a condition that tests a variable in place of a field. The parser takes no path that begins with `$`. */
 const TESTED = "\u0001";
+const OF_WHOLE_ARRAYS: ReadonlySet<string> = new Set(["exists", "type", "size"]);
 const NO_VALUES: ReadonlySet<string> = new Set(["null", "undefined", "regex", "minKey", "maxKey"]);
 
 /** The values of one caller. */
 export interface Binding {
   /** @param name With its `$$`. */
   valueFor(name: string): DocumentValue | undefined;
-  /** Whether a condition `{ [path]: { $in: variable } }` fails whatever it matches. */
-  readonly refuses?: (path: string, values: readonly DocumentValue[]) => boolean;
+  /** Whether a condition on one of the `boundedPaths` fails whatever it matches. */
+  readonly refuses?: (path: string, test: ValueTest) => boolean;
 }
 
 type Condition = Extract<FilterNode, { readonly test: ValueTest }>;
@@ -35,9 +36,10 @@ export class RuleFilter {
   readonly template: FilterNode;
   /** Those that it names, with their `$$`. */
   readonly variables: string[] = [];
-  /** The paths whose values must be among those of a variable, and the paths that must equal one. */
-  readonly listedPaths: string[] = [];
+  /** The paths of conditions that bound each element of an array, and of those that ask whether it includes a claim. */
+  readonly boundedPaths: string[] = [];
   readonly equalPaths: string[] = [];
+  readonly #bounding = new Set<FilterNode>();
   readonly #at: string;
   readonly #lookups: readonly string[];
 
@@ -112,11 +114,22 @@ export class RuleFilter {
         'a variable stands within an object or an array; name the field by its path, as in {"owner.id": "$$user.sub"}',
       );
     const variable = values.find(isVariable);
-    if (variable === undefined) return;
-    if (test.type === "compare" && this.#lookups.includes(variable))
-      throw this.#malformed(`${variable} is a list; write {$in: ${quote(variable)}}`);
-    if (isPlain && node.type === "field" && !node.path.startsWith(TESTED))
-      (test.type === "in" ? this.listedPaths : this.equalPaths).push(node.path);
+    if (test.type === "compare" && this.#lookups.includes(variable!))
+      throw this.#malformed(`${variable} is a list; write {$in: ${quote(variable!)}}`);
+    if (isPlain) this.#notePath(node);
+  }
+
+  #notePath(node: Condition): void {
+    const { test } = node;
+    if (node.type !== "field" || node.path.startsWith(TESTED) || OF_WHOLE_ARRAYS.has(test.type))
+      return;
+    if (test.type === "compare" && isArray(test.value)) return;
+    if (test.type === "compare" && test.operator === "$eq" && isVariable(test.value)) {
+      this.equalPaths.push(node.path);
+      return;
+    }
+    this.boundedPaths.push(node.path);
+    this.#bounding.add(node);
   }
 
   /** @param isPositive False within a negation, where an unknown condition has to hold so that the whole fails. */
@@ -141,9 +154,10 @@ export class RuleFilter {
     const bound = { ...node, test };
     if (node.type !== "field") return bound;
     if (node.path.startsWith(TESTED)) return this.#decide(bound, node.path, binding);
-    if (test.type !== "in" || test === node.test || test.expressions.length > 0) return bound;
-    const isRefused = isPositive && binding.refuses?.(node.path, test.values) === true;
-    return isRefused || test.values.length === 0 ? NOTHING : bound;
+    if (this.#bounding.has(node) && binding.refuses?.(node.path, test) === true) return NOTHING;
+    return test.type === "in" && test.values.length + test.expressions.length === 0
+      ? NOTHING
+      : bound;
   }
 
   /** Decides a condition on a variable. */
@@ -156,7 +170,7 @@ export class RuleFilter {
   #bindTest(test: ValueTest, binding: Binding, isPositive: boolean): ValueTest | undefined {
     const valueFor = (name: string): DocumentValue | undefined => usable(binding.valueFor(name));
     if (test.type === "elemMatch")
-      return { ...test, filter: this.#bind(test.filter, { valueFor }, isPositive) };
+      return { ...test, filter: this.#bind(test.filter, binding, isPositive) };
     if (test.type === "compare" && isVariable(test.value)) {
       const value = valueFor(test.value);
       return value === undefined ? undefined : { ...test, value };
