@@ -19,6 +19,7 @@ test("the package exports these names", () => {
       "DECLARATIONS",
       "DOCUMENT_DEPTH_MAX",
       "DOCUMENT_MAX_BYTES",
+      "DOCUMENT_RULES",
       "Decimal128",
       "DocumentBuilder",
       "Double",

@@ -128,6 +128,12 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
       false,
     ],
   },
+  setRules: {
+    "": [{ collection, rules: encoded }, true],
+    "that removes them": [{ collection, rules: undefined }, false],
+  },
+  adviseRules: { "": [{ collection }] },
+  explainRules: { "": [{ collection, id: "a", claims: { sub: "ada" } }] },
   schema: { "": [{ collection }] },
   checkSchema: { "": [{ collection, rules: encoded, from: undefined }] },
   createCollection: {

@@ -247,6 +247,10 @@ async function fill(app: Database): Promise<void> {
   await app.collection("log").insert({ text: MARK });
   await secret.createIndex({ n: 1 }, { unique: true, sparse: true });
   await secret.createIndex({ text: "search" });
+  await secret.setRules({
+    let: { all: { from: "secret", match: {}, field: "text" } },
+    read: { text: { $in: "$$all" } },
+  });
   await secret.createIndex({ place: "2dsphere" });
   await secret.createIndex({ embedding: "vector" }, { dimensions: 2, similarity: "euclidean" });
 }

@@ -147,6 +147,11 @@ const QUERIES: Readonly<Record<string, Way>> = {
     native: (db) => db.collection("secret").findOne({}, { consistency: "local" }),
     http: (http) => http.ask(`GET ${SECRET}/documents?consistency=local`),
   },
+  "the explanation of rules": {
+    request: "explainRules",
+    place: "database",
+    native: (db) => db.collection("secret").explainRules(FIRST, {}),
+  },
   "the report of a schema": {
     request: "checkSchema",
     native: (db) => db.collection("secret").checkSchema(NO_SCHEMA_FITS),
@@ -397,7 +402,7 @@ export const WAYS: Readonly<Record<string, Way>> = {
 /** The requests whose answers have no stored key or document. The client's every-request.test.ts checks their rights. */
 export const WITHOUT_DATA: readonly string[] = [
   "put delete batch remove addJobs awaitJobs explain startChanges changeRetention setChangeRetention",
-  "createIndex replaceIndex awaitIndex dropIndex indexes indexUsage setSchema schema validate",
+  "createIndex replaceIndex awaitIndex dropIndex indexes indexUsage setSchema schema validate setRules adviseRules",
   "declare createCollection collections renameCollection changeCollection drop dropDatabase databases",
   "savepoint rollbackTo prepare commit rollback inDoubt decidePrepared",
   "enlist recordDecision askDecision applyDecision forgetDecision listDecisions",

@@ -10,7 +10,7 @@ export interface CollectionRules<Id> {
    */
   setRules(rules: DocumentRules): Promise<RulesAdvice>;
   rules(): Promise<DocumentRules | undefined>;
-  /** Tells whether a user may read and write a document, and names the clause that fails. @throws {KvsError} `FORBIDDEN` if there are no rules. */
+  /** Tells whether a user may read and write a document, and names the clause that fails. @throws {KvsError} `BAD_OPTION` if there are no rules. */
   explainRules(id: Id, claims: object): Promise<RulesExplanation>;
   /** Closes the collection to ruled callers. Returns whether it had rules. */
   dropRules(): Promise<boolean>;

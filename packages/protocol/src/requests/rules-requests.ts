@@ -49,7 +49,7 @@ export const RULES_ROWS: RequestRows<{ setRules: 87; adviseRules: 88; explainRul
     isWrite: true,
     access: "admin",
     scope: "database",
-    targets: [{ scope: "collection" }, READS_ALL],
+    targets: [{ scope: "collection" }, { scope: "database", checkedBy: ["roles"] }, READS_ALL],
     audit: {
       facts: ({ rules }) => ({ removes: rules === undefined || undefined }),
       values: ({ rules }) => ({ rules }),

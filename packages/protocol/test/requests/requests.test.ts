@@ -51,6 +51,7 @@ test("all that changes data is a write", () => {
     "rename-collection",
     "change-collection",
     "drop-database",
+    "set-rules",
     "set-change-retention",
     "add-jobs",
     "claim-jobs",

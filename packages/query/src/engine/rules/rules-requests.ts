@@ -6,7 +6,7 @@ import {
   encodeDocument,
   entriesIn,
 } from "@kvs/codec";
-import { quote } from "@kvs/env";
+import { isKvsError, quote } from "@kvs/env";
 import {
   type FoundDocument,
   type RequestContext,
@@ -63,7 +63,7 @@ export function adviseRules(
   resolver: CollectionResolver,
   { collection }: RequestOf<"adviseRules">,
 ): Promise<FoundDocument> {
-  return answerBy(resolver, {}, async (reader, view): Promise<RulesAdvice> => {
+  return answerBy(resolver, collection, {}, async (reader, view): Promise<RulesAdvice> => {
     const { rules } = await reader.place(collection);
     const [suggested, warnings] = [
       new Map<string, RulesAdvice["suggestedIndexes"][number]>(),
@@ -99,30 +99,35 @@ export function explainRules(
   { collection, id, claims }: RequestOf<"explainRules">,
   context: RequestContext,
 ): Promise<FoundDocument> {
-  return answerBy(resolver, context, async (reader, view): Promise<RulesExplanation> => {
-    const ruled = await reader.resolve(collection, claims, "write");
-    const key = rowKey(ruled.space, checkedIdKey(id));
-    const row = await view.read(key);
-    const document = row && storedDocument(key, row.value);
-    const unread = document ? await ruled.whyNot("read", document) : "there is no such document";
-    const unwritten = unread ?? (await ruled.whyNot("write", document!));
-    const { clauses, lookups } = ruled.rules;
-    const filters = [
-      ...lookups.write.map(({ match }) => match),
-      ...clauses.map(({ filter }) => filter),
-    ];
-    const names = new Set(filters.flatMap((filter) => filter.variables));
-    const variables = Array.from(names, (name) => ({
-      name,
-      value: ruled.binding.valueFor(name) ?? null,
-    }));
-    return {
-      exists: row !== undefined,
-      read: verdictOf(unread),
-      write: verdictOf(unwritten),
-      variables,
-    };
-  });
+  return answerBy(
+    resolver,
+    collection,
+    context,
+    async (reader, view): Promise<RulesExplanation> => {
+      const ruled = await reader.resolve(collection, claims, "write");
+      const key = rowKey(ruled.space, checkedIdKey(id));
+      const row = await view.read(key);
+      const document = row && storedDocument(key, row.value);
+      const unread = document ? await ruled.whyNot("read", document) : "there is no such document";
+      const unwritten = unread ?? (await ruled.whyNot("write", document!));
+      const { clauses, lookups } = ruled.rules;
+      const filters = [
+        ...lookups.write.map(({ match }) => match),
+        ...clauses.map(({ filter }) => filter),
+      ];
+      const names = new Set(filters.flatMap((filter) => filter.variables));
+      const variables = Array.from(names, (name) => ({
+        name,
+        value: ruled.binding.valueFor(name) ?? null,
+      }));
+      return {
+        exists: row !== undefined,
+        read: verdictOf(unread),
+        write: verdictOf(unwritten),
+        variables,
+      };
+    },
+  );
 }
 
 /** Each variable has its own name as its value. */
@@ -134,6 +139,7 @@ function verdictOf(reason: string | undefined): RuleVerdict {
 
 async function answerBy(
   resolver: CollectionResolver,
+  collection: string,
   context: RequestContext,
   body: (reader: RuleReader, view: RowView) => Promise<object>,
 ): Promise<FoundDocument> {
@@ -141,6 +147,13 @@ async function answerBy(
   try {
     const answer = await body(new RuleReader(resolver, sharedView(view), context), view);
     return { data: encodeDocument(answer as DocumentObject) };
+  } catch (error) {
+    // This caller lacks no right.
+    if (!isKvsError(error, "FORBIDDEN")) throw error;
+    throw badArgument(
+      "collection",
+      `no collection ${quote(collection)} has rules, so ruled callers cannot use it; check its name, or call setRules`,
+    );
   } finally {
     view.close();
   }
