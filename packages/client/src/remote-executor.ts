@@ -1,6 +1,7 @@
 import { isKvsError } from "@kvs/env";
 import {
   type AnswerTo,
+  type BeginOptions,
   type DataRequest,
   type DatabaseExecutor,
   type FrameReader,
@@ -10,7 +11,6 @@ import {
   RequestCode,
   type RequestContext,
   type TransactionExecutor,
-  type TransactionOptions,
   requestKind,
   protocolError,
   transactionOptionsDocument,
@@ -18,7 +18,7 @@ import {
 import { type Channel } from "./channel.ts";
 import { type Dispatcher } from "./dispatcher.ts";
 import { type BegunTransaction, RemoteTransaction } from "./remote-transaction.ts";
-import { type RequestPath, ask, pathAt, pathWithin } from "./request.ts";
+import { type RequestPath, ask, pathAs, pathAt, pathWithin } from "./request.ts";
 import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
@@ -39,22 +39,21 @@ export class RemoteExecutor implements DatabaseExecutor {
     { consistency, span, at, claims }: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     const { scope, kind } = REQUEST_FORMATS[request.type];
-    if (claims !== undefined) throw protocolError("BAD_OPTION", "as needs an embedded database");
     const isRead = scope === "data" && !kind.isWrite;
-    const path = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
+    const plain = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
+    const path = claims === undefined ? plain : pathAs(plain, claims);
     if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);
     if (request.type === "live") return this.#poll(path, request) as Promise<AnswerTo<R>>;
-    if (scope === "cluster" && VERIFYING.has(request.type)) return this.#verify(request);
+    if (scope === "cluster" && VERIFYING.has(request.type)) return this.#verify(path, request);
     return send(pathWithin(path, span), request);
   }
 
-  async #verify<R extends DataRequest>(request: R): Promise<AnswerTo<R>> {
-    const dispatcher = this.#dispatcher;
+  async #verify<R extends DataRequest>(path: RequestPath, request: R): Promise<AnswerTo<R>> {
     const wait = request.type === "verify" && {
-      waitMs: Math.min(request.waitMs, dispatcher.pollMs),
+      waitMs: Math.min(request.waitMs, this.#dispatcher.pollMs),
     };
     try {
-      return await send<R>(dispatcher, { ...request, ...wait });
+      return await send<R>(path, { ...request, ...wait });
     } catch (error) {
       if (!isKvsError(error, "PROTOCOL_UNKNOWN_CODE")) throw error;
       const message = "the server is too old to verify or repair its data; upgrade it";
@@ -83,8 +82,9 @@ export class RemoteExecutor implements DatabaseExecutor {
   }
 
   /** Begins a transaction on any available connection. */
-  async begin(options: TransactionOptions): Promise<TransactionExecutor> {
-    const begun = await ask(this.#dispatcher, BEGIN, 1, readBegun, (frame) =>
+  async begin({ claims, ...options }: BeginOptions): Promise<TransactionExecutor> {
+    const path = claims === undefined ? this.#dispatcher : pathAs(this.#dispatcher, claims);
+    const begun = await ask(path, BEGIN, 1, readBegun, (frame) =>
       frame.document(transactionOptionsDocument(options)),
     );
     return new RemoteTransaction(this.#dispatcher, begun);

@@ -638,5 +638,6 @@ export {
   type RulesAdvice,
   type RulesExplanation,
   checkedClaims,
+  decodeClaims,
 } from "./data/document-rules.ts";
 export { notUnderRules, refusalUnderRules } from "./executors/under-rules.ts";

@@ -125,6 +125,7 @@ test("the package exports these names", () => {
       "clusterTimeOfVersion",
       "compactStore",
       "cutsAfter",
+      "decodeClaims",
       "decodeModifyAnswer",
       "decodeOptions",
       "decodeQuery",

@@ -20,6 +20,7 @@ import { PAGING_CASES } from "./cases/paging-cases.ts";
 import { PREDICATE_CASES } from "./cases/predicate-cases.ts";
 import { PREPARED_CASES } from "./cases/prepared-cases.ts";
 import { QUEUE_CASES } from "./cases/queue-cases.ts";
+import { RULES_CASES } from "./cases/rules-cases.ts";
 import { SCHEMA_CASES } from "./cases/schema-cases.ts";
 import { SCAN_CASES } from "./cases/scan-cases.ts";
 import { SEARCH_CASES } from "./cases/search-cases.ts";
@@ -66,6 +67,7 @@ export const ALL_CASES: readonly ConformanceCase[] = [
   ...LEASE_CASES,
   ...MIGRATION_CASES,
   ...QUEUE_CASES,
+  ...RULES_CASES,
   ...HISTORY_CASES,
 ];
 

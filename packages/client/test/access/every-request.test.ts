@@ -216,6 +216,7 @@ const OF_CONNECTION: readonly Asked[] = [
   [RequestCode.OUTCOME, 1, 1],
   [RequestCode.RELAXED, null, 0, ...onWire("get")],
   [RequestCode.AT, 1, ...onWire("get")],
+  [RequestCode.AS, encodeDocument({}), ...onWire("count")],
 ];
 
 function onWire(type: RequestType, transaction = 1): Asked {
@@ -346,6 +347,19 @@ test("every request is refused with all rights but its own, and allowed with tho
       );
       expect([type, ...refusals]).toEqual([type]);
     }
+  }));
+
+test("with claims, not even an administrator gets an answer from a database without rules", () =>
+  withAccess({}, async (world) => {
+    const apiKey = await world.users.createApiKey("k", { roles: ["admin"] });
+    const wire = await world.loggedIn("n1", apiKey);
+    const as = [RequestCode.AS, encodeDocument({ sub: "ada" })] as const;
+
+    for (const type of TYPES) {
+      const refusal = REQUEST_FORMATS[type].scope === "data" ? "FORBIDDEN" : "PROTOCOL_BAD_REQUEST";
+      expect([type, (await wire.ask([...as, ...onWire(type)])).code]).toEqual([type, refusal]);
+    }
+    expect((await wire.ask([...as, ...as, ...onWire("count")])).code).toBe("PROTOCOL_BAD_REQUEST");
   }));
 
 test("a tenant is answered only about its own database, and no answer names another tenant", () =>

@@ -6,6 +6,7 @@ import {
   encodeDocument,
 } from "@kvs/codec";
 import { badArgument, describeGiven } from "../base/arguments.ts";
+import { FOUND_LIMITS } from "./encoded.ts";
 import { givenMembers } from "./query-spelling.ts";
 
 /** Which documents of a collection a ruled caller may use. Filters may name `"$$user.NAME"`, and the lookups as `"$$NAME"`. */
@@ -70,4 +71,9 @@ export function checkedClaims(given: unknown): Claims {
   if (bytes.length <= CLAIMS_BYTES_MAX) return decodeDocument(bytes) as Claims;
   const message = `the claims take ${bytes.length} bytes, of at most ${CLAIMS_BYTES_MAX}; keep long lists in a collection, and look them up`;
   throw badArgument("claims", message);
+}
+
+/** The claims that a client has sent. @throws {KvsError} `BAD_OPTION`, `CODEC_…`. */
+export function decodeClaims(bytes: Uint8Array): Claims {
+  return checkedClaims(decodeDocument(bytes, { ...FOUND_LIMITS, maxBytes: CLAIMS_BYTES_MAX }));
 }

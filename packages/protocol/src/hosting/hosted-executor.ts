@@ -55,8 +55,12 @@ export function hostedExecutor(hosted: HostedDatabase): DatabaseExecutor {
       : async ({
           retryOf: _retryOf,
           shareOwner: _shareOwner,
+          claims,
           ...options
-        }: BeginOptions & ShareOwned) => transactionExecutor(await hosted.begin(options)),
+        }: BeginOptions & ShareOwned) => {
+          if (claims !== undefined) throw unsupported("as");
+          return transactionExecutor(await hosted.begin(options));
+        },
   };
 }
 

@@ -35,6 +35,7 @@ export interface ConnectionCodes {
   readonly OUTCOME: 52;
   readonly RELAXED: 53;
   readonly AT: 54;
+  readonly AS: 77;
 }
 
 /** Messages that carry a request of the table or its context, or maintain a connection and its cursors. */
@@ -51,6 +52,7 @@ export const CONNECTION_KINDS: readonly RequestKind[] = [
   kind(52, "outcome"),
   kind(53, "relaxed"),
   kind(54, "at"),
+  kind(77, "as"),
 ];
 
 function kind(code: RequestCode, name: string, trait?: "write" | "bound"): RequestKind {

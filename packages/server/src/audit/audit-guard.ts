@@ -12,6 +12,8 @@ import { AssertionFailure, type Clock, FreshSet, isKvsError } from "@kvs/env";
 import {
   type Batch,
   type Batches,
+  type BeginOptions,
+  type Claims,
   type DataRequest,
   type DatabaseExecutor,
   type Executor,
@@ -23,14 +25,13 @@ import {
   type RequestType,
   type Target,
   type TransactionExecutor,
-  type TransactionOptions,
   toKvsError,
 } from "@kvs/protocol";
 import { type Caller, type Guard } from "../base/guard.ts";
 import { member } from "./audit-format.ts";
 import { type AuditLog, type QueuedRecord, type Trail, principalMembers } from "./audit-log.ts";
 import { type AuditCategory, type AuditTarget, isAskedFor } from "./audit-rules.ts";
-import { answerMembers, hasNoMembers, requestMembers } from "./request-members.ts";
+import { answerMembers, excerptOf, hasNoMembers, requestMembers } from "./request-members.ts";
 import { WaitingRequests, owned } from "./waiting-requests.ts";
 
 export function auditGuard(clock: Clock, log: AuditLog): Guard {
@@ -63,6 +64,8 @@ interface Recorder {
 interface Scope {
   readonly executor: Executor;
   readonly transaction: TransactionExecutor | undefined;
+  /** Those with which a transaction has begun. */
+  readonly claims?: Claims | undefined;
   /** Of the records of a transaction so far: `write` if there is one of a write. */
   category: AuditCategory | undefined;
 }
@@ -104,7 +107,7 @@ class AuditedConnection implements DatabaseExecutor {
     return this.#execute(this.#database, request, context) as never;
   }
 
-  async begin(options: TransactionOptions): Promise<TransactionExecutor> {
+  async begin(options: BeginOptions): Promise<TransactionExecutor> {
     if (this.#unended.size >= UNENDED_SWEEP) this.#sweep(false);
     let transaction: TransactionExecutor;
     try {
@@ -113,21 +116,31 @@ class AuditedConnection implements DatabaseExecutor {
       await this.#written(this.#recordDeniedBegin(options, error), false);
       throw error;
     }
-    const scope: Scope = { executor: transaction, transaction, category: undefined };
+    const scope: Scope = {
+      executor: transaction,
+      transaction,
+      claims: options.claims,
+      category: undefined,
+    };
     return new PassedTransaction(
       transaction,
       (request, context) => this.#execute(scope, request, context) as never,
     );
   }
 
-  #recordDeniedBegin(options: TransactionOptions, error: unknown): QueuedRecord | undefined {
+  #recordDeniedBegin(options: BeginOptions, error: unknown): QueuedRecord | undefined {
     const log = this.#log;
     const { principal, database } = this.#caller;
     const target = { user: principal.name, database, collection: undefined };
     if (!isKvsError(error, "FORBIDDEN", "UNAUTHENTICATED")) return undefined;
     if (!isAskedFor(log.rules, "denied", target)) return undefined;
     const start = `,"category":"${options.readOnly === true ? "read" : "write"}","action":"begin"`;
-    const members = start + member("outcome", error.code) + member("effect", "none") + this.#who;
+    const members =
+      start +
+      member("outcome", error.code) +
+      member("effect", "none") +
+      this.#who +
+      asMember(options.claims);
     return log.add(this.#trail, members, { hasBegun: log.isSynchronous, isOrdered: true });
   }
 
@@ -237,17 +250,19 @@ class AuditedConnection implements DatabaseExecutor {
     request: DataRequest,
     context: RequestContext,
   ): Recorder {
-    const { data } = this.#log;
+    const data = subject.isAudited ? this.#log.data : "none";
     const isRepeated = context.write?.isRepeated === true;
-    const isPlain = scope.transaction === undefined && !isRepeated;
+    const claims = scope.claims ?? context.claims;
+    const isPlain = scope.transaction === undefined && !isRepeated && claims === undefined;
     if (isPlain && subject.plain !== undefined) return subject.plain;
     const { audit } = subject.format;
     const members =
+      asMember(claims) +
       member("transaction", scope.transaction?.id) +
       (isRepeated ? ',"repeated":true' : "") +
-      requestMembers(audit, request, subject.isAudited ? data : "none");
+      requestMembers(audit, request, data);
     const recorder = this.#recorder(subject, members, !isPlain);
-    if (isPlain && hasNoMembers(audit, subject.isAudited ? data : "none")) {
+    if (isPlain && hasNoMembers(audit, data)) {
       subject.plain = recorder;
     }
     return recorder;
@@ -354,6 +369,12 @@ class AuditedConnection implements DatabaseExecutor {
       if (isOver || scope.transaction?.isOpen === false) this.#rollBack(scope);
     }
   }
+}
+
+/** Names the subject for which a caller acts. Its other claims may be private. */
+function asMember(claims: Claims | undefined): string {
+  if (claims === undefined) return "";
+  return `,"as":${excerptOf(claims["sub"])}`;
 }
 
 /** In a function of its own, so that the caller allocates no closure when it need not wait. */

@@ -45,6 +45,11 @@ export function answerMembers(audit: Audit, answer: unknown, data: AuditData): s
   return ids === undefined ? facts : `${facts},"newIds":${new Excerpt().of(ids, 0)}`;
 }
 
+/** Any value as JSON, cut to about the length of a name. */
+export function excerptOf(value: unknown): string {
+  return new Excerpt(256).of(value, 0);
+}
+
 function dataOf({ keys, values = keys }: Audit, data: "keys" | "values"): Audit["keys"] {
   return data === "keys" ? keys : values;
 }

@@ -12,6 +12,7 @@ import {
 import {
   CURSOR_BATCH_BYTES,
   CURSOR_BATCH_MAX,
+  type Claims,
   type FrameReader,
   type DatabaseExecutor,
   type Executor,
@@ -25,7 +26,9 @@ import {
   RequestCode,
   type RequestContext,
   type RequestKind,
+  decodeClaims,
   protocolError,
+  requestFormat,
   requestKind,
   toKvsError,
   writeError,
@@ -191,6 +194,7 @@ export class Exchange extends ManyFields implements HandledRequest {
   #transaction: ClientTransaction | undefined;
   #consistency: ReadConsistency | undefined;
   #at: number | undefined;
+  #claims: Claims | undefined;
   #number: NumberedWrite | undefined;
   #traceparent: string | undefined;
   #arrivedMs = 0;
@@ -229,6 +233,7 @@ export class Exchange extends ManyFields implements HandledRequest {
       deadlineMs: this.#deadlineMs,
       consistency: this.#consistency,
       at: this.#at,
+      claims: this.#claims,
       write: this.#number,
       memoryBytes: this.#deps.throttle?.queryMemoryBytes,
       hold: this.#hold,
@@ -242,6 +247,15 @@ export class Exchange extends ManyFields implements HandledRequest {
 
   readAt(version: number): void {
     this.#at = version;
+  }
+
+  /** AS claims, code, field … → as the request with this code. A transaction keeps the claims of its BEGIN. */
+  readAs(reader: FrameReader): RequestKind {
+    this.#claims = decodeClaims(reader.bytes());
+    const code = reader.uint();
+    const isAboutData = code === RequestCode.AT || requestFormat(code)?.scope === "data";
+    if (isAboutData || code === RequestCode.BEGIN) return requestKind(code)!;
+    throw reader.badField(`the code ${code} is not that of a request that can have claims`);
   }
 
   enter(transaction: number): ClientTransaction {
@@ -526,12 +540,14 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.#transaction = undefined;
     this.#consistency = undefined;
     this.#at = undefined;
+    this.#claims = undefined;
     this.#number = undefined;
     this.#traceparent = this.#deps.traces?.take(reader.id);
     let kind = requestKind(reader.code);
     if (kind === undefined) throw unknownCode(reader.code);
     const remainingMs = reader.uint();
     if (kind.code === RequestCode.ONCE) kind = this.#readOnce(reader);
+    else if (kind.code === RequestCode.AS) kind = this.readAs(reader);
     this.#kind = kind;
     this.#deadlineMs = this.#arrivedMs + remainingMs;
     this.#asked = undefined;
@@ -574,9 +590,9 @@ export class Exchange extends ManyFields implements HandledRequest {
     this.#number = readNumber(reader);
     if (this.replica === undefined) throw reader.badField("this server knows no numbers");
     const code = reader.uint();
-    const kind = requestKind(code);
+    const kind = code === RequestCode.AS ? this.readAs(reader) : requestKind(code);
     if (kind?.isWrite === true && code !== RequestCode.ONCE) return kind;
-    throw reader.badField(`a request with code ${code} is no write`);
+    throw reader.badField(`a request with code ${kind?.code ?? code} is no write`);
   }
 
   /**

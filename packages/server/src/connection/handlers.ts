@@ -20,6 +20,7 @@ import {
   RequestCode,
   type RequestContext,
   type RequestFormat,
+  type RequestKind,
   checkGlobalId,
   checkPrepareOptions,
   protocolError,
@@ -72,6 +73,8 @@ export interface HandledRequest {
   relax(consistency: ReadConsistency): void;
   /** Makes the request read as of a version. */
   readAt(version: number): void;
+  /** Reads the fields of an AS, and makes the request obey the rules for its claims. @returns The kind of that request. */
+  readAs(reader: FrameReader): RequestKind;
   /** Continues with this request in the next turn. Later requests of the connection wait for it. */
   pause(resume: () => void): void;
   /** Answers now. */
@@ -224,7 +227,9 @@ const handleCursorClose: Handler = (handled, reader) => {
 
 /** BEGIN options → transaction, its id. */
 const handleBegin: Handler = (handled, reader) => {
-  const options = readTransactionOptions(decodeDocument(reader.bytes()));
+  const given = readTransactionOptions(decodeDocument(reader.bytes()));
+  const { claims } = handled.context;
+  const options = claims === undefined ? given : { ...given, claims };
   handled.later(handled.transactions.begin(handled.executor, options), BEGUN);
 };
 
@@ -254,7 +259,8 @@ const handleRelaxed: Handler = (handled, reader) => {
   if (maxStalenessMs === undefined) handled.relax({ consistency: "local", minVersion });
   else if (maxStalenessMs === 0) handled.relax({ consistency: "linearizable" });
   else handled.relax({ consistency: "bounded", maxStalenessMs, minVersion });
-  const code = reader.uint();
+  let code = reader.uint();
+  if (code === RequestCode.AS) ({ code } = handled.readAs(reader));
   if (code === RequestCode.AT) handleAt(handled, reader);
   else handleRead(handled, reader, code);
 };
