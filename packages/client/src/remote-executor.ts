@@ -5,7 +5,7 @@ import {
   type DataRequest,
   type DatabaseExecutor,
   type FrameReader,
-  type LiveAnswer,
+  type LiveAllRequest,
   type LiveRequest,
   REQUEST_FORMATS,
   RequestCode,
@@ -14,6 +14,8 @@ import {
   requestKind,
   protocolError,
   transactionOptionsDocument,
+  isLive,
+  polledQueries,
 } from "@kvs/protocol";
 import { type Channel } from "./channel.ts";
 import { type Dispatcher } from "./dispatcher.ts";
@@ -22,8 +24,8 @@ import { type RequestPath, ask, pathAs, pathAt, pathWithin } from "./request.ts"
 import { send } from "./send-request.ts";
 
 const BEGIN = requestKind(RequestCode.BEGIN)!;
-/** How older releases refuse LIVE: as an unknown code, or within RELAXED as a bad request. */
-const UNKNOWN_LIVE = /^PROTOCOL_.* request with code 96\b/;
+/** How older releases refuse LIVE and LIVE_ALL: as an unknown code, or within RELAXED as a bad request. */
+const UNKNOWN_LIVE = /^PROTOCOL_.* request with code 9[68]\b/;
 const VERIFYING: ReadonlySet<string> = new Set(["verify", "verifyStatus", "repairNode"]);
 
 /** Answers requests by asking a server, or a cluster. */
@@ -43,7 +45,7 @@ export class RemoteExecutor implements DatabaseExecutor {
     const plain = isRead ? this.#dispatcher.readsAs(consistency) : this.#dispatcher;
     const path = claims === undefined ? plain : pathAs(plain, claims);
     if (at !== undefined) return send(pathWithin(pathAt(path, at), span), request);
-    if (request.type === "live") return this.#poll(path, request) as Promise<AnswerTo<R>>;
+    if (isLive(request)) return this.#poll(path, request) as Promise<AnswerTo<R>>;
     if (scope === "cluster" && VERIFYING.has(request.type)) return this.#verify(path, request);
     return send(pathWithin(path, span), request);
   }
@@ -62,22 +64,21 @@ export class RemoteExecutor implements DatabaseExecutor {
   }
 
   /** A reader that has a result keeps it while no node answers: after a pause, it hears of no difference and asks again. */
-  async #poll(path: RequestPath, request: LiveRequest): Promise<LiveAnswer> {
-    const { since } = request;
+  async #poll(path: RequestPath, request: LiveRequest | LiveAllRequest): Promise<unknown> {
     const waitMs = Math.min(request.waitMs, this.#dispatcher.pollMs);
     try {
       return await send(path, { ...request, waitMs });
     } catch (error) {
       if (!isKvsError(error)) throw error;
       if (UNKNOWN_LIVE.test(error.message)) {
-        const message = "the server knows no live queries; use a newer server";
+        const message = `the server knows no ${request.type === "live" ? "" : "groups of "}live queries; use a newer server`;
         throw protocolError("PROTOCOL_UNKNOWN_CODE", message);
       }
       // `TXN_CLOSED` is about the node's store, not about this handle.
       const isAway = error.retryable || ["DEADLINE_EXCEEDED", "TXN_CLOSED"].includes(error.code);
-      if (since === undefined || !isAway) throw error;
+      if (!isAway || polledQueries(request).some(({ since }) => since === undefined)) throw error;
       await this.#dispatcher.backOff();
-      return { ...since, isWhole: false, steps: [] };
+      return request.type === "live" ? { ...request.since, isWhole: false, steps: [] } : [];
     }
   }
 

@@ -161,7 +161,9 @@ export class RequestFrames {
 
   /** Whether the oldest frame has the poll of a live query. Call `isWaiting` first. */
   get hasPoll(): boolean {
-    return this.#waiting[0]!.requests.some(({ kind }) => kind.code === RequestCode.LIVE);
+    return this.#waiting[0]!.requests.some(
+      ({ kind }) => kind.code === RequestCode.LIVE || kind.code === RequestCode.LIVE_ALL,
+    );
   }
 
   /** Dequeues the oldest frame. Call `isWaiting` first, with the same `nowMs`. */

@@ -121,5 +121,8 @@ test.each([
     await expect(db.collection("c").find().live().next()).rejects.toThrow(
       "PROTOCOL_UNKNOWN_CODE: the server knows no live queries; use a newer server",
     );
+    await expect(db.live({ c: db.collection("c").find() }).next()).rejects.toThrow(
+      "PROTOCOL_UNKNOWN_CODE: the server knows no groups of live queries",
+    );
   });
 });

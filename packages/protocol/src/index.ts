@@ -605,15 +605,22 @@ export {
   claimsOf,
 } from "./requests/queue-requests.ts";
 export type { Lease, LeaseOptions } from "./api/lease.ts";
+export type { JoiningCursor } from "./api/live-group.ts";
+export type { LiveCursors, LiveLoop, LiveResults } from "./api/live-loop.ts";
 export { type LiveChange, type LiveOptions, type LiveResult } from "./api/live-query.ts";
 export {
   LIVE_WAIT_MS,
+  type LiveAllRequest,
   type LiveAnswer,
   type LiveDocument,
   type LiveEdit,
   type LivePosition,
   type LiveRequest,
   type LiveStep,
+  type PolledQuery,
+  isLive,
+  liveInTransaction,
+  polledQueries,
 } from "./requests/live-requests.ts";
 export { TAIL_WAIT_MS } from "./requests/query-requests.ts";
 export type { IndexUsage } from "./requests/operation-requests.ts";

@@ -77,6 +77,23 @@ export const SAMPLES: { readonly [T in RequestType]: Samples<T> } = {
     ],
     "that finds no difference": [{ collection, query, since: undefined, waitMs: 0 }, { steps: [] }],
   },
+  liveAll: {
+    "": [
+      {
+        queries: [collection, "other"].map((name) => ({
+          collection: name,
+          query,
+          since: undefined,
+        })),
+        waitMs: 0,
+      },
+      [{ steps: [] }, { steps: [{ version: 1, edits: [] }] }],
+    ],
+    "that finds no difference": [
+      { queries: [{ collection, query, since: undefined }], waitMs: 0 },
+      [{ steps: [] }],
+    ],
+  },
   addJobs: { "": [{ collection, jobs: [{ key: "k", delayMs: 0, data: encoded }] }, true] },
   claimJobs: {
     "": [

@@ -229,6 +229,11 @@ const STREAMS: Readonly<Record<string, Way>> = {
     native: (db) => db.collection("secret").find().live(),
     http: (http) => http.events(`${SECRET}/live`),
   },
+  "a group of live queries": {
+    request: "liveAll",
+    waitsFor: "commit",
+    native: (db) => db.live({ secret: db.collection("secret").find() }),
+  },
   "the feed of a collection": {
     request: "watch",
     waitsFor: "commit",

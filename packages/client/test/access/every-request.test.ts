@@ -62,6 +62,11 @@ const REQUESTS: { readonly [T in RequestType]: Sample<T> } = {
   find: [{ collection, query }, "collection", "read find"],
   count: [{ collection, query }, "collection", "read count"],
   explain: [{ collection, query }, "collection", "read explain"],
+  liveAll: [
+    { queries: [{ collection, query, since: undefined }], waitMs: 0 },
+    "collection",
+    "read find",
+  ],
   live: [{ collection, query, since: undefined, waitMs: 0 }, "collection", "read find"],
   addJobs: [{ collection, jobs: [] }, "collection", "write insert"],
   claimJobs: [

@@ -45,6 +45,7 @@ export const WITHOUT_ROUTE: Readonly<Partial<Record<RequestType, string>>> = {
   replaceIndex: "it serves updateSearchIndex of MongoDB's port",
   claimJobs: "a worker of the client library sends it",
   awaitJobs: "a worker of the client library sends it",
+  liveAll: "the groups of the client library send it",
   declare: "migrate sends it",
   copy: "kvsctl backup checks the copy as it saves it",
   validate: "it may take longer than a request over HTTP; MongoDB's port has it",

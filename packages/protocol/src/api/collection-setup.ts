@@ -48,11 +48,12 @@ export function openCollection<T extends object, Id>(
     }
     await createMissingIndexes(plain, indexes);
   };
+  const holding = new SetupExecutor(executor, setUp);
   return new ExecutorCollection<T, Id>(
-    new SetupExecutor(executor, setUp),
+    holding,
     collection,
     false,
-    readers,
+    readers && { ...readers, setUp: () => holding.untilSetUp() },
   );
 }
 
@@ -108,7 +109,8 @@ export function comparableOptions(given: object): Uint8Array {
 }
 
 interface Waiting {
-  readonly request: DataRequest;
+  /** `undefined` if the caller waits only for the setup. */
+  readonly request: DataRequest | undefined;
   readonly context: RequestContext;
   readonly resolve: (answer: unknown) => void;
   readonly reject: (error: unknown) => void;
@@ -139,16 +141,23 @@ class SetupExecutor implements Executor {
     if (this.#isSetUp && this.#waiting.length === 0 && request.type !== "drop") {
       return this.#inner.execute(request, context);
     }
+    return this.#hold(detached(request), context) as Promise<AnswerTo<R>>;
+  }
+
+  async untilSetUp(): Promise<void> {
+    if (!this.#isSetUp) await this.#hold(undefined, PLAIN);
+  }
+
+  #hold(request: DataRequest | undefined, context: RequestContext): Promise<unknown> {
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
-    if (this.#waiting.push({ request: detached(request), context, resolve, reject }) === 1)
-      void this.#run();
-    return promise as Promise<AnswerTo<R>>;
+    if (this.#waiting.push({ request, context, resolve, reject }) === 1) void this.#run();
+    return promise;
   }
 
   async #run(): Promise<void> {
     const waiting = this.#waiting;
     while (waiting.length > 0) {
-      if (waiting[0]!.request.type === "drop") {
+      if (waiting[0]!.request?.type === "drop") {
         this.#isSetUp = false;
         await this.#pass(waiting[0]!);
         waiting.shift();
@@ -160,7 +169,7 @@ class SetupExecutor implements Executor {
           (failure = { error: withOutcome(error, "none", "while the collection was set up") }),
       );
       this.#isSetUp = failure === undefined;
-      const drop = waiting.findIndex(({ request }) => request.type === "drop");
+      const drop = waiting.findIndex(({ request }) => request?.type === "drop");
       for (const each of waiting.splice(0, drop < 0 ? waiting.length : drop)) {
         if (failure === undefined) void this.#pass(each);
         else each.reject(failure.error);
@@ -170,7 +179,7 @@ class SetupExecutor implements Executor {
 
   async #pass({ request, context, resolve, reject }: Waiting): Promise<void> {
     try {
-      resolve(await this.#inner.execute(request, context));
+      resolve(request && (await this.#inner.execute(request, context)));
     } catch (error) {
       reject(error);
     }

@@ -1,5 +1,5 @@
 import type { DocumentObject } from "@kvs/codec";
-import { isKvsError } from "@kvs/env";
+import { type CancelSignal, isKvsError } from "@kvs/env";
 import { refuseCallback } from "../base/arguments.ts";
 import { withCallerStack } from "./caller-stack.ts";
 import { type FoundDocument, objectOf } from "../data/encoded.ts";
@@ -11,9 +11,17 @@ import {
 } from "../executors/executor.ts";
 import type { Explanation } from "../data/explanation.ts";
 import { CURSOR_BATCH_BYTES, CURSOR_BATCH_DEFAULT } from "../base/limits.ts";
+import { withEncodedQuery } from "./collection-writes.ts";
+import {
+  type GroupedSource,
+  type LiveGroup,
+  type LiveListener,
+  joinSharedGroup,
+} from "./live-group.ts";
 import { type LiveOptions, type LiveReaders, type LiveResult, liveResults } from "./live-query.ts";
 import { adviseOnMisnamedCalls } from "./misnamed-calls.ts";
 import { protocolError } from "../base/protocol-error.ts";
+import { liveInTransaction } from "../requests/live-requests.ts";
 import { TAIL_WAIT_MS } from "../requests/query-requests.ts";
 import { noFilter } from "../requests/query-document.ts";
 import {
@@ -242,6 +250,22 @@ export class ExecutorCursor<T> implements Cursor<T> {
     const fields = { collection: this.#collection, query: this.#query };
     const [executor, context, readers] = [this.#executor, this.#context, this.#readers];
     return liveResults({ executor, fields, context, readers }, options) as never;
+  }
+
+  /** Gives the query to a group. It has a name in place of a symbol, since a program may have two copies of this package. */
+  "~source"(): GroupedSource {
+    this.#use();
+    const [executor, context, readers] = [this.#executor, this.#context, this.#readers];
+    if (readers === undefined) throw liveInTransaction();
+    const fields = withEncodedQuery({ collection: this.#collection, query: this.#query });
+    return { executor, fields, context, readers };
+  }
+
+  /** See `JoiningCursor`. */
+  async "~join"(listener: LiveListener<DocumentObject>, signal: CancelSignal): Promise<LiveGroup> {
+    const source = this["~source"]();
+    this.#isUsed = false;
+    return joinSharedGroup(source, listener, signal);
   }
 
   filter(filter: object): this {

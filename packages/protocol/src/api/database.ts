@@ -26,7 +26,8 @@ import type { Collection } from "./collection.ts";
 import { type CompactionResult, compactStore } from "../requests/store-requests.ts";
 import type { HolderContext } from "./holding.ts";
 import { type Lease, type LeaseOptions, Leases } from "./lease.ts";
-import type { LiveReaders } from "./live-query.ts";
+import { GroupLoop, type LiveCursors, type LiveLoop } from "./live-loop.ts";
+import type { LiveOptions, LiveReaders } from "./live-query.ts";
 import type { HasCollections } from "./typed-collection.ts";
 import { type DatabaseExecutor, type Executor, PLAIN } from "../executors/executor.ts";
 import type { HostedDatabase } from "./hosted-database.ts";
@@ -138,6 +139,16 @@ export interface Database extends AsyncDisposable, HasCollections {
    * @throws {KvsError} `BAD_OPTION`. Its calls throw `FORBIDDEN` for what the rules refuse.
    */
   as(claims: object): RuledDatabase;
+  /**
+   * Follows up to 64 queries of this handle, and gives all their results at one version: docs/live-queries.md.
+   *
+   * ```ts
+   * for await (const page of db.live({ tasks: tasks.find(), teams: teams.find() })) draw(page.tasks.documents, page.teams.documents);
+   * ```
+   *
+   * @throws {KvsError} `BAD_OPTION`. The loop throws as that of `Cursor.live` does, if any query fails.
+   */
+  live<Documents>(cursors: LiveCursors<Documents>, options?: LiveOptions): LiveLoop<Documents>;
   /** The commits that change its keys and collections: docs/changes.md. @throws {KvsError} `BAD_OPTION`. */
   watch(options?: Omit<WatchOptions, "snapshot">): ChangeFeed<DatabaseChange>;
   /** Of the store, and so of all its databases. */
@@ -260,7 +271,12 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
     this.name = name;
     this.kv = new ExecutorKeyValue(deps.executor);
     this.#deps = deps;
-    this.#readers = { clock: deps.clock, polls: new Map() };
+    this.#readers = {
+      clock: deps.clock,
+      polls: new Map(),
+      executor: deps.executor,
+      groups: new Set(),
+    };
     this.#calls = new CallerStackExecutor(deps.executor);
   }
 
@@ -331,6 +347,14 @@ export class ExecutorDatabase extends RawView<DatabaseExecutor> implements Hoste
 
   #over(executor: DatabaseExecutor): ExecutorDatabase {
     return new ExecutorDatabase(this.name, { ...this.#deps, executor, close: async () => {} });
+  }
+
+  live<Documents>(cursors: LiveCursors<Documents>, options?: LiveOptions): LiveLoop<Documents> {
+    return new GroupLoop(
+      this.#readers,
+      cursors,
+      options,
+    ) as LiveLoop<unknown> as LiveLoop<Documents>;
   }
 
   watch(options?: WatchOptions): ChangeFeed<DatabaseChange> {

@@ -15,6 +15,7 @@ import type { QueryFields } from "../requests/query-requests.ts";
 import { withEncodedQuery } from "./collection-writes.ts";
 import { KnownOptions } from "../base/known-options.ts";
 import { type Difference, differenceOf, resultOf } from "./live-difference.ts";
+import type { LiveGroup } from "./live-group.ts";
 
 /** The result of a live query at one version. Later results share its documents, so do not change them. */
 export interface LiveResult<T> {
@@ -37,13 +38,13 @@ export interface LiveOptions {
   readonly signal?: CancelSignal | undefined;
 }
 
-const LIVE_OPTIONS: KnownOptions<LiveOptions> = new KnownOptions("live", { signal: true });
+export const LIVE_OPTIONS: KnownOptions<LiveOptions> = new KnownOptions("live", { signal: true });
 
 /** A reader that takes longer over the steps of one answer gets the remaining ones as one, unless they are few. */
 const SLOW_MS = 250;
 const FEW_STEPS = 8;
 
-/** What the readers of one database handle have in common. */
+/** What the readers of one database handle have in common. Each `db.as` is a handle of its own. */
 export interface LiveReaders {
   readonly clock: Clock;
   /**
@@ -51,6 +52,12 @@ export interface LiveReaders {
    * so they share a poll. A first poll is never shared, because its answer must not be older than the call.
    */
   readonly polls: Map<string, Poll>;
+  /** Of the handle. The polls of groups go through it. */
+  readonly executor: Executor;
+  /** Those of `joinSharedGroup`. */
+  readonly groups: Set<LiveGroup>;
+  /** Present for a collection with a schema or indexes in its options, which have to be there before a group reads it. */
+  readonly setUp?: () => Promise<unknown>;
 }
 
 interface Poll {
@@ -63,7 +70,7 @@ interface Poll {
 }
 
 /** What `liveResults` follows. Documents have exact values unless the context `decodes` them to plain ones. */
-interface LiveSource {
+export interface LiveSource {
   readonly executor: Executor;
   readonly fields: QueryFields;
   readonly context: RequestContext;
@@ -172,9 +179,7 @@ class LiveReader {
   #apply(poll: Poll, step: LiveStep, isWhole: boolean): Result {
     if (poll.difference?.step !== step) poll.difference = differenceOf(this.#stored, step, isWhole);
     const { difference } = poll;
-    const isExact = this.#source.context.decodes !== true;
-    // Each reader decodes for itself, so that none sees what another does to a document.
-    const added = difference.added.map((data) => objectOf(isExact ? exact({ data }) : { data }));
+    const added = decoded(difference.added, this.#source);
     const result = resultOf([...this.#documents, ...added], difference);
     this.#stored = difference.stored;
     this.#documents = [...result.documents];
@@ -182,7 +187,12 @@ class LiveReader {
   }
 }
 
-function merged(steps: readonly LiveStep[]): LiveStep {
+/** Each reader decodes for itself, so that none sees what another does to a document. */
+export function decoded(added: readonly Uint8Array[], { context }: LiveSource): DocumentObject[] {
+  return added.map((data) => objectOf(context.decodes === true ? { data } : exact({ data })));
+}
+
+export function merged(steps: readonly LiveStep[]): LiveStep {
   const last = steps.at(-1)!;
   return steps.length === 1 ? last : { ...last, edits: steps.flatMap(({ edits }) => edits) };
 }

@@ -9,7 +9,7 @@ import type { Database } from "./database.ts";
 /** A database as one user may use it: docs/rules.md. It holds nothing open between calls, so it is never closed. */
 export type RuledDatabase = Pick<
   Database,
-  "name" | "collection" | "begin" | "transaction" | "at" | "with"
+  "name" | "collection" | "begin" | "transaction" | "at" | "with" | "live"
 >;
 
 /** The same executor, whose requests obey the rules for these claims. */

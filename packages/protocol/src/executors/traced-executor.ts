@@ -19,6 +19,7 @@ import { PassedTransaction } from "./passed-transaction.ts";
 const UNTRACED: ReadonlySet<string> = new Set([
   "watch",
   "live",
+  "liveAll",
   "awaitJobs",
   "follow",
   "followHead",

@@ -31,7 +31,12 @@ import { AUDIT_ROWS, type AuditAnswers, type AuditRequest } from "./audit-reques
 import { FOLLOW_ROWS, type FollowAnswers, type FollowRequest } from "./follow-requests.ts";
 import { INDEX_ROWS, type IndexAnswers, type IndexRequest } from "./index-requests.ts";
 import { KEY_ROWS, type KeyAnswers, type KeyRequest } from "./key-requests.ts";
-import { LIVE_ROWS, type LiveAnswers, type LiveRequest } from "./live-requests.ts";
+import {
+  LIVE_ROWS,
+  type LiveAllRequest,
+  type LiveAnswers,
+  type LiveRequest,
+} from "./live-requests.ts";
 import { MODIFY_ROWS, type ModifyAnswers, type ModifyRequest } from "./modify.ts";
 import {
   MONITORING_ROWS,
@@ -79,6 +84,7 @@ export type DataRequest =
   | CatalogRequest
   | ChangeRequest
   | LiveRequest
+  | LiveAllRequest
   | QueueRequest
   | TransactionRequest
   | AcrossRequest
@@ -246,7 +252,11 @@ export function requestFormat(code: number): RequestFormat | undefined {
 
 /** Whether a request waits at its node for news, for up to `LIVE_WAIT_MS`. Such a request is neither late nor work under way. */
 export function isPoll({ code }: RequestKind): boolean {
-  return code === LIVE_ROWS.live.code || code === QUEUE_ROWS.awaitJobs.code;
+  return (
+    code === LIVE_ROWS.live.code ||
+    code === LIVE_ROWS.liveAll.code ||
+    code === QUEUE_ROWS.awaitJobs.code
+  );
 }
 
 /** The code of each kind under its name in capitals, such as `RequestCode.CREATE_INDEX`. */

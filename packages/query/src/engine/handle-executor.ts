@@ -8,6 +8,7 @@ import {
   type RequestContext,
   type TransactionExecutor,
   handleClosed,
+  isLive,
 } from "@kvs/protocol";
 
 /** Transactions that have ended are forgotten once the list has this many, or twice as many as were open the last time. */
@@ -37,7 +38,7 @@ export class HandleExecutor implements DatabaseExecutor {
     context: RequestContext,
   ): AnswerTo<R> | Promise<AnswerTo<R>> {
     if (this.#isClosed) throw handleClosed();
-    if (request.type === "watch" || request.type === "live" || request.type === "verify")
+    if (request.type === "watch" || isLive(request) || request.type === "verify")
       return this.#watch(request, context);
     return this.#counted(this.#inner.execute(request, context));
   }

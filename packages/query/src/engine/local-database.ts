@@ -18,6 +18,7 @@ import {
   type WatchRequest,
   checkGlobalId,
   protocolError,
+  isLive,
 } from "@kvs/protocol";
 import { type Transactions } from "@kvs/txn";
 import { type AcrossDecisions } from "./across-decisions.ts";
@@ -152,7 +153,8 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
     // A poll resolves the rules for each step. The others only tell what became of the caller's own write.
     const isRepeated =
       type === "modify" && context.write !== undefined && context.executedAt !== undefined;
-    if (type === "watch" || type === "commit" || isRepeated) return super.execute(request, context);
+    if (type === "watch" || isLive(request) || type === "commit" || isRepeated)
+      return super.execute(request, context);
     if (!REQUEST_FORMATS[type].kind.isWrite) return this.#ruled(rows).read(request, context);
     this.#writeLines ??= new WriteLines(rows);
     return this.#writeLines.run(context.claims, () => this.#ruled(rows).write(request, context));
@@ -277,6 +279,13 @@ class LocalExecutor extends RowExecutor implements DatabaseExecutor, RequestMeth
 
   override live(request: RequestOf<"live">, context: RequestContext): Promise<Answers["live"]> {
     return this.#deps.live.poll(this.#name, request, context);
+  }
+
+  override liveAll(
+    request: RequestOf<"liveAll">,
+    context: RequestContext,
+  ): Promise<Answers["liveAll"]> {
+    return this.#deps.live.pollAll(this.#name, request, context);
   }
 
   claimJobs(

@@ -23,6 +23,7 @@ import {
   batchTooLarge,
   checkCollectionName,
   keyBytes,
+  liveInTransaction,
   protocolError,
 } from "@kvs/protocol";
 import { type Snapshot } from "@kvs/txn";
@@ -60,6 +61,7 @@ export type ContentRequestType =
   | "watch"
   | "watchAll"
   | "live"
+  | "liveAll"
   | "collections"
   | "databases"
   | "modify"
@@ -210,10 +212,14 @@ export class RowExecutor implements Executor, RequestMethods<ContentRequestType>
 
   /** A transaction refuses this request. `LocalExecutor` overrides the method for a database. */
   async live(_request: RequestOf<"live">, _context: RequestContext): Promise<Answers["live"]> {
-    throw protocolError(
-      "BAD_OPTION",
-      "a live query does not run within a transaction; open it outside",
-    );
+    throw liveInTransaction();
+  }
+
+  async liveAll(
+    _request: RequestOf<"liveAll">,
+    _context: RequestContext,
+  ): Promise<Answers["liveAll"]> {
+    throw liveInTransaction();
   }
 
   watchAll(request: WatchRequest, context: RequestContext): Promise<Answers["watch"]> {

@@ -17,7 +17,6 @@ import {
   type DatabaseExecutor,
   type Executor,
   type HostedReplica,
-  type LiveAnswer,
   NO_REQUEST,
   type NumberedWrite,
   type Principal,
@@ -403,14 +402,16 @@ export class Exchange extends ManyFields implements HandledRequest {
     );
   }
 
-  laterPoll(poll: Poll, writer: AnswerWriter<LiveAnswer>): void {
+  laterPoll(poll: Poll, writer: AnswerWriter<unknown>): void {
     const request = this.#enter(poll.cancel);
     const throttle = this.#throttle;
     poll.answer.then(
       (answer) => {
-        if (!answer.isWhole) throttle?.refundRequest();
+        const answers = "steps" in answer ? [answer] : answer;
+        if (!answers.some(({ isWhole }) => isWhole)) throttle?.refundRequest();
         // Many readers of one connection may need the same long result at once.
-        const mayWait = answer.steps.length > 0 && this.#deps.outbox.isOverfull;
+        const mayWait =
+          answers.some(({ steps }) => steps.length > 0) && this.#deps.outbox.isOverfull;
         if (mayWait && !this.#isAbandoned && this.#isLong(answer, writer)) {
           this.#putOff.push({ request, writer, again: poll.again });
         } else this.#succeed(request, answer, writer);

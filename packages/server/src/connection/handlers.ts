@@ -26,6 +26,7 @@ import {
   protocolError,
   readTransactionOptions,
   requestFormat,
+  isLive,
 } from "@kvs/protocol";
 import { type CursorTable, type StepBounds } from "./cursor-table.ts";
 import { type ClientTransaction } from "./client-transaction.ts";
@@ -88,13 +89,13 @@ export interface HandledRequest {
   /** As `later`, for a read of one value that `again` can repeat. */
   laterOrAgain<T>(promise: Promise<T>, writer: AnswerWriter<T>, again: () => T | Promise<T>): void;
   /** As `later`, for the poll of a live query. */
-  laterPoll(poll: Poll, writer: AnswerWriter<LiveAnswer>): void;
+  laterPoll(poll: Poll, writer: AnswerWriter<unknown>): void;
 }
 
-/** The request `live`, under way. */
+/** The request `live` or `liveAll`, under way. */
 export interface Poll {
-  readonly answer: Promise<LiveAnswer>;
-  readonly again: () => Promise<LiveAnswer>;
+  readonly answer: Promise<LiveAnswer | readonly LiveAnswer[]>;
+  readonly again: () => Poll["answer"];
   readonly cancel: () => void;
 }
 
@@ -132,7 +133,7 @@ function execute(handled: HandledRequest, request: DataRequest, format: RequestF
     const cancel = (): void => canceled.cancel();
     const ask = (): Promise<unknown> =>
       Promise.resolve(target.execute(request, { ...context, signal: canceled.signal }));
-    if (request.type === "live") {
+    if (isLive(request)) {
       const again = ask as Poll["again"];
       handled.laterPoll({ answer: again(), again, cancel }, writer);
     } else handled.later(ask(), writer, cancel);

@@ -10,6 +10,7 @@ import {
   freshnessOf,
   notLeader,
   protocolError,
+  isLive,
 } from "@kvs/protocol";
 import { type DatabaseEngine, versionOfToken } from "@kvs/query/engine";
 import { type Timestamp } from "@kvs/txn";
@@ -169,7 +170,7 @@ export class StreamReaderReplica implements Replica, LocalReplica {
         watch.noteWatch(false);
         return inner.execute(request, this.#reaching(request.from, context));
       }
-      if (type === "live" && context.consistency === undefined && this.#default !== undefined)
+      if (isLive(request) && context.consistency === undefined && this.#default !== undefined)
         return inner.execute(request, { ...context, consistency: { consistency: "local" } });
       if (type !== "startChanges") {
         const isStrict = context.consistency?.consistency === "linearizable";

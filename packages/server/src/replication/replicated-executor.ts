@@ -27,6 +27,8 @@ import {
   freshnessOf,
   givenId,
   notLeader,
+  isLive,
+  polledQueries,
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
 import { serverError } from "../base/server-error.ts";
@@ -152,7 +154,7 @@ export class ReplicatedExecutor implements DatabaseExecutor {
     }
     if (scope !== "data" || kind.isWrite) return this.#write(request, context);
     const freshness = freshnessOf(context.consistency);
-    const wanted = request.type === "live" ? notOlderThan(request, freshness) : freshness;
+    const wanted = isLive(request) ? notOlderThan(request, freshness) : freshness;
     const { withdrawalCount } = this.#replica.condition;
     const read = this.#replica.readShortly(wanted, async () => {
       const pending = local();
@@ -217,11 +219,12 @@ function requireServing(
  * After a restore, that can be less than the client has seen.
  */
 function notOlderThan(
-  { since }: RequestOf<"live">,
+  request: RequestOf<"live" | "liveAll">,
   freshness: Freshness | undefined,
 ): Freshness | undefined {
-  if (freshness === undefined || since === undefined) return freshness;
-  return { ...freshness, minVersion: Math.max(freshness.minVersion, since.version) };
+  if (freshness === undefined) return freshness;
+  const seen = polledQueries(request).map(({ since }) => since?.version ?? 0);
+  return { ...freshness, minVersion: Math.max(freshness.minVersion, ...seen) };
 }
 
 const copies = new ByteSlabs(SHORT_LIVED_SLAB_BYTES);

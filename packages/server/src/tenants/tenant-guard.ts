@@ -22,6 +22,7 @@ import {
   type RequestContext,
   type TransactionExecutor,
   protocolError,
+  type PolledQuery,
 } from "@kvs/protocol";
 import { type Accounts } from "../accounts/account-view.ts";
 import { useOf } from "../accounts/tenancy.ts";
@@ -150,10 +151,13 @@ export class TenantGuard implements DatabaseExecutor {
     if (request.type === "changeRetention")
       return { ...(await executor.execute(request, context)), bytes: 0 };
     if (request.type === "watch") return executor.execute(request, { ...context, afterVersion });
-    if (request.type === "live") {
-      const isTooOld = request.since !== undefined && request.since.version <= afterVersion;
-      return executor.execute(isTooOld ? { ...request, since: undefined } : request, context);
-    }
+    const recent = <Q extends PolledQuery>(query: Q): Q =>
+      query.since !== undefined && query.since.version <= afterVersion
+        ? { ...query, since: undefined }
+        : query;
+    if (request.type === "live") return executor.execute(recent(request), context);
+    if (request.type === "liveAll")
+      return executor.execute({ ...request, queries: request.queries.map(recent) }, context);
     try {
       return await executor.execute(request, context);
     } catch (error) {
@@ -174,6 +178,7 @@ const CONCERNS_STORE: ReadonlySet<string> = new Set([
   "changeRetention",
   "watch",
   "live",
+  "liveAll",
   "killOperation",
 ]);
 

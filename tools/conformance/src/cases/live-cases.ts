@@ -51,6 +51,30 @@ class Reader<T> {
 
 export const LIVE_CASES: readonly ConformanceCase[] = [
   {
+    name: "a group of live queries gives a transaction as one result",
+    async run(database) {
+      const scores = await fourScores(database);
+      const group = database.live({
+        best: scores.find(BEST),
+        retired: database.collection("retired").find(),
+      });
+      await group.next();
+
+      await database.transaction(async (tx) => {
+        await tx.collection("scores").delete("d");
+        await tx.collection("retired").insert({ _id: "d" });
+      });
+      await group.caughtUp();
+      const { best, retired } = (await group.next()).value!;
+      await group.return();
+
+      assert.deepEqual(
+        [best.documents.map(({ n }) => n), retired.documents],
+        [[30, 20, 10], [{ _id: "d" }]],
+      );
+    },
+  },
+  {
     name: "a live query gives its result, and then what enters, changes, leaves and moves",
     async run(database) {
       const scores = await fourScores(database);

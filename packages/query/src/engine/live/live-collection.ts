@@ -102,6 +102,13 @@ export class LiveCollection implements Subscriber {
     }
   }
 
+  /** The collection as a view has it, for a run that follows no commits. @throws {KvsError} as `open`. */
+  async at(view: RowView, source: DocumentSource): Promise<Moment> {
+    const listed = readListed(await view.read(this.listKey));
+    this.#requireDocuments(listed);
+    return this.#momentOf(view, listed, source);
+  }
+
   receive(commit: CollectionCommit): Promise<void> | undefined {
     if (this.running.size > 0) for (const query of this.running) query.postpone(commit);
     if (commit.rows === undefined) return this.#passGap(commit);

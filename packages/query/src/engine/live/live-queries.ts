@@ -1,11 +1,12 @@
 /**
- * Answers the request `live`. The engine keeps one `LiveQuery` for each distinct query, and nothing for a reader.
+ * Answers the requests `live` and `liveAll`. The engine keeps one `LiveQuery` for each distinct query, and nothing for a reader.
  *
  *   published batches ─▶ CommitFeed ─▶ LiveCollection ─▶ LiveQuery ─▶ ResultHistory ◀─ polls
  *
  * 1. A reader whose position lies within the history of the query gets the steps behind it, or waits for the next one.
  * 2. Any other reader gets the whole result, at a version that is at least the one that was published when it asked.
  * 3. A query that nobody has polled for a while is closed. Without queries, a commit costs nothing here.
+ * 4. `GroupPoll` answers groups and ruled callers. The rule is a part of what makes a query distinct.
  *
  * Why: docs/decisions/0115-nothing-kept-for-a-subscriber.md.
  */
@@ -24,25 +25,31 @@ import {
 import {
   Encoded,
   LIVE_WAIT_MS,
+  type LiveAllRequest,
   type LiveAnswer,
   type LiveFigures,
   type LiveRequest,
   QUERY_LIMITS,
+  type QueryFields,
   type RequestContext,
   checkCollectionName,
+  polledQueries,
   protocolError,
   queryDocument,
   type MemoryLimits,
   type OwnedQuota,
 } from "@kvs/protocol";
 import { type Timestamp } from "@kvs/txn";
+import { CollectionResolver } from "../../execution/collection-resolver.ts";
 import { type SpaceList } from "../../indexes/space-list.ts";
 import { queryError } from "../../language/query-error.ts";
 import { type RowSource, type RowStore } from "../../rows/row-store.ts";
 import { CommitFeed } from "./commit-feed.ts";
+import { GroupPoll, type GroupPollDependencies } from "./group-poll.ts";
 import { LiveCollection, type LiveCollectionDependencies } from "./live-collection.ts";
 import { LiveMemory } from "./live-memory.ts";
 import { LiveQuery, type LiveQueryDependencies } from "./live-query.ts";
+import { type LiveRule } from "./live-rules.ts";
 import { textOfBytes } from "./query-dispatch.ts";
 import { pollEndMs } from "../../rows/long-poll.ts";
 
@@ -82,8 +89,10 @@ export class LiveQueries {
   }
 
   figures(): LiveFigures {
-    let waitingReaders = 0;
-    for (const { waiting } of this.#queries.values()) waitingReaders += waiting.size;
+    // The poll of a group waits at several queries.
+    const polls = new Set<() => void>();
+    for (const { waiting } of this.#queries.values()) for (const poll of waiting) polls.add(poll);
+    const waitingReaders = polls.size;
     const memoryBytes = this.#deps.memory.usedBytes;
     return { queries: this.#queries.size, waitingReaders, memoryBytes, reruns: this.#rerunCount };
   }
@@ -97,6 +106,7 @@ export class LiveQueries {
 
   /** @throws {KvsError} as a query; `BAD_OPTION`, `QUERY_TOO_LARGE`, `MEMORY_LIMIT`, `COLLECTION_IS_VIEW`. */
   async poll(database: string, request: LiveRequest, context: RequestContext): Promise<LiveAnswer> {
+    if (context.claims !== undefined) return (await this.pollAll(database, request, context))[0]!;
     const { rows } = this.#deps;
     const { clock } = rows;
     const { since } = request;
@@ -121,6 +131,23 @@ export class LiveQueries {
     }
   }
 
+  /** @throws {KvsError} as `poll`, for any of the queries; `FORBIDDEN`. */
+  pollAll(
+    database: string,
+    request: LiveRequest | LiveAllRequest,
+    context: RequestContext,
+  ): Promise<readonly LiveAnswer[]> {
+    const { rows, spaces, feed } = this.#deps;
+    const deps: GroupPollDependencies = {
+      rows,
+      feed,
+      resolver: new CollectionResolver(database, rows, spaces),
+      queryOf: (fields, rule) => this.#queryOf(database, fields, context, rule),
+      closedFor: () => this.#closedFor,
+    };
+    return new GroupPoll(deps, polledQueries(request), context).answer(request.waitMs);
+  }
+
   /** A query lags while commits wait to be delivered, and while it runs. */
   #untilCurrent(
     query: LiveQuery,
@@ -139,8 +166,9 @@ export class LiveQueries {
    */
   #queryOf(
     database: string,
-    request: LiveRequest,
+    request: QueryFields,
     { memoryBytes, memoryQuota }: MemoryLimits,
+    rule?: LiveRule,
   ): LiveQuery {
     if (this.#closedFor !== undefined) throw this.#closedFor;
     checkCollectionName(request.collection);
@@ -148,7 +176,7 @@ export class LiveQueries {
     const name = JSON.stringify([database, request.collection]);
     const quota: OwnedQuota | undefined = memoryQuota;
     const hasQuota = quota !== undefined && quota.isShareOnly !== true;
-    const key = `${name}${memoryBytes ?? ""}${hasQuota ? ";" : ":"}${textOfBytes(encoded)}`;
+    const key = `${name}${memoryBytes ?? ""}${rule?.key ?? ""}${hasQuota ? ";" : ":"}${textOfBytes(encoded)}`;
     const known = this.#queries.get(key);
     if (known !== undefined) return known;
     const collection =
@@ -160,6 +188,7 @@ export class LiveQueries {
       token,
       collection,
       encoded: encoded.slice(),
+      rule,
       limits: { memoryBytes, memoryQuota },
     };
     const query = new LiveQuery(this.#deps, options);

@@ -25,7 +25,9 @@ import {
 import {
   type FindQuery,
   type LiveAnswer,
+  type LiveDocument,
   type LivePosition,
+  type LiveStep,
   decodeQueryInTurns,
   protocolError,
   type MemoryLimits,
@@ -36,8 +38,9 @@ import { type FilterNode } from "../../language/filter/filter-node.ts";
 import { queryError } from "../../language/query-error.ts";
 import { type StoredDocument } from "../../language/sort/sorted-runs.ts";
 import { type DocumentSource } from "../../plans/collection-view.ts";
-import { type QueryPlan, planOf } from "../../plans/query-plan.ts";
+import { type QueryPlan, planOf, planOfFilter, underRule } from "../../plans/query-plan.ts";
 import { idKeyOf, idOf } from "../../rows/document-id.ts";
+import { type RowView } from "../../rows/row-access.ts";
 import { type RowStore } from "../../rows/row-store.ts";
 import { rowKey, sequenceOf } from "../../rows/rows.ts";
 import { type CollectionCommit, type CommitFeed } from "./commit-feed.ts";
@@ -49,6 +52,7 @@ import {
 } from "./live-collection.ts";
 import { type LiveMemory } from "./live-memory.ts";
 import { type HeldDocument, LiveResult, type RowDocument } from "./live-result.ts";
+import { type LiveRule } from "./live-rules.ts";
 import { textOfBytes } from "./query-dispatch.ts";
 import { ResultHistory } from "./result-history.ts";
 import { comparePlaces } from "./result-order.ts";
@@ -77,13 +81,14 @@ export interface LiveQueryOptions {
   readonly token: string;
   readonly collection: LiveCollection;
   readonly encoded: Uint8Array;
+  readonly rule: LiveRule | undefined;
   readonly limits: MemoryLimits;
 }
 
 export class LiveQuery extends ManyFields {
   readonly key: string;
   /** No other query has it, on any node. Readers that present it have a result of this very history. */
-  readonly #token: string;
+  readonly token: string;
   readonly collection: LiveCollection;
   /** Each is called when readers have something to look at. */
   readonly waiting: Set<() => void> = new Set();
@@ -92,7 +97,7 @@ export class LiveQuery extends ManyFields {
   /** When a poll last began or ended. */
   polledAtMs = 0;
   readonly #deps: LiveQueryDependencies;
-  readonly #encoded: Uint8Array;
+  readonly #options: LiveQueryOptions;
   readonly #closing = new CancelSource();
   readonly #source: DocumentSource;
   readonly #resultBytesMax: number;
@@ -100,6 +105,9 @@ export class LiveQuery extends ManyFields {
   #result: LiveResult | undefined;
   /** Of the latest run or commit that the result has taken. */
   #version: Timestamp = 0;
+  /** Of the latest run. The history has a step for each later commit that has changed the result. */
+  #runTs: Timestamp = 0;
+  #stepTs: Timestamp = 0;
   /** Whether the commit under way has changed the result. */
   #isChanged = false;
   #postponed: CollectionCommit[] = [];
@@ -113,9 +121,9 @@ export class LiveQuery extends ManyFields {
     super();
     this.#deps = deps;
     this.key = options.key;
-    this.#token = options.token;
+    this.token = options.token;
     this.collection = options.collection;
-    this.#encoded = options.encoded;
+    this.#options = options;
     this.#source = { ...options.collection.source(options.limits), kill: this.closed };
     this.#resultBytesMax = Math.min(
       deps.memory.resultBytesMax,
@@ -130,6 +138,20 @@ export class LiveQuery extends ManyFields {
 
   get owner(): string | undefined {
     return this.#source.sortSpace.quota?.shareOwner;
+  }
+
+  /** The result is the same at all versions from this one on that the query `covers`. */
+  get changedTs(): Timestamp {
+    return Math.max(this.#runTs, this.#stepTs);
+  }
+
+  /** Whether it runs, or waits for its run. */
+  get isRunning(): boolean {
+    return this.#state === "waiting" || this.#state === "running";
+  }
+
+  get isStarting(): boolean {
+    return this.isRunning && this.#history === undefined;
   }
 
   /** The newest version of which the history is known to hold the result. */
@@ -159,13 +181,51 @@ export class LiveQuery extends ManyFields {
    * @returns `undefined` while that would be older than `version`.
    */
   answerTo(since: LivePosition | undefined, version: Timestamp): LiveAnswer | undefined {
-    const position = { token: this.#token, version: this.#currentTs };
+    const position = { token: this.token, version: this.#currentTs };
     const isKnown = since?.token === position.token && since.version <= position.version;
     const steps = isKnown ? this.#history?.stepsAfter(since.version) : undefined;
     if (steps !== undefined) return { ...position, isWhole: false, steps };
     if (this.#history === undefined || position.version < version) return undefined;
     const whole = { version: position.version, edits: this.#history.whole };
     return { ...position, isWhole: true, steps: [whole] };
+  }
+
+  /** Whether the steps up to a version lead to the result at that version. Those of a run pass over the versions before it. */
+  covers(version: Timestamp): boolean {
+    return this.#history !== undefined && this.#runTs <= version && version <= this.#currentTs;
+  }
+
+  /** @returns `undefined` unless the present result is that of this version. */
+  documentsAt(version: Timestamp): readonly LiveDocument[] | undefined {
+    return this.covers(version) && this.#stepTs <= version ? this.#history!.documents : undefined;
+  }
+
+  /** @param fromTs The version of an earlier answer. @returns `undefined` if the history lacks some of them. */
+  stepsBetween(fromTs: Timestamp, toTs: Timestamp): readonly LiveStep[] | undefined {
+    if (fromTs > toTs || !this.covers(toTs)) return undefined;
+    return this.#history!.stepsAfter(fromTs)?.filter(({ version }) => version <= toTs);
+  }
+
+  /** Reads the result at a snapshot, by a copy of this query that has its limits and no readers. */
+  async readOnce(
+    view: RowView,
+    signal: CancelSignal | undefined,
+  ): Promise<readonly LiveDocument[]> {
+    const { runs, onRerun } = this.#deps;
+    await runs.take(1, signal, this.owner);
+    const copy = new LiveQuery({ ...this.#deps, onClosed: () => undefined }, this.#options);
+    const close = (): void => copy.close();
+    signal?.addEventListener("abort", close);
+    try {
+      throwIfCanceled(signal);
+      onRerun();
+      const plan = await copy.#plan();
+      return (await copy.#readAt(await this.collection.at(view, copy.#source), plan)).visible();
+    } finally {
+      signal?.removeEventListener("abort", close);
+      close();
+      runs.give(1, this.owner);
+    }
   }
 
   /**
@@ -255,6 +315,7 @@ export class LiveQuery extends ManyFields {
       comparePlaces(old, next, result.order!) <= 0;
     try {
       const hasStep = this.#history!.advance(result.visible(), commit.timestamp, precedes);
+      if (hasStep) this.#stepTs = commit.timestamp;
       this.#charge();
       if (hasStep) this.#wake();
     } catch (error) {
@@ -298,14 +359,20 @@ export class LiveQuery extends ManyFields {
     await this.#catchUp(result);
   }
 
-  /** Reads the result at one snapshot, and shows it to readers. */
-  async #read(): Promise<LiveResult> {
+  async #plan(): Promise<QueryPlan> {
+    const { encoded, rule } = this.#options;
     const { budget } = this.#deps.rows;
     await budget.begin();
     this.#charge();
-    const query = await decodeQueryInTurns(this.#encoded, budget);
+    const query = await decodeQueryInTurns(encoded, budget);
     const given = planOf(query);
     requireRepeatable(given, query);
+    return underRule(given, rule && planOfFilter(rule.filter));
+  }
+
+  /** Reads the result at one snapshot, and shows it to readers. */
+  async #read(): Promise<LiveResult> {
+    const given = await this.#plan();
     throwIfCanceled(this.closed);
     this.#state = "running";
     this.collection.running.add(this);
@@ -313,6 +380,7 @@ export class LiveQuery extends ManyFields {
     try {
       const result = await this.#readAt(moment, given);
       this.#version = moment.view.timestamp!;
+      this.#runTs = this.#version;
       if (this.#history === undefined)
         this.#history = new ResultHistory(
           result.visible(),
@@ -391,9 +459,11 @@ export class LiveQuery extends ManyFields {
   #charge(): void {
     throwIfCanceled(this.closed);
     const { memory } = this.#deps;
+    const { encoded, rule } = this.#options;
     const missing = (): number =>
       QUERY_BYTES +
-      Math.max(QUERY_BYTE_FACTOR * this.#encoded.length, this.#result?.plan.sizeBytes ?? 0) +
+      QUERY_BYTE_FACTOR * (rule?.key.length ?? 0) +
+      Math.max(QUERY_BYTE_FACTOR * encoded.length, this.#result?.plan.sizeBytes ?? 0) +
       (this.#result?.bytes ?? 0) +
       this.#formerBytes +
       (this.#history?.bytes ?? 0) -

@@ -2,7 +2,7 @@
  * Finds the live queries of one collection that a written document can affect, without a look at the others:
  *
  * - those that hold the document, which may leave them;
- * - those with an equality or an `$in` that the document satisfies;
+ * - those with an equality or an `$in` that the document satisfies, also in each branch of an `$or`;
  * - those without such a condition.
  */
 import {
@@ -18,7 +18,6 @@ import { elementsAt } from "../../execution/queries.ts";
 import { indexOfName, parsePath } from "../../language/document-path.ts";
 import { type FilterNode } from "../../language/filter/filter-node.ts";
 import { type StoredDocument, headOf } from "../../language/sort/sorted-runs.ts";
-import { conditionsOf } from "../../plans/field-bounds.ts";
 import { type QueryPlan } from "../../plans/query-plan.ts";
 
 /** A longer member is not decoded, which would need a share of memory. All queries on its path count as affected instead. */
@@ -29,6 +28,8 @@ const SLICE_BYTES: number = 32 << 10;
 
 /** A longer `$in` is tested for each document. */
 const VALUES_MAX = 1024;
+/** So is a longer `$or`: each of its paths would cost a walk through each written document. */
+const BRANCHES_MAX = 16;
 /** Bytes that become characters in one call, whose arguments lie on the stack. */
 const TEXT_SLICE_BYTES = 4096;
 
@@ -48,41 +49,61 @@ interface Equality {
 export class QueryDispatch<Q> {
   readonly #holders = new FreshMap<string, Q[]>();
   readonly #paths = new Map<string, PathQueries<Q>>();
-  readonly #equalities = new Map<Q, Equality>();
+  readonly #equalities = new Map<Q, readonly Equality[]>();
   readonly #others = new Set<Q>();
 
-  /** Of several equalities it takes the one that the fewest queries share: `user: 7` rather than `isOpen: true`. */
   add(query: Q, { filter, collation }: QueryPlan): void {
-    const sharers = ({ path, values }: Equality): number =>
-      values.reduce(
-        (sum, value) => sum + (this.#paths.get(path)?.byValue.get(value)?.size ?? 0),
-        0,
-      );
-    const [equality] = conditionsOf(filter)
-      .flatMap((condition) => equalityOf(condition, collation !== undefined) ?? [])
-      .toSorted((left, right) => sharers(left) - sharers(right));
-    if (equality === undefined) {
+    const equalities = this.#equalitiesOf(filter, collation !== undefined);
+    if (equalities === undefined) {
       this.#others.add(query);
       return;
     }
-    this.#equalities.set(query, equality);
-    const { byValue } = this.#paths.get(equality.path) ?? this.#addPath(equality.path);
-    for (const value of equality.values)
-      byValue.set(value, (byValue.get(value) ?? new Set<Q>()).add(query));
+    this.#equalities.set(query, equalities);
+    for (const { path, values } of equalities) {
+      const { byValue } = this.#paths.get(path) ?? this.#addPath(path);
+      for (const value of values)
+        byValue.set(value, (byValue.get(value) ?? new Set<Q>()).add(query));
+    }
   }
 
   delete(query: Q): void {
     this.#others.delete(query);
-    const equality = this.#equalities.get(query);
-    if (equality === undefined) return;
-    this.#equalities.delete(query);
-    const { byValue } = this.#paths.get(equality.path)!;
-    for (const value of equality.values) {
-      const queries = byValue.get(value)!;
-      queries.delete(query);
-      if (queries.size === 0) byValue.delete(value);
+    // Two branches may name the same path and value, which the first has then removed.
+    for (const { path, values } of this.#equalities.get(query) ?? []) {
+      const byValue = this.#paths.get(path)?.byValue;
+      for (const value of values) {
+        const queries = byValue?.get(value);
+        queries?.delete(query);
+        if (queries?.size === 0) byValue!.delete(value);
+      }
+      if (byValue?.size === 0) this.#paths.delete(path);
     }
-    if (byValue.size === 0) this.#paths.delete(equality.path);
+    this.#equalities.delete(query);
+  }
+
+  /**
+   * Equalities of which each match satisfies at least one. Of several conditions that all have to hold, it takes the one that
+   * the fewest queries share: `user: 7` rather than `isOpen: true`.
+   */
+  #equalitiesOf(filter: FilterNode, isCollated: boolean): readonly Equality[] | undefined {
+    if (filter.type !== "and" && filter.type !== "or") {
+      const equality = equalityOf(filter, isCollated);
+      return equality && [equality];
+    }
+    const parts = filter.filters
+      .map((each) => this.#equalitiesOf(each, isCollated))
+      .filter((part) => part !== undefined);
+    if (filter.type === "and")
+      return parts.toSorted((left, right) => this.#sharers(left) - this.#sharers(right))[0];
+    const all = parts.flat();
+    return parts.length === filter.filters.length && all.length <= BRANCHES_MAX ? all : undefined;
+  }
+
+  #sharers(equalities: readonly Equality[]): number {
+    let count = 0;
+    for (const { path, values } of equalities)
+      for (const value of values) count += this.#paths.get(path)?.byValue.get(value)?.size ?? 0;
+    return count;
   }
 
   addHolder(query: Q, key: string): void {

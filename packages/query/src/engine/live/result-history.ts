@@ -29,8 +29,12 @@ export class ResultHistory {
     return this.#bytes;
   }
 
+  get documents(): readonly LiveDocument[] {
+    return this.#documents;
+  }
+
   get whole(): readonly LiveEdit[] {
-    return (this.#whole ??= this.#documents.map((document, index) => ({ index, document })));
+    return (this.#whole ??= wholeOf(this.#documents));
   }
 
   /** @returns `undefined` if the history does not reach back so far. */
@@ -76,6 +80,11 @@ export class ResultHistory {
   }
 }
 
+/** A result as edits of an empty list. */
+export function wholeOf(documents: readonly LiveDocument[]): LiveEdit[] {
+  return documents.map((document, index) => ({ index, document }));
+}
+
 /** Walks through both lists side by side, as a merge does. */
 function editsBetween<D extends LiveDocument>(
   before: readonly D[],
@@ -112,7 +121,7 @@ function isEqual(left: LiveDocument, right: LiveDocument): boolean {
   return left === right || (left.key === right.key && compareBytes(left.data, right.data) === 0);
 }
 
-function bytesOf({ edits }: LiveStep): number {
+export function bytesOf({ edits }: LiveStep): number {
   let bytes = STEP_BYTES;
   for (const { document } of edits) bytes += EDIT_BYTES + (document?.data.length ?? 0);
   return bytes;

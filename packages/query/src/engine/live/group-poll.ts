@@ -1,0 +1,273 @@
+/**
+ * One poll of a group of queries, or of a ruled caller. It works in rounds, and each round has one snapshot.
+ *
+ *   snapshot ─▶ resolve the rules there ─▶ wait for its commits to be delivered ─▶ answer for each query
+ *      ▲                                                                              │
+ *      └──────────── a query lags: wait shortly;  no difference: wait for news ◀──────┘
+ *
+ * 1. All answers have the version of the snapshot. A history may be further already, and its later steps are left out.
+ * 2. A query lags if it runs again, or has run past the snapshot. The last round reads it at the snapshot, and answers it whole.
+ *    Otherwise two queries that run for each commit might never meet.
+ * 3. A ruled caller is answered from the query that has its rule as of the snapshot. So the commit that ends a membership is
+ *    never seen through the former rule.
+ * 4. Callers with equal rules share a history, which may reach back before the admission of one of them. A caller gets steps
+ *    only behind a position that was sealed for its claims, and only if neither rules nor lookups have changed since.
+ * 5. A shared query outlives a membership, and its error may quote a document. A ruled caller gets that of its own read.
+ */
+import {
+  type CancelSignal,
+  type KvsError,
+  assert,
+  eitherSignal,
+  isKvsError,
+  randomId,
+  throwIfCanceled,
+} from "@kvs/env";
+import {
+  LIVE_WAIT_MS,
+  type LiveAnswer,
+  type LiveDocument,
+  type PolledQuery,
+  type QueryFields,
+  type RequestContext,
+} from "@kvs/protocol";
+import { type Timestamp } from "@kvs/txn";
+import { type CollectionResolver } from "../../execution/collection-resolver.ts";
+import { queryError } from "../../language/query-error.ts";
+import { pollEndMs } from "../../rows/long-poll.ts";
+import { type RowView } from "../../rows/row-access.ts";
+import { type RowStore } from "../../rows/row-store.ts";
+import { type CommitFeed } from "./commit-feed.ts";
+import { type LiveQuery } from "./live-query.ts";
+import { type Admission, type LiveRule, admissionAt, sealedToken } from "./live-rules.ts";
+import { bytesOf, wholeOf } from "./result-history.ts";
+
+/** Rule 2: the rounds before the last one, and the longest wait after each. A first run is awaited however long it takes. */
+const PATIENT_ROUNDS = 2;
+const LAG_WAIT_MS = 60;
+/** All answers travel in one frame. The steps of one query always fit. */
+const ANSWER_BYTES_MAX: number = 32 << 20;
+
+export interface GroupPollDependencies {
+  readonly rows: RowStore;
+  readonly feed: CommitFeed;
+  readonly resolver: CollectionResolver;
+  /** Finds or starts the shared query. */
+  readonly queryOf: (fields: QueryFields, rule: LiveRule | undefined) => LiveQuery;
+  readonly closedFor: () => KvsError | undefined;
+}
+
+/** One query of the request, with what answers it in this round. */
+interface Member {
+  readonly polled: PolledQuery;
+  readonly query: LiveQuery;
+  readonly admission: Admission | undefined;
+  /** They follow the documents of the rule's lookups. */
+  readonly lookups: readonly LiveQuery[];
+}
+
+export class GroupPoll {
+  readonly #deps: GroupPollDependencies;
+  readonly #polled: readonly PolledQuery[];
+  readonly #context: RequestContext;
+  readonly #ended: CancelSignal | undefined;
+  readonly #members: Member[] = [];
+  /** The queries that wake this poll. None of them is closed as idle meanwhile. */
+  readonly #held = new Set<LiveQuery>();
+  #onWake: (() => void) | undefined;
+
+  constructor(
+    deps: GroupPollDependencies,
+    polled: readonly PolledQuery[],
+    context: RequestContext,
+  ) {
+    const { signal, kill } = context;
+    this.#deps = deps;
+    this.#polled = polled;
+    this.#context = context;
+    this.#ended = signal === undefined ? kill : eitherSignal(signal, kill);
+  }
+
+  /** @throws {KvsError} as any of its queries. */
+  async answer(waitMs: number): Promise<readonly LiveAnswer[]> {
+    const { clock } = this.#deps.rows;
+    const endMs = pollEndMs(clock.monotonicMs(), Math.min(waitMs, LIVE_WAIT_MS), this.#context);
+    this.#ended?.addEventListener("abort", this.#wake);
+    try {
+      for (;;) {
+        const answers = await this.#meet();
+        const leftMs = endMs - clock.monotonicMs();
+        if (leftMs <= 0 || answers.some(({ steps }) => steps.length > 0)) return answers;
+        const { version } = answers[0]!;
+        const hasNews = (): boolean =>
+          this.#some((query) => query.closed.aborted || query.changedTs > version);
+        await this.#until(hasNews, leftMs);
+        // After a close, the next request goes to the engine that follows this one, or fails.
+        if (!hasNews() || this.#deps.closedFor() !== undefined) return answers;
+      }
+    } finally {
+      this.#ended?.removeEventListener("abort", this.#wake);
+      this.#releaseAllBut(new Set());
+    }
+  }
+
+  /** Runs rounds until one has an answer for each query. */
+  async #meet(): Promise<LiveAnswer[]> {
+    for (let round = 0; ; round++) {
+      throwIfCanceled(this.#ended);
+      const closedFor = this.#deps.closedFor();
+      if (closedFor !== undefined) throw closedFor;
+      const view = this.#deps.rows.view();
+      const answers = await this.#round(view, round === PATIENT_ROUNDS).finally(() => view.close());
+      if (answers !== undefined) return answers;
+      assert(round < PATIENT_ROUNDS, "the last round answers");
+      await this.#until(() => !this.#some(({ isStarting }) => isStarting));
+      await this.#until(() => !this.#some(({ isRunning }) => isRunning), LAG_WAIT_MS);
+    }
+  }
+
+  async #round(view: RowView, isLast: boolean): Promise<LiveAnswer[] | undefined> {
+    const version = view.timestamp!;
+    await this.#findQueries(view);
+    const results = new Map(
+      await Promise.all([...this.#held].map((query) => this.#delivered(query, version))),
+    );
+    for (const member of this.#members) requireOpen(member);
+    if (!isLast && this.#some((query) => !query.covers(version))) return undefined;
+    const known = this.#members.map((member) =>
+      this.#answerOf(member, version, results.get(member.query)),
+    );
+    if (!isLast && known.includes(undefined)) return undefined;
+    const answers: LiveAnswer[] = [];
+    let bytes = 0;
+    for (const [at, { query }] of this.#members.entries()) {
+      // No history has a result that was read apart, so it gets a token that nothing else has.
+      const answer =
+        known[at] ??
+        wholeAnswer(
+          String(randomId(this.#deps.rows.random)),
+          version,
+          await query.readOnce(view, this.#ended),
+        );
+      for (const step of answer.steps) bytes += bytesOf(step);
+      if (bytes > ANSWER_BYTES_MAX) throw groupTooLarge();
+      answers.push(answer);
+    }
+    return answers;
+  }
+
+  /** Rule 3. */
+  async #findQueries(view: RowView): Promise<void> {
+    const { resolver, rows } = this.#deps;
+    const admissions = new Map<string, Admission>();
+    for (const [at, polled] of this.#polled.entries()) {
+      const { collection } = polled;
+      if (this.#context.claims !== undefined && !admissions.has(collection))
+        admissions.set(collection, await admissionAt(resolver, view, collection, this.#context));
+      const [admission, former] = [admissions.get(collection), this.#members[at]];
+      const isSame = former !== undefined && former.admission?.key === admission?.key;
+      if (isSame) continue;
+      const query = this.#hold(polled, admission?.rule);
+      const lookups = admission?.lookups.map((lookup) => this.#hold(lookup, lookup.rule)) ?? [];
+      this.#members[at] = { polled, query, admission, lookups };
+      await rows.budget.wait();
+    }
+    this.#releaseAllBut(
+      new Set(this.#members.flatMap(({ query, lookups }) => lookups.concat(query))),
+    );
+  }
+
+  /** The result is taken within the feed's callback, before the next commit can replace it. */
+  #delivered(
+    query: LiveQuery,
+    version: Timestamp,
+  ): Promise<[LiveQuery, readonly LiveDocument[] | undefined]> {
+    const { feed } = this.#deps;
+    return new Promise((resolve) => {
+      const take = (): void => resolve([query, query.documentsAt(version)]);
+      if (feed.deliveredTs(query.collection) >= version) take();
+      else feed.whenDelivered(query.collection, version, take);
+    });
+  }
+
+  /** Rules 1 and 4. @returns `undefined` if the query lags. */
+  #answerOf(
+    { polled: { since }, query, admission, lookups }: Member,
+    version: Timestamp,
+    documents: readonly LiveDocument[] | undefined,
+  ): LiveAnswer | undefined {
+    const { claims } = this.#context;
+    const tokenAt = (at: Timestamp): string =>
+      claims === undefined ? query.token : sealedToken(query.token, at, claims);
+    const mayContinue =
+      since !== undefined &&
+      since.token === tokenAt(since.version) &&
+      (admission?.rulesTs ?? 0) <= since.version &&
+      lookups.every((lookup) => lookup.covers(version) && lookup.changedTs <= since.version);
+    const steps = mayContinue ? query.stepsBetween(since.version, version) : undefined;
+    const token = tokenAt(version);
+    if (steps !== undefined) return { token, version, isWhole: false, steps };
+    return documents && wholeAnswer(token, version, documents);
+  }
+
+  #hold(fields: QueryFields, rule: LiveRule | undefined): LiveQuery {
+    const query = this.#deps.queryOf(fields, rule);
+    query.waiting.add(this.#wake);
+    this.#held.add(query);
+    return query;
+  }
+
+  #releaseAllBut(kept: ReadonlySet<LiveQuery>): void {
+    for (const query of this.#held) {
+      if (kept.has(query)) continue;
+      query.waiting.delete(this.#wake);
+      query.polledAtMs = this.#deps.rows.clock.monotonicMs();
+      this.#held.delete(query);
+    }
+  }
+
+  #some(test: (query: LiveQuery) => boolean): boolean {
+    return [...this.#held].some(test);
+  }
+
+  /** Waits until a condition on the queries holds, or until the time is over. */
+  async #until(isMet: () => boolean, waitMs?: number): Promise<void> {
+    const isOver = (): boolean => this.#ended?.aborted === true || isMet();
+    if (!isOver()) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const timer =
+        waitMs === undefined
+          ? undefined
+          : this.#deps.rows.clock.schedule(Math.ceil(waitMs), resolve);
+      this.#onWake = () => (isOver() ? resolve() : undefined);
+      await promise;
+      this.#onWake = undefined;
+      timer?.cancel();
+      // One commit may wake thousands of polls.
+      await this.#deps.rows.budget.wait();
+    }
+    throwIfCanceled(this.#ended);
+  }
+
+  readonly #wake = (): void => this.#onWake?.();
+}
+
+/** Rule 5. Errors of memory and of lookups quote no document. */
+function requireOpen({ query, admission, lookups }: Member): void {
+  for (const { closed } of lookups) throwIfCanceled(closed);
+  if (admission === undefined || isKvsError(query.closed.reason, "MEMORY_LIMIT"))
+    throwIfCanceled(query.closed);
+}
+
+function wholeAnswer(
+  token: string,
+  version: Timestamp,
+  documents: readonly LiveDocument[],
+): LiveAnswer {
+  return { token, version, isWhole: true, steps: [{ version, edits: wholeOf(documents) }] };
+}
+
+function groupTooLarge(): KvsError {
+  const message = `the results of a group of live queries take more than ${ANSWER_BYTES_MAX} bytes together; set limits, or project fewer fields`;
+  return queryError("QUERY_TOO_LARGE", message, { limitBytes: ANSWER_BYTES_MAX });
+}
