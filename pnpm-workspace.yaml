@@ -136,6 +136,8 @@ catalog:
   # tools/applications runs LangChain's vector store against the gateway.
   "@langchain/core": 1.5.0
   "@langchain/mongodb": 1.3.1
+  # The tests of kvsdb/tanstack run the library itself.
+  "@tanstack/db": 0.15.2
   # For examples/.
   "@hono/node-server": 2.2.0
   "@hono/zod-validator": 0.9.1

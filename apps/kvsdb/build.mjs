@@ -5,6 +5,7 @@
  *     dist/wal.js, pager.js …             the layers, likewise
  *     dist/web.js                         the client for browsers
  *     dist/react.js, react.cjs            the hook for React, which imports nothing else
+ *     dist/tanstack.js, tanstack.cjs      the collection for TanStack DB, which imports nothing
  *     dist/kvs-server.js, kvsctl.js       the programs
  *     dist/server.cjs                     the server, as one script: V8 keeps all its bytecode between starts
  *     dist/library.cjs                    what the imports need beyond that script, for loaders without ES modules, such as Jest's
@@ -36,6 +37,8 @@ import { writeDeclarations } from "./declarations.mjs";
 
 /** What users import, by the name of its file. */
 const ENTRIES = ["index", "level", "keyv", "env", "wal", "pager", "btree", "txn", "raft"];
+/** Entries without code of the database, for browsers and servers alike. */
+const ADAPTERS = ["react", "tanstack"];
 /** What the files in `programs` start. */
 const PROGRAMS = {
   main: "apps/server/src/main.ts",
@@ -54,12 +57,12 @@ cpSync(join(here, "programs"), dist, { recursive: true });
 const web = await bundleWeb();
 bundled.push(...web.moduleIds);
 writeFileSync(join(dist, "web.js"), web.code);
-await bundleReact();
+for (const name of ADAPTERS) await bundleAdapter(name);
 for (const name of ENTRIES) writeFileSync(join(dist, `${name}.cjs`), commonJsEntry(name));
 writeDeclarations({
   root,
   sources,
-  entries: [...ENTRIES, "web", "react"].map((name) => join(here, "src", `${name}.ts`)),
+  entries: [...ENTRIES, "web", ...ADAPTERS].map((name) => join(here, "src", `${name}.ts`)),
   into: join(dist, "types"),
 });
 writeFileSync(join(dist, "types", "error-code.d.ts"), errorCodeDeclaration());
@@ -109,10 +112,14 @@ async function bundle() {
   return output.flatMap((chunk) => Object.keys(chunk.modules ?? {}));
 }
 
-async function bundleReact() {
-  const input = { input: join(here, "src", "react.ts"), platform: "neutral", external: ["react"] };
-  writeFileSync(join(dist, "react.js"), (await bundleOne(input, { format: "esm" })).code);
-  writeFileSync(join(dist, "react.cjs"), (await bundleOne(input)).code);
+async function bundleAdapter(name) {
+  const input = {
+    input: join(here, "src", `${name}.ts`),
+    platform: "neutral",
+    external: ["react"],
+  };
+  writeFileSync(join(dist, `${name}.js`), (await bundleOne(input, { format: "esm" })).code);
+  writeFileSync(join(dist, `${name}.cjs`), (await bundleOne(input)).code);
 }
 
 /**

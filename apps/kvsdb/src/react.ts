@@ -1,7 +1,7 @@
 /** What `import … from "kvsdb/react"` gives. It has only types of the database, so it serves every kind of handle. */
-import type { KvsError } from "@kvs/env";
-import type { LiveOptions, LiveResult } from "@kvs/protocol";
+import type { JoiningCursor, LiveOptions, LiveResult } from "@kvs/protocol";
 import { useEffect, useMemo, useState } from "react";
+import { isAway, retryWhileAway } from "./while-away.ts";
 
 export interface LiveQueryState<T> {
   /** `undefined` until the first result is there. A document that has not changed stays the same object. */
@@ -26,10 +26,10 @@ const LOADING: LiveQueryState<never> = {
   version: undefined,
   error: undefined,
 };
-const RETRY_MS = 1000;
 
 /**
  * Renders a component again whenever the result of a query changes. On a server's render, the query does not run.
+ * The hooks of one database handle advance together, so a render shows all of a transaction or none of it.
  *
  * @example
  * ```tsx
@@ -54,29 +54,37 @@ export function useLiveQuery<T>(
   });
   useEffect(() => {
     const ending = new AbortController();
-    void follow(query.find, ending.signal, (state) => show({ query, state }));
+    const showState = (state: LiveQueryState<T>): void => show({ query, state });
+    void retryWhileAway(
+      () => follow(query.find, ending.signal, showState),
+      ending.signal,
+      (error) => showState({ ...LOADING, error }),
+    );
     return () => ending.abort();
   }, [query]);
   // The render with new dependencies comes before their effect, and must not show the documents of the former query.
   return shown.query === query ? shown.state : LOADING;
 }
 
+/**
+ * The group of the handle sets the states of all its hooks in one pass, which React renders as one. A query that fails there is
+ * tried alone: the server may be older than groups, or refuse only the group as a whole.
+ */
 async function follow<T>(
   find: Find<T>,
   signal: AbortSignal,
   show: (state: LiveQueryState<T>) => void,
 ): Promise<void> {
-  while (!signal.aborted) {
-    try {
-      for await (const { documents, version } of find()?.live({ signal }) ?? []) {
-        show({ documents, version, error: undefined });
-      }
-      return;
-    } catch (error) {
-      show({ ...LOADING, error: error as Error });
-      const { retryable, code } = error as Partial<KvsError>;
-      if (retryable !== true && code !== "DEADLINE_EXCEEDED") return;
-      await new Promise((resolve) => void setTimeout(resolve, RETRY_MS));
-    }
+  const cursor: (LiveCursor<T> & Partial<JoiningCursor<T>>) | undefined = find();
+  if (cursor?.["~join"] !== undefined) {
+    const showEntries = (entries: readonly { readonly document: T }[], version: number): void =>
+      show({ documents: entries.map(({ document }) => document), version, error: undefined });
+    const error = await new Promise(
+      (end) => void cursor["~join"]!({ show: showEntries, end }, signal).catch(end),
+    );
+    if (error === undefined) return;
+    if (isAway(error)) throw error as Error;
   }
+  for await (const { documents, version } of cursor?.live({ signal }) ?? [])
+    show({ documents, version, error: undefined });
 }

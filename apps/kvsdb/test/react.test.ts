@@ -1,7 +1,8 @@
 import { setImmediate } from "node:timers/promises";
 import { KvsError } from "@kvs/env";
+import { type DatabaseExecutor, ExecutorDatabase } from "@kvs/protocol";
 import { parseHTML } from "linkedom";
-import { type ReactNode, StrictMode, createElement } from "react";
+import { type ReactNode, StrictMode, createElement, useLayoutEffect } from "react";
 import { createRoot } from "react-dom/client";
 import { renderToString } from "react-dom/server";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
@@ -111,6 +112,60 @@ test("while no server answers, the hook shows why and tries again", async () => 
   isAway = false;
 
   await list.shows("b: b1");
+});
+
+/** The database behind a network, which may delay or refuse a request's answer. */
+function behind(
+  pass: (request: { type: string; collection?: string }) => Promise<void>,
+): ExecutorDatabase {
+  const { environment, executor: inner } = db as unknown as ExecutorDatabase;
+  const executor: DatabaseExecutor = {
+    execute: (request, context) =>
+      Promise.resolve(inner.execute(request, context)).finally(() => pass(request as never)),
+    begin: (options) => inner.begin(options),
+  };
+  return new ExecutorDatabase(db.name, { ...environment, executor, close: async () => {} });
+}
+
+test("components show a transaction in one render, beside one whose query fails", async () => {
+  const slow = behind(async ({ collection }) => {
+    if (collection === "right") for (let turn = 0; turn < 20; turn++) await setImmediate();
+  });
+  const container = document.createElement("div");
+  const pages = new Set<string>();
+  function Count({ name, filter }: { name: string; filter: object }): ReactNode {
+    const { documents } = useLiveQuery(() => slow.collection(name).find({ filter }), []);
+    useLayoutEffect(() => void pages.add(container.textContent));
+    return documents?.length ?? "-";
+  }
+  const root = createRoot(container);
+  onTestFinished(() => root.unmount());
+  const filters = Object.entries({ left: {}, failing: { $nope: 1 }, right: {} });
+  root.render(filters.map(([name, filter]) => createElement(Count, { key: name, name, filter })));
+
+  for (let count = 0; count < 3; count++) {
+    if (count > 0)
+      await db.transaction((tx) =>
+        Promise.all(["left", "right"].map((name) => tx.collection(name).insert({}))),
+      );
+    await expect.poll(() => container.textContent).toBe(`${count}-${count}`);
+  }
+
+  expect([...pages]).toEqual(["---", "0-0", "1-1", "2-2"]);
+});
+
+test("where the server knows no groups, a component follows its query alone", async () => {
+  const old = behind(async ({ type }) => {
+    if (type === "liveAll")
+      throw new KvsError("PROTOCOL_UNKNOWN_CODE", "too old", { outcome: "none" });
+  });
+  const list = mount((owner) => old.collection<Task>("tasks").find({ filter: { owner } }), "b");
+  await list.shows("b: b1");
+
+  await tasks.insert({ _id: "b2", owner: "b" });
+  await list.shows("b: b1,b2");
+
+  expect(list.renders).toEqual(["b: loading", "b: b1", "b: b1,b2"]);
 });
 
 test("a server's render runs no query", () => {

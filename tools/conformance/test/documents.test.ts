@@ -95,7 +95,7 @@ test.each([
   ["files", 3],
   ["history", 4],
   ["leases", 3],
-  ["live-queries", 4],
+  ["live-queries", 5],
   ["migrations", 4],
   ["paging", 3],
   ["queues", 3],

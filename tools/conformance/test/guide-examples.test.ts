@@ -26,7 +26,7 @@ const GIVEN: Readonly<Record<string, string>> = {
     declare let savedToken: string | undefined;
     declare function ship(order: unknown): Promise<void>;`,
   "docs/indexes.md": collections("users", "products", "sessions"),
-  "docs/live-queries.md": `type Task = { owner: string; due: Date };
+  "docs/live-queries.md": `type Task = { _id: string; owner: string; due: Date };
     declare function TaskRow(properties: { task: Task }): null;`,
   "docs/plans.md": collections("cities", "readings", "issues"),
   "docs/query-language.md": collections("people", "items"),
@@ -86,7 +86,7 @@ function readersConfig(): object {
   const entryOf = (name: string): string[] => [
     bundled(`types/${name}.d.ts`) ?? join(ROOT, `apps/kvsdb/src/${name}.ts`),
   ];
-  const entries = ["web", "react", "level", "keyv", "env", "wal"].map((name) => [
+  const entries = ["web", "react", "tanstack", "level", "keyv", "env", "wal"].map((name) => [
     `kvsdb/${name}`,
     entryOf(name),
   ]);
@@ -103,7 +103,12 @@ function readersConfig(): object {
       types: ["node"],
       skipLibCheck: true,
       allowImportingTsExtensions: true,
-      paths: { kvsdb: entryOf("index"), ...Object.fromEntries(entries), "react/*": [`${react}/*`] },
+      paths: {
+        kvsdb: entryOf("index"),
+        ...Object.fromEntries(entries),
+        "@tanstack/db": [join(ROOT, "apps/kvsdb/node_modules/@tanstack/db")],
+        "react/*": [`${react}/*`],
+      },
     },
   };
 }

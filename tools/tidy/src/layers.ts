@@ -214,6 +214,7 @@ export const OUTER_EXTERNALS: Readonly<Record<string, readonly string[]>> = {
     "kvsdb/wal",
     "publint",
     "publint/utils",
+    "@tanstack/db",
     "linkedom",
     "mongodb",
     "mongodb-memory-server",

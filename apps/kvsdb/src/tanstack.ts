@@ -1,0 +1,165 @@
+/**
+ * What `import … from "kvsdb/tanstack"` gives. It imports neither the database nor TanStack DB, so it serves every kind of handle.
+ *
+ * TanStack DB drops an optimistic row when the handler of its mutation resolves. Each handler therefore waits until the live query
+ * has caught up. It does not wait for a change, since a write may change nothing that the query sees.
+ */
+import type { BulkOperation, Database, FindQuery, JoiningCursor } from "@kvs/protocol";
+import { isAway, retryWhileAway } from "./while-away.ts";
+
+/**
+ * The options of a TanStack DB collection that holds the result of a query, and writes its mutations to the database.
+ *
+ * @example
+ * ```ts
+ * const tasks = createCollection(kvsCollectionOptions<Task>(db, "tasks", { filter: { team } }));
+ * ```
+ * @param query Default: all documents. Its results need an `_id` that is a string or a number.
+ */
+export function kvsCollectionOptions<T extends Row>(
+  db: Handle,
+  name: string,
+  query: Omit<FindQuery, "projection" | "after"> = {},
+): KvsCollectionOptions<T> {
+  const database = db as Database;
+  const collection = database.collection<object>(name);
+  let joined: ReturnType<JoiningCursor<T>["~join"]> | undefined;
+  let written: Promise<unknown> = Promise.resolve();
+  // A write that has committed must not count as failed because its query has.
+  const caughtUp = async (): Promise<void> => (await joined?.catch(() => undefined))?.caughtUp();
+  const persist: Handler<T> = async ({ transaction }) => {
+    const operations = transaction.mutations.map(operationOf);
+    const write = (): Promise<unknown> =>
+      operations.length === 1
+        ? collection.bulkWrite(operations)
+        : database.transaction((tx) => tx.collection<object>(name).bulkWrite(operations));
+    // An update may follow the insert of its row at once, and must not overtake it.
+    await (written = written.then(write, write));
+    await caughtUp();
+  };
+  const sync = (target: SyncTarget<T>): (() => void) => {
+    const ending = new AbortController();
+    const rows = new SyncedRows(target);
+    const follow = (): Promise<void> =>
+      new Promise((resolve, reject) => {
+        const cursor = collection.find(query) as unknown as JoiningCursor<T>;
+        const end = (error?: unknown): void => (error === undefined ? resolve() : reject(error));
+        joined = cursor["~join"]({ show: (entries) => rows.show(entries), end }, ending.signal);
+        joined.catch(reject);
+      });
+    void retryWhileAway(follow, ending.signal, (error) =>
+      isAway(error) ? undefined : rows.fail(error),
+    );
+    return () => ending.abort();
+  };
+  return {
+    getKey: keyOf,
+    sync: { sync, rowUpdateMode: "full" },
+    onInsert: persist,
+    onUpdate: persist,
+    onDelete: persist,
+    utils: { caughtUp },
+  };
+}
+
+/** What `createCollection` of TanStack DB takes. Spread it to add further options. */
+export interface KvsCollectionOptions<T extends Row> {
+  readonly getKey: (row: T) => T["_id"];
+  readonly sync: {
+    readonly sync: (target: SyncTarget<T>) => () => void;
+    readonly rowUpdateMode: "full";
+  };
+  readonly onInsert: Handler<T>;
+  readonly onUpdate: Handler<T>;
+  readonly onDelete: Handler<T>;
+  readonly utils: {
+    /** Resolves once the collection has received all acknowledged writes of its handle. Await it last in your own `mutationFn`. */
+    readonly caughtUp: () => Promise<void>;
+  };
+}
+
+interface Row {
+  readonly _id: string | number;
+}
+
+/** A database, also that of `db.as` or `db.with`. */
+interface Handle {
+  collection(name: never): unknown;
+  transaction(body: never): Promise<unknown>;
+}
+
+/** The part of TanStack DB's `SyncConfig` that is used here. */
+interface SyncTarget<T extends Row> {
+  begin(): void;
+  write(change: { type: "insert" | "update"; value: T } | { type: "delete"; key: T["_id"] }): void;
+  commit(): unknown;
+  markReady(): void;
+  markError(error: unknown): void;
+}
+
+interface Mutation<T> {
+  readonly type: "insert" | "update" | "delete";
+  readonly modified: T;
+  readonly changes: object;
+}
+
+type Handler<T> = (call: {
+  readonly transaction: { readonly mutations: readonly Mutation<T>[] };
+}) => Promise<void>;
+
+/** The rows that TanStack DB has been given. */
+class SyncedRows<T extends Row> {
+  readonly #target: SyncTarget<T>;
+  #rows: ReadonlyMap<T["_id"], T> | undefined;
+
+  constructor(target: SyncTarget<T>) {
+    this.#target = target;
+  }
+
+  show(entries: readonly { readonly document: T }[]): void {
+    const [target, before] = [this.#target, this.#rows];
+    const rows = new Map(entries.map(({ document }) => [keyOf(document), document]));
+    this.#rows = rows;
+    target.begin();
+    for (const key of before?.keys() ?? [])
+      if (!rows.has(key)) target.write({ type: "delete", key });
+    for (const [key, value] of rows) {
+      const old = before?.get(key);
+      if (old !== value) target.write({ type: old === undefined ? "insert" : "update", value });
+    }
+    // Its receipt waits for the mutations under way, and those wait for this result.
+    target.commit();
+    if (before === undefined) target.markReady();
+  }
+
+  /** The rows go, because the user may have lost the right to see them. */
+  fail(error: Error): void {
+    if (this.#rows !== undefined) this.show([]);
+    this.#target.markError(error);
+  }
+}
+
+function keyOf<T extends Row>({ _id }: T): T["_id"] {
+  if (typeof _id === "string" || typeof _id === "number") return _id;
+  throw new TypeError(
+    "a row of TanStack DB needs an _id that is a string or a number; give a new row one, such as crypto.randomUUID()",
+  );
+}
+
+/** An update names only the fields that have changed, so it keeps what others have written to the rest. */
+function operationOf({ type, modified, changes }: Mutation<Row>): BulkOperation<object> {
+  const filter = { _id: modified._id };
+  if (type === "delete") return { deleteOne: { filter } };
+  if (type === "insert") return { insertOne: { document: Object.fromEntries(fieldsOf(modified)) } };
+  const fields = fieldsOf(changes);
+  const $set = Object.fromEntries(fields.filter(([, value]) => value !== undefined));
+  const $unset = Object.fromEntries(
+    fields.filter(([, value]) => value === undefined).map(([name]) => [name, true]),
+  );
+  return { updateOne: { filter, update: { $set, $unset } } };
+}
+
+/** TanStack DB adds members such as `$key` to its rows, which a copy of a row then has too. */
+function fieldsOf(row: object): [string, unknown][] {
+  return Object.entries(row).filter(([name]) => !name.startsWith("$"));
+}

@@ -1,0 +1,109 @@
+import { createCollection, createTransaction } from "@tanstack/db";
+import { expect, expectTypeOf, onTestFinished, test } from "vitest";
+import { open } from "../src/index.ts";
+import { kvsCollectionOptions } from "../src/tanstack.ts";
+
+interface Task {
+  _id: string;
+  owner: string;
+  text: string;
+  note?: string;
+}
+
+/** Ada's tasks as a collection of TanStack DB. `shown` has each state that a subscriber has seen. */
+async function adasTasks() {
+  const db = await open(":memory:");
+  const stored = db.collection<Task>("tasks");
+  await stored.insertMany([
+    { _id: "a", owner: "ada", text: "1", note: "n" },
+    { _id: "b", owner: "bob", text: "2" },
+  ]);
+  await stored.setRules({ read: { owner: "$$user.sub" }, write: { owner: "$$user.sub" } });
+  const ada = db.as({ sub: "ada" });
+  const tasks = createCollection(
+    kvsCollectionOptions<Task>(ada, "tasks", { filter: { text: { $ne: "old" } } }),
+  );
+  onTestFinished(() => tasks.cleanup().then(() => db.close()));
+  const shown: string[] = [];
+  tasks.subscribeChanges(
+    () => {
+      const text = tasks.toArray.map((task) => task._id + task.text).join();
+      if (shown.at(-1) !== text) shown.push(text);
+    },
+    { includeInitialState: false },
+  );
+  await tasks.preload();
+  return { ada, stored, tasks, shown };
+}
+
+test("optimistic rows stay until the stored ones are there", async () => {
+  const { stored, tasks, shown } = await adasTasks();
+
+  await tasks.insert({ ...tasks.get("a")!, _id: "c" }).isPersisted.promise;
+  const overlapping = [
+    tasks.insert({ _id: "d", owner: "ada", text: "4" }),
+    tasks.update("d", (task) => void (task.text = "5")),
+    tasks.update("c", (task) => void delete task.note),
+    tasks.delete("a"),
+  ];
+  await Promise.all(overlapping.map(({ isPersisted }) => isPersisted.promise));
+
+  expectTypeOf(tasks.get("c")!.text).toEqualTypeOf<string>();
+  expect(shown).toEqual(["a1", "a1,c1", "a1,c1,d4", "a1,c1,d5", "c1,d5"]);
+  expect(await stored.find({ filter: { owner: "ada" } }).toArray()).toEqual([
+    { _id: "c", owner: "ada", text: "1" },
+    { _id: "d", owner: "ada", text: "5" },
+  ]);
+});
+
+test("a write that changes nothing, or nothing that the query sees, ends", async () => {
+  const { ada, tasks, shown } = await adasTasks();
+
+  const same = ada.collection<Task>("tasks").updateOne({ _id: "a" }, { $set: { text: "2" } });
+  await tasks.update("a", (task) => void (task.text = "2")).isPersisted.promise;
+  await tasks.insert({ _id: "c", owner: "ada", text: "old" }).isPersisted.promise;
+
+  expect(await same).toMatchObject({ modifiedCount: 1 });
+  expect(shown).toEqual(["a1", "a2", "a2,cold", "a2"]);
+});
+
+test("a refused write rolls back as a whole, and the next one works", async () => {
+  const { stored, tasks, shown } = await adasTasks();
+
+  const forbidden = tasks.insert([
+    { _id: "c", owner: "ada", text: "3" },
+    { _id: "d", owner: "bob", text: "4" },
+  ]);
+  await expect(forbidden.isPersisted.promise).rejects.toThrow("FORBIDDEN");
+  const duplicate = tasks.insert(["c", "b"].map((_id) => ({ _id, owner: "ada", text: "5" })));
+  await expect(duplicate.isPersisted.promise).rejects.toThrow("DUPLICATE");
+  await tasks.delete("a").isPersisted.promise;
+
+  expect(shown).toEqual(["a1", "a1,c3,d4", "a1", "a1,c5,b5", "a1", ""]);
+  expect(await stored.count()).toBe(1);
+});
+
+test("a mutation of one's own waits by caughtUp", async () => {
+  const { ada, tasks, shown } = await adasTasks();
+  const mutationFn = async (): Promise<void> => {
+    await ada.transaction((tx) => tx.collection("tasks").delete("a"));
+    await tasks.utils.caughtUp();
+  };
+
+  await createTransaction({ mutationFn }).mutate(() => tasks.delete("a")).isPersisted.promise;
+
+  expect(shown).toEqual(["a1", ""]);
+});
+
+test("the writes of others arrive, and the rows go with the right to read them", async () => {
+  const { ada, stored, tasks, shown } = await adasTasks();
+  const closed = createCollection(kvsCollectionOptions<Task>(ada, "other"));
+  await expect(closed.preload()).rejects.toThrow("FORBIDDEN");
+
+  await stored.updateOne({ _id: "b" }, { $set: { owner: "ada" } });
+  await expect.poll(() => tasks.size).toBe(2);
+  await stored.dropRules();
+
+  await expect.poll(() => tasks.status).toBe("error");
+  expect(shown).toEqual(["a1", "a1,b2", ""]);
+});
