@@ -663,6 +663,30 @@ test("a job passes through all routes of a queue", async () => {
   expect(await read(`POST ${queues}/a%2Fb/purge`, { state: "all" })).toEqual({ purged: 1 });
 });
 
+test("rules are set, read exactly, explained and removed", async () => {
+  const tasks = "/databases/ruled/collections/tasks";
+  const text = '{"read":{"owner":"$$user.sub"},"write":{"at":{"2":5.0,"1":9007199254740993}}}';
+  await ask(`PUT ${tasks}/documents/a`, { owner: "ada" });
+
+  const advice = await read(`PUT ${tasks}/rules`, text);
+
+  expect(advice.suggestedIndexes).toEqual([{ collection: "tasks", key: { owner: 1 } }]);
+  expect(await read(`GET ${tasks}/rules/advice`)).toEqual(advice);
+  expect(await outcome(`PUT ${tasks}/rules`, { raed: {} })).toBe("400 BAD_OPTION");
+  expect(await outcome(`PUT ${tasks}/rules`)).toBe("400 HTTP_BAD_REQUEST");
+  expect((await ask(`GET ${tasks}/rules`)).text.trim()).toBe(text);
+  expect((await read(`GET ${tasks}`)).rules.read).toEqual({ owner: "$$user.sub" });
+  expect(
+    await read(`POST ${tasks}/rules/explain`, { id: "a", claims: { sub: "bob" } }),
+  ).toMatchObject({
+    read: { isAllowed: false, reason: expect.stringContaining('{"owner":"$$user.sub"}') },
+    variables: [{ name: "$$user.sub", value: "bob" }],
+  });
+  expect(await outcome(`DELETE ${tasks}/rules`)).toBe("204");
+  for (const method of ["GET", "DELETE"])
+    expect(await outcome(`${method} ${tasks}/rules`)).toBe("404 HTTP_NOT_FOUND");
+});
+
 test("the tests above have used every route that needs no accounts and no other node", () => {
   const elsewhere =
     /(?:changes|live|tail)$|^\/(?:me|login|logout|audit|users|roles|apiKeys|tenants|cluster\/)/;

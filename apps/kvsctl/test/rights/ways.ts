@@ -151,6 +151,7 @@ const QUERIES: Readonly<Record<string, Way>> = {
     request: "explainRules",
     place: "database",
     native: (db) => db.collection("secret").explainRules(FIRST, {}),
+    http: (http) => http.ask(`POST ${SECRET}/rules/explain`, { id: FIRST, claims: {} }),
   },
   "the report of a schema": {
     request: "checkSchema",

@@ -57,6 +57,7 @@ const DESCRIPTION: Schema = {
     { name: TEXT, id: COUNT, options: OBJECT },
     {
       declared: OBJECT,
+      rules: OBJECT,
       sizes: output({ documentCount: COUNT, documentBytes: COUNT, indexBytes: OBJECT }),
     },
   ),
@@ -327,7 +328,7 @@ async function describe(
   return call.execute({ type: "collections", name, sizes }, {});
 }
 
-async function removed(removal: Promise<boolean>, what: string): Promise<Reply> {
+export async function removed(removal: Promise<boolean>, what: string): Promise<Reply> {
   if (await removal) return NO_CONTENT;
   throw notFound(what);
 }

@@ -13,6 +13,7 @@ import { MONITORING_ROUTES } from "./monitoring-routes.ts";
 import { OPERATION_ROUTES } from "./operation-routes.ts";
 import { QUERY_ROUTES } from "./query-routes.ts";
 import { QUEUE_ROUTES } from "./queue-routes.ts";
+import { RULES_ROUTES } from "./rules-routes.ts";
 import { SEARCH_ROUTES } from "./search-routes.ts";
 import { TENANT_ROUTES } from "./tenant-routes.ts";
 import { TRANSACTION_ROUTES } from "./transaction-routes.ts";
@@ -27,6 +28,7 @@ export const ROUTES_BY_TAG: Readonly<Record<string, readonly Route[]>> = {
   changes: CHANGE_ROUTES,
   queues: QUEUE_ROUTES,
   catalog: CATALOG_ROUTES,
+  rules: RULES_ROUTES,
   accounts: [...LOGIN_ROUTES, ...ACCOUNT_ROUTES, ...AUDIT_ROUTES],
   tenants: TENANT_ROUTES,
   cluster: [...CLUSTER_ROUTES, ...VERIFY_ROUTES],

@@ -1,0 +1,106 @@
+import { type DocumentValue, decodeDocument } from "@kvs/codec";
+import type { DocumentRules } from "@kvs/protocol";
+import { notFound } from "../errors.ts";
+import { json } from "../reply.ts";
+import { COLLECTION, type Route } from "../route.ts";
+import {
+  FLAG,
+  OBJECT,
+  type Schema,
+  TEXT,
+  VALUE,
+  described,
+  input,
+  listOf,
+  output,
+} from "../schema.ts";
+import { removed } from "./catalog-routes.ts";
+
+const RULES: Schema = {
+  title: "Rules",
+  ...described(OBJECT, "The members let, read, write, fixed and past: docs/rules.md."),
+};
+const ADVICE: Schema = {
+  title: "RulesAdvice",
+  ...output({
+    suggestedIndexes: listOf(output({ collection: TEXT, key: OBJECT })),
+    warnings: listOf(TEXT),
+  }),
+};
+const VERDICT: Schema = {
+  title: "RuleVerdict",
+  ...output({ isAllowed: FLAG }, { reason: described(TEXT, "Names the first clause that fails.") }),
+};
+
+export const RULES_ROUTES: readonly Route[] = [
+  {
+    name: "getRules",
+    at: `GET ${COLLECTION}/rules`,
+    summary: "Gives the rules of a collection.",
+    requests: ["collections"],
+    answers: { 200: RULES },
+    async run(call) {
+      const [found] = await call.execute({ type: "collections", name: call.collectionName }, {});
+      if (found?.rules === undefined) throw notFound("collection with rules");
+      return json(call.data(found.rules));
+    },
+  },
+  {
+    name: "setRules",
+    at: `PUT ${COLLECTION}/rules`,
+    summary:
+      "Sets which documents ruled callers may read and write, and gives advice on the rules.",
+    requests: ["setRules", "adviseRules"],
+    body: RULES,
+    answers: { 200: ADVICE },
+    run: async (call) => json(await call.collection.setRules(call.body<DocumentRules>())),
+  },
+  {
+    name: "dropRules",
+    at: `DELETE ${COLLECTION}/rules`,
+    summary: "Removes the rules of a collection, which closes it to ruled callers.",
+    requests: ["setRules"],
+    answers: { 204: undefined },
+    run: (call) => removed(call.collection.dropRules(), "collection with rules"),
+  },
+  {
+    name: "adviseRules",
+    at: `GET ${COLLECTION}/rules/advice`,
+    summary: "Lists the indexes that the rules lack, and what the rules may allow by mistake.",
+    requests: ["adviseRules"],
+    answers: { 200: ADVICE },
+    isAlone: true,
+    async run(call) {
+      const advice = await call.execute(
+        { type: "adviseRules", collection: call.collectionName },
+        {},
+      );
+      return json(decodeDocument(advice!.data));
+    },
+  },
+  {
+    name: "explainRules",
+    at: `POST ${COLLECTION}/rules/explain`,
+    summary: "Tells whether a user with these claims may read and write a document, and why not.",
+    requests: ["explainRules"],
+    body: input({ id: VALUE, claims: OBJECT }),
+    answers: {
+      200: output({
+        exists: FLAG,
+        read: VERDICT,
+        write: VERDICT,
+        variables: listOf(output({ name: TEXT, value: VALUE })),
+      }),
+    },
+    isAlone: true,
+    async run(call) {
+      const { id, claims } = call.body<{ id: DocumentValue; claims: object }>();
+      const explanation = await call.collection.explainRules(id, claims);
+      const variables = explanation.variables.map(({ name, value }) => ({
+        name,
+        value: call.data(value),
+      }));
+      return json({ ...explanation, variables });
+    },
+  },
+];
